@@ -3,6 +3,7 @@
 import re
 
 GROUP = re.compile(r"(\w+) +(\d+) writers +([\d.]+) commits/s +least (\d+) most (\d+) +p50 ([\d.]+) ms +p99 ([\d.]+) ms +([\d.]+)")
+KINDS = "by kind"
 NAMES = {"sluice": "sluice pool", "bare": "bare group loop"}
 
 
@@ -19,6 +20,15 @@ def run(bench):
                 subjects[peer.name] = lambda number, case=case, writers=writers, peer=peer: of_peer(bench, case, writers, peer, number)
         bench.in_turns("commits", case, subjects)
         bench.remove("commits", "group", "flushes")
+    bench.in_turns("commits", KINDS, {"sluice": lambda number: kinds(bench, number)})
+
+
+def kinds(bench, number):
+    """Each kind of small commit, on a table that has rows and a unique property."""
+    said = bench.run(bench.built("bench_kinds"), bench.path("kinds"), bench.sizes.depth, bench.sizes.commits).output.decode()
+    bench.remove("kinds")
+    for name, value, unit in map(str.split, said.splitlines()):
+        bench.results.add("commits", KINDS, "sluice", name, unit, number, float(value))
 
 
 def of_peer(bench, case, writers, peer, number):
