@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -149,15 +150,18 @@ sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error 
     return SLUICE_OK;
 }
 
+/* Only the inode's number is asked for. Once its times were looked at, Linux (6.13 on) gives the next write a new,
+ * fine-grained one, and without a journal the flush behind that write then writes the inode too. */
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
 {
     const pf_posix_file *open_one = pf_posix_file_of(file);
-    struct stat named_one; /* whatever lies on the way to the name: it leads to this very file, or not */
-    int result = fstatat(pf_posix_of(file->volume)->root, file->path, &named_one, AT_SYMLINK_NOFOLLOW);
+    struct statx named_one; /* whatever lies on the way to the name: it leads to this very file, or not */
+    int result = statx(pf_posix_of(file->volume)->root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO, &named_one);
 
     if (result != 0 && errno == ENOMEM)
         return pf_volume_fail(err, errno, "examining", file->path);
-    bool same = result == 0 && named_one.st_dev == open_one->device && named_one.st_ino == open_one->inode;
+    bool same = result == 0 && named_one.stx_ino == open_one->inode &&
+                makedev(named_one.stx_dev_major, named_one.stx_dev_minor) == open_one->device;
     return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
 }
 
