@@ -12,12 +12,17 @@
 #include <string.h>
 #include <xxhash.h>
 
-static void hex_text(const uint8_t *bytes, size_t count, char *ret_text)
+/* By arithmetic and not from a table, so that compilers do many at once. */
+static char hex_digit(uint8_t value)
 {
-    static const char digits[] = "0123456789abcdef";
+    return (char)(value + (value < 10 ? '0' : 'a' - 10));
+}
+
+static void hex_text(const uint8_t *restrict bytes, size_t count, char *restrict ret_text)
+{
     for (size_t i = 0; i < count; i++) {
-        ret_text[2 * i] = digits[bytes[i] >> 4];
-        ret_text[2 * i + 1] = digits[bytes[i] & 15];
+        ret_text[2 * i] = hex_digit(bytes[i] >> 4);
+        ret_text[2 * i + 1] = hex_digit(bytes[i] & 15);
     }
     ret_text[2 * count] = '\0';
 }

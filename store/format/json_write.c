@@ -280,16 +280,32 @@ void st_json_double(st_json *json, double value)
     st_json_raw(json, text, (size_t)length);
 }
 
+/* Room for a quoted text of so many plain bytes, behind its opening quote; NULL after an error. */
+static char *open_plain(st_json *json, size_t length)
+{
+    separate(json);
+    if (!make_room(json, length + 2))
+        return NULL;
+    char *to = (char *)json->buffer->data + json->buffer->length;
+    json->buffer->length += length + 2;
+    *to = '"';
+    return to + 1;
+}
+
 void st_json_id(st_json *json, const pf_id *id)
 {
-    char text[PF_ID_TEXT];
+    char *text = open_plain(json, PF_ID_TEXT - 1);
+    if (!text)
+        return;
     pf_id_text(id, text);
-    st_json_bytes_text(json, text, sizeof(text) - 1);
+    text[PF_ID_TEXT - 1] = '"';
 }
 
 void st_json_sha256(st_json *json, const pf_sha256 *digest)
 {
-    char text[PF_SHA256_TEXT];
+    char *text = open_plain(json, PF_SHA256_TEXT - 1);
+    if (!text)
+        return;
     pf_sha256_text(digest, text);
-    st_json_bytes_text(json, text, sizeof(text) - 1);
+    text[PF_SHA256_TEXT - 1] = '"';
 }
