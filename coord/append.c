@@ -2,8 +2,9 @@
  * Publishing deltas (coord/append.h).
  *
  * Lock rules: the caller holds the branch's publish lock; the reclaim lock is held shared from the look at the named
- * objects until the append is over, so that collection cannot move one in between. Crash rule: the append is the only
- * durable step; before it nothing stands, after it the chain says what happened.
+ * objects until the append is over, so that collection cannot move one in between (a record that names none does
+ * without it). Crash rule: the append is the only durable step; before it nothing stands, after it the chain says what
+ * happened.
  */
 #include "coord/append.h"
 #include "coord/epoch.h"
@@ -163,7 +164,9 @@ static sluice_status build_and_append(co_append *append, const st_view *head, st
     append->generation = head->generation + 1;
     bind_times(append, head->head_time_us);
     append->tried = true;
-    status = st_log_append(append->log, &manifest, &attachments, &opening, &append->outcome, &digest, err);
+    status = append->settled
+                 ? st_log_append_settled(append->log, &manifest, &attachments, &opening, &append->outcome, &digest, err)
+                 : st_log_append(append->log, &manifest, &attachments, &opening, &append->outcome, &digest, err);
     if (status == SLUICE_OK)
         st_head_published(append->graph, append->log, &digest);
 done:
@@ -188,6 +191,23 @@ static sluice_status append_under_reclaim(co_append *append, const st_view *head
     return status;
 }
 
+static sluice_status note_object(void *context, const char *path, sluice_error *err)
+{
+    (void)path, (void)err;
+    *(bool *)context = true;
+    return SLUICE_OK;
+}
+
+/* Is all that it brings inside its record? Then collection can take nothing from under it. */
+static bool is_self_contained(const st_delta *delta)
+{
+    bool outside = delta->fold_count > 0 || delta->commit.merged_count > 0 || st_delta_changes_schema(delta);
+    for (uint32_t i = 0; i < delta->edit_count && !outside; i++)
+        if (delta->edits[i].staged || st_edit_objects(&delta->edits[i].edit, note_object, &outside, NULL) != SLUICE_OK)
+            return false;
+    return !outside;
+}
+
 sluice_status co_append_deltas(co_append *append, sluice_error *err)
 {
     st_view *head = NULL;
@@ -196,7 +216,11 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     append->object_missing = false;
     if (append->epoch)
         PF_TRY(co_epoch_check(append->graph, append->epoch, err));
-    PF_TRY(lk_take(append->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, append->deadline, err));
+    bool guarded = false;
+    for (uint32_t i = 0; i < append->count; i++)
+        guarded = guarded || !is_self_contained(append->parts[i].delta);
+    if (guarded)
+        PF_TRY(lk_take(append->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, append->deadline, err));
     sluice_status status;
     PF_GOTO(status, done, check_objects(append, err));
     PF_GOTO(status, done, st_view_load(append->graph, append->log, false, &head, err));
@@ -207,6 +231,7 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     }
 done:
     st_view_free(head);
-    lk_release(append->graph_locks, LK_GRAPH_RECLAIM);
+    if (guarded)
+        lk_release(append->graph_locks, LK_GRAPH_RECLAIM);
     return status;
 }

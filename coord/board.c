@@ -48,6 +48,22 @@ static sluice_status known(st_graph *graph, board **ret_board, sluice_error *err
     return kept->data ? SLUICE_OK : pf_fail_memory(err);
 }
 
+sluice_status co_board_is_quiet(st_graph *graph, pf_file *intents, bool *ret_quiet, sluice_error *err)
+{
+    uint8_t bytes[8 * (CO_SLOTS + 1)];
+    board *mine = NULL;
+    *ret_quiet = false;
+    PF_TRY(known(graph, &mine, err));
+    if (!mine->quarantine_empty)
+        return SLUICE_OK;
+    PF_TRY(pf_read_exact(intents, CO_BOARD_AT, bytes, sizeof bytes, err));
+    for (uint32_t i = 0; i < CO_SLOTS; i++)
+        if (!mine->free[i] || mine->numbers[i] != co_get_u64(bytes + (size_t)8 * i))
+            return SLUICE_OK;
+    *ret_quiet = mine->quarantine == co_get_u64(bytes + (size_t)8 * QUARANTINE);
+    return SLUICE_OK;
+}
+
 sluice_status co_board_look(st_graph *graph, pf_file *intents, bool ret_used[CO_SLOTS], sluice_error *err)
 {
     uint8_t bytes[8 * CO_SLOTS];

@@ -23,6 +23,8 @@
 sluice_status co_board_announce(pf_file *intents, uint32_t number, uint64_t sequence, sluice_error *err);
 /* After a copy in quarantine/ has its name. */
 sluice_status co_board_announce_quarantine(pf_file *intents, sluice_error *err);
+/* One read: is all as it was when this handle found every slot free and quarantine/ empty? */
+sluice_status co_board_is_quiet(st_graph *graph, pf_file *intents, bool *ret_quiet, sluice_error *err);
 /* Per slot: false when it is surely free. */
 sluice_status co_board_look(st_graph *graph, pf_file *intents, bool ret_used[CO_SLOTS], sluice_error *err);
 /* After the slots: *ret_empty when there is surely nothing in quarantine/. When not, the caller lists it, and says with

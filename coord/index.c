@@ -288,7 +288,8 @@ static sluice_status renew(const st_edit_add *listed, const renewal *fresh, st_e
     edit->add_count++;
     if (!add->runs)
         return pf_fail_memory(err);
-    memcpy(add->runs, with_runs->runs, with_runs->run_count * sizeof *add->runs);
+    if (with_runs->run_count > 0)
+        memcpy(add->runs, with_runs->runs, with_runs->run_count * sizeof *add->runs);
     add->run_count = with_runs->run_count;
     add->dead = (st_dead_ref){0}; /* the list keeps its own, and the ids */
     if (fresh->index.present)

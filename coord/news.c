@@ -11,8 +11,6 @@ typedef struct pool_board {
     st_news_board board; /* first: the handle keeps it as this */
     st_log_witness witness;
     const shm_region *region;
-    shm_news_key last_key;  /* what was found last */
-    pf_buffer last;         /* empty: nothing was */
     uint64_t device, inode; /* of graph.json: what never changes of a graph; 0: not asked yet */
 } pool_board;
 
@@ -40,23 +38,11 @@ static void acknowledge(st_news_board *board, uint64_t incarnation, uint64_t num
         shm_news_acknowledge(pool->region, &key);
 }
 
-/* Into `last`. */
-static bool look_up(pool_board *pool, const shm_news_key *key)
+static bool find(st_news_board *board, uint64_t incarnation, uint64_t number, const pf_sha256 *digest, pf_buffer *news)
 {
-    if (pool->last.length > 0 && memcmp(key, &pool->last_key, sizeof *key) == 0)
-        return true;
-    pool->last.length = 0;
-    pool->last_key = *key;
-    return shm_news_find(pool->region, key, &pool->last);
-}
-
-static bool find(st_news_board *board, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
-                 const pf_buffer **ret_news)
-{
-    pool_board *pool = (pool_board *)board;
+    const pool_board *pool = (const pool_board *)board;
     shm_news_key key = key_of(pool, incarnation, number, digest);
-    *ret_news = &pool->last;
-    return pool->region && look_up(pool, &key);
+    return pool->region && shm_news_find(pool->region, &key, news);
 }
 
 static bool knows(const st_log_witness *witness, uint64_t incarnation, uint64_t number, const pf_sha256 *digest)
@@ -66,19 +52,12 @@ static bool knows(const st_log_witness *witness, uint64_t incarnation, uint64_t 
     return pool->region && shm_news_acknowledged(pool->region, &key);
 }
 
-static void release(void *data)
-{
-    pool_board *pool = data;
-    pf_buffer_free(&pool->last);
-    free(pool);
-}
-
 static pool_board *board_of(st_graph *graph)
 {
     st_kept *kept = st_graph_kept(graph, ST_KEPT_NEWS);
     if (!kept->data) {
         kept->data = calloc(1, sizeof(pool_board));
-        kept->release = release;
+        kept->release = free;
     }
     return kept->data;
 }

@@ -228,8 +228,8 @@ static sluice_status find_first_base(co_run *run, uint64_t base, sluice_error *e
 static sluice_status pin(co_run *run, sluice_error *err)
 {
     bool creates = run->request.creates;
-    PF_TRY(st_snapshot_open(run->write.graph, creates ? run->source.name : run->request.branch,
-                            creates ? run->source.at : NULL, &run->write.base, err));
+    PF_TRY(creates ? st_snapshot_open(run->write.graph, run->source.name, run->source.at, &run->write.base, err)
+                   : st_snapshot_open_base(run->write.graph, run->request.branch, &run->write.base, err));
     const st_view *view = st_snapshot_view(run->write.base);
     co_attempt *attempt = run->write.attempt;
     if (view->incarnation != run->incarnation && !creates) /* a place to begin at may be of an ancestor */
@@ -415,7 +415,7 @@ static sluice_status add_folds(co_run *run, sluice_error *err)
     char stem[56], id[PF_ID_TEXT];
     sluice_error gone = {0};
     run->only_folds = false;
-    if (!st_delta_wants_folds(st_snapshot_view(run->write.base), &run->write.delta, take_folder, run))
+    if (!st_delta_wants_folds(run->write.graph, st_snapshot_view(run->write.base), &run->write.delta, take_folder, run))
         return SLUICE_OK;
     co_attempt *attempt = attempt_of_folds(run);
     run->only_folds = attempt == &run->folds && !attempt->litter;

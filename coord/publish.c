@@ -109,7 +109,8 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
                             .graph_locks = run->graph_locks,
                             .parts = group->parts,
                             .count = group->count,
-                            .epoch = &run->write.executor->epoch,
+                            .epoch = run->write.executor->own_epoch ? NULL : &run->write.executor->epoch,
+                            .settled = true,
                             .row_block = run->row_block,
                             .deadline = co_run_deadline(run)};
         sluice_status status = co_append_deltas(&append, &error);

@@ -286,11 +286,15 @@ sluice_status co_recover_until(st_graph *graph, co_recover_mode mode, const co_o
 {
     recovery_state recovery = {.graph = graph, .mode = mode, .overlap = overlap, .each = each, .context = context};
     recovery.how = (co_resolution){.graph = graph, .deadline = deadline};
-    bool changes = mode != CO_RECOVER_PROBE, used[CO_SLOTS];
+    bool changes = mode != CO_RECOVER_PROBE, quiet = false, used[CO_SLOTS];
     if (changes && st_graph_access(graph) != PF_WRITE)
         return pf_fail(err, SLUICE_PERMISSION, "recovery needs a graph that is open for writing");
     sluice_status status;
     PF_GOTO(status, done, co_intents_open(graph, &recovery.intents, err));
+    if (mode == CO_RECOVER_AUTOMATIC)
+        PF_GOTO(status, done, co_board_is_quiet(graph, recovery.intents, &quiet, err));
+    if (quiet)
+        goto done;
     PF_GOTO(status, done, co_board_look(graph, recovery.intents, used, err));
     for (uint32_t i = 0; i < CO_SLOTS; i++)
         if (used[i])
@@ -340,8 +344,11 @@ sluice_status co_recovery_is_due(st_graph *graph, const co_overlap *overlap, boo
     pf_file *intents = NULL;
     *ret_due = false;
     PF_TRY(co_intents_open(graph, &intents, err));
-    bool used[CO_SLOTS];
+    bool used[CO_SLOTS], quiet = false;
     sluice_status status;
+    PF_GOTO(status, done, co_board_is_quiet(graph, intents, &quiet, err));
+    if (quiet)
+        goto done;
     PF_GOTO(status, done, co_board_look(graph, intents, used, err));
     for (uint32_t i = 0; i < CO_SLOTS && !*ret_due; i++) {
         if (!used[i])

@@ -411,6 +411,16 @@ static void fill_envelope(co_run *run, sluice_status status, sluice_error *err)
         pf_id_text(&run->receipt.commit, err->commit_id);
 }
 
+/* Gates, folders and admission go together. */
+static void release_all(co_run *run)
+{
+    if (!run->gates)
+        return;
+    lk_gates_release_all(run->gates);
+    run->gates = NULL;
+    run->folder_count = 0;
+}
+
 sluice_status co_write_run(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
                            const co_writer *writer, co_receipt *ret_receipt, sluice_error *err)
 {
@@ -424,7 +434,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         pf_volume_set_fence(run.volume, executor->allowed, executor->context);
     co_news_join(graph, executor->publisher);
     /* Staged names carry the plan's number; a conductor that takes over from a dead one must not meet its names. */
-    run.write.plan_number = (uint32_t)pf_random_u64() & 0x7fffff00u;
+    run.write.plan_number = attempt ? (uint32_t)pf_random_u64() & 0x7fffff00u : 0;
 
     sluice_status status = co_locks_open(graph, "locks/graph", &run.graph_locks, err);
     if (status == SLUICE_OK)
@@ -453,6 +463,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     if (run.write.attempt && (run.armed || run.committed == SLUICE_UNKNOWN))
         run.write.attempt->uncertain = true;
     co_slot_release(&run.slot);
+    release_all(&run);
     co_run_drop_plan(&run);
     co_read_set_free(&run.left);
     if (run.write.attempt == &run.own)

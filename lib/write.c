@@ -56,6 +56,7 @@ sluice_status sluice_commit(sluice_graph *graph, const sluice_batch *batch, cons
                             .workers = 1,
                             .advance = lib_advance,
                             .epoch = graph->epoch,
+                            .own_epoch = true,
                             .cancelled = given.cancelled ? lib_is_cancelled : NULL};
     PF_TRY(co_mutate_text(graph->graph, &request, &executor, text, length, &result, err));
     if (!ret_receipt)

@@ -44,4 +44,7 @@ void lk_gates_settle(lk_gates *gates);
 void lk_gates_release(lk_gates *gates); /* NULL allowed; leaves orphan marks that were not settled */
 /* SLUICE_NO_GATES=1 in builds with failpoints: takes nothing (everything-off runs); the publish lock is no gate. */
 
+/* The same, and every other byte that their lock file holds, in one call of the kernel: at the end of a write. */
+void lk_gates_release_all(lk_gates *gates);
+
 #endif

@@ -187,14 +187,14 @@ static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, slui
 }
 
 /* Nobody waits and nobody holds it: the byte alone is taken, without going through the turnstile. Who begins to wait
- * between the look and the take is overtaken this once. */
-static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool *ret_taken,
-                                    sluice_error *err)
+ * between the look and the take is overtaken this once. `nobody`: the look was taken already. */
+static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody,
+                                    bool *ret_taken, sluice_error *err)
 {
-    bool nobody = false;
     sluice_error busy = {0};
     *ret_taken = false;
-    PF_TRY(pf_lock_is_free(lockfile->file, LK_TURNSTILE + byte, 1, &nobody, err));
+    if (!nobody)
+        PF_TRY(pf_lock_is_free(lockfile->file, LK_TURNSTILE + byte, 1, &nobody, err));
     if (!nobody)
         return SLUICE_OK;
     sluice_status status = pf_lock(lockfile->file, byte, 1, mode, PF_AT_ONCE, &busy);
@@ -206,8 +206,8 @@ static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_loc
     return status;
 }
 
-static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline,
-                                      sluice_error *err)
+static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
+                                      pf_deadline deadline, sluice_error *err)
 {
     bool at_once = pf_deadline_passed(deadline);
     bool turnstile = mode == PF_LOCK_SHARED || !at_once;
@@ -215,7 +215,7 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
         order_wait(lockfile, byte);
     if (turnstile) {
         bool taken = false;
-        PF_TRY(take_free_lock(lockfile, byte, mode, &taken, err));
+        PF_TRY(take_free_lock(lockfile, byte, mode, nobody_waits, &taken, err));
         if (taken)
             return SLUICE_OK;
         PF_TRY(pf_lock(lockfile->file, LK_TURNSTILE + byte, 1, mode, deadline, err));
@@ -231,7 +231,8 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
     return status;
 }
 
-sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err)
+sluice_status lk_take_of_set(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
+                             pf_deadline deadline, sluice_error *err)
 {
     PF_ASSERT(byte < LK_TURNSTILE);
     hold *held = find(lockfile, byte);
@@ -246,10 +247,20 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
         return SLUICE_OK;
     }
     PF_TRY(make_room(lockfile, err));
-    PF_TRY(take_kernel_lock(lockfile, byte, mode, deadline, err));
+    PF_TRY(take_kernel_lock(lockfile, byte, mode, nobody_waits, deadline, err));
     order_take(lockfile, byte);
     lockfile->holds[lockfile->count++] = (hold){.byte = byte, .mode = mode, .count = 1};
     return SLUICE_OK;
+}
+
+sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err)
+{
+    return lk_take_of_set(lockfile, byte, mode, false, deadline, err);
+}
+
+sluice_status lk_nobody_waits(lk_lockfile *lockfile, bool *ret_nobody, sluice_error *err)
+{
+    return pf_lock_is_free(lockfile->file, LK_TURNSTILE, INT64_MAX - LK_TURNSTILE, ret_nobody, err);
 }
 
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err)
@@ -274,12 +285,13 @@ void lk_release(lk_lockfile *lockfile, uint64_t byte)
 
 bool lk_lockfile_clear(lk_lockfile *lockfile)
 {
-    for (uint32_t i = lockfile->count; i-- > 0;) { /* the last one takes the place of the one that goes */
+    for (uint32_t i = lockfile->count; i-- > 0;) {
         hold *held = &lockfile->holds[i];
         if (held->count > 0)
             order_drop(lockfile, held->byte);
         held->count = 0;
-        (void)release_kernel_lock(lockfile, held, NULL); /* on failure it stays listed */
     }
+    if (lockfile->count > 0 && pf_unlock(lockfile->file, 0, LK_TURNSTILE, NULL) == SLUICE_OK)
+        lockfile->count = 0; /* else they stay listed */
     return lockfile->count == 0;
 }

@@ -40,6 +40,10 @@ bool lk_lockfile_clear(lk_lockfile *lockfile);
 bool lk_lockfile_is(const lk_lockfile *lockfile, const char *path);
 /* LIVE_WRITER_CONTENTION at the deadline; a deadline that has passed is one try. FENCED when the file was replaced. */
 sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err);
+/* For who takes several bytes in a row: one look at all turnstiles of the file, and lk_take with what it has shown. */
+sluice_status lk_nobody_waits(lk_lockfile *lockfile, bool *ret_nobody, sluice_error *err);
+sluice_status lk_take_of_set(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
+                             pf_deadline deadline, sluice_error *err);
 void lk_release(lk_lockfile *lockfile, uint64_t byte);
 /* Could all of these be taken alone now? What this handle holds itself counts as free. Takes nothing. */
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err);

@@ -140,7 +140,7 @@ void pf_unmap(pf_map *map); /* safe on a zeroed one */
  * upgraded (asserted: a range held in one mode is not asked for in the other). An exclusive lock needs a PF_WRITE
  * handle. `length` is at least 1 and start + length at most INT64_MAX. Waits by polling until the deadline;
  * LIVE_WRITER_CONTENTION when that passes. Two handles of one process conflict like two processes. The file's identity
- * is checked after locking (FENCED when it was replaced). */
+ * is checked after the handle's first lock and after each exclusive one (FENCED when it was replaced). */
 sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode, pf_deadline deadline,
                       sluice_error *err);
 sluice_status pf_unlock(pf_file *file, uint64_t start, uint64_t length, sluice_error *err);

@@ -101,7 +101,10 @@ sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mo
     volume->counters.locks++;
     PF_TRY(PF_FAILPOINT(VOLUME_LOCK, err));
     PF_TRY(take(file, start, length, mode, deadline, err));
+    bool checked = mode == PF_LOCK_SHARED && file->held_count > 0; /* with the lock that it holds already */
     note_held(file, start, length, mode);
+    if (checked)
+        return SLUICE_OK;
     status = volume->ops->file_check_identity(file, err);
     if (status != SLUICE_OK)
         (void)pf_unlock(file, start, length, NULL);

@@ -18,17 +18,20 @@
 #include "platform/digest.h"
 #include "platform/volume.h"
 #include "store/arrow/column.h"
+#include "store/fragment/shared_bytes.h"
 
 /* What an edit records about a fragment. */
 typedef struct st_fragment_info {
     char name[64]; /* file name below tables/<id>/fragments/: "<attempt id>-<n>.arrow" */
     uint64_t rows;
-    uint64_t bytes;    /* of the file */
-    pf_sha256 footer;  /* digest of the footer */
-    bool explicit_ids; /* has columns _row_id and _commit (else ids are bound: first id + position) */
-    bool attached;     /* no file: it is an attachment of the record that publishes it */
-    uint8_t *content;  /* attached: its bytes, the st_edit_add's that this stands in; NULL while not at hand */
+    uint64_t bytes;          /* of the file */
+    pf_sha256 footer;        /* digest of the footer */
+    bool explicit_ids;       /* has columns _row_id and _commit (else ids are bound: first id + position) */
+    bool attached;           /* no file: it is an attachment of the record that publishes it */
+    uint8_t *content;        /* attached: its bytes, the st_edit_add's that this stands in; NULL while not at hand */
+    st_shared_bytes *within; /* not NULL: `content` lies in these, and stands for one of their owners */
 } st_fragment_info;
+void st_fragment_drop_content(st_fragment_info *info);
 
 typedef struct st_fragment_writer st_fragment_writer;
 
@@ -68,6 +71,8 @@ void st_fragment_close(st_fragment *fragment); /* NULL allowed */
 /* One more close is needed to end it. Any thread may do that last one, whatever became of the volume: for columns that
  * are handed out as they lie in it. */
 void st_fragment_hold(st_fragment *fragment);
+/* Does it hold columns in memory beside its mapping? */
+bool st_fragment_has_unpacked(const st_fragment *fragment);
 /* About how much memory it takes while it is open, beside what it unpacked. */
 uint64_t st_fragment_memory(const st_fragment *fragment);
 uint32_t st_fragment_batches(const st_fragment *fragment);

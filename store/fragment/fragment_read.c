@@ -282,6 +282,21 @@ void st_fragment_hold(st_fragment *fragment)
     (void)__atomic_add_fetch(&fragment->holds, 1, __ATOMIC_RELAXED);
 }
 
+bool st_fragment_has_unpacked(const st_fragment *fragment)
+{
+    return fragment->owned.count > 0;
+}
+
+void st_fragment_drop_content(st_fragment_info *info)
+{
+    if (info->content && info->within)
+        st_shared_bytes_release(info->within);
+    else
+        free(info->content);
+    info->content = NULL;
+    info->within = NULL;
+}
+
 void st_fragment_close(st_fragment *fragment)
 {
     if (!fragment || __atomic_fetch_sub(&fragment->holds, 1, __ATOMIC_ACQ_REL) > 0)

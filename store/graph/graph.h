@@ -76,14 +76,15 @@ typedef struct st_kept {
     void (*release)(void *data);
 } st_kept;
 typedef enum st_kept_kind {
-    ST_KEPT_RECORDS,  /* store/state/commit_edit.c */
-    ST_KEPT_HEADS,    /* store/state/head.c */
-    ST_KEPT_READERS,  /* store/read/kept_readers.c */
-    ST_KEPT_BOARD,    /* coord/board.c */
-    ST_KEPT_FILES,    /* coord/kept_files.c */
-    ST_KEPT_PINS,     /* store/read/snapshot.c */
-    ST_KEPT_NEWS,     /* store/state/news.h; coord/news.c */
-    ST_KEPT_RECEIPTS, /* store/state/receipt.c */
+    ST_KEPT_RECORDS,    /* store/state/commit_edit.c */
+    ST_KEPT_HEADS,      /* store/state/head.c */
+    ST_KEPT_READERS,    /* store/read/kept_readers.c */
+    ST_KEPT_BOARD,      /* coord/board.c */
+    ST_KEPT_FILES,      /* coord/kept_files.c */
+    ST_KEPT_PINS,       /* store/read/snapshot.c */
+    ST_KEPT_NEWS,       /* store/state/news.h; coord/news.c */
+    ST_KEPT_RECEIPTS,   /* store/state/receipt.c */
+    ST_KEPT_OPERATIONS, /* store/state/receipt.c */
     ST_KEPT_KINDS
 } st_kept_kind;
 st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind);

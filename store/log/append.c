@@ -200,20 +200,27 @@ done:
 
 /* ---- appending ---- */
 
-/* What has to hold before a byte is written: the chain ends where the caller thinks, everything before it is
- * acknowledged, nothing is suspect, and root, segment and CURRENT are still the ones in the directory (F-06). */
-static sluice_status check_ready(st_log *log, sluice_error *err)
+/* Nothing is suspect, the chain ends where the caller thinks, and the root is still the one of its name (F-06). */
+static sluice_status check_end(st_log *log, sluice_error *err)
 {
     uint64_t number = st_segment_end_number(&log->active);
+
     PF_TRY(st_log_check_suspect(log, err));
     PF_TRY(st_log_refresh(log, err));
     if (st_segment_end_number(&log->active) != number)
         return pf_fail(err, SLUICE_READ_SET_CHANGED,
                        "the log moved from generation %" PRIu64 " to %" PRIu64 " before the append", number,
                        st_segment_end_number(&log->active));
+    return pf_volume_check_identity(log->volume, err);
+}
+
+/* Everything before the end is acknowledged, and segment and CURRENT are still the ones in the directory (F-06). */
+static sluice_status check_ready(st_log *log, sluice_error *err)
+{
+    if (log->suspect)
+        return st_log_check_suspect(log, err);
     if (!st_log_is_settled(log))
         return pf_fail(err, SLUICE_INTERNAL, "an append on a log whose end is not acknowledged");
-    PF_TRY(pf_volume_check_identity(log->volume, err));
     PF_TRY(pf_file_check_identity(log->active.file, err));
     return pf_file_check_identity(log->current_file, err);
 }
@@ -292,9 +299,9 @@ static sluice_status prepare(st_log *log, const pf_buffer *manifest, const pf_bu
     return PF_FAILPOINT(PUBLISH_BEFORE_APPEND, err);
 }
 
-sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
-                            const st_opening_source *opening, st_append_outcome *ret_outcome, pf_sha256 *ret_digest,
-                            sluice_error *err)
+sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
+                                    const st_opening_source *opening, st_append_outcome *ret_outcome,
+                                    pf_sha256 *ret_digest, sluice_error *err)
 {
     pf_buffer bytes = {0};
     sluice_status status;
@@ -329,5 +336,17 @@ sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buf
         st_log_mark_suspect(log, NULL);
 done:
     pf_buffer_free(&bytes);
+    return status;
+}
+
+sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
+                            const st_opening_source *opening, st_append_outcome *ret_outcome, pf_sha256 *ret_digest,
+                            sluice_error *err)
+{
+    sluice_status status = check_end(log, err);
+    if (status == SLUICE_OK)
+        return st_log_append_settled(log, manifest, attachments, opening, ret_outcome, ret_digest, err);
+    *ret_outcome = ST_APPEND_NOT;
+    say_outcome(ST_APPEND_NOT, err);
     return status;
 }

@@ -38,8 +38,8 @@ st_mark_place st_segment_place(const st_segment *segment)
 /* ---- opening ---- */
 
 /* Head and manifest of the opening record; false: they are not what CURRENT and the mark say. */
-static sluice_status take_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
-                                   sluice_error *err)
+sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
+                                       sluice_error *err)
 {
     st_head head;
     uint8_t *bytes = NULL;
@@ -141,7 +141,7 @@ sluice_status st_segment_open_from(pf_volume *volume, const char *folder, const 
     if (mark->place.offset == 0)
         return SLUICE_OK;
     PF_GOTO(status, done, st_segment_open_file(volume, folder, PF_READ, &segment, err));
-    PF_GOTO(status, done, take_manifest(&segment, opening, mark->place.opening_check, ret_opened, err));
+    PF_GOTO(status, done, st_segment_read_manifest(&segment, opening, mark->place.opening_check, ret_opened, err));
     if (*ret_opened)
         PF_GOTO(status, done, begin_at_mark(&segment, mark, ret_opened, err));
     if (*ret_opened) {

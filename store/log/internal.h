@@ -154,11 +154,11 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
 sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                               const pf_sha256 *opening, pf_access access, st_source source, st_segment *ret_segment,
                               sluice_error *err);
-/* For who has followed the one before to its end: reads the opening record, and then what follows it, one record after
- * the other. */
+/* For who has followed the one before to its end: reads the opening record (its manifest only, where `check`, the
+ * mark's of it, is not 0), and then what follows it, one record after the other. */
 sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
-                                   const pf_sha256 *opening, pf_access access, const st_log_witness *witness,
-                                   st_segment *ret_segment, sluice_error *err);
+                                   const pf_sha256 *opening, pf_access access, uint64_t check,
+                                   const st_log_witness *witness, st_segment *ret_segment, sluice_error *err);
 /* As st_segment_open, up to generation `cap` and no further. */
 sluice_status st_segment_open_until(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                     const pf_sha256 *opening, uint64_t cap, pf_access access, st_segment *ret_segment,
@@ -256,6 +256,10 @@ sluice_status st_mark_write(pf_volume *volume, const char *folder, pf_file **fil
 
 /* Where the newest record stands. */
 st_mark_place st_segment_place(const st_segment *segment);
+/* Takes over what the opening record's manifest says, by the mark's check of it, without reading its attachments.
+ * *ret_good false: something does not fit. */
+sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
+                                       sluice_error *err);
 /* Opens the mark's segment for reading, from the mark on; *ret_opened false: something does not fit, and it is to be
  * opened whole. */
 sluice_status st_segment_open_from(pf_volume *volume, const char *folder, const st_mark *mark, uint64_t incarnation,

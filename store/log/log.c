@@ -56,9 +56,10 @@ static sluice_status open_named(st_log *log, st_segment *ret_segment, sluice_err
     }
     for (;;) {
         bool next = log->active.number != 0 && log->current.segment == log->active.number + 1;
+        uint64_t check = log->mark.segment == log->current.segment ? log->mark.place.opening_check : 0;
         sluice_status status =
             next ? st_segment_open_next(log->volume, log->folder, log->current.segment, log->incarnation,
-                                        &log->current.opening, log->access, log->witness, ret_segment, &local)
+                                        &log->current.opening, log->access, check, log->witness, ret_segment, &local)
                  : st_segment_open(log->volume, log->folder, log->current.segment, log->incarnation,
                                    &log->current.opening, log->access, ST_FROM_CACHE, ret_segment, &local);
         if (status == SLUICE_OK)
@@ -152,6 +153,16 @@ sluice_status st_log_refresh(st_log *log, sluice_error *err)
     if (status != SLUICE_OK && err)
         *err = local;
     return status;
+}
+
+sluice_status st_log_catch_up(st_log *log, sluice_error *err)
+{
+    st_mark mark;
+
+    PF_ASSERT(!log->cut);
+    PF_TRY(st_mark_read(log->volume, log->folder, log->access, &log->mark_file, &mark, err));
+    bool known = mark.segment == log->active.number && mark.number <= st_segment_end_number(&log->active);
+    return known ? SLUICE_OK : st_log_refresh(log, err);
 }
 
 static sluice_status open_log(pf_volume *volume, const char *folder, uint64_t incarnation, pf_access access,

@@ -76,6 +76,9 @@ sluice_status st_log_open(pf_volume *volume, const char *folder, uint64_t incarn
 void st_log_close(st_log *log); /* NULL allowed */
 /* Follows the chain (and segment switches) from the last end known. */
 sluice_status st_log_refresh(st_log *log, sluice_error *err);
+/* Refreshes when something was acknowledged behind the end known; else it is one small read, and a record that is whole
+ * but not acknowledged is left for the next refresh. */
+sluice_status st_log_catch_up(st_log *log, sluice_error *err);
 st_log_position st_log_end(const st_log *log);
 uint64_t st_log_incarnation(const st_log *log);
 /* The record of generation `number` (in any segment that still exists); NOT_FOUND when it was never there or is
@@ -158,6 +161,11 @@ typedef enum st_append_outcome {
 sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                             const st_opening_source *opening, st_append_outcome *ret_outcome, pf_sha256 *ret_digest,
                             sluice_error *err);
+/* The same for who, under this very hold of the lock, has checked the root's identity, found the log not suspect and
+ * settled it: these are not looked at a second time. */
+sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
+                                    const st_opening_source *opening, st_append_outcome *ret_outcome,
+                                    pf_sha256 *ret_digest, sluice_error *err);
 /* Syncs the mark when this handle wrote it since: on closing (st_log_close does it) and after a segment
  * switch. */
 sluice_status st_log_sync_mark(st_log *log, sluice_error *err);

@@ -300,6 +300,8 @@ sluice_status st_segment_follow(st_segment *segment, sluice_error *err)
     sluice_status status;
 
     PF_TRY(advance(segment, &zero, err));
+    if (!zero) /* mostly a publisher at work, which is done by now: far cheaper than all the rest */
+        PF_TRY(advance(segment, &zero, err));
     if (zero)
         return SLUICE_OK;
     uint64_t left = segment->size - segment->end;
@@ -438,17 +440,22 @@ static sluice_status read_opening_bytes(st_segment *segment, uint8_t **ret_bytes
 }
 
 sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
-                                   const pf_sha256 *opening, pf_access access, const st_log_witness *witness,
-                                   st_segment *ret_segment, sluice_error *err)
+                                   const pf_sha256 *opening, pf_access access, uint64_t check,
+                                   const st_log_witness *witness, st_segment *ret_segment, sluice_error *err)
 {
     st_segment segment = {.number = number, .incarnation = incarnation, .witness = witness};
     uint8_t *bytes = NULL;
     uint64_t size = 0;
+    bool vouched = false;
     sluice_status status;
 
     PF_GOTO(status, done, st_segment_open_file(volume, folder, access, &segment, err));
-    PF_GOTO(status, done, read_opening_bytes(&segment, &bytes, &size, err));
-    PF_GOTO(status, done, take_opening(&segment, bytes, size, opening, err));
+    if (check != 0)
+        PF_GOTO(status, done, st_segment_read_manifest(&segment, opening, check, &vouched, err));
+    if (!vouched) {
+        PF_GOTO(status, done, read_opening_bytes(&segment, &bytes, &size, err));
+        PF_GOTO(status, done, take_opening(&segment, bytes, size, opening, err));
+    }
     PF_GOTO(status, done, st_segment_follow(&segment, err));
     segment.witness = NULL;
     *ret_segment = segment;

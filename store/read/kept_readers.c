@@ -1,22 +1,26 @@
 /*
- * Table readers that outlive their snapshot (reader.h): the handle keeps the last reader of a few tables, with the runs
+ * Table readers that outlive their snapshot (reader.h): the handle keeps the last reader of each table, with the runs
  * that it has opened and the rows of records that it has hashed, for the next snapshot that reads the table.
  *
  * Fragments and runs never change, and edits of a generation neither. So a reader whose list was folded from the same
  * pages, and whose edits lead those of the entry now, is brought up to date by the edits behind them where these only
- * add; else the list is read anew, and what stands in both keeps what was opened. An answer is the same with none.
+ * add and delete; else the list is read anew, and what stands in both keeps what was opened. An answer is the same with
+ * none.
  *
- * What is kept is bounded: fragments of their own file are closed (they may be unpacked in memory), and a reader of
- * very many fragments, or of many hashed rows, is not kept. A kept run stays mapped when collection removes its file.
+ * What is kept is bounded: fragments that are unpacked in memory are closed, as are those beyond MAPPED_MAX, and a
+ * reader of very many fragments, or of many hashed rows, is not kept. A kept run or fragment stays mapped when
+ * collection removes its file.
  */
 #include "store/read/reader.h"
+#include "store/state/page.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define READERS       4u    /* tables of a handle, by their number */
+#define READERS       32u   /* tables of a handle, by their number */
 #define FRAGMENTS_MAX 1024u /* of a kept reader */
 #define ENTRIES_MAX   65536u
-#define WINDOW        256u /* how far off a fragment is sought in the other list */
+#define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that it keeps open */
+#define WINDOW        256u                  /* how far off a fragment is sought in the other list */
 
 typedef struct kept_reader {
     st_table_reader *reader; /* NULL: none; its schema is nobody's any more */
@@ -69,10 +73,16 @@ static bool is_small(const st_table_reader *reader)
 
 static void strip(st_table_reader *reader)
 {
+    uint64_t mapped = 0;
     st_table_reader_free_initials(reader);
-    for (uint32_t i = 0; i < reader->list.count; i++) {
-        if (reader->list.fragments[i].fragment.attached)
+    for (uint32_t i = reader->list.count; i-- > 0;) {
+        const st_fragment_info *info = &reader->list.fragments[i].fragment;
+        if (!reader->opened[i].fragment || info->attached)
             continue;
+        if (!st_fragment_has_unpacked(reader->opened[i].fragment) && info->bytes <= MAPPED_MAX - mapped) {
+            mapped += info->bytes;
+            continue;
+        }
         st_fragment_close(reader->opened[i].fragment);
         reader->opened[i].fragment = NULL;
     }
@@ -113,49 +123,57 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
 
 static bool same_pages(const kept_reader *kept, const st_table_entry *entry)
 {
-    if (kept->page_count != entry->page_count)
-        return false;
-    for (uint32_t i = 0; i < kept->page_count; i++)
-        if (!pf_sha256_equal(&kept->pages[i].digest, &entry->pages[i].digest) ||
-            strcmp(kept->pages[i].file, entry->pages[i].file) != 0)
-            return false;
-    return true;
+    return kept->page_count == entry->page_count && st_list_refs_equal(kept->pages, entry->pages, kept->page_count);
 }
 
 static bool leads(const kept_reader *kept, const st_table_entry *entry)
 {
-    if (kept->edit_count > entry->edit_count)
-        return false;
-    for (uint32_t i = 0; i < kept->edit_count; i++) {
-        const st_edit_place *a = &kept->edits[i], *b = &entry->edits[i];
-        if (a->incarnation != b->incarnation || a->generation != b->generation || a->index != b->index ||
-            a->at != b->at)
-            return false;
-    }
-    return true;
+    return kept->edit_count <= entry->edit_count && st_edit_places_equal(kept->edits, entry->edits, kept->edit_count);
 }
 
-/* Brings the kept reader's list up to the entry. False: it cannot be, and may have been changed. */
+typedef struct extension {
+    st_table_reader *reader;
+    uint32_t covered; /* fragments of its list that have a place in `opened` */
+} extension;
+
+static sluice_status cover(extension *at, sluice_error *err)
+{
+    st_table_reader *reader = at->reader;
+    if (reader->list.count == at->covered)
+        return SLUICE_OK;
+    st_opened *opened = realloc(reader->opened, reader->list.room * sizeof(*opened));
+    if (!opened)
+        return pf_fail_memory(err);
+    memset(opened + at->covered, 0, (size_t)(reader->list.count - at->covered) * sizeof(*opened));
+    reader->opened = opened;
+    at->covered = reader->list.count;
+    return SLUICE_OK;
+}
+
+static sluice_status find_living(void *context, uint64_t row, bool *ret_found, uint32_t *ret_fragment,
+                                 uint64_t *ret_position, sluice_error *err)
+{
+    extension *at = context;
+    PF_TRY(cover(at, err));
+    PF_TRY(st_reader_find_row(at->reader, row, ret_found, ret_fragment, ret_position, err));
+    *ret_found = *ret_found && !st_table_reader_row_is_dead(at->reader, *ret_fragment, *ret_position);
+    return SLUICE_OK;
+}
+
+/* Brings the kept reader's list up to the entry. False: it cannot be, and may have been changed. What fails here fails
+ * again, with its error, when the list is read anew. */
 static bool extend(st_graph *graph, kept_reader *kept, const st_table_entry *entry)
 {
-    st_table_reader *reader = kept->reader;
-    uint32_t before = reader->list.count;
+    extension at = {kept->reader, kept->reader->list.count};
     bool extended = false;
     if (!same_pages(kept, entry) || !leads(kept, entry))
         return false;
     if (st_table_extend(graph, entry->id, entry->edits + kept->edit_count, entry->edit_count - kept->edit_count,
-                        &reader->list, &extended, NULL) != SLUICE_OK)
-        extended = false;
-    if (reader->list.count == before)
+                        find_living, &at, &at.reader->list, &extended, NULL) == SLUICE_OK &&
+        cover(&at, NULL) == SLUICE_OK)
         return extended;
-    st_opened *opened = realloc(reader->opened, ((size_t)reader->list.count + 1) * sizeof(*opened));
-    if (!opened) { /* nothing is opened in what was added */
-        st_table_list_cut(&reader->list, before);
-        return false;
-    }
-    memset(opened + before, 0, ((size_t)reader->list.count + 1 - before) * sizeof(*opened));
-    reader->opened = opened;
-    return extended;
+    st_table_list_cut(&at.reader->list, at.covered); /* nothing is opened in the others */
+    return false;
 }
 
 st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_type_def *type)

@@ -11,8 +11,10 @@
 struct st_snapshot {
     st_graph *graph;
     st_view *view;
-    bool recast;   /* `view` is a shallow copy of another snapshot's, under a schema of somebody else's */
-    pf_file *pins; /* holds the shared lock on the generation's byte; NULL: not pinned */
+    bool recast;     /* `view` is a shallow copy of another snapshot's, under a schema of somebody else's */
+    pf_file *pins;   /* holds the shared lock on the generation's byte; NULL: not pinned */
+    st_reach pinned; /* that byte: of the generation itself, or for a base of one shortly before it */
+    bool base;       /* of a write */
     struct st_table_reader **readers;
     uint32_t reader_count;
 };

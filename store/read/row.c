@@ -3,6 +3,7 @@
  */
 #include "platform/check.h"
 #include "store/read/reader.h"
+#include "store/state/list.h"
 
 static sluice_status id_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, st_column *ret_column,
                                sluice_error *err)
@@ -33,35 +34,18 @@ sluice_status st_reader_row_id(st_table_reader *reader, uint32_t fragment, uint6
     return SLUICE_OK;
 }
 
-/* In a column of ascending ids: where `row` is, or the number of rows. */
-static uint64_t find_in_column(const st_column *ids, uint64_t row)
-{
-    const uint64_t *values = ids->values;
-    uint64_t low = 0, high = ids->length;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        if (values[middle] < row)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < ids->length && values[low] == row ? low : ids->length;
-}
-
 static sluice_status find_explicit(st_table_reader *reader, uint32_t i, uint64_t row, bool *ret_found,
                                    uint64_t *ret_position, sluice_error *err)
 {
+    const st_edit_add *add = &reader->list.fragments[i];
     st_fragment *fragment = NULL;
-    uint64_t first = 0;
+    uint64_t count = 0;
+
+    if (add->high > 0 && (row < add->low || row > add->high))
+        return SLUICE_OK;
     PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
-    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && !*ret_found; batch++) {
-        st_column ids;
-        PF_TRY(id_column(reader, fragment, batch, &ids, err));
-        uint64_t at = find_in_column(&ids, row);
-        *ret_found = at < ids.length;
-        *ret_position = first + at;
-        first += ids.length;
-    }
+    PF_TRY(st_row_ids_find(fragment, &row, 1, ret_position, &count, err));
+    *ret_found = count > 0;
     return SLUICE_OK;
 }
 

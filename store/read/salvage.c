@@ -195,8 +195,8 @@ static sluice_status drop_seen(taking *take, st_item *item, sluice_error *err)
         take->blind++;
         return SLUICE_OK;
     }
-    PF_TRY(st_row_ids_positions(st_graph_volume(take->salvage->graph), take->list->table, item, take->seen, &positions,
-                                &count, err));
+    PF_TRY(st_row_ids_positions(st_graph_volume(take->salvage->graph), NULL, take->list->table, item, take->seen,
+                                &positions, &count, err));
     uint64_t *all = calloc(item->dead_count + count + 1, sizeof(*all));
     if (!all) {
         free(positions);

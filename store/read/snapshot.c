@@ -15,7 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PIN_TRIES 64u
+#define PIN_TRIES  64u
+#define PIN_BEHIND 16u /* generations that the pin of a base may stand before it */
 
 static sluice_status hand_on(const sluice_error *from, sluice_error *err)
 {
@@ -62,12 +63,12 @@ static sluice_status open_pins(st_snapshot *snapshot, sluice_error *err)
 {
     char folder[64], path[96];
     kept_pins *kept = pins_of(snapshot->graph);
-    if (kept && kept->file && kept->incarnation == snapshot->view->incarnation) {
+    if (kept && kept->file && kept->incarnation == snapshot->pinned.incarnation) {
         snapshot->pins = kept->file;
         kept->file = NULL;
         return SLUICE_OK;
     }
-    st_branch_folder(snapshot->view->incarnation, folder);
+    st_branch_folder(snapshot->pinned.incarnation, folder);
     (void)snprintf(path, sizeof(path), "%s/pins", folder);
     return pf_open(st_graph_volume(snapshot->graph), path, PF_READ, &snapshot->pins, err);
 }
@@ -75,17 +76,19 @@ static sluice_status open_pins(st_snapshot *snapshot, sluice_error *err)
 static void close_pins(st_snapshot *snapshot)
 {
     kept_pins *kept = pins_of(snapshot->graph);
-    if (kept && !kept->file && pf_unlock(snapshot->pins, snapshot->view->generation, 1, NULL) == SLUICE_OK)
-        *kept = (kept_pins){snapshot->pins, snapshot->view->incarnation};
+    if (kept && !kept->file && pf_unlock(snapshot->pins, snapshot->pinned.generation, 1, NULL) == SLUICE_OK)
+        *kept = (kept_pins){snapshot->pins, snapshot->pinned.incarnation};
     else
         (void)pf_close(snapshot->pins, NULL); /* the kernel lets go of the lock */
     snapshot->pins = NULL;
 }
 
 /* *ret_late: collection has the generation. */
-static sluice_status pin(st_snapshot *snapshot, bool *ret_late, sluice_error *err)
+static sluice_status pin(st_snapshot *snapshot, uint64_t incarnation, uint64_t generation, bool *ret_late,
+                         sluice_error *err)
 {
     sluice_error probe = {0};
+    snapshot->pinned = (st_reach){.incarnation = incarnation, .generation = generation};
     *ret_late = false;
     if (pins_are_off())
         return SLUICE_OK;
@@ -94,7 +97,7 @@ static sluice_status pin(st_snapshot *snapshot, bool *ret_late, sluice_error *er
         return SLUICE_OK;
     if (status != SLUICE_OK)
         return hand_on(&probe, err);
-    status = pf_lock(snapshot->pins, snapshot->view->generation, 1, PF_LOCK_SHARED, PF_AT_ONCE, &probe);
+    status = pf_lock(snapshot->pins, snapshot->pinned.generation, 1, PF_LOCK_SHARED, PF_AT_ONCE, &probe);
     if (status == SLUICE_OK)
         return SLUICE_OK;
     (void)pf_close(snapshot->pins, NULL);
@@ -130,6 +133,22 @@ static void unpin(st_snapshot *snapshot)
     snapshot->view = NULL;
 }
 
+/* A pin keeps everything from its generation on. So the end that the handle knows is pinned first, and whatever one
+ * look then finds at the end is safe: collection lets go of that only behind this look, and sees the pin after it. */
+static sluice_status open_pinned_first(st_snapshot *snapshot, st_log *log, bool *ret_done, sluice_error *err)
+{
+    bool late = false;
+
+    PF_TRY(PF_FAILPOINT(READ_BEFORE_PIN, err));
+    PF_TRY(pin(snapshot, st_log_incarnation(log), st_log_end(log).number, &late, err));
+    PF_TRY(st_log_refresh(log, err));
+    *ret_done = !late && st_log_end(log).number - snapshot->pinned.generation <= PIN_BEHIND;
+    if (*ret_done)
+        return st_view_load(snapshot->graph, log, false, &snapshot->view, err);
+    unpin(snapshot);
+    return SLUICE_OK;
+}
+
 static sluice_status open_in(st_snapshot *snapshot, uint64_t incarnation, const char *at, bool *ret_done,
                              sluice_error *err)
 {
@@ -138,7 +157,9 @@ static sluice_status open_in(st_snapshot *snapshot, uint64_t incarnation, const 
     uint32_t index = 0;
     bool late = false;
     PF_TRY(st_graph_log(snapshot->graph, incarnation, &log, err));
-    PF_TRY(st_log_refresh(log, err));
+    PF_TRY(snapshot->base ? open_pinned_first(snapshot, log, ret_done, err) : st_log_refresh(log, err));
+    if (*ret_done)
+        return SLUICE_OK;
     if (at) {
         PF_TRY(st_place_find(snapshot->graph, &log, at, &generation, &index, err));
         PF_TRY(st_view_load_at(snapshot->graph, log, generation, index, &snapshot->view, err));
@@ -146,7 +167,7 @@ static sluice_status open_in(st_snapshot *snapshot, uint64_t incarnation, const 
         PF_TRY(st_view_load(snapshot->graph, log, false, &snapshot->view, err));
     }
     PF_TRY(PF_FAILPOINT(READ_BEFORE_PIN, err));
-    PF_TRY(pin(snapshot, &late, err));
+    PF_TRY(pin(snapshot, snapshot->view->incarnation, snapshot->view->generation, &late, err));
     if (late)
         return SLUICE_OK;
     return still_there(snapshot, ret_done, err);
@@ -171,8 +192,8 @@ static sluice_status open_once(st_snapshot *snapshot, const char *branch, const 
     return status == SLUICE_OK ? SLUICE_OK : hand_on(&opening, err);
 }
 
-sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *at, st_snapshot **ret_snapshot,
-                               sluice_error *err)
+static sluice_status open_snapshot(st_graph *graph, const char *branch, const char *at, bool base,
+                                   st_snapshot **ret_snapshot, sluice_error *err)
 {
     st_snapshot *snapshot = calloc(1, sizeof(*snapshot));
     pf_deadline deadline = pf_deadline_in_ms(10000);
@@ -181,6 +202,7 @@ sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *
     if (!snapshot)
         return pf_fail_memory(err);
     snapshot->graph = graph;
+    snapshot->base = base;
     for (unsigned attempt = 0; attempt < PIN_TRIES && status == SLUICE_OK && !done; attempt++) {
         if (attempt > 0)
             pf_backoff(attempt, deadline);
@@ -195,6 +217,17 @@ sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *
     }
     *ret_snapshot = snapshot;
     return SLUICE_OK;
+}
+
+sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *at, st_snapshot **ret_snapshot,
+                               sluice_error *err)
+{
+    return open_snapshot(graph, branch, at, false, ret_snapshot, err);
+}
+
+sluice_status st_snapshot_open_base(st_graph *graph, const char *branch, st_snapshot **ret_snapshot, sluice_error *err)
+{
+    return open_snapshot(graph, branch, NULL, true, ret_snapshot, err);
 }
 
 sluice_status st_snapshot_recast(st_snapshot *from, st_schema *schema, st_snapshot **ret_snapshot, sluice_error *err)
@@ -226,7 +259,7 @@ sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st
     PF_GOTO(status, done, st_graph_log(graph, place->incarnation, &log, err));
     PF_GOTO(status, done, st_log_refresh(log, err));
     PF_GOTO(status, done, st_view_load_at(graph, log, place->generation, place->index, &snapshot->view, err));
-    PF_GOTO(status, done, pin(snapshot, &late, err));
+    PF_GOTO(status, done, pin(snapshot, snapshot->view->incarnation, snapshot->view->generation, &late, err));
     if (!late)
         PF_GOTO(status, done, still_there(snapshot, &there, err));
     if (!there)

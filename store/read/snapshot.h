@@ -24,6 +24,9 @@ bool st_place_is_plain(const char *text);
 /* Pins branch `branch` (NULL: main) at the place `at` (NULL: its head). */
 sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *at, st_snapshot **ret_snapshot,
                                sluice_error *err);
+/* The head, as the base of a write: with one look at the log instead of two, for which it may keep a few generations
+ * before its own from collection, too. */
+sluice_status st_snapshot_open_base(st_graph *graph, const char *branch, st_snapshot **ret_snapshot, sluice_error *err);
 /* Pins a commit by its place, also of a branch that has no name any more. NOT_FOUND: collected. */
 sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st_snapshot **ret_snapshot,
                                       sluice_error *err);

@@ -55,8 +55,7 @@ static sluice_status stage_attached(st_graph *graph, uint64_t table, const char 
     sluice_status closed = pf_close(file, status == SLUICE_OK ? err : NULL);
     PF_TRY(status);
     PF_TRY(closed);
-    free(fragment->content);
-    fragment->content = NULL;
+    st_fragment_drop_content(fragment);
     fragment->attached = false;
     return SLUICE_OK;
 }

@@ -136,6 +136,7 @@ sluice_status st_entries_apply(st_entries *entries, const st_schema *schema, con
     if (edit->replace) /* what was listed before matters no more */
         entry->page_count = entry->edit_count = 0;
     entry->edits[entry->edit_count++] = *place;
+    entry->spans = entry->edit_count >= ST_SPANS_FROM;
     *ret_changed = at;
     return SLUICE_OK;
 }

@@ -100,30 +100,59 @@ static void free_parts(st_edit_record *read)
 
 void st_record_forget(st_edit_record *read)
 {
-    free_parts(read);
+    if (read->within) {
+        st_shared_bytes_release(read->within);
+    } else {
+        free_parts(read);
+        st_generation_free(&read->generation);
+    }
     st_record_free(&read->record);
-    st_generation_free(&read->generation);
     st_attachments_free(&read->attachments);
     *read = (st_edit_record){0};
 }
 
+typedef struct kept_records {
+    st_edit_record records[KEPT_RECORDS + 1]; /* the last one: what was built and is not published */
+    uint64_t witnessed;
+} kept_records;
+
 static void release_kept(void *data)
 {
-    st_edit_record *kept = data;
+    kept_records *kept = data;
     for (uint32_t i = 0; i <= KEPT_RECORDS; i++)
-        st_record_forget(&kept[i]);
+        st_record_forget(&kept->records[i]);
     free(kept);
 }
 
-/* All that the handle keeps, and behind them what was built and is not published. */
+/* NULL without memory. */
 static st_edit_record *kept_of(st_graph *graph)
 {
     st_kept *all = st_graph_kept(graph, ST_KEPT_RECORDS);
     if (!all->data) {
-        all->data = calloc(KEPT_RECORDS + 1, sizeof(st_edit_record));
+        all->data = calloc(1, sizeof(kept_records));
         all->release = release_kept;
     }
-    return all->data;
+    return all->data ? ((kept_records *)all->data)->records : NULL;
+}
+
+uint64_t st_records_witnessed(st_graph *graph)
+{
+    const kept_records *kept = st_graph_kept(graph, ST_KEPT_RECORDS)->data;
+    return kept ? kept->witnessed : 0;
+}
+
+/* Takes over a generation that the handle has published or heard of, after kept_of. */
+static void witness(st_graph *graph, st_edit_record *read)
+{
+    kept_records *kept = st_graph_kept(graph, ST_KEPT_RECORDS)->data;
+    st_edit_record *place = &kept->records[(read->incarnation + read->number) % KEPT_RECORDS];
+    st_record_forget(place);
+    *place = *read;
+    *read = (st_edit_record){0};
+    place->record.kind = ST_RECORD_GENERATION;
+    place->record.number = place->number;
+    kept->witnessed++;
+    st_receipts_note(graph, &place->generation, &place->record.own);
 }
 
 /* Where the handle keeps a generation, if it is small. */
@@ -186,7 +215,6 @@ static void wire_parts(st_wire *wire, const st_generation *generation, st_commit
         ST_WIRE_ARRAY(wire, parts[i].edits, count);
         for (uint32_t at = 0; at < count; at++)
             st_wire_edit(wire, &parts[i].edits[at]);
-        st_wire_value(wire, &parts[i].changes, sizeof(parts[i].changes));
         st_wire_changes(wire, &parts[i].changes);
         parts[i].has_changes = true;
         if (!wire->into)
@@ -209,7 +237,7 @@ static sluice_status parts_of(st_delta *const *deltas, uint32_t count, st_commit
     return SLUICE_OK;
 }
 
-static sluice_status write_parts(const st_generation *generation, st_delta *const *deltas, pf_buffer *bytes,
+static sluice_status write_built(const st_generation *generation, st_delta *const *deltas, pf_buffer *bytes,
                                  sluice_error *err)
 {
     st_wire to = st_wire_writer(bytes);
@@ -218,7 +246,7 @@ static sluice_status write_parts(const st_generation *generation, st_delta *cons
         return pf_fail_memory(err);
     sluice_status status = parts_of(deltas, generation->commit_count, parts, err);
     if (status == SLUICE_OK) {
-        wire_parts(&to, generation, parts);
+        st_record_wire(&to, &(st_edit_record){.generation = *generation, .parts = parts});
         status = st_wire_end(&to, err);
     }
     for (uint32_t i = 0; i < generation->commit_count; i++)
@@ -227,32 +255,21 @@ static sluice_status write_parts(const st_generation *generation, st_delta *cons
     return status;
 }
 
-void st_record_built(st_graph *graph, st_generation *generation, st_delta *const *deltas)
+void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas)
 {
     st_edit_record *all = kept_of(graph);
-    pf_buffer parts = {0};
     if (!all)
         return;
     st_edit_record *built = &all[KEPT_RECORDS];
     st_record_forget(built);
-    if (write_parts(generation, deltas, &parts, NULL) != SLUICE_OK || parts.length > KEPT_BYTES) {
-        pf_buffer_free(&parts);
-        return;
+    st_shared_bytes *shared = st_shared_bytes_new();
+    if (shared && write_built(generation, deltas, &shared->bytes, NULL) == SLUICE_OK &&
+        shared->bytes.length <= KEPT_BYTES) {
+        st_wire from = st_wire_reader_in_place(shared);
+        st_record_wire(&from, built);
+        PF_ALWAYS(from.status == SLUICE_OK);
     }
-    st_wire from = st_wire_reader(parts.data, parts.length);
-    built->generation = *generation;
-    *generation = (st_generation){0};
-    built->parts = calloc((size_t)built->generation.commit_count + 1, sizeof(*built->parts));
-    if (built->parts)
-        wire_parts(&from, &built->generation, built->parts);
-    if (built->parts && st_wire_end(&from, NULL) == SLUICE_OK) {
-        built->record.kind = ST_RECORD_GENERATION;
-        built->record.number = built->number = built->generation.number;
-        built->incarnation = built->generation.incarnation;
-    } else {
-        st_record_forget(built);
-    }
-    pf_buffer_free(&parts);
+    st_shared_bytes_release(shared);
 }
 
 /* The built one, if it is this. */
@@ -273,13 +290,8 @@ st_edit_record *st_record_encoded(st_graph *graph, uint64_t incarnation, uint64_
 void st_record_published(st_graph *graph, uint64_t incarnation, uint64_t number)
 {
     st_edit_record *all = kept_of(graph), *built = find_built(graph, incarnation, number);
-    if (built) {
-        st_edit_record *place = &all[(incarnation + number) % KEPT_RECORDS];
-        st_record_forget(place);
-        *place = *built;
-        *built = (st_edit_record){0};
-        st_receipts_note(graph, &place->generation, &place->record.own);
-    }
+    if (built)
+        witness(graph, built);
     if (all)
         st_record_forget(&all[KEPT_RECORDS]);
 }
@@ -291,27 +303,20 @@ void st_record_wire(st_wire *wire, st_edit_record *record)
     st_wire_generation(wire, generation);
     record->incarnation = generation->incarnation;
     record->number = generation->number;
-    if (!wire->into)
-        record->parts = calloc((size_t)generation->commit_count + 1, sizeof(*record->parts));
-    if (record->parts)
-        wire_parts(wire, generation, record->parts);
-    else
-        wire->status = SLUICE_RESOURCE_LIMIT;
+    if (!wire->into) {
+        record->within = wire->in_place;
+        record->within->owners++;
+    }
+    ST_WIRE_ARRAY(wire, record->parts, generation->commit_count);
+    wire_parts(wire, generation, record->parts);
 }
 
 bool st_record_keep(st_graph *graph, st_edit_record *read, const pf_sha256 *digest)
 {
-    st_edit_record *all = kept_of(graph);
-    if (!all)
+    if (!kept_of(graph))
         return false;
-    st_edit_record *place = &all[(read->incarnation + read->number) % KEPT_RECORDS];
-    st_record_forget(place);
-    *place = *read;
-    place->record.kind = ST_RECORD_GENERATION;
-    place->record.number = read->number;
-    place->record.own = *digest;
-    *read = (st_edit_record){0};
-    st_receipts_note(graph, &place->generation, digest);
+    read->record.own = *digest;
+    witness(graph, read);
     return true;
 }
 

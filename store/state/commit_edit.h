@@ -21,7 +21,8 @@ typedef struct st_edit_record {   /* a generation, as read and decoded */
     st_record record;             /* empty, when it was not read: what it holds is decoded then */
     st_generation generation;
     st_attachments attachments;
-    st_commit_parts *parts; /* per commit, as far as decoded; NULL: nothing is */
+    st_commit_parts *parts;  /* per commit, as far as decoded; NULL: nothing is */
+    st_shared_bytes *within; /* not NULL: generation and parts lie in these */
 } st_edit_record;
 
 typedef struct st_edit_reader {
@@ -39,16 +40,18 @@ sluice_status st_edit_reader_lend(st_edit_reader *reader, const st_edit_place *p
 void st_edit_reader_close(st_edit_reader *reader);
 
 /* A generation that was built of these deltas for the end of a log: kept as if read, once it is published, when it is
- * small. Takes over its commits. */
-void st_record_built(st_graph *graph, st_generation *generation, st_delta *const *deltas);
+ * small. */
+void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas);
 /* The one that was built last, whose record has this digest; NULL: it is not kept. */
 st_edit_record *st_record_encoded(st_graph *graph, uint64_t incarnation, uint64_t number, const pf_sha256 *digest);
 /* It stands in its log now (number 0: it does not). */
 void st_record_published(st_graph *graph, uint64_t incarnation, uint64_t number);
-/* A record of which all is decoded: generation and parts, written or read. */
+/* A record of which all is decoded: generation and parts, written, or read in place. */
 void st_record_wire(st_wire *wire, st_edit_record *record);
 /* Keeps one that was read so, whose record has this digest; takes it over. False: without memory. */
 bool st_record_keep(st_graph *graph, st_edit_record *read, const pf_sha256 *digest);
+/* How many generations the handle has kept as it published them, or from news. */
+uint64_t st_records_witnessed(st_graph *graph);
 /* What is kept of the generation that stands under this number in the log; NULL: nothing. Good until the next one is
  * read. */
 const st_generation *st_record_kept(st_graph *graph, st_log *log, uint64_t number);

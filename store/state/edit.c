@@ -21,19 +21,23 @@ static sluice_status damaged(const char *what, sluice_error *err)
 void st_add_free(st_edit_add *add)
 {
     free(add->runs);
-    free(add->fragment.content);
+    st_fragment_drop_content(&add->fragment);
     add->runs = NULL;
     add->run_count = 0;
-    add->fragment.content = NULL;
 }
 
 sluice_status st_add_copy(const st_edit_add *from, st_edit_add *ret_to, sluice_error *err)
 {
-    size_t bytes = from->fragment.content ? (size_t)from->fragment.bytes : 0;
+    bool shared = from->fragment.content && from->fragment.within;
+    size_t bytes = from->fragment.content && !shared ? (size_t)from->fragment.bytes : 0;
+
     *ret_to = *from;
-    ret_to->runs = calloc(from->run_count ? from->run_count : 1, sizeof(*from->runs));
-    ret_to->fragment.content = bytes > 0 ? malloc(bytes) : NULL;
-    if (!ret_to->runs || (bytes > 0 && !ret_to->fragment.content)) {
+    ret_to->runs = from->run_count > 0 ? calloc(from->run_count, sizeof(*from->runs)) : NULL;
+    if (shared)
+        from->fragment.within->owners++;
+    else
+        ret_to->fragment.content = bytes > 0 ? malloc(bytes) : NULL;
+    if ((from->run_count > 0 && !ret_to->runs) || (bytes > 0 && !ret_to->fragment.content)) {
         st_add_free(ret_to);
         return pf_fail_memory(err);
     }

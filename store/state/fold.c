@@ -4,6 +4,7 @@
  */
 #include "store/state/fold.h"
 #include "platform/check.h"
+#include "store/state/commit_edit.h"
 #include "store/state/page.h"
 #include <stdlib.h>
 #include <string.h>
@@ -91,28 +92,42 @@ static uint32_t count_generations(const st_table_entry *entry)
     return count;
 }
 
-static bool is_due(const st_view *view, const st_delta *delta, uint32_t i)
+typedef struct fold_bounds {
+    uint32_t generations, edits, must;
+} fold_bounds;
+
+static fold_bounds bounds_of(st_graph *graph)
+{
+    if (st_records_witnessed(graph) >= ST_STREAM)
+        return (fold_bounds){ST_STREAM_FOLD_AT, ST_STREAM_FOLD_EDITS, ST_STREAM_FOLD_MUST};
+    return (fold_bounds){ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
+}
+
+static bool is_due(fold_bounds bounds, const st_view *view, const st_delta *delta, uint32_t i)
 {
     const st_table_entry *entry = st_view_table(view, delta->edits[i].edit.table);
     for (uint32_t k = 0; k < delta->fold_count && entry; k++)
         if (delta->folds[k].table == entry->id)
             return false;
     return entry && !delta->edits[i].edit.replace &&
-           (entry->edit_count >= ST_FOLD_EDITS || count_generations(entry) >= ST_FOLD_AT);
+           (entry->edit_count >= bounds.edits || count_generations(entry) >= bounds.generations);
 }
 
 /* Whoever has the folder folds, and beyond a bound everybody does. */
-static bool may_fold(const st_view *view, uint64_t table, st_may_merge_fn *may_merge, void *context, bool *ret_mine)
+static bool may_fold(fold_bounds bounds, const st_view *view, uint64_t table, st_may_merge_fn *may_merge, void *context,
+                     bool *ret_mine)
 {
     *ret_mine = may_merge && may_merge(context, table);
-    return !may_merge || *ret_mine || st_view_table(view, table)->edit_count >= ST_FOLD_MUST;
+    return !may_merge || *ret_mine || st_view_table(view, table)->edit_count >= bounds.must;
 }
 
-bool st_delta_wants_folds(const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge, void *context)
+bool st_delta_wants_folds(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
+                          void *context)
 {
     bool mine;
     for (uint32_t i = 0; i < delta->edit_count; i++)
-        if (is_due(view, delta, i) && may_fold(view, delta->edits[i].edit.table, may_merge, context, &mine))
+        if (is_due(bounds_of(graph), view, delta, i) &&
+            may_fold(bounds_of(graph), view, delta->edits[i].edit.table, may_merge, context, &mine))
             return true;
     return false;
 }
@@ -123,7 +138,8 @@ sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta 
     for (uint32_t i = 0; i < delta->edit_count; i++) {
         uint64_t table = delta->edits[i].edit.table;
         bool mine;
-        if (!is_due(view, delta, i) || !may_fold(view, table, may_merge, context, &mine))
+        if (!is_due(bounds_of(graph), view, delta, i) ||
+            !may_fold(bounds_of(graph), view, table, may_merge, context, &mine))
             continue;
         st_fold *folds = realloc(delta->folds, ((size_t)delta->fold_count + 1) * sizeof(*folds));
         if (!folds)

@@ -350,6 +350,13 @@ static void take_out(fold_rows *fold)
             leaf->changed = true;
         }
     }
+    /* Pages that were made for what is gone again go too: the new fragment joins the page before them. */
+    for (; root->count > 0; root->count--) {
+        st_list_node *last = &root->children[root->count - 1];
+        if (!last->loaded || last->count > 0)
+            break;
+        st_list_node_free(last);
+    }
 }
 
 /* The new fragment's item; the list has copies of what the fold keeps. */

@@ -160,7 +160,8 @@ sluice_status st_item_delete(const st_list *list, st_item *item, const st_row_se
 {
     uint64_t *positions = NULL, count = 0;
     *ret_changed = false;
-    PF_TRY(st_row_ids_positions(st_graph_volume(list->graph), list->table, item, rows, &positions, &count, err));
+    PF_TRY(st_row_ids_positions(st_graph_volume(list->graph), list->open, list->table, item, rows, &positions, &count,
+                                err));
     sluice_status status = count > 0 ? add_dead(list, item, positions, count, ret_changed, err) : SLUICE_OK;
     free(positions);
     return status;

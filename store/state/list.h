@@ -33,8 +33,19 @@ typedef struct st_list_node {
     uint32_t count, capacity;      /* of children or items */
 } st_list_node;
 
+/* Fragments whose row ids were searched: edit after edit deletes from the same few, which are opened and checked once.
+ */
+#define ST_OPEN_IDS 32u
+typedef struct st_open_ids {
+    pf_sha256 footers[ST_OPEN_IDS];
+    st_fragment *fragments[ST_OPEN_IDS];
+    uint32_t count;
+} st_open_ids;
+void st_open_ids_close(st_open_ids *open);
+
 typedef struct st_list {
     st_graph *graph;
+    st_open_ids *open; /* while several edits are applied; else NULL */
     uint64_t table;
     st_list_node root; /* its children are the roots; its level is one above any page */
 } st_list;
@@ -81,9 +92,14 @@ sluice_status st_list_file_write(pf_volume *volume, uint64_t table, const char *
 /* Least and greatest row id of a fragment; with a column _row_id they are read from it. */
 sluice_status st_row_ids_bounds(pf_volume *volume, uint64_t table, const st_edit_add *add, uint64_t *ret_low,
                                 uint64_t *ret_high, sluice_error *err);
-/* The positions in the fragment of those of `rows` that it holds, ascending; NULL when none. */
-sluice_status st_row_ids_positions(pf_volume *volume, uint64_t table, const st_item *item, const st_row_set *rows,
-                                   uint64_t **ret_positions, uint64_t *ret_count, sluice_error *err);
+/* The positions in the fragment of those of `rows` that it holds, ascending; NULL when none. `open` may be NULL. */
+sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_t table, const st_item *item,
+                                   const st_row_set *rows, uint64_t **ret_positions, uint64_t *ret_count,
+                                   sluice_error *err);
+/* The same for ids (ascending, at least one) in an open fragment with a column _row_id; `positions` has room for all.
+ */
+sluice_status st_row_ids_find(st_fragment *fragment, const uint64_t *wanted, uint64_t wanted_count, uint64_t *positions,
+                              uint64_t *ret_count, sluice_error *err);
 /* Adds the row ids of positions to a set. */
 sluice_status st_row_ids_of(pf_volume *volume, uint64_t table, const st_item *item, const uint64_t *positions,
                             uint64_t count, st_row_set *rows, sluice_error *err);

@@ -42,7 +42,10 @@ static sluice_status apply_published(st_list *list, const st_bound_edit *bound, 
 sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, uint32_t count, sluice_error *err)
 {
     st_edit_reader reader = {.graph = list->graph};
+    st_open_ids open = {0};
     sluice_status status = SLUICE_OK;
+
+    list->open = &open;
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         st_bound_edit bound = {0};
         bool lent = false;
@@ -52,6 +55,8 @@ sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, u
         if (!lent)
             st_edit_free(&bound.edit);
     }
+    list->open = NULL;
+    st_open_ids_close(&open);
     st_edit_reader_close(&reader);
     return status;
 }
@@ -77,6 +82,8 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     flattening *flat = context;
     st_table_list *into = flat->into;
     PF_TRY(st_item_load_dead(flat->list, item, err));
+    item->add.low = item->low;
+    item->add.high = item->high;
     into->fragments[into->count] = item->add;
     into->dead[into->count] = item->dead_count > 0 ? item->dead : NULL;
     into->dead_count[into->count] = item->dead_count;
@@ -107,9 +114,13 @@ static sluice_status flatten(st_list *list, st_table_list *ret_list, sluice_erro
 
 /* ---- extending a list ---- */
 
+#define DELETES_MAX 128u /* of an edit, applied one by one; for more it is cheaper to make the list anew */
+
 static sluice_status make_room(st_table_list *list, uint32_t more, sluice_error *err)
 {
-    size_t room = (size_t)list->count + more + 1;
+    if ((size_t)list->count + more < list->room)
+        return SLUICE_OK;
+    size_t room = 2 * ((size_t)list->count + more + 1);
     st_edit_add *fragments = realloc(list->fragments, room * sizeof(*fragments));
     if (fragments)
         list->fragments = fragments;
@@ -119,12 +130,44 @@ static sluice_status make_room(st_table_list *list, uint32_t more, sluice_error 
     uint64_t *dead_count = realloc(list->dead_count, room * sizeof(*dead_count));
     if (dead_count)
         list->dead_count = dead_count;
-    return fragments && dead && dead_count ? SLUICE_OK : pf_fail_memory(err);
+    if (!fragments || !dead || !dead_count)
+        return pf_fail_memory(err);
+    list->room = room;
+    return SLUICE_OK;
 }
 
-static bool only_adds(const st_edit *edit)
+static bool extends(const st_edit *edit)
 {
-    return !edit->deletes.present && edit->delete_count == 0 && edit->out_count == 0 && !edit->replace;
+    return !edit->deletes.present && edit->delete_count <= DELETES_MAX && edit->out_count == 0 && !edit->replace;
+}
+
+static sluice_status mark_dead(st_table_list *list, uint32_t fragment, uint64_t position, sluice_error *err)
+{
+    uint64_t at = list->dead_count[fragment];
+    uint64_t *dead = realloc(list->dead[fragment], (at + 1) * sizeof(*dead));
+    if (!dead)
+        return pf_fail_memory(err);
+    for (; at > 0 && dead[at - 1] > position; at--)
+        dead[at] = dead[at - 1];
+    dead[at] = position;
+    list->dead[fragment] = dead;
+    list->dead_count[fragment]++;
+    list->fragments[fragment].dead = (st_dead_ref){0}; /* that file is not the set any more */
+    return SLUICE_OK;
+}
+
+static sluice_status delete_listed(const st_edit *edit, st_find_living_fn *find, void *context, st_table_list *list,
+                                   sluice_error *err)
+{
+    for (uint32_t i = 0; i < edit->delete_count; i++) {
+        bool found = false;
+        uint32_t fragment = 0;
+        uint64_t position = 0;
+        PF_TRY(find(context, edit->delete_rows[i], &found, &fragment, &position, err));
+        if (found)
+            PF_TRY(mark_dead(list, fragment, position, err));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status extend_by(st_list *shell, const st_bound_edit *bound, st_table_list *list, sluice_error *err)
@@ -147,7 +190,8 @@ static sluice_status extend_by(st_list *shell, const st_bound_edit *bound, st_ta
 }
 
 sluice_status st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *places, uint32_t count,
-                              st_table_list *list, bool *ret_extended, sluice_error *err)
+                              st_find_living_fn *find, void *context, st_table_list *list, bool *ret_extended,
+                              sluice_error *err)
 {
     st_edit_reader reader = {.graph = graph};
     st_list shell = {.graph = graph, .table = table};
@@ -157,8 +201,10 @@ sluice_status st_table_extend(st_graph *graph, uint64_t table, const st_edit_pla
         st_bound_edit bound = {0};
         bool lent = false;
         status = st_edit_reader_lend(&reader, &places[i], table, &bound, &lent, err);
-        *ret_extended = status == SLUICE_OK && only_adds(&bound.edit);
+        *ret_extended = status == SLUICE_OK && extends(&bound.edit);
         if (*ret_extended)
+            status = delete_listed(&bound.edit, find, context, list, err);
+        if (*ret_extended && status == SLUICE_OK)
             status = extend_by(&shell, &bound, list, err);
         *ret_extended = *ret_extended && status == SLUICE_OK;
         if (!lent)

@@ -56,18 +56,20 @@ bool st_news_take(st_graph *graph, st_log *log, uint64_t number)
     const pf_sha256 *digest = board ? st_log_active_digest(log, number) : NULL;
     uint64_t incarnation = st_log_incarnation(log);
     st_edit_record read = {0};
-    const pf_buffer *news = NULL;
     bool taken = false;
     if (!digest)
         return false;
-    if (board->find(board, incarnation, number, digest, &news)) {
-        st_wire from = st_wire_reader(news->data, news->length);
+    st_shared_bytes *news = st_shared_bytes_new();
+    if (news && board->find(board, incarnation, number, digest, &news->bytes)) {
+        st_wire from = st_wire_reader_in_place(news);
         st_record_wire(&from, &read);
         if (st_wire_end(&from, NULL) == SLUICE_OK && read.incarnation == incarnation && read.number == number)
             taken = st_record_keep(graph, &read, digest);
+        from.in_place = NULL; /* a view owns what it points to */
         if (taken && number == st_log_end(log).number)
             take_view(graph, log, &from, digest);
     }
     st_record_forget(&read);
+    st_shared_bytes_release(news);
     return taken;
 }

@@ -16,9 +16,9 @@ typedef struct st_news_board { /* what ST_KEPT_NEWS keeps begins with this */
     void (*post)(struct st_news_board *board, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
                  const pf_buffer *news);
     void (*acknowledge)(struct st_news_board *board, uint64_t incarnation, uint64_t number, const pf_sha256 *digest);
-    /* False: nothing whole is there. *ret_news is good until the next call. */
+    /* False: nothing whole is there. */
     bool (*find)(struct st_news_board *board, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
-                 const pf_buffer **ret_news);
+                 pf_buffer *news);
 } st_news_board;
 
 /* Of a generation that this handle is about to publish, with the state after it; NULL: it is too large for that. */

@@ -76,8 +76,40 @@ void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs
     st_json_array_end(json);
 }
 
-static void write_entry(st_json *json, const st_table_entry *entry)
+/* A span of edits: the same place in generations that follow each other, or in commits of one generation that do. */
+typedef enum span_kind { SPAN_GENERATIONS, SPAN_COMMITS, SPAN_KINDS } span_kind;
+static const char *const span_names[SPAN_KINDS] = {"gens", "commits"};
+
+static st_edit_place span_member(st_edit_place first, span_kind kind, uint32_t i)
 {
+    if (kind == SPAN_GENERATIONS)
+        first.generation += i;
+    else
+        first.index += i;
+    return first;
+}
+
+/* Says how far the span reaches that begins with the first of these, unless that stands alone; how many it has. */
+static uint32_t write_span(st_json *json, const st_edit_place *places, uint32_t count)
+{
+    span_kind kind = count > 1 && places[1].generation == places[0].generation ? SPAN_COMMITS : SPAN_GENERATIONS;
+    uint32_t length = 1;
+
+    for (; length < count && length < ST_SPAN_MAX; length++) {
+        st_edit_place next = span_member(places[0], kind, length);
+        if (!st_edit_places_equal(&next, &places[length], 1))
+            break;
+    }
+    if (length > 1)
+        st_put_number(json, span_names[kind], length);
+    return length;
+}
+
+/* True: it has a span. */
+static bool write_entry(st_json *json, const st_table_entry *entry)
+{
+    uint32_t items = 0;
+
     st_json_object(json);
     st_put_u64(json, "id", entry->id);
     st_put_text(json, "name", entry->name);
@@ -86,25 +118,27 @@ static void write_entry(st_json *json, const st_table_entry *entry)
     st_list_refs_write(json, "list", entry->pages, entry->page_count);
     st_json_name(json, "edits");
     st_json_array(json);
-    for (uint32_t i = 0; i < entry->edit_count; i++) {
+    for (uint32_t i = 0; i < entry->edit_count; items++) {
         st_json_object(json);
         st_put_u64(json, "inc", entry->edits[i].incarnation);
         st_put_u64(json, "gen", entry->edits[i].generation);
         st_put_number(json, "index", entry->edits[i].index);
         st_put_number(json, "at", entry->edits[i].at);
+        i += entry->spans ? write_span(json, entry->edits + i, entry->edit_count - i) : 1;
         st_json_object_end(json);
     }
     st_json_array_end(json);
     st_put_u64(json, "rows", entry->rows);
     st_put_u64(json, "bytes", entry->bytes);
     st_json_object_end(json);
+    return items < entry->edit_count;
 }
 
-static sluice_status encode_entry(const st_table_entry *entry, pf_buffer *buffer, sluice_error *err)
+static sluice_status encode_entry(const st_table_entry *entry, pf_buffer *buffer, bool *ret_spans, sluice_error *err)
 {
     st_json json;
     st_json_begin(&json, buffer);
-    write_entry(&json, entry);
+    *ret_spans = write_entry(&json, entry);
     return st_json_end(&json, false, err);
 }
 
@@ -120,13 +154,16 @@ sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count
     PF_TRY(pf_buffer_append_text(buffer, page_head, err));
     for (; taken < count; taken++) {
         size_t before = buffer->length;
+        bool spans = false;
         if (taken > 0)
             PF_TRY(pf_buffer_append_text(buffer, ",", err));
-        PF_TRY(encode_entry(&entries[taken], buffer, err));
+        PF_TRY(encode_entry(&entries[taken], buffer, &spans, err));
         if (taken > 0 && buffer->length - start + sizeof(page_tail) - 1 > ST_STATE_PAGE_MAX) {
             buffer->length = before;
             break;
         }
+        if (spans) /* version 2 is version 1 with spans */
+            buffer->data[start + strcspn(page_head, "1")] = '2';
     }
     *ret_taken = taken;
     return pf_buffer_append_text(buffer, page_tail, err);
@@ -157,20 +194,42 @@ sluice_status st_list_refs_read(const cJSON *object, const char *name, st_list_r
     return SLUICE_OK;
 }
 
+static sluice_status read_span(const cJSON *item, st_table_entry *entry, sluice_error *err)
+{
+    st_edit_place first = {0};
+    span_kind kind = st_json_field(item, span_names[SPAN_COMMITS]) ? SPAN_COMMITS : SPAN_GENERATIONS;
+    uint32_t length = 1;
+
+    PF_TRY(st_json_get_u64(item, "inc", &first.incarnation, err));
+    PF_TRY(st_json_get_u64(item, "gen", &first.generation, err));
+    PF_TRY(st_take_small(item, "index", &first.index, err));
+    PF_TRY(st_take_small(item, "at", &first.at, err));
+    if (st_json_field(item, span_names[kind])) {
+        PF_TRY(st_take_small(item, span_names[kind], &length, err));
+        entry->spans = true;
+    }
+    if (length == 0 || length > ST_SPAN_MAX || length > UINT32_MAX - entry->edit_count ||
+        first.generation > UINT64_MAX - (length - 1) || first.index > UINT32_MAX - (length - 1))
+        return damaged("a span of edits", err);
+    st_edit_place *edits = realloc(entry->edits, ((size_t)entry->edit_count + length) * sizeof(*edits));
+    if (!edits)
+        return pf_fail_memory(err);
+    entry->edits = edits;
+    for (uint32_t i = 0; i < length; i++)
+        edits[entry->edit_count++] = span_member(first, kind, i);
+    return SLUICE_OK;
+}
+
 static sluice_status read_edits(const cJSON *object, st_table_entry *entry, sluice_error *err)
 {
     const cJSON *list = NULL, *item = NULL;
     void *edits = NULL;
+
     PF_TRY(st_take_list(object, "edits", sizeof(st_edit_place), &list, &edits, err));
     entry->edits = edits;
     cJSON_ArrayForEach(item, list)
     {
-        st_edit_place *place = &entry->edits[entry->edit_count];
-        PF_TRY(st_json_get_u64(item, "inc", &place->incarnation, err));
-        PF_TRY(st_json_get_u64(item, "gen", &place->generation, err));
-        PF_TRY(st_take_small(item, "index", &place->index, err));
-        PF_TRY(st_take_small(item, "at", &place->at, err));
-        entry->edit_count++;
+        PF_TRY(read_span(item, entry, err));
     }
     return SLUICE_OK;
 }
@@ -207,7 +266,8 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
     page *into = value;
     const cJSON *list = NULL, *item = NULL;
     size_t wanted;
-    PF_TRY(st_json_check_format(document, "sluice-state/1", err));
+    if (st_json_check_format(document, "sluice-state/2", NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, "sluice-state/1", err));
     PF_TRY(st_json_get_array(document, "entries", &list, err));
     int count = cJSON_GetArraySize(list);
     if (count <= 0)

@@ -1,6 +1,6 @@
 /*
- * State pages: table entries as canonical JSON ("sluice-state/1"), attached to records. A page is at most
- * ST_STATE_PAGE_MAX bytes, unless one entry alone is more.
+ * State pages: table entries as canonical JSON ("sluice-state/1", with spans of edits "sluice-state/2"), attached to
+ * records. A page is at most ST_STATE_PAGE_MAX bytes, unless one entry alone is more.
  */
 #ifndef STORE_STATE_PAGE_H
 #define STORE_STATE_PAGE_H
@@ -8,6 +8,8 @@
 #include "store/state/manifest.h"
 
 #define ST_STATE_PAGE_MAX 16384u
+#define ST_SPANS_FROM     8u   /* edits of an entry from which it is written with spans */
+#define ST_SPAN_MAX       256u /* edits in one span: bounds what a hostile page makes of its bytes */
 
 /* Encodes entries [0, *ret_taken) of `count`: as many as fit, at least one. */
 sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count, pf_buffer *buffer,

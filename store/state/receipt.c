@@ -1,10 +1,12 @@
 /*
  * Receipts (R-01): the commits themselves. A look-up goes through the records of the active segment, newest first, then
  * the table that its opening record carries of the segments before: so it costs the same however long the history is.
+ * Nearly every operation is a new one, and a filter that the handle keeps up with the log says so without reading.
  */
 #include "platform/check.h"
 #include "store/state/commit_edit.h"
 #include "store/state/manifest.h"
+#include "store/state/news.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -135,6 +137,146 @@ sluice_status st_receipts_collect(st_graph *graph, st_log *log, uint64_t from, u
     return status;
 }
 
+/* ---- operations that have none ---- */
+
+#define FILTER_BITS                                                                                                    \
+    (1u << 19) /* with four of them for each of 12,000 operations, one new one in 15,000 is looked up                  \
+                */
+#define FILTER_PROBES 4u
+#define FILTERS       4u /* logs of a handle */
+
+/* A Bloom filter over the operations that a look-up would find: of one segment's table and of its generations. */
+typedef struct operation_filter {
+    uint64_t incarnation, segment; /* segment 0: of none */
+    uint64_t base, number;         /* it has generations (base, number], */
+    pf_sha256 digest;              /* the last of them with this digest */
+    int64_t floor_us;              /* of the table */
+    uint8_t bits[FILTER_BITS / 8];
+} operation_filter;
+
+static uint32_t bit_of(pf_xxh128 hash, uint32_t probe)
+{
+    return (uint32_t)((hash.low + probe * (hash.high | 1)) % FILTER_BITS);
+}
+
+static void filter_add(operation_filter *filter, const pf_id *operation)
+{
+    pf_xxh128 hash = pf_xxh128_of(operation->bytes, sizeof(operation->bytes));
+    for (uint32_t i = 0; i < FILTER_PROBES; i++)
+        filter->bits[bit_of(hash, i) / 8] |= (uint8_t)(1u << bit_of(hash, i) % 8);
+}
+
+static bool filter_may_have(const operation_filter *filter, const pf_id *operation)
+{
+    pf_xxh128 hash = pf_xxh128_of(operation->bytes, sizeof(operation->bytes));
+    for (uint32_t i = 0; i < FILTER_PROBES; i++)
+        if ((filter->bits[bit_of(hash, i) / 8] & (1u << bit_of(hash, i) % 8)) == 0)
+            return false;
+    return true;
+}
+
+static sluice_status filter_begin(operation_filter *filter, st_log *log, sluice_error *err)
+{
+    st_receipt_table table = {0};
+    st_opening opening = {0};
+
+    PF_TRY(st_opening_read(log, &opening, &table, err));
+    memset(filter->bits, 0, sizeof(filter->bits));
+    filter->incarnation = st_log_incarnation(log);
+    filter->segment = st_log_end(log).segment;
+    filter->base = filter->number = opening.number;
+    filter->floor_us = table.floor_us;
+    for (uint32_t i = 0; i < table.count; i++)
+        filter_add(filter, &table.items[i].operation);
+    st_opening_free(&opening);
+    st_receipts_free(&table);
+    return SLUICE_OK;
+}
+
+/* A manifest is canonical, so its operations are found without decoding it. */
+static void filter_add_manifest(operation_filter *filter, const st_record *record)
+{
+    static const char name[] = "\"operation\":\"";
+    const char *at = record->manifest, *end = at + record->manifest_length;
+    char text[PF_ID_TEXT] = "";
+    pf_id operation;
+
+    while ((at = memmem(at, (size_t)(end - at), name, sizeof(name) - 1)) != NULL) {
+        at += sizeof(name) - 1;
+        if ((size_t)(end - at) < sizeof(text))
+            return;
+        memcpy(text, at, sizeof(text) - 1);
+        if (pf_id_parse(text, &operation))
+            filter_add(filter, &operation);
+    }
+}
+
+static sluice_status filter_add_next(operation_filter *filter, st_graph *graph, st_log *log, sluice_error *err)
+{
+    uint64_t number = filter->number + 1;
+    const noted_receipts *noted = find_noted(graph, log, number);
+    st_record record = {0};
+
+    if (!noted && st_news_take(graph, log, number))
+        noted = find_noted(graph, log, number);
+    if (noted) {
+        for (uint32_t i = 0; i < noted->count; i++)
+            filter_add(filter, &noted->items[i].operation);
+        filter->digest = noted->digest;
+    } else {
+        PF_TRY(st_log_read(log, number, &record, err));
+        filter_add_manifest(filter, &record);
+        filter->digest = record.own;
+        st_record_free(&record);
+    }
+    filter->number = number;
+    return SLUICE_OK;
+}
+
+static bool filter_is_of(const operation_filter *filter, st_log *log)
+{
+    if (filter->incarnation != st_log_incarnation(log) || filter->segment != st_log_end(log).segment)
+        return false;
+    if (filter->number == filter->base)
+        return true;
+    const pf_sha256 *digest = st_log_active_digest(log, filter->number);
+    return digest && pf_sha256_equal(digest, &filter->digest);
+}
+
+static void release_filters(void *data)
+{
+    operation_filter **all = data;
+    for (uint32_t i = 0; i < FILTERS; i++)
+        free(all[i]);
+    free(all);
+}
+
+/* The handle's filter of this log, up to its end. */
+static sluice_status filter_of(st_graph *graph, st_log *log, const operation_filter **ret_filter, sluice_error *err)
+{
+    st_kept *kept = st_graph_kept(graph, ST_KEPT_OPERATIONS);
+
+    if (!kept->data) {
+        kept->data = calloc(FILTERS, sizeof(operation_filter *));
+        kept->release = release_filters;
+    }
+    if (!kept->data)
+        return pf_fail_memory(err);
+    operation_filter **filter = (operation_filter **)kept->data + st_log_incarnation(log) % FILTERS;
+    if (!*filter)
+        *filter = calloc(1, sizeof(**filter));
+    if (!*filter)
+        return pf_fail_memory(err);
+    if (!filter_is_of(*filter, log))
+        PF_TRY(filter_begin(*filter, log, err));
+    while ((*filter)->number < st_log_end(log).number)
+        PF_TRY(filter_add_next(*filter, graph, log, err));
+    *ret_filter = *filter;
+    return SLUICE_OK;
+}
+
+/* ---- looking one up ---- */
+
 /* Looks in one record. Decodes it only when the operation's text occurs in it. */
 static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *operation, bool *ret_found,
                                     st_receipt *ret_receipt, sluice_error *err)
@@ -158,17 +300,13 @@ static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *o
     return status;
 }
 
-sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
-                              st_receipt *ret_receipt, sluice_error *err)
+static sluice_status look_up(st_log *log, const pf_id *operation, bool *ret_found, st_receipt *ret_receipt,
+                             sluice_error *err)
 {
     st_receipt_table table = {0};
     st_opening opening = {0};
     sluice_status status = SLUICE_OK;
-    (void)graph;
-    *ret_found = false;
-    *ret_receipt = (st_receipt){0};
-    if (pf_id_is_nil(operation))
-        return SLUICE_OK;
+
     PF_TRY(st_opening_read(log, &opening, &table, err));
     for (uint64_t number = st_log_end(log).number; number > opening.number && status == SLUICE_OK && !*ret_found;
          number--)
@@ -179,9 +317,25 @@ sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operati
             *ret_receipt = table.items[i];
         }
     }
-    if (status == SLUICE_OK && !*ret_found && table.floor_us != INT64_MIN && pf_id_has_time(operation))
-        ret_receipt->expired = pf_id_time_ms(operation) <= table.floor_us / 1000;
     st_opening_free(&opening);
     st_receipts_free(&table);
     return status;
+}
+
+sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
+                              st_receipt *ret_receipt, sluice_error *err)
+{
+    const operation_filter *filter = NULL;
+
+    *ret_found = false;
+    *ret_receipt = (st_receipt){0};
+    if (pf_id_is_nil(operation))
+        return SLUICE_OK;
+    PF_TRY(filter_of(graph, log, &filter, err));
+    PF_ALWAYS(filter);
+    if (filter_may_have(filter, operation))
+        PF_TRY(look_up(log, operation, ret_found, ret_receipt, err));
+    if (!*ret_found && filter->floor_us != INT64_MIN && pf_id_has_time(operation))
+        ret_receipt->expired = pf_id_time_ms(operation) <= filter->floor_us / 1000;
+    return SLUICE_OK;
 }

@@ -2,6 +2,7 @@
  * Row ids of fragments (list.h): first id plus position, or an explicit, ascending column _row_id, which is read here.
  */
 #include "platform/check.h"
+#include "store/fragment/fragment_format.h"
 #include "store/state/list.h"
 #include <stdlib.h>
 
@@ -72,8 +73,7 @@ static void match_batch(const uint64_t *ids, uint64_t count, uint64_t first_posi
     uint64_t low = 0;
     for (uint64_t w = 0; w < wanted_count && low < count; w++) {
         uint64_t high = count;
-        if (wanted[w] > ids[count - 1])
-            return;
+
         while (low < high) {
             uint64_t middle = low + (high - low) / 2;
             if (ids[middle] < wanted[w])
@@ -86,29 +86,68 @@ static void match_batch(const uint64_t *ids, uint64_t count, uint64_t first_posi
     }
 }
 
-static sluice_status explicit_positions(pf_volume *volume, uint64_t table, const st_edit_add *add,
+sluice_status st_row_ids_find(st_fragment *fragment, const uint64_t *wanted, uint64_t wanted_count, uint64_t *positions,
+                              uint64_t *ret_count, sluice_error *err)
+{
+    int column = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID);
+    uint32_t batch = 0, batches = st_fragment_batches(fragment);
+    const uint64_t *ids = NULL;
+    uint64_t count = 0, first = 0;
+
+    PF_ASSERT(wanted_count > 0);
+    *ret_count = 0;
+    if (column < 0)
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks its row ids");
+    for (uint32_t high = batches; batch < high;) { /* batches that end before the first are not read */
+        uint32_t middle = batch + (high - batch) / 2;
+        PF_TRY(batch_ids(fragment, middle, (uint32_t)column, &ids, &count, err));
+        if (count > 0 && ids[count - 1] < wanted[0])
+            batch = middle + 1;
+        else
+            high = middle;
+    }
+    for (uint32_t i = 0; i < batch; i++)
+        first += st_fragment_batch_rows(fragment, i);
+    for (uint64_t done = 0; batch < batches && done < wanted_count; batch++, first += count) {
+        uint64_t from = done;
+        PF_TRY(batch_ids(fragment, batch, (uint32_t)column, &ids, &count, err));
+        while (count > 0 && done < wanted_count && wanted[done] <= ids[count - 1])
+            done++;
+        match_batch(ids, count, first, wanted + from, done - from, positions, ret_count);
+    }
+    return SLUICE_OK;
+}
+
+void st_open_ids_close(st_open_ids *open)
+{
+    while (open->count > 0)
+        st_fragment_close(open->fragments[--open->count]);
+}
+
+static sluice_status explicit_positions(pf_volume *volume, st_open_ids *open, uint64_t table, const st_edit_add *add,
                                         const uint64_t *wanted, uint64_t wanted_count, uint64_t *positions,
-                                        uint64_t *position_count, sluice_error *err)
+                                        uint64_t *ret_count, sluice_error *err)
 {
     st_fragment *fragment = NULL;
     uint32_t column = 0;
-    uint64_t first = 0;
-    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; open && i < open->count; i++)
+        if (pf_sha256_equal(&open->footers[i], &add->fragment.footer))
+            return st_row_ids_find(open->fragments[i], wanted, wanted_count, positions, ret_count, err);
     PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
-    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
-        const uint64_t *ids = NULL;
-        uint64_t count = 0;
-        status = batch_ids(fragment, batch, column, &ids, &count, err);
-        if (status == SLUICE_OK && *position_count < wanted_count)
-            match_batch(ids, count, first, wanted, wanted_count, positions, position_count);
-        first += count;
+    sluice_status status = st_row_ids_find(fragment, wanted, wanted_count, positions, ret_count, err);
+    if (open && open->count < ST_OPEN_IDS && !st_fragment_has_unpacked(fragment)) {
+        open->footers[open->count] = add->fragment.footer;
+        open->fragments[open->count++] = fragment;
+    } else {
+        st_fragment_close(fragment);
     }
-    st_fragment_close(fragment);
     return status;
 }
 
-sluice_status st_row_ids_positions(pf_volume *volume, uint64_t table, const st_item *item, const st_row_set *rows,
-                                   uint64_t **ret_positions, uint64_t *ret_count, sluice_error *err)
+sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_t table, const st_item *item,
+                                   const st_row_set *rows, uint64_t **ret_positions, uint64_t *ret_count,
+                                   sluice_error *err)
 {
     const st_edit_add *add = &item->add;
     uint64_t *wanted = NULL, wanted_count = 0;
@@ -117,7 +156,8 @@ sluice_status st_row_ids_positions(pf_volume *volume, uint64_t table, const st_i
     *ret_positions = NULL;
     *ret_count = 0;
     PF_TRY(st_row_set_range(rows, item->low, span, &wanted, &wanted_count, err));
-    if (!add->fragment.explicit_ids || wanted_count == 0) { /* ids less the first one are the positions */
+    if (!add->fragment.explicit_ids || span == add->fragment.rows || wanted_count == 0) {
+        /* Without gaps, ids less the first one are the positions. */
         *ret_positions = wanted;
         *ret_count = wanted_count;
         return SLUICE_OK;
@@ -129,7 +169,7 @@ sluice_status st_row_ids_positions(pf_volume *volume, uint64_t table, const st_i
     }
     for (uint64_t i = 0; i < wanted_count; i++)
         wanted[i] += item->low;
-    status = explicit_positions(volume, table, add, wanted, wanted_count, positions, ret_count, err);
+    status = explicit_positions(volume, open, table, add, wanted, wanted_count, positions, ret_count, err);
     free(wanted);
     if (status != SLUICE_OK || *ret_count == 0) {
         free(positions);

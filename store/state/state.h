@@ -48,6 +48,7 @@ typedef struct st_edit_add {
     /* The hash of its one row's key, where the commit's change set told it: no part of the edit. */
     uint64_t key_hash;
     bool key_known;
+    uint64_t low, high; /* in a materialised list: its row ids lie in [low, high]; high 0: not known */
 } st_edit_add;
 
 typedef struct st_edit_out { /* a fragment that leaves by a substitution */
@@ -194,6 +195,7 @@ typedef struct st_table_entry {
     uint32_t page_count;
     st_edit_place *edits; /* after the folded list, in publication order */
     uint32_t edit_count;
+    bool spans; /* edits that follow each other are written as one */
 } st_table_entry;
 
 typedef struct st_state_page { /* a page of table entries: where its bytes are */
@@ -252,14 +254,19 @@ typedef struct st_table_list {
     /* per fragment: sorted positions of deleted rows, NULL when none */
     uint64_t **dead;
     uint64_t *dead_count;
+    size_t room; /* for so many fragments, once it was extended; 0 before */
 } st_table_list;
 sluice_status st_table_materialise(st_graph *graph, const st_view *view, uint64_t table, st_table_list *ret_list,
                                    sluice_error *err);
 void st_table_list_free(st_table_list *list);
-/* Applies edits by their places to a list that stands right before them, as long as they only add fragments;
- * *ret_extended false: one does more, or failed, and the list ends before it. */
+/* Applies edits by their places to a list that stands right before them, as long as they only add fragments and delete
+ * rows that they list; *ret_extended false: one does more, or failed, and the list is good for freeing only. `find`
+ * says where in the list, as it stands then, a row lives. */
+typedef sluice_status st_find_living_fn(void *context, uint64_t row, bool *ret_found, uint32_t *ret_fragment,
+                                        uint64_t *ret_position, sluice_error *err);
 sluice_status st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *places, uint32_t count,
-                              st_table_list *list, bool *ret_extended, sluice_error *err);
+                              st_find_living_fn *find, void *context, st_table_list *list, bool *ret_extended,
+                              sluice_error *err);
 /* Drops all fragments from `count` on. */
 void st_table_list_cut(st_table_list *list, uint32_t count);
 /* The same list with one more edit applied, as publishing it at `view` would: WRITE_CONFLICT when a substitution does
@@ -279,12 +286,18 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b);
 
 /* Generations behind the folded list, or edits, from which a writer of the table folds along that can have the table's
  * folder, and edits from which everybody does. A fold makes files and syncs them, some ten flushes, while an edit more
- * is some forty bytes of a state page; and while one folds, a group of writers goes on, so that the last is far above
- * the others. A fold without merging is void only when another was taken, so the edits stay fewer than the last and
- * those of the writers that prepared at one time. */
+ * is a record more for each process that opens the table; and while one folds, a group of writers goes on, so that the
+ * last is far above the others. A fold without merging is void only when another was taken, so the edits stay fewer
+ * than the last and those of the writers that prepared at one time. */
 #define ST_FOLD_AT    32u
 #define ST_FOLD_EDITS 160u
 #define ST_FOLD_MUST  384u
+/* A handle that has published so many generations, or heard of them in its pool, has their edits at hand and commits in
+ * a stream, where folds are much of the cost: for it the three are these. */
+#define ST_STREAM            256u
+#define ST_STREAM_FOLD_AT    128u
+#define ST_STREAM_FOLD_EDITS 384u
+#define ST_STREAM_FOLD_MUST  768u
 
 /* The edits that stand behind a table's folded list, put into its pages (staged under tables/<id>/lists/). It rides
  * along with a write: applied in G if these pages and edits still lead the entry, else dropped. No part of the delta.
@@ -425,7 +438,8 @@ sluice_status st_delta_add_edit(pf_volume *volume, st_delta *delta, st_edit *edi
  */
 typedef bool st_may_merge_fn(void *context, uint64_t table);
 /* Has a table of the delta's edits so many edits that this write folds it? */
-bool st_delta_wants_folds(const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge, void *context);
+bool st_delta_wants_folds(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
+                          void *context);
 /* Adds folds for those tables. */
 sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta *delta, const char *stem,
                                  st_may_merge_fn *may_merge, void *context, sluice_error *err);

@@ -17,6 +17,13 @@ st_wire st_wire_reader(const void *bytes, size_t length)
     return (st_wire){.at = from, .end = from + length};
 }
 
+st_wire st_wire_reader_in_place(st_shared_bytes *shared)
+{
+    st_wire wire = st_wire_reader(shared->bytes.data, shared->bytes.length);
+    wire.in_place = shared;
+    return wire;
+}
+
 sluice_status st_wire_end(const st_wire *wire, sluice_error *err)
 {
     if (wire->status == SLUICE_RESOURCE_LIMIT)
@@ -26,23 +33,38 @@ sluice_status st_wire_end(const st_wire *wire, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Pieces are padded to whole words, so that each is aligned where it lies. */
+static size_t padding_of(size_t length)
+{
+    return (0 - length) % sizeof(uint64_t);
+}
+
+static void put(st_wire *wire, const void *bytes, size_t length)
+{
+    static const uint8_t zeros[sizeof(uint64_t)];
+    if (wire->status == SLUICE_OK && length > 0)
+        wire->status = pf_buffer_append(wire->into, bytes, length, NULL);
+    if (wire->status == SLUICE_OK && padding_of(length) > 0)
+        wire->status = pf_buffer_append(wire->into, zeros, padding_of(length), NULL);
+}
+
 /* So many bytes more, and where they are. */
 static const void *take(st_wire *wire, size_t length)
 {
     const uint8_t *at = wire->at;
-    if (wire->status == SLUICE_OK && length > (size_t)(wire->end - wire->at))
+    size_t left = (size_t)(wire->end - at);
+    if (wire->status == SLUICE_OK && (length > left || padding_of(length) > left - length))
         wire->status = SLUICE_INTERNAL;
     if (wire->status != SLUICE_OK)
         return NULL;
-    wire->at += length;
+    wire->at += length + padding_of(length);
     return at;
 }
 
 void st_wire_value(st_wire *wire, void *value, size_t size)
 {
     if (wire->into) {
-        if (wire->status == SLUICE_OK)
-            wire->status = pf_buffer_append(wire->into, value, size, NULL);
+        put(wire, value, size);
         return;
     }
     const void *from = take(wire, size);
@@ -59,13 +81,14 @@ void *st_wire_items(st_wire *wire, void *items, uint64_t count, size_t size)
     if (!fits && wire->status == SLUICE_OK)
         wire->status = SLUICE_INTERNAL;
     if (wire->into) {
-        if (wire->status == SLUICE_OK && length > 0)
-            wire->status = pf_buffer_append(wire->into, items, length, NULL);
+        put(wire, items, length);
         return items;
     }
     const void *from = fits ? take(wire, length) : NULL;
     if (!from)
         return NULL;
+    if (wire->in_place)
+        return wire->in_place->bytes.data + ((const uint8_t *)from - wire->in_place->bytes.data);
     void *copy = malloc(room);
     if (!copy)
         wire->status = SLUICE_RESOURCE_LIMIT;
@@ -86,7 +109,8 @@ static char *wire_text(st_wire *wire, char *text)
     char *copy = st_wire_items(wire, text, length, 1);
     if (!wire->into && copy && (length == 0 || copy[length - 1] != '\0')) {
         wire->status = SLUICE_INTERNAL;
-        free(copy);
+        if (!wire->in_place)
+            free(copy);
         copy = NULL;
     }
     return copy;
@@ -97,6 +121,8 @@ static void wire_add(st_wire *wire, st_edit_add *add)
     ST_WIRE_ARRAY(wire, add->runs, add->run_count);
     if (add->fragment.content)
         add->fragment.content = st_wire_items(wire, add->fragment.content, add->fragment.bytes, 1);
+    if (!wire->into)
+        add->fragment.within = wire->in_place;
 }
 
 void st_wire_edit(st_wire *wire, st_edit *edit)

@@ -14,19 +14,23 @@
 #include "store/state/state.h"
 
 typedef struct st_wire {
-    pf_buffer *into;         /* writing; NULL: reading ... */
-    const uint8_t *at, *end; /* ... from here */
-    sluice_status status;    /* the first failure */
+    pf_buffer *into;           /* writing; NULL: reading ... */
+    const uint8_t *at, *end;   /* ... from here */
+    st_shared_bytes *in_place; /* what is read points into these; NULL: it is copied */
+    sluice_status status;      /* the first failure */
 } st_wire;
 
 st_wire st_wire_writer(pf_buffer *into);
 st_wire st_wire_reader(const void *bytes, size_t length);
+/* Reads without copying: pointers inside the bytes are made to point into them. What is read so is never freed piece by
+ * piece, and is good as long as they are. */
+st_wire st_wire_reader_in_place(st_shared_bytes *shared);
 /* What became of the walk. */
 sluice_status st_wire_end(const st_wire *wire, sluice_error *err);
 
 /* Bytes in place: of a struct, before what it points to. */
 void st_wire_value(st_wire *wire, void *value, size_t size);
-/* Writing: gives `items` back. Reading: a copy (malloc'd, also of none). NULL after a failure. */
+/* Writing: gives `items` back. Reading: a copy (malloc'd, also of none), or their place. NULL after a failure. */
 void *st_wire_items(st_wire *wire, void *items, uint64_t count, size_t size);
 #define ST_WIRE_ARRAY(wire, items, count)                                                                              \
     do {                                                                                                               \

@@ -30,6 +30,7 @@ def callers(function):
 
 class Source(unittest.TestCase):
     def test_one_function_publishes_and_two_call_it(self):
+        self.assertEqual(callers("st_log_append_settled"), {"coord/append.c", "store/log/append.c"})
         self.assertEqual(callers("st_log_append"), {"coord/append.c", "store/graph/control.c", "store/graph/init.c"})
         self.assertEqual(callers("st_generation_build"), {"coord/append.c"})
         self.assertEqual(callers("co_append_deltas"), {"coord/publish.c", "coord/publish_new.c", "coord/resolve.c"})

@@ -344,6 +344,28 @@ static void state_pages_have_their_golden_form(void **state)
     assert_hostile_bytes_are_harmless(page_golden, recode_page);
 }
 
+static void edits_that_follow_each_other_are_one_span(void **state)
+{
+    static const char golden[] =
+        "{\"format\":\"sluice-state/"
+        "2\",\"entries\":[{\"id\":\"64\",\"name\":\"P\",\"kind\":\"node\",\"state\":\"live\","
+        "\"list\":[],\"edits\":[{\"inc\":\"1\",\"gen\":\"2\",\"index\":0,\"at\":0,\"gens\":256},"
+        "{\"inc\":\"1\",\"gen\":\"258\",\"index\":0,\"at\":0},"
+        "{\"inc\":\"1\",\"gen\":\"260\",\"index\":1,\"at\":2,\"commits\":3}],\"rows\":\"0\",\"bytes\":\"0\"}]}\n";
+    static const st_edit_place last[] = {
+        {1, 257, 0, 0}, {1, 258, 0, 0}, {1, 260, 1, 2}, {1, 260, 2, 2}, {1, 260, 3, 2}};
+    sluice_error err = {0};
+    st_table_entry *entries = NULL;
+    uint32_t count = 0;
+    (void)state;
+    ASSERT_OK(st_state_page_decode(golden, sizeof golden - 1, &entries, &count, &err));
+    assert_int_equal(entries[0].edit_count, 260);
+    assert_true(st_edit_places_equal(entries[0].edits + 255, last, 5));
+    st_table_entry_free(&entries[0]);
+    free(entries);
+    assert_hostile_bytes_are_harmless(golden, recode_page);
+}
+
 static void a_state_page_ends_at_its_bound_and_holds_at_least_one_entry(void **state)
 {
     (void)state;
@@ -467,6 +489,7 @@ int main(void)
         cmocka_unit_test(an_edit_that_makes_no_sense_is_refused),
         cmocka_unit_test(list_pages_have_their_golden_form),
         cmocka_unit_test(state_pages_have_their_golden_form),
+        cmocka_unit_test(edits_that_follow_each_other_are_one_span),
         cmocka_unit_test(a_state_page_ends_at_its_bound_and_holds_at_least_one_entry),
         cmocka_unit_test(the_table_of_receipts_comes_back_and_is_bounded),
         cmocka_unit_test(skips_lead_to_any_ancestor_in_few_steps),

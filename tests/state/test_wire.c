@@ -1,6 +1,7 @@
 /* Documents as bytes between processes: what is read is what was written, and bytes that end too early are an error
  * that leaves nothing behind. */
 #include "platform/clock.h"
+#include "store/state/codec.h"
 #include "store/state/wire.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
@@ -84,6 +85,30 @@ static void what_was_written_is_read(void **state)
     pf_buffer_free(&two);
 }
 
+static void rows_that_were_read_in_place_live_as_long_as_a_copy_names_them(void **state)
+{
+    sluice_error err = {0};
+    st_delta delta, again;
+    st_edit_add copy;
+    st_shared_bytes *shared = st_shared_bytes_new();
+    (void)state;
+    fill(&delta);
+    write_delta(&delta, &shared->bytes);
+    st_wire from = st_wire_reader_in_place(shared);
+    st_wire_value(&from, &again, sizeof again);
+    st_wire_delta(&from, &again);
+    ASSERT_OK(st_wire_end(&from, &err));
+    pf_sha256 written = st_delta_digest(&delta), read = st_delta_digest(&again);
+    assert_true(pf_sha256_equal(&written, &read));
+    ASSERT_OK(st_add_copy(&again.edits[0].edit.adds[0], &copy, &err));
+    assert_in_range(copy.fragment.content - shared->bytes.data, 1, shared->bytes.length);
+    assert_int_equal(shared->owners, 2);
+    st_shared_bytes_release(shared);
+    assert_memory_equal(copy.fragment.content, delta.edits[0].edit.adds[0].fragment.content, copy.fragment.bytes);
+    st_add_free(&copy);
+    st_delta_free(&delta);
+}
+
 static void bytes_that_end_too_early_are_an_error_and_leave_nothing(void **state)
 {
     sluice_error err = {0};
@@ -108,6 +133,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_written_is_read),
+        cmocka_unit_test(rows_that_were_read_in_place_live_as_long_as_a_copy_names_them),
         cmocka_unit_test(bytes_that_end_too_early_are_an_error_and_leave_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
