@@ -57,8 +57,9 @@ class Storm(ProgramTest):
                     self.assertEqual(self.keys(made[i]), self.keys(made[i]) & (merged | {base + i}) | {0, base + i})
             there = [i for i in range(4) if made[i] in self.names()]
             jobs = [("merge", "G", made[i], "--delete-source") for i in there]
-            jobs += [("branch", "create", "G", "x%d" % round_), ("gc", "G")]
+            jobs += [("branch", "create", "G", "x%d" % round_), ("gc", "G"), ("branch", "list", "G"), ("status", "G")]
             codes = self.wave(jobs, 1)
+            self.assertLessEqual(set(codes[-2:]), {0, -signal.SIGKILL})  # R149: a listing passes over what goes meanwhile
             self.done("recover", "G")
             now = self.keys()
             for i, code in zip(there, codes):

@@ -40,11 +40,11 @@ class Storm(ProgramTest):
         results = [self.finish(process) for process in started]
         self.assertEqual(end_of_orphans(), [])
         for words, result in zip(jobs, results):
-            self.assertIn(result.code, (0, 3, 8, -signal.SIGKILL), "%s: %s" % (words, result.err))
+            self.assertIn(result.code, (0, 3, -signal.SIGKILL), "%s: %s" % (words, result.err))
             self.assertNotIn("Sanitizer", result.err)
-            if result.code == 8:                        # asked for what went, or for what another made first
-                self.assertTrue(words[0] != "gc", result.err)
-        return [result.code for result in results]
+            if result.code == 0 and words[0] == "load":
+                given = {int(line.split(",")[0]) for line in self.read(words[2].removeprefix("P=")).splitlines()[1:]}
+                self.assertLessEqual(given, {row["id"] for row in self.done("scan", "G", "P", "--json").lines})
 
     def pin(self, generation):
         """What a reader does: a shared lock on the generation's byte."""

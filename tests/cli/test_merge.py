@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Merging from the command line: what is printed, how it ends, and schemas that changed on the way."""
 
+import os
 import signal
 import uuid
 
@@ -25,6 +26,28 @@ class Merging(ProgramTest):
 
     def table(self, branch="main"):
         return {row["id"]: row for row in self.done("scan", "G", "P", "--json", "--branch", branch).lines}
+
+    def overtaken(self, rival):
+        """A merge of b that has its plan when `rival` runs."""
+        if not self.done("version", "--json").document["build"]["failpoints"]:
+            self.skipTest("needs failpoints")
+        merge = self.start("merge", "G", "b", "--json", env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
+        stopped = self.stopped_process(merge)
+        self.assertEqual(self.finish(self.start(*rival)).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        return self.finish(merge)
+
+    def test_a_target_that_moves_under_a_merge_is_classified_anew(self):
+        self.rename("b", 1, "theirs")
+        self.write("m.jsonl", '{"op":"update","node":"P","key":1,"set":{"name":"ours"}}\n')
+        result = self.overtaken(("mutate", "G", "m.jsonl"))
+        self.assertEqual((result.code, result.error["code"]), (3, "MERGE_CONFLICT"))
+        self.assertEqual(self.table()[1]["name"], "ours")
+
+    def test_a_merge_base_that_moves_under_a_merge_is_found_anew(self):
+        self.rename("b", 1, "theirs")
+        result = self.overtaken(("merge", "G", "b"))
+        self.assertEqual((result.code, result.document["outcome"]), (0, "up-to-date"))
 
     def test_history_is_drawn(self):
         self.rename("b", 1, "x")

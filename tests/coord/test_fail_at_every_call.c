@@ -1,6 +1,7 @@
 /*
  * Every call of a write fails once, or from there on for ever, and the process lives: whatever it answers is true, now
- * and after recovery, and the next write works (OW-074, OD-051, OD-052; L-004, L-008, L-017, L-018; F-10).
+ * and after recovery, and the next write works (OW-074, OD-051, OD-052; L-004, L-008, L-017, L-018; F-10; R102, R104,
+ * R108, R114).
  */
 #include "coord/recover.h"
 #include "die.h"

@@ -1,7 +1,7 @@
 /*
  * A write is asked for again under its operation id after its first process died without an answer. Whatever refuses
  * the second (a busy branch, a call that fails), it never says "not committed" of an operation whose commit is there or
- * is yet to be made by recovery.
+ * is yet to be made by recovery (R116).
  */
 #include "coord/write.h"
 #include "die.h"

@@ -82,7 +82,8 @@ class Memory(ProgramTest):
         self.write("k.csv", "from,to\n" + "".join("%d,%d\n" % (dice.randrange(100), dice.randrange(100)) for _ in range(1500000)))
         peak, without = self.check_bound(64, ("P=p.csv", "K=k.csv"))
         if not self.sanitized:
-            self.assertGreater(without, 64 * MIB, "this input does not need the bound")
+            # One worker beyond its share is enough: whether both have their most at the same moment is the scheduler's.
+            self.assertGreater(without, max(peak, 64 * MIB // 2), "this input does not need the bound")
 
     def write_long_keys(self):
         dice = random.Random(2)

@@ -13,7 +13,7 @@ from support.program import ProgramTest, main
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "t": "string?"}}},
           "edges": {"K": {"from": "P", "to": "P", "properties": {}, "key": []}, "L": {"from": "P", "to": "P", "properties": {}}}}
 WRITERS, READERS = 4, 2
-COMMITS = 3000 // WRITERS if os.environ.get("SLUICE_LONG") else 12  # of each writer
+BACKLOG, COMMITS = (3000, 250) if os.environ.get("SLUICE_LONG") else (40, 12)  # one-row commits before it begins; of each writer beside it
 
 
 class Small(ProgramTest):
@@ -59,6 +59,9 @@ class Small(ProgramTest):
     def test_a_table_of_small_commits_is_made_one_beside_writers_and_old_readers(self):
         self.write("p.csv", "id,t\n" + "".join("%d,%s\n" % (-i, "x" * 60) for i in range(1, 3001)))
         self.load("P=p.csv")
+        old = [-i for i in range(1, 3001 + BACKLOG)]
+        for key in old[3000:]:
+            self.insert(key)
         readers = [self.start("scan", "G", "P", "--format", "jsonl") for _ in range(READERS)]  # more than a pipe takes: they wait, pinned
         for reader in readers:
             select.select([reader.stdout], [], [])
@@ -85,10 +88,10 @@ class Small(ProgramTest):
         self.beside("optimize", "G", "P")
         self.beside("gc", "G")
         keys = [row["id"] for row in self.beside("scan", "G", "P", "--json").lines]
-        self.assertEqual(sorted(keys), sorted([-i for i in range(1, 3001)] + [1 + n * 10 ** 6 + s for n in range(WRITERS) for s in range(COMMITS)]))
+        self.assertEqual(sorted(keys), sorted(old + [1 + n * 10 ** 6 + s for n in range(WRITERS) for s in range(COMMITS)]))
         for reader in readers:
             result = self.finish(reader)
-            self.assertEqual((result.code, [row["id"] for row in result.lines]), (0, [-i for i in range(1, 3001)]))
+            self.assertEqual((result.code, [row["id"] for row in result.lines]), (0, old))
         self.assertLess(self.sizes()["P"]["fragments"], 10)
         self.clean()
         print("%d runs" % runs, flush=True)

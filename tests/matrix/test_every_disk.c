@@ -1,6 +1,6 @@
 /*
  * Every write of the recovery matrix and every control operation, ended at every call, with every disk that this may
- * leave, up to a bound (every_disk.h; O-03, O-04).
+ * leave, up to a bound (every_disk.h; O-03, O-04; R112).
  */
 #include "every_disk.h"
 

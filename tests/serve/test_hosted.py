@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from serve.serving import ServeTest, insert, process_state, workers
-from support.program import TIMEOUT, main
+from support.program import TIMEOUT, descendants, main
 
 
 READS = ("get", "scan", "count", "describe", "neighbors", "log", "show", "diff", "verify")
@@ -289,6 +289,28 @@ class Hosted(ServeTest):
         self.assertEqual(self.say(self.mutate(insert(1))).code, 0)
         self.assertEqual(self.jobs()[-1]["attempts"], 2)
         self.end()
+
+    def test_of_an_overwrite_and_an_edge_that_needs_its_node_one_fails(self):
+        self.write("two.csv", "id\n1\n2\n")
+        self.write("one.csv", "id\n1\n")
+        self.write("edge", '{"op": "insert", "edge": "K", "from": 1, "to": 2}\n')
+        words = {"load": ("P=one.csv", "--mode", "overwrite"), "mutate": ("edge",)}
+        for slow, quick, left in (("load", "mutate", {"P": 2, "K": 1}), ("mutate", "load", {"P": 1, "K": 0})):
+            graph = "slow-" + slow
+            self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}, "edges": {"K": {"from": "P", "to": "P"}}}, graph)
+            self.load("P=two.csv", graph=graph)
+            self.configure(graph)
+            self.serve(env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
+            first = self.start(slow, graph, *words[slow], "--json")
+            runner = self.stopped_process(self.server)
+            second = self.start(quick, graph, *words[quick])  # a load's workers count for themselves: both stop, planned on one base
+            os.kill(self.stopped_among(second, lambda _: set(descendants(self.server.pid)) - {runner}), signal.SIGCONT)
+            self.assertEqual(self.say(second).code, 0)
+            os.kill(runner, signal.SIGCONT)
+            self.assertIn(self.say(first).error["code"], ("WRITE_CONFLICT", "CONSTRAINT_ENDPOINT"))
+            self.end()
+            self.assertEqual(self.done("count", graph, "--json").document, left)
+            self.clean(graph)
 
     def test_a_graph_beyond_its_quota_takes_no_more_and_others_do(self):
         self.graphs("G", "H")

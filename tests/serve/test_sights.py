@@ -76,7 +76,7 @@ class Repeated(threading.Thread):
     def __init__(self, test, words):
         super().__init__(daemon=True)
         self.test, self.words, self.ends, self.exits, self.runs, self.said = test, words, False, {}, 0, b""
-        self.process = None
+        self.process, self.succeeded = None, []
 
     def leave(self):
         """Ends now: a job in a crash loop takes its time."""
@@ -90,6 +90,7 @@ class Repeated(threading.Thread):
             _, err = process.communicate()
             self.exits[process.returncode] = self.exits.get(process.returncode, 0) + 1
             self.said = err if process.returncode not in (0, 3) else self.said
+            self.succeeded += [self.runs] if process.returncode == 0 else []
             self.runs += 1
 
 
@@ -158,9 +159,13 @@ class Sights(ServeTest):
             self.assertLessEqual(set(other.exits), {0, 3}, other.said)
         if LONG:
             self.assertGreaterEqual(rate[True], 0.8 * rate[False])
+            self.assertGreater(status["C"]["restarts"], 0)
+            self.assertTrue(all(other.succeeded for other in others))
         self.end()
-        for graph in "AB":
+        for graph, loads in zip("AB", others):
             keys = set(self.keys(graph))
+            for run in loads.succeeded:
+                self.assertTrue(keys.issuperset(range(200000000 + run * ROWS, 200000000 + (run + 1) * ROWS)), (graph, run))
             for tenant in tenants:
                 if tenant.graph == graph:
                     self.assertLessEqual(set(tenant.acknowledged), keys)
@@ -355,6 +360,7 @@ class Sights(ServeTest):
         figure("%.1f commits a second with %d idle clients and %d status requests a second (reached in %d of %d phases), %.1f without: %.0f %%",
                mean[True], IDLE, STATUS_PER_SECOND, sum(asked), len(asked), mean[False], 100 * mean[True] / mean[False])
         if LONG:
+            self.assertTrue(all(asked))
             self.assertGreaterEqual(mean[True], 0.9 * mean[False])
         self.assertGreater(mean[True], 0)
         self.end()

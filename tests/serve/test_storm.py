@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A supervisor under fire: runners and the supervisor itself are killed at random while clients write to several graphs. What was
-acknowledged is there, once, and every graph is clean. SLUICE_LONG=1: longer, with loads and optimize in between."""
+acknowledged is there, once, and every graph is clean. SLUICE_LONG=1: longer, and each restart is timed."""
 
 import os
 import random
@@ -77,7 +77,7 @@ class Storm(ServeTest):
         if LONG:
             print("\n  figure: %d deaths; the next one served after %.0f ms, at most %.0f ms; %d writes" % (
                 deaths, 1000 * sorted(restarts)[len(restarts) // 2], 1000 * max(restarts), sum(map(len, acknowledged.values()))))
-            self.assertLess(sorted(restarts)[len(restarts) // 2], 1)
+            self.assertLess(max(restarts), 1)
             self.assertEqual(deaths, DEATHS)
         self.end()
         for graph in GRAPHS:

@@ -22,7 +22,7 @@
 #else
 #define HISTORIES 2000u
 #endif
-#define HISTORIES_LONG   200000u
+#define HISTORIES_LONG   (100u * HISTORIES)
 #define HISTORIES_LEDGER 2000u
 
 static char running[64]; /* which history */
