@@ -823,7 +823,22 @@ def salvage(path: Union[str, "os.PathLike[str]"], type: str, into: Union[str, "o
 
 
 def to_parquet(reader: pyarrow.RecordBatchReader, path: Union[str, "os.PathLike[str]"], **options: Any) -> int:
-    """Writes a scan as a Parquet file, batch by batch; options are pyarrow.parquet.ParquetWriter's. The number of rows."""
+    """Writes a scan as a Parquet file, batch by batch; options are pyarrow.parquet.ParquetWriter's. The number of rows.
+    A local file has its name only once it is whole."""
+    if options.get("filesystem") or "://" in os.fspath(path) or os.path.exists(path) and not os.path.isfile(path):
+        return _write_parquet(reader, os.fspath(path), options)
+    whole = os.path.realpath(path)
+    part = "%s.%s.part" % (whole, os.urandom(4).hex())
+    try:
+        rows = _write_parquet(reader, part, options)
+        os.replace(part, whole)
+        return rows
+    finally:
+        if os.path.exists(part):
+            os.remove(part)
+
+
+def _write_parquet(reader: pyarrow.RecordBatchReader, path: str, options: Mapping[str, Any]) -> int:
     import pyarrow.parquet
     rows = 0
     with pyarrow.parquet.ParquetWriter(path, reader.schema, **options) as writer:

@@ -2,6 +2,7 @@
 """The Python package over the library of this build: what goes in comes out, as Arrow and not copied; errors are exceptions."""
 
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -46,6 +47,11 @@ class Package(unittest.TestCase):
         ids = list(range(count))
         return self.graph.load({"Person": pyarrow.table({"id": ids, "name": ["name %d" % i for i in ids],
                                                          "age": [i % 100 if i % 3 else None for i in ids]})})
+
+    def write(self, name, text):
+        path = pathlib.Path(self.folder.name, name)
+        path.write_text(text, encoding="utf-8")
+        return path
 
     def test_the_declarations_are_those_of_the_headers(self):
         with open(os.path.join(SOURCE, "python/sluice/interface.py"), encoding="utf-8") as file:
@@ -362,6 +368,18 @@ class Package(unittest.TestCase):
         with self.assertRaises(KeyError):
             self.graph.load({"Person": pyarrow.table({"id": [100, 101]})}, progress=stop)
         self.assertEqual(self.graph.count("Person"), 10)
+
+    def test_rows_that_break_off_make_no_file_and_no_commit(self):
+        def batches():
+            yield pyarrow.record_batch({"id": [1]})
+            raise OSError("broken off")
+        schema, path = pyarrow.schema({"id": pyarrow.int64()}), self.write("p.parquet", "as it was")
+        with self.assertRaises(OSError):
+            sluice.to_parquet(pyarrow.RecordBatchReader.from_batches(schema, batches()), path)
+        self.assertEqual((path.read_bytes(), sorted(os.listdir(self.folder.name))), (b"as it was", ["g", "p.parquet"]))
+        with self.assertRaises(sluice.SluiceError):
+            self.graph.load({"Person": pyarrow.RecordBatchReader.from_batches(schema, batches())})
+        self.assertEqual(self.graph.count("Person"), 0)
 
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
