@@ -213,9 +213,25 @@ done:
     return status;
 }
 
+/* The schema takes the place of no input, and of no file of the graph. */
+static sluice_status check_schema_out(const char *path, const co_load_options *options, sluice_error *err)
+{
+    if (!path || strcmp(path, "-") == 0)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < options->input_count; i++)
+        if (pf_path_is_input(path, options->inputs[i].path))
+            return pf_fail_private(err, SLUICE_USAGE, "the schema file is an input, too",
+                                   "--schema-out %s: this file is an input, too", path);
+    if (pf_path_is_inside(path, options->graph_path))
+        return pf_fail_private(err, SLUICE_USAGE, "the schema file lies in the graph",
+                               "--schema-out %s: this is inside the graph, whose files are its own", path);
+    return SLUICE_OK;
+}
+
 static sluice_status run_infer(cli_run *run, const co_load_options *options, sluice_error *err)
 {
     st_schema *schema = NULL;
+    PF_TRY(check_schema_out(cli_text_or(run, LOAD_SCHEMA_OUT, NULL), options, err));
     sluice_status status = co_infer(options, cli_say, NULL, &schema, err);
     if (status == SLUICE_OK)
         status = print_schema(run, schema, err);

@@ -208,6 +208,18 @@ static bool same_identity(const pf_input_identity *a, const pf_input_identity *b
            a->changed_ns == b->changed_ns;
 }
 
+bool pf_path_is_input(const char *path, const char *input)
+{
+    struct stat one, other;
+    int fd = find_given(input);
+
+    if (fd < 0 && is_standard(input))
+        fd = STDIN_FILENO;
+    if (stat(path, &one) != 0 || (fd >= 0 ? fstat(fd, &other) : stat(input, &other)) != 0)
+        return false;
+    return S_ISREG(one.st_mode) && one.st_dev == other.st_dev && one.st_ino == other.st_ino;
+}
+
 bool pf_input_is_file(const pf_input *input, const char *path)
 {
     struct stat mine, named;

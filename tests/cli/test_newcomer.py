@@ -143,6 +143,12 @@ class Asked(ProgramTest):
         ages = [self.done("get", "G", "Person", "1", "--branch", branch, "--json").lines[0]["age"] for branch in ("main", "b")]
         self.assertEqual(ages, [40, 41])
 
+    def test_an_inferred_schema_replaces_no_input_and_nothing_of_the_graph(self):
+        self.write("c.csv", "id\n1\n")
+        for path, said in (("c.csv", "an input, too"), ("G/../c.csv", "an input, too"), ("G/s.json", "inside the graph")):
+            self.assertIn(said, self.refused(2, "load", "G", "--infer", "C=c.csv", "--schema-out", path).err)
+        self.assertEqual(self.read("c.csv"), "id\n1\n")
+
 
 if __name__ == "__main__":
     main()
