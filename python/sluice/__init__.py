@@ -18,6 +18,7 @@ import datetime
 import json
 import os
 import re
+import sys
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
 
 import pyarrow
@@ -441,8 +442,11 @@ class Snapshot:
         return frame
 
     def to_pandas(self, type: str, **choice: Any) -> "pandas.DataFrame":
-        """The rows of a type as a pandas frame; `choice` as for scan."""
-        return self.scan(type, **choice).read_all().to_pandas()
+        """The rows of a type as a pandas frame; `choice` as for scan. Whole numbers and bools have pandas' nullable dtypes."""
+        import pandas
+        dtypes = {pyarrow.int32(): pandas.Int32Dtype(), pyarrow.int64(): pandas.Int64Dtype(), pyarrow.uint64(): pandas.UInt64Dtype(),
+                  pyarrow.bool_(): pandas.BooleanDtype()}
+        return self.scan(type, **choice).read_all().to_pandas(types_mapper=dtypes.get)
 
     def diff(self, to: "Snapshot") -> List[Change]:
         """What leads from this state to another of the same graph."""
@@ -863,12 +867,13 @@ def _reader_of(source: Any) -> pyarrow.RecordBatchReader:
         return pyarrow.RecordBatchReader.from_batches(source.schema, [source])
     if isinstance(source, pyarrow.Table):
         return source.to_reader()
+    if "pandas" in sys.modules and isinstance(source, sys.modules["pandas"].DataFrame):
+        named = [name for name in source.index.names if name is not None and name not in source.columns]
+        return pyarrow.Table.from_pandas(source.reset_index(named) if named else source, preserve_index=False).to_reader()
     if hasattr(source, "__arrow_c_stream__"):
         return pyarrow.RecordBatchReader.from_stream(source)
     if hasattr(source, "fetch_record_batch"):  # a result of DuckDB
         return source.fetch_record_batch()
-    if type(source).__module__.split(".")[0] == "pandas":
-        return pyarrow.Table.from_pandas(source, preserve_index=False).to_reader()
     raise TypeError("rows come from a file or an Arrow stream, not from %s" % type(source).__name__)
 
 

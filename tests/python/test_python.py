@@ -381,6 +381,20 @@ class Package(unittest.TestCase):
             self.graph.load({"Person": pyarrow.RecordBatchReader.from_batches(schema, batches())})
         self.assertEqual(self.graph.count("Person"), 0)
 
+    def test_numbers_beside_nulls_go_through_pandas_unchanged(self):
+        types = {"id": "int64", "i": "int64?", "s": "int32?", "u": "uint64?", "b": "bool?"}
+        with sluice.Graph.create(os.path.join(self.folder.name, "h"), {"nodes": {"P": {"key": "id", "properties": types}}}) as graph:
+            graph.load({"P": self.write("p.csv", "id,i,s,u,b\n1,9007199254740993,7,18446744073709551615,true\n2,,,,\n")})
+            before = graph.scan("P").read_all()
+            graph.load({"P": graph.to_pandas("P")}, mode="overwrite")
+            self.assertEqual(graph.scan("P").read_all(), before)
+
+    def test_the_index_of_a_frame_is_loaded_only_where_it_has_a_name(self):
+        frame = pandas.DataFrame({"id": [1, 2, 3, 4], "age": [5, 6, 7, 8]}).query("id != 2")
+        for given in (frame, frame.set_index("id"), frame.set_index("id", drop=False), frame.set_index("id", append=True)):
+            self.graph.load({"Person": given}, mode="overwrite")
+            self.assertEqual(sorted(self.graph.to_polars("Person")["id"]), [1, 3, 4])
+
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
         done = subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation",
