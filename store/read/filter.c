@@ -154,7 +154,7 @@ static sluice_status take_literal(const char **at, pf_buffer *word, bool *ret_qu
 }
 
 /* A bare literal that means something in other languages is more likely that than a text. */
-static sluice_status check_bare(const char *text, sluice_error *err)
+static sluice_status check_bare(const char *text, st_type type, sluice_error *err)
 {
     if (text[0] == '"') {
         (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter is in double quotes",
@@ -171,7 +171,16 @@ static sluice_status check_bare(const char *text, sluice_error *err)
                      "in single quotes");
         return SLUICE_USAGE;
     }
-    return SLUICE_OK;
+    size_t sign = strcspn(text, "=<>");
+    if (type == ST_BYTES) /* base64 ends with its padding */
+        sign += strspn(text + sign, "=");
+    if (text[sign] == '\0' && !strstr(text, "&&") && !strstr(text, "||"))
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter holds an operator",
+                          "filter: the value \"%.40s\" holds an operator", text);
+    pf_hint(err, "comparisons are joined by and, as in: age >= 18 and name != 'Ada'; a value that holds = < > && or || "
+                 "stands in single quotes");
+    return SLUICE_USAGE;
 }
 
 static sluice_status find_column(const char *name, const st_column_spec *specs, uint32_t count, uint32_t *ret_column,
@@ -234,7 +243,7 @@ static sluice_status take_clause(st_filter *filter, const char **at, const st_co
     if (word->length == 1 && !quoted)
         return fail_at(*at, "a value", err);
     if (!quoted)
-        PF_TRY(check_bare((const char *)word->data, err));
+        PF_TRY(check_bare((const char *)word->data, specs[clause->column].type, err));
     return set_value(clause, &specs[clause->column], word, quoted, err);
 }
 

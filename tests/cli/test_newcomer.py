@@ -149,6 +149,14 @@ class Asked(ProgramTest):
             self.assertIn(said, self.refused(2, "load", "G", "--infer", "C=c.csv", "--schema-out", path).err)
         self.assertEqual(self.read("c.csv"), "id\n1\n")
 
+    def test_a_bare_value_does_not_swallow_another_comparison(self):
+        for where in ("name != x && age > 99", "name = z, id = 1", "name = a || b", "name === x", "name => x", "age > 1 & age < 9"):
+            self.assertIn("joined by and", self.hint(2, "scan", "G", "Person", "--where", where))
+        for where in ("name = 'z, id = 1'", "name = AT&T, Inc!"):
+            self.assertEqual(self.rows("Person", "G", "--where", where), [])
+        self.done("init", "H", "--schema", self.write("h.json", {"nodes": {"B": {"properties": {"b": "bytes"}}}}))
+        self.done("scan", "H", "B", "--where", "b = YQ==")
+
 
 if __name__ == "__main__":
     main()
