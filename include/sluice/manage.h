@@ -162,6 +162,12 @@ typedef struct sluice_load_options {
     bool ignore_unknown; /* columns that the schema does not have */
     bool compress;       /* zstd in what is stored; scans then copy */
     uint64_t memory;     /* bytes; 0: half of what there is */
+    /* How files are read, as by the flags of `sluice load`; 0 and NULL: as without the flag. */
+    const char *format; /* "csv", "jsonl.gz" ... */
+    char delimiter, quote, escape;
+    const char *null_token; /* an unquoted field with this text is null, too */
+    bool no_header;         /* files have no heading ... */
+    const char *columns;    /* ... and these columns: "a,b,c" */
 } sluice_load_options;
 /* sluice_load with more to say; receipt->skipped counts the rows that were left out. `reject` gets options->context. */
 sluice_status sluice_load_with(sluice_graph *graph, const sluice_input *inputs, size_t input_count,

@@ -288,6 +288,18 @@ def _choice(choices: Mapping[str, int], word: str) -> int:
     return choices[word]
 
 
+def _byte(name: str, character: Optional[str]) -> bytes:
+    if character is not None and (len(character) != 1 or not character.isascii()):
+        raise ValueError("%s is one ASCII character, not %r" % (name, character))
+    return (character or "\0").encode("ascii")
+
+
+def _heading(columns: Union[None, str, Sequence[str]]) -> Optional[str]:
+    if columns is None or isinstance(columns, str):
+        return columns
+    return ",".join('"%s"' % name.replace('"', '""') for name in columns)
+
+
 def _as_json(value: Any) -> Any:
     """What JSON has no form for, as its text."""
     if isinstance(value, (bytes, bytearray, memoryview)):
@@ -780,10 +792,13 @@ class Graph:
              operation: Optional[str] = None, if_head: Optional[str] = None, dry_run: bool = False,
              progress: Optional[Callable[[int, int], Any]] = None, on_error: str = "fail", max_errors: Optional[int] = None,
              rejects: Optional[List[Reject]] = None, create_branch: bool = False, start: Optional[str] = None,
-             ignore_unknown: bool = False) -> Receipt:
+             ignore_unknown: bool = False, format: Optional[str] = None, delimiter: Optional[str] = None, quote: Optional[str] = None,
+             escape: Optional[str] = None, null: Optional[str] = None, no_header: bool = False,
+             columns: Union[None, str, Sequence[str]] = None) -> Receipt:
         """Loads rows as one commit: for each type a file (also Parquet), or anything with an Arrow stream (pyarrow, polars, pandas,
         DuckDB). Several inputs of one type are given as pairs. `progress` gets rows and bytes. on_error="skip" leaves bad rows out, at most
-        `max_errors`, and appends them to `rejects`. create_branch makes `branch` with this load, beginning at `start`."""
+        `max_errors`, and appends them to `rejects`. create_branch makes `branch` with this load, beginning at `start`.
+        `format` and the arguments behind it say how files are read, as the flags of `sluice load` do."""
         pairs = list(data.items()) if isinstance(data, Mapping) else list(data)
         if on_error not in ("fail", "skip") or max_errors is not None and max_errors < 1:
             raise ValueError("on_error is fail or skip, max_errors at least 1")
@@ -792,7 +807,9 @@ class Graph:
         inputs, receipt = _ffi.new("sluice_input[]", len(pairs) or 1), _ffi.new("sluice_receipt *")
         how = _ffi.new("sluice_load_options *", {
             "mode": _choice(_LOADS, mode), "skip_bad_rows": on_error == "skip", "max_errors": max_errors or 0,
-            "create_branch": create_branch, "from": words(start), "ignore_unknown": ignore_unknown})
+            "create_branch": create_branch, "from": words(start), "ignore_unknown": ignore_unknown, "format": words(format),
+            "delimiter": _byte("delimiter", delimiter), "quote": _byte("quote", quote), "escape": _byte("escape", escape),
+            "null_token": words(null), "no_header": no_header, "columns": words(_heading(columns))})
         if rejects is not None:
             def reject(_context: Any, name: Any, line: int, code: Any, text: Any) -> None:
                 rejects.append(Reject(_text(name) or "", line, _text(code) or "", _text(text) or ""))

@@ -395,6 +395,15 @@ class Package(unittest.TestCase):
             self.graph.load({"Person": given}, mode="overwrite")
             self.assertEqual(sorted(self.graph.to_polars("Person")["id"]), [1, 3, 4])
 
+    def test_files_are_read_in_the_dialect_that_is_given(self):
+        path = self.write("p.txt", "'O\\'B;x';NA;1\n")
+        for columns in (["name", "age", "id"], "name,age,id"):
+            self.graph.load([("Person", path), ("Person", pyarrow.table({"id": [2]}))], mode="overwrite", format="csv", delimiter=";",
+                            quote="'", escape="\\", null="NA", no_header=True, columns=columns)
+            self.assertEqual(self.graph.get("Person", 1), {"id": 1, "name": "O'B;x", "age": None})
+        with self.assertRaisesRegex(ValueError, "one ASCII character"):
+            self.graph.load({"Person": path}, delimiter=";;")
+
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
         done = subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation",
