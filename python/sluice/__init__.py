@@ -52,20 +52,29 @@ def version() -> str:
     return _text(_lib.sluice_version()) or ""
 
 
-_FLAG = re.compile(r"--([a-z]+(?:-[a-z]+)*)(?:[ =]('[^']*'|(?:skip|insert|overwrite|upsert|ours|theirs|csv|jsonl)\b|\d+[KMGT]?\b))?")
-_SWITCHES = {"ignore-unknown", "no-header", "allow-data-loss", "create-branch", "force"}
+_SWITCHES = ("ignore-unknown", "no-header", "allow-data-loss", "create-branch", "dry-run")
+_ARGUMENTS = ("branch", "columns", "delimiter", "escape", "format", "keep", "max-errors", "memory", "mode", "null", "on-conflict", "on-error",
+              "op-id", "quote", "rejects", "where", "workers")
+_VERBATIM = r"""`[^`]*`|\bsluice [a-z][^,;]*|"(?:\\.|[^"\\])*["]"""  # commands, and the user's names and values
+_VALUE = r"'[^']*'|(?:skip|insert|overwrite|upsert|ours|theirs|csv|jsonl|tab)\b|\d+[KMGT]?\b|(?<=--columns )\S+$"
+_FLAG = re.compile(r"%s|(?<![^ (])--(%s)(?=[ ,;:)]|\.?$)(?: (%s))?" % (_VERBATIM, "|".join(_SWITCHES + _ARGUMENTS), _VALUE))
 
 
-def _argument(flag: "re.Match[str]") -> str:
-    name, value = flag.group(1).replace("-", "_"), flag.group(2)
-    if flag.group(1) in _SWITCHES:
+def _argument(found: "re.Match[str]") -> str:
+    flag, value = found.groups()
+    if flag is None:
+        return found.group(0)
+    name = "operation" if flag == "op-id" else flag.replace("-", "_")
+    if flag in _SWITCHES:
         return name + "=True"
-    return name if value is None else "%s=%s" % (name, value if value.startswith("'") or value.isdigit() else "'%s'" % value)
+    if value is None:
+        return name
+    return "%s=%s" % (name, value if value.isdigit() else repr("\t" if value == "tab" else value.strip("'")))
 
 
 def _for_python(text: str) -> str:
-    """A text of the command line's: its flags as the arguments that they are here; commands stay as they are."""
-    return "".join(piece if i % 2 else _FLAG.sub(_argument, piece) for i, piece in enumerate(re.split(r"(`[^`]*`|\bsluice [a-z][^,;]*)", text)))
+    """A text of the command line's: its flags as the arguments that they are here; commands and what is quoted stay as they are."""
+    return _FLAG.sub(_argument, text)
 
 
 class SluiceError(Exception):
@@ -74,7 +83,9 @@ class SluiceError(Exception):
 
     def __init__(self, err: Any) -> None:
         self.code: str = _text(_lib.sluice_status_name(err.code)) or ""
-        self.text: str = _for_python(_text(err.text) or "")
+        self.text: str = _text(err.text) or ""
+        if self.code == "USAGE":  # the others tell of data, and name no flag
+            self.text = _for_python(self.text)
         self.message: str = _text(err.message) or ""
         self.hint: str = _for_python(_text(err.hint) or "")
         self.committed: Optional[bool] = _TRUTHS[err.committed]

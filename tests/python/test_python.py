@@ -404,6 +404,23 @@ class Package(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "one ASCII character"):
             self.graph.load({"Person": path}, delimiter=";;")
 
+    def test_errors_leave_names_and_values_as_they_are(self):
+        with self.assertRaisesRegex(sluice.SluiceError, "my--file-x.csv"):
+            self.graph.load({"Person": "my--file-x.csv"})
+        for value in ("a--b-c", "x --mode upsert"):
+            with self.assertRaisesRegex(sluice.SluiceError, value):
+                self.graph.load({"Person": self.write("p.csv", "id,age\n1,%s\n" % value)})
+            with self.assertRaisesRegex(sluice.SluiceError, value):
+                self.graph.scan("Person", where="age = " + value)
+
+    def test_the_arguments_of_hints_work_when_pasted(self):
+        for text in ("id;age\n1;2\n", "id\tage\n2\t2\n", "id,age\n3,\\N\n", "4,a,2\n", 'id,name\n5,"a\\"b"\n'):
+            data = {"Person": self.write("p.csv", text)}
+            with self.assertRaises(sluice.SluiceError) as caught:
+                self.graph.load(data)
+            arguments = eval("dict(%s)" % caught.exception.hint.split("add: ")[1].replace(" ", ", "))
+            self.assertEqual(self.graph.load(data, **arguments).inserted, 1)
+
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
         done = subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation",
