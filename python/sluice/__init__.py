@@ -637,9 +637,17 @@ class Graph:
             return snapshot.to_pandas(type, **choice)
 
     def diff(self, a: str, b: str, *, branch: Optional[str] = None) -> List[Change]:
-        """What leads from one place of a branch to another: commits, generations, checkpoints, times, "head"."""
-        with self.snapshot(branch, a) as older, self.snapshot(branch, b) as newer:
+        """What leads from one place of a branch to another: commits, generations, checkpoints, times, "head"; or heads of branches."""
+        with self._place_or_branch(branch, a) as older, self._place_or_branch(branch, b) as newer:
             return older.diff(newer)
+
+    def _place_or_branch(self, branch: Optional[str], name: str) -> Snapshot:
+        try:
+            return self.snapshot(branch, name)
+        except SluiceError as error:
+            if error.code != "USAGE" or all(found.name != name for found in self.branches()):
+                raise
+        return self.snapshot(str(name))
 
     def changes(self, since: Optional[str] = None, *, branch: Optional[str] = None) -> Feed:
         """The changes of a branch behind a cursor, commit or other place (default: all of them)."""

@@ -421,6 +421,13 @@ class Package(unittest.TestCase):
             arguments = eval("dict(%s)" % caught.exception.hint.split("add: ")[1].replace(" ", ", "))
             self.assertEqual(self.graph.load(data, **arguments).inserted, 1)
 
+    def test_branches_are_compared_by_name(self):
+        self.graph.create_branch("draft")
+        self.graph.mutate([{"op": "insert", "node": "Person", "key": 1}], branch="draft")
+        self.assertEqual([change.change for change in self.graph.diff("main", "draft")], ["insert"])
+        with self.assertRaisesRegex(sluice.SluiceError, "drat"):
+            self.graph.diff("main", "drat")
+
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
         done = subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation",
