@@ -99,6 +99,14 @@ class SluiceError(Exception):
         self.details: Dict[str, Any] = json.loads(details) if details else {}
         super().__init__("%s (%s)%s" % (self.text, self.code, "; " + self.hint if self.hint else ""))
 
+    def __reduce__(self) -> Tuple[Any, ...]:
+        return _unpickled, (type(self), self.args), self.__dict__
+
+
+def _unpickled(kind: "type[SluiceError]", args: Tuple[Any, ...]) -> SluiceError:
+    """An error without the C error that it was made of."""
+    return kind.__new__(kind, *args)
+
 
 class MergeConflict(SluiceError):
     """Both branches changed the same: `conflicts` says what; nothing was changed."""

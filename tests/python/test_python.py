@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import pickle
 import re
 import shutil
 import subprocess
@@ -427,6 +428,12 @@ class Package(unittest.TestCase):
         self.assertEqual([change.change for change in self.graph.diff("main", "draft")], ["insert"])
         with self.assertRaisesRegex(sluice.SluiceError, "drat"):
             self.graph.diff("main", "drat")
+
+    def test_errors_can_be_pickled(self):
+        with self.assertRaises(sluice.SluiceError) as caught:
+            self.graph.count("Persn")
+        error, copy = caught.exception, pickle.loads(pickle.dumps(caught.exception))
+        self.assertEqual((type(copy), str(copy), vars(copy)), (type(error), str(error), vars(error)))
 
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
