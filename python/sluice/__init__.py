@@ -32,9 +32,20 @@ if TYPE_CHECKING:
 __all__ = ["Graph", "Snapshot", "Receipt", "MergeReceipt", "Commit", "Branch", "Checkpoint", "Change", "Conflict", "Collected", "Reject",
            "Feed", "Neighbor", "Copied", "Finding", "Salvaged", "SluiceError", "MergeConflict", "GapError", "salvage", "to_parquet", "version"]
 
-_lib = _ffi.dlopen(os.environ.get("SLUICE_LIBRARY", "libsluice.so.0"))
+
+def _open_library() -> Any:
+    name = os.environ.get("SLUICE_LIBRARY") or "libsluice.so.0"
+    try:
+        return _ffi.dlopen(name)
+    except OSError as error:
+        raise ImportError("sluice needs its C library: install it, or set SLUICE_LIBRARY to the path of libsluice.so.0 (%s)" % error) from None
+
+
+_lib = _open_library()
 
 Source = Union[str, "os.PathLike[str]", Any]
+Place = Union[str, int, datetime.date]
+Schema = Union[str, "os.PathLike[str]", Mapping[str, Any]]
 _MODES = {"optimistic": _lib.SLUICE_OPTIMISTIC, "single": _lib.SLUICE_SINGLE, "queued": _lib.SLUICE_QUEUED}
 _LOADS = {"insert": _lib.SLUICE_LOAD_INSERT, "upsert": _lib.SLUICE_LOAD_UPSERT, "overwrite": _lib.SLUICE_LOAD_OVERWRITE}
 _DIRECTIONS = {"out": _lib.SLUICE_OUT, "in": _lib.SLUICE_IN, "both": _lib.SLUICE_BOTH}
@@ -325,11 +336,31 @@ def _as_json(value: Any) -> Any:
         return base64.b64encode(value).decode("ascii")
     if isinstance(value, (datetime.date, datetime.datetime)):
         return value.isoformat()
+    if "numpy" in sys.modules and isinstance(value, sys.modules["numpy"].generic):
+        if value.dtype.kind == "M":
+            return None if value != value else str(value)  # NaT
+        if value.dtype.kind in "biuf":
+            return float(value) if value.dtype.kind == "f" else value.item()
     raise TypeError("a value of type %s has no place in a graph" % type(value).__name__)
 
 
 def _dump(value: Any) -> bytes:
     return json.dumps(value, default=_as_json, ensure_ascii=False, allow_nan=False).encode("utf-8")
+
+
+def _place(place: Optional[Place]) -> Optional[str]:
+    if isinstance(place, datetime.date):
+        return place.isoformat()
+    return None if place is None else str(place)
+
+
+def _schema_text(schema: Schema) -> bytes:
+    if isinstance(schema, str) and schema.lstrip("\ufeff \t\r\n").startswith("{"):
+        return schema.encode("utf-8")
+    if isinstance(schema, (str, os.PathLike)):
+        with open(schema, "rb") as file:
+            return file.read()
+    return _dump(schema)
 
 
 class _Words:
@@ -341,6 +372,8 @@ class _Words:
     def __call__(self, text: Union[None, str, "os.PathLike[str]"]) -> Any:
         if text is None:
             return _ffi.NULL
+        if not isinstance(text, (str, os.PathLike)):
+            raise TypeError("a str is wanted, not %s" % type(text).__name__)
         data = os.fsencode(text) if isinstance(text, os.PathLike) else text.encode("utf-8")
         if b"\0" in data:
             raise ValueError("a text for the library holds U+0000")
@@ -377,9 +410,9 @@ class _Calls:
 class Snapshot:
     """One state of one branch, pinned until it is closed. A context manager."""
 
-    def __init__(self, graph: "Graph", branch: Optional[str], at: Optional[str]) -> None:
+    def __init__(self, graph: "Graph", branch: Optional[str], at: Optional[Place]) -> None:
         words, err, handle = _Words(), _ffi.new("sluice_error *"), _ffi.new("sluice_snapshot **")
-        _check(_lib.sluice_snapshot_open(graph._live(), words(branch), words(at), handle, err), err)
+        _check(_lib.sluice_snapshot_open(graph._live(), words(branch), words(_place(at)), handle, err), err)
         self._handle = _ffi.gc(handle[0], _lib.sluice_snapshot_close)
         place = _ffi.new("sluice_place *")
         _lib.sluice_snapshot_place(self._handle, place)
@@ -501,9 +534,9 @@ class Feed:
             kept = change.cursor      # and keep this: any later process goes on from here
     """
 
-    def __init__(self, graph: "Graph", branch: Optional[str], since: Optional[str]) -> None:
+    def __init__(self, graph: "Graph", branch: Optional[str], since: Optional[Place]) -> None:
         words, err, handle = _Words(), _ffi.new("sluice_error *"), _ffi.new("sluice_feed **")
-        _check(_lib.sluice_feed_open(graph._live(), words(branch), words(since), handle, err), err)
+        _check(_lib.sluice_feed_open(graph._live(), words(branch), words(_place(since)), handle, err), err)
         self._handle = _ffi.gc(handle[0], _lib.sluice_feed_close)
 
     def close(self) -> None:
@@ -567,11 +600,11 @@ class Graph:
         self.path = path
 
     @classmethod
-    def create(cls, path: Union[str, "os.PathLike[str]"], schema: Union[str, Mapping[str, Any]], *,
+    def create(cls, path: Union[str, "os.PathLike[str]"], schema: Schema, *,
                mode: str = "optimistic") -> "Graph":
         """Makes a graph in the new folder `path` and opens it for writing."""
         words, err, handle = _Words(), _ffi.new("sluice_error *"), _ffi.new("sluice_graph **")
-        text = schema.encode("utf-8") if isinstance(schema, str) else _dump(schema)
+        text = _schema_text(schema)
         _check(_lib.sluice_create(words(path), text, len(text), _choice(_MODES, mode), handle, err), err)
         return cls(handle[0], os.fspath(path))
 
@@ -608,48 +641,48 @@ class Graph:
 
     # ---- reading ----
 
-    def snapshot(self, branch: Optional[str] = None, at: Optional[str] = None) -> Snapshot:
+    def snapshot(self, branch: Optional[str] = None, at: Optional[Place] = None) -> Snapshot:
         """Pins the head of a branch (default: main), or a commit, generation, checkpoint or time on it."""
         return Snapshot(self, branch, at)
 
-    def count(self, type: str, *, branch: Optional[str] = None, at: Optional[str] = None) -> int:
+    def count(self, type: str, *, branch: Optional[str] = None, at: Optional[Place] = None) -> int:
         """The number of rows of a type."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.count(type)
 
-    def get(self, type: str, key: Any, *, branch: Optional[str] = None, at: Optional[str] = None) -> Optional[Dict[str, Any]]:
+    def get(self, type: str, key: Any, *, branch: Optional[str] = None, at: Optional[Place] = None) -> Optional[Dict[str, Any]]:
         """A node by its key; None when it is not there."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.get(type, key)
 
     def neighbors(self, type: str, key: Any, *, edge: Optional[str] = None, direction: str = "out", depth: int = 1,
-                  branch: Optional[str] = None, at: Optional[str] = None) -> List[Neighbor]:
+                  branch: Optional[str] = None, at: Optional[Place] = None) -> List[Neighbor]:
         """The nodes that are reached from one over edges."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.neighbors(type, key, edge=edge, direction=direction, depth=depth)
 
     def scan(self, type: str, *, columns: Optional[Sequence[str]] = None, where: Optional[str] = None,
-             limit: Optional[int] = None, branch: Optional[str] = None, at: Optional[str] = None) -> pyarrow.RecordBatchReader:
+             limit: Optional[int] = None, branch: Optional[str] = None, at: Optional[Place] = None) -> pyarrow.RecordBatchReader:
         """The rows of a type, not copied; the reader keeps their state pinned until it is done with."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.scan(type, columns=columns, where=where, limit=limit)
 
-    def to_polars(self, type: str, *, branch: Optional[str] = None, at: Optional[str] = None, **choice: Any) -> "polars.DataFrame":
+    def to_polars(self, type: str, *, branch: Optional[str] = None, at: Optional[Place] = None, **choice: Any) -> "polars.DataFrame":
         """The rows of a type as a polars frame; `choice` as for scan."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.to_polars(type, **choice)
 
-    def to_pandas(self, type: str, *, branch: Optional[str] = None, at: Optional[str] = None, **choice: Any) -> "pandas.DataFrame":
+    def to_pandas(self, type: str, *, branch: Optional[str] = None, at: Optional[Place] = None, **choice: Any) -> "pandas.DataFrame":
         """The rows of a type as a pandas frame; `choice` as for scan."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.to_pandas(type, **choice)
 
-    def diff(self, a: str, b: str, *, branch: Optional[str] = None) -> List[Change]:
+    def diff(self, a: Place, b: Place, *, branch: Optional[str] = None) -> List[Change]:
         """What leads from one place of a branch to another: commits, generations, checkpoints, times, "head"; or heads of branches."""
         with self._place_or_branch(branch, a) as older, self._place_or_branch(branch, b) as newer:
             return older.diff(newer)
 
-    def _place_or_branch(self, branch: Optional[str], name: str) -> Snapshot:
+    def _place_or_branch(self, branch: Optional[str], name: Place) -> Snapshot:
         try:
             return self.snapshot(branch, name)
         except SluiceError as error:
@@ -657,7 +690,7 @@ class Graph:
                 raise
         return self.snapshot(str(name))
 
-    def changes(self, since: Optional[str] = None, *, branch: Optional[str] = None) -> Feed:
+    def changes(self, since: Optional[Place] = None, *, branch: Optional[str] = None) -> Feed:
         """The changes of a branch behind a cursor, commit or other place (default: all of them)."""
         return Feed(self, branch, since)
 
@@ -743,31 +776,31 @@ class Graph:
         calls.finish(_lib.sluice_checkpoints(self._live(), each, _ffi.NULL, err), err)
         return found
 
-    def create_checkpoint(self, name: str, *, branch: Optional[str] = None, at: Optional[str] = None) -> None:
+    def create_checkpoint(self, name: str, *, branch: Optional[str] = None, at: Optional[Place] = None) -> None:
         """Names the head of a branch, or a place on it."""
         words, err = _Words(), _ffi.new("sluice_error *")
-        _check(_lib.sluice_checkpoint_create(self._live(), words(name), words(branch), words(at), err), err)
+        _check(_lib.sluice_checkpoint_create(self._live(), words(name), words(branch), words(_place(at)), err), err)
 
     def delete_checkpoint(self, name: str) -> None:
         """Takes the name away."""
         words, err = _Words(), _ffi.new("sluice_error *")
         _check(_lib.sluice_checkpoint_delete(self._live(), words(name), err), err)
 
-    def apply_schema(self, schema: Union[str, Mapping[str, Any]], *, allow_data_loss: bool = False, branch: Optional[str] = None,
+    def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: Optional[str] = None,
                      message: Optional[str] = None, operation: Optional[str] = None, if_head: Optional[str] = None) -> Receipt:
         """Changes the schema of a branch, as one commit."""
         words, calls, err, receipt = _Words(), _Calls(), _ffi.new("sluice_error *"), _ffi.new("sluice_receipt *")
-        text = schema.encode("utf-8") if isinstance(schema, str) else _dump(schema)
+        text = _schema_text(schema)
         options = _options(words, calls, branch, message, None, operation, if_head, False, None)
         _check(_lib.sluice_schema_apply(self._live(), text, len(text), allow_data_loss, options, receipt, err), err)
         return _receipt(receipt)
 
-    def revert(self, to: str, *, branch: Optional[str] = None, message: Optional[str] = None, operation: Optional[str] = None,
+    def revert(self, to: Place, *, branch: Optional[str] = None, message: Optional[str] = None, operation: Optional[str] = None,
                if_head: Optional[str] = None) -> Receipt:
         """Publishes the state of an older place as a new commit."""
         words, calls, err, receipt = _Words(), _Calls(), _ffi.new("sluice_error *"), _ffi.new("sluice_receipt *")
         options = _options(words, calls, branch, message, None, operation, if_head, False, None)
-        _check(_lib.sluice_revert(self._live(), words(to), options, receipt, err), err)
+        _check(_lib.sluice_revert(self._live(), words(_place(to)), options, receipt, err), err)
         return _receipt(receipt)
 
     def gc(self, *, keep: int = 0, keep_seconds: int = 0, dry_run: bool = False) -> Collected:

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The Python package over the library of this build: what goes in comes out, as Arrow and not copied; errors are exceptions."""
 
+import json
 import os
 import pathlib
 import pickle
@@ -16,6 +17,7 @@ SOURCE, BUILD = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"]
 try:
     import cffi  # noqa: F401
     import duckdb
+    import numpy
     import pandas
     import polars
     import pyarrow
@@ -434,6 +436,24 @@ class Package(unittest.TestCase):
             self.graph.count("Persn")
         error, copy = caught.exception, pickle.loads(pickle.dumps(caught.exception))
         self.assertEqual((type(copy), str(copy), vars(copy)), (type(error), str(error), vars(error)))
+
+    def test_places_keys_and_schemas_are_taken_as_python_has_them(self):
+        receipt = self.load_people(3)
+        self.graph.mutate([{"op": "delete", "node": "Person", "key": numpy.int32(2)}])
+        self.assertEqual([self.graph.count("Person", at=at) for at in (2, numpy.int64(3), receipt.time)], [3, 2, 3])
+        self.assertEqual(self.graph.get("Person", numpy.int64(1))["id"], 1)
+        path = self.write("schema.json", json.dumps(SCHEMA))
+        for number, schema in enumerate((path, str(path), json.dumps(SCHEMA))):
+            sluice.Graph.create(os.path.join(self.folder.name, str(number)), schema).close()
+        with self.assertRaises(FileNotFoundError):
+            self.graph.apply_schema("nowhere.json")
+        with self.assertRaisesRegex(TypeError, "a str is wanted"):
+            self.graph.count(7)
+
+    def test_an_import_without_the_library_says_what_is_missing(self):
+        said = subprocess.run([sys.executable, "-c", "import sluice"], check=False, stderr=subprocess.PIPE, text=True,
+                              env=dict(os.environ, PYTHONPATH=os.path.join(SOURCE, "python"), SLUICE_LIBRARY="nowhere.so")).stderr
+        self.assertRegex(said, "ImportError: .*SLUICE_LIBRARY.*nowhere.so")
 
     def test_pip_installs_it(self):
         target = os.path.join(self.folder.name, "site")
