@@ -34,11 +34,12 @@ __all__ = ["Graph", "Snapshot", "Receipt", "MergeReceipt", "Commit", "Branch", "
 
 
 def _open_library() -> Any:
-    name = os.environ.get("SLUICE_LIBRARY") or "libsluice.so.0"
+    own = os.path.join(os.path.dirname(os.path.abspath(__file__)), "libsluice.so.0")
+    name = os.environ.get("SLUICE_LIBRARY") or (own if os.path.exists(own) else "libsluice.so.0")
     try:
         return _ffi.dlopen(name)
     except OSError as error:
-        raise ImportError("sluice needs its C library: install it, or set SLUICE_LIBRARY to the path of libsluice.so.0 (%s)" % error) from None
+        raise ImportError("sluice needs its C library: `pip install .` in its sources builds it, or SLUICE_LIBRARY names it (%s)" % error) from None
 
 
 _lib = _open_library()

@@ -320,7 +320,7 @@ class Package(unittest.TestCase):
             import mypy  # noqa: F401
         except ImportError:
             self.skipTest("mypy is not there")
-        package = self.copy_of_package()
+        package = os.path.join(self.copy_of_package(), "python")
         good = ("import sluice\n\ndef use(graph: sluice.Graph) -> int:\n    with graph.snapshot('main') as snapshot:\n"
                 "        rows: int = snapshot.count('Person')\n    for change in graph.changes():\n        print(change.cursor)\n"
                 "    return rows + graph.load({'Person': 'p.csv'}).inserted\n")
@@ -455,20 +455,25 @@ class Package(unittest.TestCase):
                               env=dict(os.environ, PYTHONPATH=os.path.join(SOURCE, "python"), SLUICE_LIBRARY="nowhere.so")).stderr
         self.assertRegex(said, "ImportError: .*SLUICE_LIBRARY.*nowhere.so")
 
-    def test_pip_installs_it(self):
+    def test_pip_installs_it_with_the_library_inside(self):
         target = os.path.join(self.folder.name, "site")
         done = subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation",
                                "--target", target, self.copy_of_package()],
                               check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
         self.assertEqual(done.returncode, 0, done.stdout)
         script = "import sluice, sys; assert sluice.__file__.startswith(sys.argv[1]); print(sluice.version())"
+        self.assertTrue(os.path.isfile(os.path.join(target, "sluice/libsluice.so.0")))
         said = subprocess.run([sys.executable, "-c", script, target], check=True, stdout=subprocess.PIPE, text=True,
-                              env=dict(os.environ, PYTHONPATH=target)).stdout
+                              env=dict(os.environ, PYTHONPATH=target, SLUICE_LIBRARY="")).stdout
         self.assertEqual(said, "0.1.0\n")
 
     def copy_of_package(self):
         """pip builds in the folder itself: not in the sources."""
-        return shutil.copytree(os.path.join(SOURCE, "python"), os.path.join(self.folder.name, "package"))
+        copy = os.path.join(self.folder.name, "package")
+        shutil.copytree(os.path.join(SOURCE, "python"), os.path.join(copy, "python"))
+        for name in ("pyproject.toml", "setup.py"):
+            shutil.copy(os.path.join(SOURCE, name), copy)
+        return copy
 
 
 if __name__ == "__main__":
