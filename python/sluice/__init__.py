@@ -495,7 +495,7 @@ class Snapshot:
         _check(_lib.sluice_scan(self._live(), words(type), options, stream, err), err)
         if limit == 0:
             reader = pyarrow.RecordBatchReader._import_from_c(int(_ffi.cast("uintptr_t", stream)))
-            return pyarrow.RecordBatchReader.from_batches(reader.schema, [])
+            return pyarrow.RecordBatchReader.from_batches(reader.schema, [pyarrow.RecordBatch.from_pylist([], reader.schema)])
         return pyarrow.RecordBatchReader._import_from_c(int(_ffi.cast("uintptr_t", stream)))
 
 

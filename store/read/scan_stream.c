@@ -2,7 +2,8 @@
  * Scans as Arrow C streams (snapshot.h): columns and rows chosen, batch by batch.
  *
  * Without a filter or limit a batch goes on as the scan gives it, and its arrays point into the fragment, which they
- * hold. With them the rows that stay are copied together.
+ * hold. With them the rows that stay are copied together. A result without rows is one empty batch: there are readers
+ * that make nothing of none.
  */
 #include "store/arrow/c_stream.h"
 #include "store/fragment/fragment.h"
@@ -28,7 +29,8 @@ typedef struct scan_stream {
     const st_column **by_layout; /* the batch at hand, for the filter */
     uint64_t left;
     bool selects;                 /* a filter or a limit */
-    st_column_builder **builders; /* of what is given out, when it selects */
+    bool begun;                   /* a batch was given */
+    st_column_builder **builders; /* of what is given out, when it selects or has no rows */
     st_column *columns;           /* the same, of one batch */
     bool *kept;
 } scan_stream;
@@ -177,7 +179,7 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
     while (scan->left > 0) {
         PF_TRY(st_scan_next(scan->scan, &batch, err));
         if (!batch)
-            return SLUICE_OK;
+            break;
         if (scan->row_id)
             scan->columns[0] = (st_column){.type = ST_ROW_ID, .length = batch->rows, .values = batch->row_ids};
         for (uint32_t i = 0; i < scan->given; i++) {
@@ -196,8 +198,15 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
         if (ret_batch->rows == 0)
             continue;
         ret_batch->columns = scan->columns;
+        scan->begun = true;
         return SLUICE_OK;
     }
+    if (scan->begun)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < scan->given + scan->row_id; i++)
+        st_builder_view(scan->builders[i], &scan->columns[i]);
+    *ret_batch = (st_c_batch){.columns = scan->columns};
+    scan->begun = true;
     return SLUICE_OK;
 }
 
@@ -247,8 +256,7 @@ sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, con
     specs[0] = (st_column_spec){.name = row_id_name, .type = ST_ROW_ID};
     for (uint32_t i = 0; i < scan->given; i++)
         specs[i + scan->row_id] = scan->layout[scan->scanned[i]];
-    if (scan->selects)
-        PF_GOTO(status, failed, make_builders(scan, specs, err));
+    PF_GOTO(status, failed, make_builders(scan, specs, err));
     /* closes the batches if it fails */
     status = st_c_stream_make(specs, scan->given + scan->row_id, &batches, ret_stream, err);
     free(specs);

@@ -455,6 +455,14 @@ class Package(unittest.TestCase):
                               env=dict(os.environ, PYTHONPATH=os.path.join(SOURCE, "python"), SLUICE_LIBRARY="nowhere.so")).stderr
         self.assertRegex(said, "ImportError: .*SLUICE_LIBRARY.*nowhere.so")
 
+    def test_a_scan_without_rows_makes_a_frame_with_its_columns(self):
+        self.assertEqual(polars.from_arrow(self.graph.scan("Person")).shape, (0, 3))
+        self.load_people()
+        for name, choice in (("Person", {"where": "age > 500"}), ("Person", {"limit": 0}), ("KNOWS", {})):
+            self.assertEqual(polars.from_arrow(self.graph.scan(name, **choice)).shape, (0, 3))
+            self.graph.scan(name, **choice).read_all().validate(full=True)
+            self.assertEqual(self.graph.load({name: self.graph.scan(name, **choice)}).inserted, 0)
+
     def test_pip_installs_it_with_the_library_inside(self):
         target = os.path.join(self.folder.name, "site")
         done = subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation",
