@@ -58,12 +58,26 @@ static void put_conflict(st_json *json, const co_conflict *conflict)
     st_json_object(json);
     put_text(json, "kind", co_conflict_kind_name(conflict->kind));
     put_text(json, "type", conflict->type);
-    put_text(json, "key", conflict->key);
+    st_json_name(json, "key");
+    if (conflict->key)
+        st_json_raw(json, conflict->key, strlen(conflict->key));
+    else
+        st_json_null(json);
     put_text(json, "property", conflict->property);
     put_id(json, "ours", &conflict->ours);
     put_id(json, "theirs", &conflict->theirs);
     put_text(json, "text", conflict->text);
     st_json_object_end(json);
+}
+
+static sluice_status print_side(cli_run *run, const char *side, const char *branch, const pf_id *commit,
+                                sluice_error *err)
+{
+    char id[PF_ID_TEXT];
+    if (pf_id_is_nil(commit))
+        return SLUICE_OK;
+    pf_id_text(commit, id);
+    return cli_print(run, err, "  %-7s commit %s of %s\n", side, id, branch);
 }
 
 static sluice_status print_conflicts(cli_run *run, const co_merge_result *result, sluice_error *err)
@@ -76,6 +90,8 @@ static sluice_status print_conflicts(cli_run *run, const co_merge_result *result
                              conflict->type, conflict->key ? conflict->key : "",
                              conflict->property ? ", property " : "", conflict->property ? conflict->property : "",
                              conflict->text));
+            PF_TRY(print_side(run, "ours:", cli_text_or(run, MERGE_INTO, "main"), &conflict->ours, err));
+            PF_TRY(print_side(run, "theirs:", run->arguments.operands[1], &conflict->theirs, err));
         }
         return SLUICE_OK;
     }

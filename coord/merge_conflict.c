@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEY_ROOM 512
-
 const char *co_conflict_kind_name(co_conflict_kind kind)
 {
     switch (kind) {
@@ -75,13 +73,30 @@ static sluice_status add(mrg_job *job, co_conflict_kind kind, const char *type, 
     return SLUICE_OK;
 }
 
+/* As JSON, with a zero behind it; several members are an array. */
+static sluice_status name_object(const mut_object *object, pf_buffer *text, sluice_error *err)
+{
+    uint32_t members = object->type->key_members;
+    for (uint32_t i = 0; i < members; i++) {
+        st_column view;
+        st_builder_view(object->type->keys[i], &view);
+        PF_TRY(members > 1 ? pf_buffer_append(text, i > 0 ? "," : "[", 1, err) : SLUICE_OK);
+        PF_TRY(st_value_json(&view, object->key, text, err));
+    }
+    PF_TRY(members > 1 ? pf_buffer_append(text, "]", 1, err) : SLUICE_OK);
+    return pf_buffer_append(text, "", 1, err);
+}
+
 sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, const mut_object *object, const char *property,
                            const pf_id *ours, const pf_id *theirs, const char *text, sluice_error *err)
 {
-    char key[KEY_ROOM];
+    pf_buffer key = {0};
     co_conflict *conflict = NULL;
-    mut_key_text(object, key, sizeof key);
-    PF_TRY(add(job, kind, object->type->def->name, key, property, text, &conflict, err));
+    sluice_status status = object->named ? name_object(object, &key, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = add(job, kind, object->type->def->name, (const char *)key.data, property, text, &conflict, err);
+    pf_buffer_free(&key);
+    PF_TRY(status);
     if (conflict && ours)
         conflict->ours = *ours;
     if (conflict && theirs)

@@ -201,9 +201,11 @@ static bool is_elsewhere(void *context, const st_step *step, uint64_t row_id)
 static sluice_status name_row(const co_schema_breach *breach, pf_buffer *text, sluice_error *err)
 {
     for (uint32_t i = 0; i < breach->column_count; i++) {
-        PF_TRY(i > 0 ? pf_buffer_append(text, ",", 1, err) : SLUICE_OK);
+        PF_TRY(breach->column_count > 1 ? pf_buffer_append(text, i > 0 ? "," : "[", 1, err) : SLUICE_OK);
         PF_TRY(st_value_json(breach->columns[i], breach->row, text, err));
     }
+    if (breach->column_count > 1)
+        PF_TRY(pf_buffer_append(text, "]", 1, err));
     if (breach->column_count == 0)
         PF_TRY(pf_buffer_append_format(text, err, "%llu", (unsigned long long)breach->row_id));
     return pf_buffer_append(text, "", 1, err);

@@ -70,7 +70,7 @@ class DryRun(ProgramTest):
         self.mutate([{"op": "update", "node": "P", "key": 1, "set": {"n": 100}}], "--branch", "b")
         self.mutate([{"op": "update", "node": "P", "key": 1, "set": {"n": 200}}])
         looked = self.look("merge", "G", "b", code=3)
-        self.assertEqual([conflict["key"] for conflict in looked.lines[0]["conflicts"]], ["1"])
+        self.assertEqual([conflict["key"] for conflict in looked.lines[0]["conflicts"]], [1])
         self.assertIs(looked.error["committed"], False)
         self.assertEqual(self.done("merge", "G", "b", "--dry-run", "--on-conflict", "theirs").out,
                          "merged: would insert 0, update 1, delete 0\ndry run: nothing was changed\n")

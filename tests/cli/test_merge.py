@@ -159,7 +159,7 @@ class Merging(ProgramTest):
         document = said.lines[0]
         self.assertEqual((document["outcome"], document["commit"], document["conflicts_found"]), ("conflict", None, 2))
         self.assertEqual(sorted((c["kind"], c["type"], c["key"], c["property"]) for c in document["conflicts"]),
-                         [("divergent-insert", "P", "9", "name"), ("divergent-update", "P", "1", "name")])
+                         [("divergent-insert", "P", 9, "name"), ("divergent-update", "P", 1, "name")])
         self.assertTrue(all(c["ours"] and c["theirs"] and c["ours"] != c["theirs"] for c in document["conflicts"]))
         self.assertEqual((said.error["code"], said.error["committed"]), ("MERGE_CONFLICT", False))
         self.assertIn("conflict divergent-update: P 1, property name", self.refused(3, "merge", "G", "b").out)

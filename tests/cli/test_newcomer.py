@@ -157,6 +157,15 @@ class Asked(ProgramTest):
         self.done("init", "H", "--schema", self.write("h.json", {"nodes": {"B": {"properties": {"b": "bytes"}}}}))
         self.done("scan", "H", "B", "--where", "b = YQ==")
 
+    def test_a_conflict_names_its_key_and_the_commits_of_both_sides(self):
+        self.done("branch", "create", "G", "b")
+        commits = []
+        for branch, since in (("main", "2020-01-01"), ("b", "2021-01-01")):
+            self.write("m.jsonl", {"op": "insert", "edge": "KNOWS", "from": 1, "to": 1, "set": {"since": since}})
+            commits.append(self.done("mutate", "G", "m.jsonl", "--branch", branch, "--json").document["commit"]["id"])
+        self.assertIn("\n  ours:   commit %s of main\n  theirs: commit %s of b\n" % tuple(commits), self.refused(3, "merge", "G", "b").out)
+        self.assertEqual(self.refused(3, "merge", "G", "b", "--json").lines[0]["conflicts"][0]["key"], [1, 1])
+
 
 if __name__ == "__main__":
     main()
