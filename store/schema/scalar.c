@@ -68,9 +68,9 @@ st_parse st_parse_i32(const char *text, size_t length, int32_t *ret_value)
 
 st_parse st_parse_bool(const char *text, size_t length, bool *ret_value)
 {
-    if (length == 4 && memcmp(text, "true", 4) == 0)
+    if (length == 4 && (memcmp(text, "true", 4) == 0 || memcmp(text, "TRUE", 4) == 0))
         *ret_value = true;
-    else if (length == 5 && memcmp(text, "false", 5) == 0)
+    else if (length == 5 && (memcmp(text, "false", 5) == 0 || memcmp(text, "FALSE", 5) == 0))
         *ret_value = false;
     else
         return ST_PARSE_BAD;

@@ -166,6 +166,18 @@ class Asked(ProgramTest):
         self.assertIn("\n  ours:   commit %s of main\n  theirs: commit %s of b\n" % tuple(commits), self.refused(3, "merge", "G", "b").out)
         self.assertEqual(self.refused(3, "merge", "G", "b", "--json").lines[0]["conflicts"][0]["key"], [1, 1])
 
+    def test_bools_of_excel_are_bools(self):
+        self.write("x.csv", "id,ok\n1,TRUE\n2,FALSE\n")
+        self.done("init", "X", "--infer", "X=x.csv")
+        self.load("X=x.csv", graph="X")
+        self.assertEqual([row["ok"] for row in self.rows("X", "X")], [True, False])
+
+    def test_the_sep_line_of_excel_is_told_as_that(self):
+        self.write("x.csv", "sep=;\r\nid;name\r\n70;a\r\n")
+        for words in (("Person=x.csv",), ("X=x.csv", "--infer")):
+            self.assertIn("(tail -n +2), and give --delimiter ';'", self.hint(4, "load", "G", *words))
+            self.assertIn("tail -n +2", self.hint(4, "load", "G", *words, "--delimiter", ";"))
+
 
 if __name__ == "__main__":
     main()

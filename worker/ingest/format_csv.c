@@ -267,6 +267,10 @@ static sluice_status survey_input(const wk_input *input, const wk_input *owner, 
         PF_GOTO(status, done, wk_columns_given(NULL, input->dialect->columns, &storage, &names, &count, err));
     else
         PF_GOTO(status, done, read_header(owner, &storage, &names, &count, ret_fault, err));
+    if (!ret_fault->present && count > 0 && wk_is_sep_line(&names[0])) {
+        wk_fault_set(ret_fault, SLUICE_INPUT_SYNTAX, "this line is no heading");
+        wk_hint_sep_line(&names[0], ret_fault);
+    }
     if (ret_fault->present)
         goto done;
     PF_GOTO(status, done, wk_survey_headings(survey, names, count, ret_fault->line ? ret_fault->line : 1, err));

@@ -129,6 +129,21 @@ static bool is_known(const wk_name *name, const st_type_def *type)
     return known;
 }
 
+bool wk_is_sep_line(const wk_name *first)
+{
+    return (first->length == 4 || first->length == 5) && memcmp(first->text, "sep=", 4) == 0;
+}
+
+void wk_hint_sep_line(const wk_name *first, wk_fault *fault)
+{
+    static const char what[] = "the first line is Excel's note of the delimiter: take it away (tail -n +2)";
+
+    if (first->length == 5 && (first->text[4] == ';' || first->text[4] == '|'))
+        wk_hint(fault, "%s, and give --delimiter '%c'", what, first->text[4]);
+    else
+        wk_hint(fault, "%s", what);
+}
+
 void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *type, wk_fault *fault)
 {
     char list[160];
@@ -145,6 +160,10 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
         return;
     }
 
+    if (count > 0 && wk_is_sep_line(&names[0])) {
+        wk_hint_sep_line(&names[0], fault);
+        return;
+    }
     if (count == 1 && hint_at_delimiter(&names[0], fault))
         return;
     if (!any_known && !all_plain && count == type->property_count + (type->edge ? 2 : 0) &&

@@ -23,5 +23,8 @@ void wk_hint_line_end(wk_fault *fault);
 void wk_hint_count(uint64_t given, uint32_t wanted, wk_fault *fault);
 /* A first line of CSV that does not fit the type: another delimiter? No heading? Else the hint stays as it is. */
 void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *type, wk_fault *fault);
+/* Where the first name of a heading is Excel's "sep=;". */
+bool wk_is_sep_line(const wk_name *first);
+void wk_hint_sep_line(const wk_name *first, wk_fault *fault);
 
 #endif
