@@ -422,13 +422,15 @@ static sluice_status open_file(walk *w, sluice_error *err)
 
 static sluice_status not_arrow(const uint8_t *head, size_t length, sluice_error *err)
 {
+    bool parquet = length >= 4 && memcmp(head, "PAR1", 4) == 0;
     if (length >= 4 && memcmp(head, "FEA1", 4) == 0)
         (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Feather of version 1, not Arrow");
-    else if (length >= 4 && memcmp(head, "PAR1", 4) == 0)
+    else if (parquet)
         (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Parquet, not Arrow");
     else
         (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is neither a file nor a stream of Arrow IPC");
-    pf_hint(err, "write it again as Arrow IPC, for instance with pyarrow.feather.write_feather");
+    pf_hint(err,
+            parquet ? ST_PARQUET_HINT : "write it again as Arrow IPC, for instance with pyarrow.feather.write_feather");
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 

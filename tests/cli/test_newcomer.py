@@ -178,6 +178,11 @@ class Asked(ProgramTest):
             self.assertIn("(tail -n +2), and give --delimiter ';'", self.hint(4, "load", "G", *words))
             self.assertIn("tail -n +2", self.hint(4, "load", "G", *words, "--delimiter", ";"))
 
+    def test_a_parquet_file_leads_to_the_recipe(self):
+        self.write("p.parquet", b"PAR1" + bytes(60))
+        for code, more in ((2, ()), (7, ("--format", "arrow"))):
+            self.assertIn('docs/operations.md "Parquet"', self.hint(code, "load", "G", "Person=p.parquet", *more))
+
 
 if __name__ == "__main__":
     main()

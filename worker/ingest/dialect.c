@@ -1,5 +1,6 @@
 #include "worker/ingest/dialect.h"
 
+#include "store/arrow/input.h"
 #include "store/format/utf8.h"
 #include <string.h>
 #include <strings.h>
@@ -71,7 +72,8 @@ static sluice_status find_format(const char *format, const char *path, const ext
     if (*ret_extension == NULL) {
         (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file",
                               "%s: the format of a file with this extension is not known", path);
-        pf_hint(err, "give the format, for instance --format csv");
+        pf_hint(err,
+                ends_with(name, length, ".parquet") ? ST_PARQUET_HINT : "give the format, for instance --format csv");
         return SLUICE_USAGE;
     }
     return SLUICE_OK;
