@@ -1,6 +1,7 @@
 /*
  * serve: hosts several graphs until it is told to end (coord/host/serve.h does the work).
  */
+#include "cli/error.h"
 #include "cli/hosted.h"
 #include "cli/output.h"
 
@@ -11,11 +12,16 @@ static const cli_option serve_options[SERVE_OPTIONS] = {
     [SERVE_CHECK] = {"check", 0, CLI_FLAG, NULL, "say whether the file is in order, and host nothing"},
 };
 
+static void warn(const char *what, const char *path)
+{
+    cli_note("warning: %s %s is not there", what, path);
+}
+
 static sluice_status check(cli_run *run, const char *file, sluice_error *err)
 {
     cli_json document;
     uint32_t graphs = 0;
-    PF_TRY(co_serve_check(file, &graphs, err));
+    PF_TRY(co_serve_check(file, warn, &graphs, err));
     if (!run->arguments.json)
         return cli_print(run, err, "%s is in order: %u graph%s\n", file, graphs, graphs == 1 ? "" : "s");
     cli_json_begin(&document);

@@ -108,6 +108,8 @@ bool pf_output_is_unread(const pf_output *output);
 sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *err);
 /* Would a file of this path lie in this folder, at any depth? Links resolved; false where a folder is not there. */
 bool pf_path_is_inside(const char *path, const char *folder);
+/* Is it known that no folder has this path? False also where that may not be seen. */
+bool pf_folder_is_missing(const char *path);
 
 /* Makes one folder for outputs; ALREADY_EXISTS when something is there, USAGE when its parent is missing. */
 sluice_status pf_output_make_folder(const char *path, sluice_error *err);

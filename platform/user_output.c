@@ -195,6 +195,13 @@ bool pf_path_is_inside(const char *path, const char *folder)
     return inside;
 }
 
+bool pf_folder_is_missing(const char *path)
+{
+    struct stat st;
+
+    return stat(path, &st) == 0 ? !S_ISDIR(st.st_mode) : errno == ENOENT || errno == ENOTDIR;
+}
+
 /* ---- all outputs ---- */
 
 sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **ret_output, sluice_error *err)

@@ -8,6 +8,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
+#include "platform/user_file.h"
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -260,11 +261,27 @@ sluice_status co_serve(const char *config_file, const co_host_program *program, 
     return status;
 }
 
-sluice_status co_serve_check(const char *config_file, uint32_t *ret_graphs, sluice_error *err)
+static sluice_status check_socket(const char *path, co_missing_fn *missing, sluice_error *err)
+{
+    char *folder = NULL;
+    PF_TRY(pf_path_folder(path, &folder, err));
+    if (pf_folder_is_missing(folder))
+        missing("the folder of the socket", path);
+    free(folder);
+    return SLUICE_OK;
+}
+
+sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, uint32_t *ret_graphs, sluice_error *err)
 {
     host_config config;
     PF_TRY(host_config_read(config_file, &config, err));
     *ret_graphs = config.graph_count;
+    for (uint32_t i = 0; i < config.graph_count; i++)
+        if (pf_folder_is_missing(config.graphs[i].path))
+            missing("the graph", config.graphs[i].path);
+    sluice_status status = check_socket(config.socket, missing, err);
+    if (status == SLUICE_OK && config.http && config.http[0] == '/')
+        status = check_socket(config.http, missing, err);
     host_config_free(&config);
-    return SLUICE_OK;
+    return status;
 }

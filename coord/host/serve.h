@@ -58,7 +58,9 @@ typedef struct co_host_program {
 
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
 sluice_status co_serve(const char *config_file, const co_host_program *program, sluice_error *err);
-/* Is the configuration in order? *ret_graphs: how many it names. */
-sluice_status co_serve_check(const char *config_file, uint32_t *ret_graphs, sluice_error *err);
+/* Is the configuration in order? *ret_graphs: how many it names. Folders that are not there yet are no fault of it, and
+ * are told to `missing`. */
+typedef void co_missing_fn(const char *what, const char *path);
+sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, uint32_t *ret_graphs, sluice_error *err);
 
 #endif

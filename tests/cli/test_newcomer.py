@@ -183,6 +183,11 @@ class Asked(ProgramTest):
         for code, more in ((2, ()), (7, ("--format", "arrow"))):
             self.assertIn('docs/operations.md "Parquet"', self.hint(code, "load", "G", "Person=p.parquet", *more))
 
+    def test_the_check_of_a_configuration_warns_of_missing_folders(self):
+        self.write("c.json", {"socket": "/nowhere/s", "graphs": [{"path": "G"}, {"path": "/nowhere/H"}]})
+        self.assertEqual(self.done("serve", "--config", "c.json", "--check").err.splitlines(),
+                         ["sluice: warning: the graph /nowhere/H is not there", "sluice: warning: the folder of the socket /nowhere/s is not there"])
+
 
 if __name__ == "__main__":
     main()
