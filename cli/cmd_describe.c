@@ -135,6 +135,9 @@ static sluice_status print_table(cli_run *run, const description *what, sluice_e
         cli_table_right(&table, i);
     for (uint32_t i = 5; i < sizeof heads / sizeof heads[0]; i++)
         cli_table_may_cut(&table, i);
+    cli_table_may_cut(&table, 0);
+    cli_table_may_drop(&table, 2, 1); /* the rows less the nulls */
+    cli_table_may_drop(&table, 7, 2);
     for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++)
         PF_GOTO(status, done, cli_table_text(&table, heads[i], err));
     for (uint32_t i = 0; i < what->count; i++)
@@ -233,6 +236,7 @@ static sluice_status print_types(cli_run *run, st_snapshot *snapshot, sluice_err
     sluice_status status;
     PF_GOTO(status, done, cli_table_begin(run->out, 4, &table, err));
     cli_table_right(&table, 2);
+    cli_table_may_cut(&table, 3);
     for (size_t i = 0; i < 4; i++)
         PF_GOTO(status, done, cli_table_text(&table, ((const char *[]){"type", "of", "rows", "columns"})[i], err));
     for (uint32_t i = 0; i < view->schema->type_count; i++) {

@@ -368,11 +368,29 @@ done:
     return status;
 }
 
+static sluice_status begin_listing(listing *list, sluice_error *err)
+{
+    static const struct {
+        const char *head;
+        bool right;
+        uint8_t turn; /* to be dropped */
+    } columns[] = {{"", false, 0},       {"commit", false, 0},  {"generation", true, 5}, {"kind", false, 4},
+                   {"time", false, 3},   {"inserted", true, 2}, {"updated", true, 2},    {"deleted", true, 2},
+                   {"merged", false, 1}, {"message", false, 0}};
+    const uint32_t first = list->draws ? 0 : 1, count = (uint32_t)(sizeof columns / sizeof columns[0]) - first;
+    PF_TRY(cli_table_begin(list->run->out, count, &list->table, err));
+    cli_table_may_cut(&list->table, count - 1);
+    for (uint32_t i = 0; i < count; i++) {
+        if (columns[first + i].right)
+            cli_table_right(&list->table, i);
+        cli_table_may_drop(&list->table, i, columns[first + i].turn);
+        PF_TRY(cli_table_text(&list->table, columns[first + i].head, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status run_log(cli_run *run, sluice_error *err)
 {
-    static const char *const heads[] = {"",         "commit",  "generation", "kind",   "time",
-                                        "inserted", "updated", "deleted",    "merged", "message"};
-    const uint32_t columns = sizeof heads / sizeof heads[0];
     const char *branch = cli_text_or(run, LOG_BRANCH, "main");
     const cli_value *count = cli_option_value(run, LOG_COUNT);
     st_graph *graph = NULL;
@@ -380,21 +398,12 @@ static sluice_status run_log(cli_run *run, sluice_error *err)
     listing list = {.run = run,
                     .left = count->given ? count->number : UINT64_MAX,
                     .draws = cli_option_value(run, LOG_GRAPH)->given && !run->arguments.json};
-    uint32_t first = list.draws ? 0 : 1;
     sluice_status status;
     if (cli_option_value(run, LOG_AUDIT)->given)
         return run_audit(run, list.left, err);
     PF_GOTO(status, done, open_log(run, branch, &graph, &log, err));
-    if (!run->arguments.json) {
-        PF_GOTO(status, done, cli_table_begin(run->out, columns - first, &list.table, err));
-        for (uint32_t i = first; i < columns; i++) {
-            if (i == 2 || (i >= 5 && i <= 7))
-                cli_table_right(&list.table, i - first);
-            if (i + 1 == columns) /* the message */
-                cli_table_may_cut(&list.table, i - first);
-            PF_GOTO(status, done, cli_table_text(&list.table, heads[i], err));
-        }
-    }
+    if (!run->arguments.json)
+        PF_GOTO(status, done, begin_listing(&list, err));
     if (cli_option_value(run, LOG_ALL)->given || cli_option_value(run, LOG_GRAPH)->given)
         PF_GOTO(status, done, list_history(&list, graph, branch, err));
     else

@@ -157,9 +157,11 @@ sluice_status cli_table_begin(pf_output *out, uint32_t columns, cli_table *ret_t
     ret_table->widths = calloc(columns, sizeof *ret_table->widths);
     ret_table->right = calloc(columns, sizeof *ret_table->right);
     ret_table->cut = calloc(columns, sizeof *ret_table->cut);
+    ret_table->turns = calloc(columns, sizeof *ret_table->turns);
     ret_table->room = pf_is_terminal(1) ? pf_terminal_columns(1) : 0;
     ret_table->bold = pf_terminal_has_colours(1);
-    return ret_table->widths && ret_table->right && ret_table->cut ? SLUICE_OK : pf_fail_memory(err);
+    return ret_table->widths && ret_table->right && ret_table->cut && ret_table->turns ? SLUICE_OK
+                                                                                       : pf_fail_memory(err);
 }
 
 void cli_table_right(cli_table *table, uint32_t column)
@@ -172,16 +174,36 @@ void cli_table_may_cut(cli_table *table, uint32_t column)
     table->cut[column] = true;
 }
 
+void cli_table_may_drop(cli_table *table, uint32_t column, uint8_t turn)
+{
+    table->turns[column] = turn;
+}
+
+static bool is_dropped(const cli_table *table, uint32_t column)
+{
+    return table->turns[column] > 0 && table->turns[column] <= table->turn;
+}
+
+/* Of a line, if what may be cut is cut to `most`. */
+static uint64_t line_width(const cli_table *table, uint32_t most)
+{
+    uint64_t total = 0;
+    for (uint32_t i = 0; i < table->columns; i++)
+        if (!is_dropped(table, i))
+            total += SPACES_BETWEEN + (table->cut[i] && table->widths[i] > most ? most : table->widths[i]);
+    return total - SPACES_BETWEEN;
+}
+
 /* Takes from the widest columns that may be cut what a line of the terminal has no room for. */
 static void fit(cli_table *table)
 {
-    uint64_t total = (uint64_t)SPACES_BETWEEN * (table->columns - 1);
-    for (uint32_t i = 0; i < table->columns; i++)
-        total += table->widths[i];
+    while (table->room > 0 && table->turn < UINT8_MAX && line_width(table, CUT_LEAST) > table->room)
+        table->turn++;
+    uint64_t total = line_width(table, UINT32_MAX);
     while (table->room > 0 && total > table->room) {
         uint32_t widest = table->columns, next = CUT_LEAST;
         for (uint32_t i = 0; i < table->columns; i++) {
-            if (!table->cut[i] || table->widths[i] <= CUT_LEAST)
+            if (!table->cut[i] || is_dropped(table, i) || table->widths[i] <= CUT_LEAST)
                 continue;
             if (widest == table->columns || table->widths[i] > table->widths[widest]) {
                 next = widest == table->columns ? next : table->widths[widest];
@@ -236,11 +258,16 @@ static sluice_status print_kept(cli_table *table, sluice_error *err)
     if (!table->fitted)
         fit(table);
     table->fitted = true;
+    uint32_t end = table->columns;
+    while (is_dropped(table, end - 1))
+        end--;
     for (size_t i = 0; i < (size_t)table->rows * table->columns; i++) {
         uint32_t column = (uint32_t)(i % table->columns);
         uint32_t width = table->widths[column];
         uint32_t padding = width > cells[i].width ? width - cells[i].width : 0;
-        bool last = column + 1 == table->columns;
+        bool last = column + 1 == end;
+        if (is_dropped(table, column))
+            continue;
         if (column == 0 && table->bold)
             PF_TRY(pf_output_write(table->out, BOLD, strlen(BOLD), err));
         if (table->right[column])
@@ -307,5 +334,6 @@ void cli_table_free(cli_table *table)
     free(table->widths);
     free(table->right);
     free(table->cut);
+    free(table->turns);
     *table = (cli_table){0};
 }

@@ -32,7 +32,7 @@ sluice_status cli_append_visible(pf_buffer *buffer, const void *text, size_t len
  * first CLI_TABLE_WINDOW rows, which are kept until then; later rows are printed as they come.
  *
  * On a terminal the heading is bold, and columns that may be cut (texts; no numbers and ids) are narrowed until a row
- * fits a line. Nothing is cut anywhere else.
+ * fits a line; where that is not enough, those that may be dropped are left out. Nothing is cut anywhere else.
  */
 #define CLI_TABLE_WINDOW 256u
 typedef struct cli_table {
@@ -45,14 +45,18 @@ typedef struct cli_table {
     pf_buffer text;  /* of the kept cells */
     pf_buffer cells; /* table_cell, see output.c */
     uint32_t *widths;
-    bool *right;   /* columns that stand at the right: numbers */
-    bool *cut;     /* columns that a narrow terminal may cut */
-    uint32_t room; /* columns of the terminal; 0: no bound */
-    bool bold;     /* the next row is the heading, on a terminal with styles */
+    bool *right;    /* columns that stand at the right: numbers */
+    bool *cut;      /* columns that a narrow terminal may cut */
+    uint8_t *turns; /* in which a column is dropped; 0: never */
+    uint8_t turn;   /* the last one that was needed */
+    uint32_t room;  /* columns of the terminal; 0: no bound */
+    bool bold;      /* the next row is the heading, on a terminal with styles */
 } cli_table;
 sluice_status cli_table_begin(pf_output *out, uint32_t columns, cli_table *ret_table, sluice_error *err);
 void cli_table_right(cli_table *table, uint32_t column);
 void cli_table_may_cut(cli_table *table, uint32_t column);
+/* Columns of turn 1 go first, all together. Not the first column. */
+void cli_table_may_drop(cli_table *table, uint32_t column, uint8_t turn);
 sluice_status cli_table_cell(cli_table *table, const void *text, size_t length, sluice_error *err);
 sluice_status cli_table_text(cli_table *table, const char *text, sluice_error *err);
 sluice_status cli_table_number(cli_table *table, uint64_t number, sluice_error *err);

@@ -91,6 +91,15 @@ class Terminal(ProgramTest):
         self.assertNotIn("\x1b", said)
         self.assertNotIn("\x1b", self.refused(2, "scan", "G", "Q", env=environment).err)
 
+    def test_log_and_describe_leave_out_columns_to_fit(self):
+        self.done("load", "G", "P=p.csv", "--mode", "overwrite", "-m", TITLE)
+        for words in (("log", "G"), ("log", "G", "--graph"), ("describe", "G", "P"), ("describe", "G")):
+            for columns in (70, 80, 120):
+                lines = self.plain(self.on_terminal(columns, *words)[0]).splitlines()
+                self.assertLessEqual(max(map(len, lines)), columns, lines)
+        self.assertEqual(self.plain(self.on_terminal(80, "log", "G")[0]).split()[:4], ["commit", "generation", "kind", "message"])
+        self.assertIn("merged", self.on_terminal(200, "log", "G")[0])
+
 
 if __name__ == "__main__":
     main()
