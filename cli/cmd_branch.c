@@ -303,9 +303,7 @@ static sluice_status run_branch(cli_run *run, sluice_error *err)
         return run_delete(run, err);
     if (strcmp(verb, "list") == 0)
         return run_list(run, err);
-    pf_fail_private(err, SLUICE_USAGE, "the subcommand of branch is not known", "unknown command \"branch %s\"", verb);
-    pf_hint(err, "usage: sluice branch create|list|delete GRAPH [NAME]");
-    return SLUICE_USAGE;
+    return cli_unknown_verb(run, err);
 }
 
 const cli_command cli_branch = {.name = "branch",

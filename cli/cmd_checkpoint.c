@@ -151,10 +151,7 @@ static sluice_status run_checkpoint(cli_run *run, sluice_error *err)
         return change(run, verb[0] == 'c', err);
     if (strcmp(verb, "list") == 0)
         return run_list(run, err);
-    pf_fail_private(err, SLUICE_USAGE, "the subcommand of checkpoint is not known", "unknown command \"checkpoint %s\"",
-                    verb);
-    pf_hint(err, "usage: sluice checkpoint create|list|delete GRAPH [NAME]");
-    return SLUICE_USAGE;
+    return cli_unknown_verb(run, err);
 }
 
 const cli_command cli_checkpoint = {.name = "checkpoint",

@@ -30,8 +30,13 @@ static sluice_status open_place(st_graph *graph, const char *branch, const char 
 {
     sluice_error as_branch = {0};
     sluice_status status = st_snapshot_open(graph, branch, text, ret_snapshot, err);
-    if (status != SLUICE_USAGE || st_snapshot_open(graph, text, NULL, ret_snapshot, &as_branch) != SLUICE_OK)
+    if (status != SLUICE_USAGE)
         return status;
+    if (st_snapshot_open(graph, text, NULL, ret_snapshot, &as_branch) != SLUICE_OK) {
+        if (as_branch.code == SLUICE_NOT_FOUND)
+            (void)cli_hint_at_near_branch(graph, text, err);
+        return status;
+    }
     *err = (sluice_error){0};
     return SLUICE_OK;
 }

@@ -220,7 +220,12 @@ static sluice_status run_get(cli_run *run, sluice_error *err)
         found_count += found;
     }
     if (found_count == 0) {
+        char word[PF_WORD_BYTES];
         status = pf_fail(err, SLUICE_NOT_FOUND, "none of the keys is there");
+        pf_hint(err,
+                "get goes by the key; `sluice scan GRAPH %s --limit 10` shows some rows, and with --where finds them "
+                "by any column",
+                pf_word(word, object.type->name));
         st_key_hint(object.type, err);
     }
 done:

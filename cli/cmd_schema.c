@@ -175,12 +175,8 @@ static sluice_status run_schema(cli_run *run, sluice_error *err)
     const char *verb = run->arguments.operands[0];
     bool shows = strcmp(verb, "show") == 0, plans = strcmp(verb, "plan") == 0, applies = strcmp(verb, "apply") == 0;
     pf_buffer file = {0};
-    if (!shows && !plans && !applies) {
-        pf_fail_private(err, SLUICE_USAGE, "the subcommand of schema is not known", "unknown command \"schema %s\"",
-                        verb);
-        pf_hint(err, "usage: sluice schema show|plan|apply GRAPH [FILE]");
-        return SLUICE_USAGE;
-    }
+    if (!shows && !plans && !applies)
+        return cli_unknown_verb(run, err);
     if (run->arguments.operand_count != (shows ? 2 : 3)) {
         pf_fail(err, SLUICE_USAGE, shows ? "schema show takes a graph" : "schema %s takes a graph and a schema file",
                 verb);

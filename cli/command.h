@@ -55,6 +55,7 @@ extern const cli_command cli_backup, cli_salvage, cli_completion, cli_describe, 
 extern const cli_command *const cli_commands[];
 const cli_command *cli_find_command(const char *name);                  /* NULL when absent */
 sluice_status cli_unknown_command(const char *word, sluice_error *err); /* USAGE, with the nearest one as hint */
+sluice_status cli_unknown_verb(const cli_run *run, sluice_error *err);  /* likewise, of the first operand */
 
 static inline const cli_value *cli_option_value(const cli_run *run, uint32_t which)
 {
@@ -84,5 +85,7 @@ void cli_close_snapshot(cli_place *place);
 /* After NOT_FOUND: when a branch that the line names is not there but one that is called nearly so, says which.
  * `operands` as they were parsed, NULL behind them. */
 void cli_hint_at_branch(const cli_run *run, const char *const *operands, sluice_error *err);
+/* After `name` was no place: says which branch is called nearly so, if one is. */
+bool cli_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err);
 
 #endif

@@ -64,7 +64,11 @@ void cli_inputs_fill(const cli_run *run, uint32_t first, const cli_inputs *input
 
 sluice_status cli_inputs_check(const cli_run *run, uint32_t first, sluice_error *err)
 {
-    if (cli_option_value(run, first + COLUMNS)->given && !cli_option_value(run, first + NO_HEADER)->given)
-        return pf_fail(err, SLUICE_USAGE, "--columns goes with --no-header");
+    if (cli_option_value(run, first + COLUMNS)->given && !cli_option_value(run, first + NO_HEADER)->given) {
+        pf_fail(err, SLUICE_USAGE, "--columns goes with --no-header");
+        pf_hint(err, "it names the columns of a file without a heading; of one with a heading, --ignore-unknown leaves "
+                     "out those that the schema does not know");
+        return SLUICE_USAGE;
+    }
     return SLUICE_OK;
 }

@@ -45,16 +45,22 @@ static sluice_status offer_branch(void *context, const char *name, uint64_t inca
     return SLUICE_OK;
 }
 
-static void hint_at_nearest(st_graph *graph, const char *name, sluice_error *err)
+bool cli_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err)
 {
     near_branch near;
+    st_nearest_begin(&near.nearest, name);
+    if (st_ref_list(graph, offer_branch, &near, NULL) != SLUICE_OK || !near.nearest.best)
+        return false;
+    pf_hint(err, "did you mean the branch \"%s\"?", near.best);
+    return true;
+}
+
+static void hint_at_nearest(st_graph *graph, const char *name, sluice_error *err)
+{
     uint64_t incarnation;
     if (err->hint[0] || st_ref_read(graph, name, &incarnation, NULL) != SLUICE_NOT_FOUND)
         return;
-    st_nearest_begin(&near.nearest, name);
-    if (st_ref_list(graph, offer_branch, &near, NULL) == SLUICE_OK && near.nearest.best)
-        pf_hint(err, "did you mean the branch \"%s\"?", near.best);
-    else
+    if (!cli_hint_at_near_branch(graph, name, err))
         pf_hint(err, "`sluice branch list GRAPH` lists the branches, sluice branch create GRAPH NAME makes one");
 }
 

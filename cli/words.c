@@ -85,6 +85,33 @@ sluice_status cli_unknown_command(const char *word, sluice_error *err)
     return SLUICE_USAGE;
 }
 
+sluice_status cli_unknown_verb(const cli_run *run, sluice_error *err)
+{
+    const cli_command *command = run->command;
+    char verbs[64], safe[64], *rest = verbs;
+    st_nearest nearest;
+    (void)snprintf(verbs, sizeof verbs, "%.*s", (int)strcspn(command->operands, " "), command->operands);
+    st_nearest_begin(&nearest, run->arguments.operands[0]);
+    while (rest)
+        st_nearest_offer(&nearest, strsep(&rest, "|"));
+    (void)snprintf(safe, sizeof safe, "the subcommand of %s is not known", command->name);
+    pf_fail_private(err, SLUICE_USAGE, safe, "unknown command \"%s %s\"", command->name, run->arguments.operands[0]);
+    if (nearest.best)
+        pf_hint(err, "did you mean %s %s?", command->name, nearest.best);
+    else
+        pf_hint(err, "usage: sluice %s %s", command->name, command->operands);
+    return SLUICE_USAGE;
+}
+
+/* Options that other commands have, and people look for at this one. */
+static void hint_at_other_command(const cli_command *command, char *const *words, uint32_t count, sluice_error *err)
+{
+    for (uint32_t i = 0; command == &cli_count && i < count; i++)
+        if (strncmp(words[i], "--where", strlen("--where")) == 0)
+            pf_hint(err,
+                    "count takes no filter; scan does: sluice scan GRAPH TYPE --where FILTER --format jsonl | wc -l");
+}
+
 static sluice_status check_operands(const cli_run *run, sluice_error *err)
 {
     const cli_command *command = run->command;
@@ -103,7 +130,12 @@ static sluice_status run_command(cli_run *run, char *const *words, uint32_t coun
                                  settle_fn *settle, sluice_error *err)
 {
     const cli_command *command = run->command;
-    PF_TRY(cli_parse(command->options, command->option_count, words, count, operands, &run->arguments, err));
+    sluice_status status =
+        cli_parse(command->options, command->option_count, words, count, operands, &run->arguments, err);
+    if (status != SLUICE_OK) {
+        hint_at_other_command(command, words, count, err);
+        return status;
+    }
     if (run->arguments.help)
         return cli_print_help(run, command, err);
     PF_TRY(check_operands(run, err));
@@ -111,7 +143,7 @@ static sluice_status run_command(cli_run *run, char *const *words, uint32_t coun
     PF_TRY(settle ? settle(run, err) : cli_serve_elsewhere(run, words, count, err));
     if (run->served)
         return SLUICE_OK;
-    sluice_status status = command->run(run, err);
+    status = command->run(run, err);
     if (status == SLUICE_NOT_FOUND && command->effect != CLI_SAYS)
         cli_hint_at_branch(run, operands, err);
     return status;

@@ -188,6 +188,14 @@ class Asked(ProgramTest):
         self.assertEqual(self.done("serve", "--config", "c.json", "--check").err.splitlines(),
                          ["sluice: warning: the graph /nowhere/H is not there", "sluice: warning: the folder of the socket /nowhere/s is not there"])
 
+    def test_slips_and_guesses_are_led_on(self):
+        self.done("branch", "create", "G", "draft")
+        for code, line, said in ((2, "diff G main drat", 'did you mean the branch "draft"?'), (2, "branch craete G x", "did you mean branch create?"),
+                                 (2, "schema aply G x", "did you mean schema apply?"), (2, "checkpoint zzz G", "usage: sluice checkpoint create|"),
+                                 (2, "count G Person --where age=1", "sluice scan G TYPE --where"), (8, "get G Person 999", "`sluice scan G Person --limit 10`"),
+                                 (2, "load G Person=p.csv --columns id", "--ignore-unknown")):
+            self.assertIn(said, self.hint(code, *line.split()))
+
 
 if __name__ == "__main__":
     main()
