@@ -7,11 +7,21 @@
 #include "coord/schema_change.h"
 #include <string.h>
 
-enum { SCHEMA_BRANCH, SCHEMA_AT, SCHEMA_ALLOW_LOSS, SCHEMA_OP_ID, SCHEMA_IF_HEAD, SCHEMA_MESSAGE, SCHEMA_OPTIONS };
+enum {
+    SCHEMA_BRANCH,
+    SCHEMA_AT,
+    SCHEMA_ALLOW_LOSS,
+    SCHEMA_DRY_RUN,
+    SCHEMA_OP_ID,
+    SCHEMA_IF_HEAD,
+    SCHEMA_MESSAGE,
+    SCHEMA_OPTIONS
+};
 static const cli_option schema_options[SCHEMA_OPTIONS] = {
     [SCHEMA_BRANCH] = {"branch", 0, CLI_TEXT, "B", "the branch to read or change (default: main)"},
     [SCHEMA_AT] = {"at", 0, CLI_TEXT, "PLACE", "show: a commit id, generation number, time or checkpoint"},
     [SCHEMA_ALLOW_LOSS] = {"allow-data-loss", 0, CLI_FLAG, NULL, "apply: types and properties that hold data may go"},
+    [SCHEMA_DRY_RUN] = {"dry-run", 0, CLI_FLAG, NULL, "apply: do as plan does, and change nothing"},
     [SCHEMA_OP_ID] = {"op-id", 0, CLI_ID, "UUID",
                       "apply: the same id with the same content gives the first result and changes nothing"},
     [SCHEMA_IF_HEAD] = {"if-head", 0, CLI_ID, "COMMIT", "apply: only if this is the head of the branch"},
@@ -186,6 +196,7 @@ static sluice_status run_schema(cli_run *run, sluice_error *err)
     if (shows)
         return run_show(run, err);
     PF_TRY(pf_input_read_all(run->arguments.operands[2], ST_SCHEMA_FILE_MAX, &file, err));
+    plans |= cli_option_value(run, SCHEMA_DRY_RUN)->given;
     sluice_status status = plans ? run_plan(run, &file, err) : run_apply(run, &file, err);
     pf_buffer_free(&file);
     return status;

@@ -196,6 +196,12 @@ class Asked(ProgramTest):
                                  (2, "load G Person=p.csv --columns id", "--ignore-unknown")):
             self.assertIn(said, self.hint(code, *line.split()))
 
+    def test_a_dry_run_of_schema_apply_is_its_plan(self):
+        self.write("more.json", {**SCHEMA, "nodes": {**SCHEMA["nodes"], "Tag": {"properties": {"text": "string"}}}})
+        before = self.done("log", "G").out
+        self.assertEqual(self.done("schema", "apply", "G", "more.json", "--dry-run").out, self.done("schema", "plan", "G", "more.json").out)
+        self.assertEqual(self.done("log", "G").out, before)
+
 
 if __name__ == "__main__":
     main()
