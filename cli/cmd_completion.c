@@ -192,7 +192,11 @@ static const char zsh_head[] = "#compdef sluice\n"
                                "    [[ $1 == columns ]] && type=${(Q)words[at+1]} && compset -P '*,'\n"
                                "    names=(\"${(@f)$(command sluice completion $1 ${~${(Q)words[at]}} $type"
                                " 2>/dev/null)}\")\n"
-                               "    compadd -a names\n"
+                               "    compadd \"${@:2}\" -a names\n"
+                               "}\n"
+                               "_sluice_input()\n"
+                               "{\n"
+                               "    if compset -P 1 '*='; then _files; else _sluice_names types -S =; fi\n"
                                "}\n"
                                "_sluice()\n"
                                "{\n"
@@ -252,6 +256,8 @@ static sluice_status print_zsh_command(cli_run *run, const cli_command *command,
                          " \\\n            '1:graph:_files' '2:type: _sluice_names types' '*:operand: ' ;;\n");
     if (strcmp(command->operands, "GRAPH SOURCE") == 0)
         return cli_print(run, err, " \\\n            '1:graph:_files' '2:branch: _sluice_names branches' ;;\n");
+    if (command == &cli_load || command == &cli_init)
+        return cli_print(run, err, " \\\n            '1:graph:_files' '*:input: _sluice_input' ;;\n");
     return cli_print(run, err, " \\\n            '*:operand:_files' ;;\n");
 }
 

@@ -116,11 +116,13 @@ class Words(ProgramTest):
     def shell(self):
         return {**self.environment, "PATH": os.path.dirname(self.program) + ":" + os.environ["PATH"], "HOME": self.folder, "TERM": "xterm"}
 
-    def test_zsh_completes_types_branches_and_columns(self):
+    def test_zsh_completes_types_branches_columns_and_inputs(self):
         if not shutil.which("zsh"):
             self.skipTest("no zsh")
         self.social()
         self.write("_sluice", self.done("completion", "zsh").out)
+        self.write("folk.csv", "")
+        inputs = (("sluice load G Per", "Person"), ("sluice load G Person=fol", "Personfolk.csv"), ("sluice init H --infer P=fol", "Pfolk.csv"))
         self.write("rc", "fpath=($PWD $fpath); autoload -U compinit; compinit -u -D\nPS1='> '\nsetopt no_beep\n"
                    "said() { print -r -- $BUFFER >>said; BUFFER=; }; zle -N said; bindkey '^X' said; bindkey '^I' expand-or-complete\n: >ready\n")
         ours, theirs = pty.openpty()
@@ -130,7 +132,7 @@ class Words(ProgramTest):
         shown = b""
         try:
             os.write(ours, b"source ./rc\r")
-            for number, (line, meant) in enumerate(self.CASES):
+            for number, (line, meant) in enumerate(self.CASES + inputs):
                 os.write(ours, line.encode() + b"\t\x18")
                 deadline = time.monotonic() + 120
                 while not os.path.exists(self.path("said")) or len(self.read("said").splitlines()) <= number:
