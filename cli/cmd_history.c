@@ -2,6 +2,7 @@
  * log, show: the commits of a branch; what recovery did.
  */
 #include "cli/output.h"
+#include "cli/plot.h"
 #include "coord/audit.h"
 #include "coord/lanes.h"
 #include "store/read/snapshot.h"
@@ -78,6 +79,8 @@ typedef struct listing {
     uint64_t left;
     bool draws;
     co_lanes lanes;
+    pf_id first;  /* nothing is listed before this commit; nil: all is */
+    pf_id marked; /* drawn as a diamond */
 } listing;
 
 /* A cell of the drawing, by where lines leave it: up, down, left, right. */
@@ -99,6 +102,9 @@ static sluice_status draw(listing *list, const st_commit *commit, sluice_error *
         row.parent_count++;
     }
     co_lanes_next(&list->lanes, &row);
+    if (!pf_id_is_nil(&list->first))
+        return SLUICE_OK;
+    const char *dot = pf_id_equal(&commit->id, &list->marked) ? "\u25c6" : row.parent_count > 1 ? "\u25c9" : "\u25cf";
     uint32_t joins = row.ends; /* columns that it is connected with */
     for (uint32_t i = 0; i < row.parent_count; i++)
         joins |= 1u << row.lines[i];
@@ -110,7 +116,7 @@ static sluice_status draw(listing *list, const st_commit *commit, sluice_error *
     for (uint32_t i = 0; i < list->lanes.used && status == SLUICE_OK; i++) {
         bool across = i > low && i < high, joined = joins >> i & 1u;
         bool up = row.above >> i & 1u, down = row.below >> i & 1u;
-        const char *cell = i == row.column ? (row.parent_count > 1 ? "\u25c9" : "\u25cf")
+        const char *cell = i == row.column ? dot
                                            : line_of(up, down, across || (joined && i > row.column),
                                                      across || (joined && i < row.column));
         status = pf_buffer_append_format(&text, err, "%s%s", cell, i >= low && i < high ? "\u2500" : " ");
@@ -126,11 +132,15 @@ static sluice_status list_commit(void *context, const st_generation *generation,
                                  sluice_error *err)
 {
     listing *list = context;
+    const st_commit *commit = &generation->commits[index];
+    if (pf_id_equal(&commit->id, &list->first))
+        list->first = (pf_id){{0}};
+    if (!pf_id_is_nil(&list->first))
+        return draw(list, commit, err); /* only to follow its lines */
     *stop = list->left <= 1;
     if (list->left == 0)
         return SLUICE_OK;
     list->left--;
-    const st_commit *commit = &generation->commits[index];
     if (list->run->arguments.json) {
         cli_json document;
         cli_json_begin(&document);
@@ -232,9 +242,10 @@ static bool comes_before(const log_cursor *one, const log_cursor *two)
     return memcmp(&a->id, &b->id, sizeof a->id) > 0;
 }
 
-static sluice_status list_cursors(listing *list, log_cursor *cursors, uint32_t count, sluice_error *err)
+static sluice_status walk_cursors(log_cursor *cursors, uint32_t count, st_lineage_fn *each, void *context,
+                                  sluice_error *err)
 {
-    bool stop = list->left == 0;
+    bool stop = false;
     while (!stop) {
         log_cursor *next = NULL;
         for (uint32_t i = 0; i < count; i++)
@@ -242,7 +253,7 @@ static sluice_status list_cursors(listing *list, log_cursor *cursors, uint32_t c
                 next = &cursors[i];
         if (!next)
             return SLUICE_OK;
-        PF_TRY(list_commit(list, &next->generation, --next->left, &stop, err));
+        PF_TRY(each(context, &next->generation, --next->left, &stop, err));
         if (!stop)
             PF_TRY(find_commit(next, err));
     }
@@ -250,13 +261,14 @@ static sluice_status list_cursors(listing *list, log_cursor *cursors, uint32_t c
 }
 
 /* The whole history, over all parents: of each log that it reaches into, everything up to there (ancestry.h). */
-static sluice_status list_history(listing *list, st_graph *graph, const char *branch, sluice_error *err)
+static sluice_status walk_history(st_graph *graph, const char *branch, const char *at, st_lineage_fn *each,
+                                  void *context, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
     st_history history = {0};
     log_cursor *cursors = NULL;
     sluice_status status;
-    PF_TRY(st_snapshot_open(graph, branch, NULL, &snapshot, err));
+    PF_TRY(st_snapshot_open(graph, branch, at, &snapshot, err));
     PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(snapshot), &history, err));
     cursors = calloc((size_t)history.count + 1, sizeof *cursors);
     if (!cursors) {
@@ -265,7 +277,7 @@ static sluice_status list_history(listing *list, st_graph *graph, const char *br
     }
     for (uint32_t i = 0; i < history.count; i++)
         PF_GOTO(status, done, open_cursor(graph, &history.items[i], &cursors[i], err));
-    status = list_cursors(list, cursors, history.count, err);
+    status = walk_cursors(cursors, history.count, each, context, err);
 done:
     for (uint32_t i = 0; cursors && i < history.count; i++)
         st_generation_free(&cursors[i].generation);
@@ -405,7 +417,7 @@ static sluice_status run_log(cli_run *run, sluice_error *err)
     if (!run->arguments.json)
         PF_GOTO(status, done, begin_listing(&list, err));
     if (cli_option_value(run, LOG_ALL)->given || cli_option_value(run, LOG_GRAPH)->given)
-        PF_GOTO(status, done, list_history(&list, graph, branch, err));
+        PF_GOTO(status, done, walk_history(graph, branch, NULL, list_commit, &list, err));
     else
         PF_GOTO(status, done, st_lineage_each(graph, log, list_commit, &list, err));
     if (!run->arguments.json)
@@ -511,8 +523,79 @@ static sluice_status show_lines(cli_run *run, const st_generation *generation, u
     return SLUICE_OK;
 }
 
+#define SHOWN_NEWER   3u
+#define SHOWN_COMMITS 10u
+
+typedef struct surroundings {
+    pf_id commit;
+    pf_id newer[SHOWN_NEWER];                /* those listed just before it, the farthest first; nil: there are fewer */
+    cli_plotted_commit older[CLI_PLOT_BARS]; /* from itself on */
+    uint32_t count;
+} surroundings;
+
+static sluice_status note_commit(void *context, const st_generation *generation, uint32_t index, bool *stop,
+                                 sluice_error *err)
+{
+    surroundings *around = context;
+    const st_commit *commit = &generation->commits[index];
+    (void)err;
+    if (around->count > 0 || pf_id_equal(&commit->id, &around->commit)) {
+        around->older[around->count++] =
+            (cli_plotted_commit){commit->time_us, commit->inserted + commit->updated + commit->deleted};
+    } else {
+        memmove(around->newer, around->newer + 1, (SHOWN_NEWER - 1) * sizeof *around->newer);
+        around->newer[SHOWN_NEWER - 1] = commit->id;
+    }
+    *stop = around->count == CLI_PLOT_BARS;
+    return SLUICE_OK;
+}
+
+/* The piece of `log --graph` around a commit, and plots. */
+static sluice_status show_surroundings(cli_run *run, st_graph *graph, const char *branch, const pf_id *commit,
+                                       sluice_error *err)
+{
+    surroundings around = {.commit = *commit};
+    const char *at = NULL;
+    sluice_status status;
+    PF_TRY(walk_history(graph, branch, at, note_commit, &around, err));
+    if (around.count == 0) { /* a checkpoint of another branch */
+        around = (surroundings){.commit = *commit};
+        at = run->arguments.operands[1];
+        PF_TRY(walk_history(graph, branch, at, note_commit, &around, err));
+    }
+    listing list = {.run = run, .left = SHOWN_COMMITS, .draws = true, .first = around.newer[0], .marked = *commit};
+    PF_TRY(cli_print(run, err, "\n"));
+    PF_GOTO(status, done, begin_listing(&list, err));
+    PF_GOTO(status, done, walk_history(graph, branch, at, list_commit, &list, err));
+    PF_GOTO(status, done, cli_table_end(&list.table, err));
+    PF_GOTO(status, done, cli_plot_commits(run, around.older, around.count, err));
+    status = cli_plot_hosted(run, run->arguments.operands[0], err);
+done:
+    cli_table_free(&list.table);
+    return status;
+}
+
+/* A place of the branch; else the head of the branch of that name, which becomes *branch. */
+static sluice_status find_shown(st_graph *graph, const char *text, const char **branch, st_log **log,
+                                uint64_t *ret_number, uint32_t *ret_index, sluice_error *err)
+{
+    uint64_t incarnation;
+    sluice_status status = st_place_find(graph, log, text, ret_number, ret_index, err);
+    if (status != SLUICE_USAGE)
+        return status;
+    if (st_ref_read(graph, text, &incarnation, NULL) != SLUICE_OK) {
+        (void)cli_hint_at_near_branch(graph, text, err);
+        return status;
+    }
+    pf_error_clear(err);
+    *branch = text;
+    PF_TRY(st_graph_log(graph, incarnation, log, err));
+    return st_place_find(graph, log, "head", ret_number, ret_index, err);
+}
+
 static sluice_status run_show(cli_run *run, sluice_error *err)
 {
+    const char *branch = cli_text_or(run, SHOW_BRANCH, "main");
     st_graph *graph = NULL;
     st_log *log;
     st_record record = {0};
@@ -521,8 +604,8 @@ static sluice_status run_show(cli_run *run, sluice_error *err)
     uint64_t number;
     uint32_t index, last;
     sluice_status status;
-    PF_GOTO(status, done, open_log(run, cli_text_or(run, SHOW_BRANCH, "main"), &graph, &log, err));
-    PF_GOTO(status, done, st_place_find(graph, &log, run->arguments.operands[1], &number, &index, err));
+    PF_GOTO(status, done, open_log(run, branch, &graph, &log, err));
+    PF_GOTO(status, done, find_shown(graph, run->arguments.operands[1], &branch, &log, &number, &index, err));
     PF_GOTO(status, done, st_lineage_log(graph, log, number, &log, &last, err));
     PF_GOTO(status, done, st_log_read_lineage(log, number, &record, err));
     PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
@@ -535,6 +618,8 @@ static sluice_status run_show(cli_run *run, sluice_error *err)
     PF_GOTO(status, done, st_schema_fetch(st_graph_volume(graph), &generation.schema_identity, &schema, err));
     status = run->arguments.json ? show_document(run, &generation, index, schema, err)
                                  : show_lines(run, &generation, index, schema, err);
+    if (status == SLUICE_OK && !run->arguments.json)
+        status = show_surroundings(run, graph, branch, &generation.commits[index].id, err);
 done:
     st_schema_free(schema);
     st_generation_free(&generation);
@@ -545,7 +630,8 @@ done:
 
 const cli_command cli_show = {.name = "show",
                               .operands = "GRAPH COMMIT",
-                              .summary = "Print a commit: an id, a generation number, a time, a checkpoint, or head.",
+                              .summary =
+                                  "Print a commit amid its history: an id, generation, time, checkpoint or branch.",
                               .options = show_options,
                               .option_count = SHOW_OPTIONS,
                               .least = 2,

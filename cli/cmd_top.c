@@ -3,6 +3,7 @@
  */
 #include "cli/hosted.h"
 #include "cli/output.h"
+#include "cli/plot.h"
 #include "coord/host/call.h"
 #include "platform/clock.h"
 #include "platform/terminal.h"
@@ -90,22 +91,6 @@ static double number_of(const st_node *node)
     return node->kind == ST_NODE_NUMBER ? strtod(node->text, NULL) : 0;
 }
 
-/* The last minutes as bars of one line, their height a share of the highest. */
-static sluice_status print_bars(cli_run *run, const char *what, const st_node *values, sluice_error *err)
-{
-    static const char *const bars[] = {" ",      "\u2581", "\u2582", "\u2583", "\u2584",
-                                       "\u2585", "\u2586", "\u2587", "\u2588"};
-    double most = 0;
-    for (const st_node *value = values->first; value; value = value->next)
-        most = number_of(value) > most ? number_of(value) : most;
-    PF_TRY(cli_print(run, err, "  %s |", what));
-    for (const st_node *value = values->first; value; value = value->next) {
-        double share = most > 0 ? number_of(value) / most * 8 : 0;
-        PF_TRY(cli_print(run, err, "%s", bars[share > 0 && share < 1 ? 1 : (unsigned)share]));
-    }
-    return cli_print(run, err, "| %.0f", most);
-}
-
 /* Of graphs where anything happened. */
 static sluice_status print_plots(cli_run *run, const st_node *graphs, sluice_error *err)
 {
@@ -124,8 +109,8 @@ static sluice_status print_plots(cli_run *run, const st_node *graphs, sluice_err
             continue;
         PF_TRY(cli_print(run, err, "%s%3s", first ? "\n" : "", cli_node_text(graph, "number")));
         first = false;
-        PF_TRY(print_bars(run, "commits in 10 s", commits, err));
-        PF_TRY(print_bars(run, "ms, 95 of 100", times, err));
+        PF_TRY(cli_plot_nodes(run, "commits in 10 s", commits, err));
+        PF_TRY(cli_plot_nodes(run, "ms, 95 of 100", times, err));
         PF_TRY(cli_print(run, err, "\n"));
     }
     return SLUICE_OK;

@@ -327,6 +327,14 @@ sluice_status pf_descriptor_become(int fd, int target, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status pf_socket_bound(int fd, unsigned milliseconds, sluice_error *err)
+{
+    struct timeval most = {.tv_sec = milliseconds / 1000, .tv_usec = (suseconds_t)(milliseconds % 1000) * 1000};
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &most, sizeof most) != 0)
+        return pf_fail_errno(err, errno, "bounding the wait at a socket");
+    return SLUICE_OK;
+}
+
 uint32_t pf_user(void)
 {
     return geteuid();

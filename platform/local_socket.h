@@ -60,6 +60,8 @@ void pf_descriptor_close(int *fd); /* -1 allowed, and left behind */
 /* `fd` under the number `target`, which is not closed on exec; `fd` stays. */
 sluice_status pf_descriptor_become(int fd, int target, sluice_error *err);
 
+/* pf_socket_receive waits at most so long on this socket, and has got nothing then. */
+sluice_status pf_socket_bound(int fd, unsigned milliseconds, sluice_error *err);
 /* Effective user of this process. */
 uint32_t pf_user(void);
 /* The folder that relative paths begin at, as a descriptor to hand over; and the other way round. */

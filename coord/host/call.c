@@ -45,6 +45,11 @@ void co_call_close(co_call *call)
     free(call);
 }
 
+sluice_status co_call_bound(co_call *call, unsigned milliseconds, sluice_error *err)
+{
+    return pf_socket_bound(call->fd, milliseconds, err);
+}
+
 /* ---- requests ---- */
 
 static void begin(st_json *json, pf_buffer *buffer, const char *method)

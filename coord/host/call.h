@@ -14,6 +14,8 @@ typedef struct co_call co_call;
  * supervisor of this user, or of root, is spoken to; another one is NOT_FOUND. */
 sluice_status co_call_open(const char *socket, bool hinted, co_call **ret_call, sluice_error *err);
 void co_call_close(co_call *call); /* NULL allowed */
+/* From here on co_call_ask fails (IO) when the supervisor is silent for so long. */
+sluice_status co_call_bound(co_call *call, unsigned milliseconds, sluice_error *err);
 
 typedef struct co_call_job {
     uint64_t device, inode; /* of the graph's folder, where it can be seen; else 0 */

@@ -116,8 +116,11 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     st_json_name(json, "seconds_mean");
     st_json_double(json, (double)(int64_t)mean / 1e6);
     put_maintenance(json, graph, now);
-    if (detail)
+    if (detail) {
+        put_number(json, "device", graph->device);
+        put_number(json, "inode", graph->inode);
         put_recent(json, host, graph);
+    }
     st_json_object_end(json);
 }
 

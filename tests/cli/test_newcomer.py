@@ -202,6 +202,23 @@ class Asked(ProgramTest):
         self.assertEqual(self.done("schema", "apply", "G", "more.json", "--dry-run").out, self.done("schema", "plan", "G", "more.json").out)
         self.assertEqual(self.done("log", "G").out, before)
 
+    def test_show_draws_the_history_around_a_commit_or_of_a_branch(self):
+        self.done("branch", "create", "G", "draft")
+        self.assertEqual(self.done("show", "G", "draft").out, self.done("show", "G", "head").out)
+        commits = []
+        for key in range(100, 134):
+            self.write("m.jsonl", {"op": "insert", "node": "Person", "key": key})
+            commits.append(self.done("mutate", "G", "m.jsonl", "--json", "--branch", ("main", "draft")[key % 2]).document["commit"]["id"])
+        self.done("checkpoint", "create", "G", "there", "--branch", "draft")
+        for name in ("draft", "there"):
+            self.assertIn("◆  " + commits[-1], self.done("show", "G", name).out)
+        self.assertIn('"draft"', self.hint(2, "show", "G", "drat"))
+        self.done("merge", "G", "draft")
+        drawn = self.done("show", "G", commits[10]).out.split("\n\n")[1].splitlines()[1:]
+        self.assertEqual([line.split()[2] for line in drawn], commits[13:3:-1])
+        self.assertTrue(drawn[3].startswith("◆ │"), drawn)
+        self.assertIn("|%s█| 17\n" % ("▁" * 29), self.done("show", "G", "main").out)
+
 
 if __name__ == "__main__":
     main()

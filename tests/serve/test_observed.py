@@ -8,6 +8,7 @@ import signal
 import socket
 import struct
 import termios
+import time
 import unittest
 
 from serve import prometheus
@@ -40,6 +41,22 @@ class Observed(ServeTest):
         self.assertIn("text/plain; version=0.0.4", head)
         return {name + ("{%s}" % ",".join('%s="%s"' % pair for pair in labels) if labels else ""): value
                 for (name, labels), value in prometheus.parse(body)[1].items()}
+
+    def test_show_plots_what_the_supervisor_measured_and_does_without_it(self):
+        self.configure("H", "G")
+        self.serve()
+        self.say(self.mutate(insert(1)))
+        show = lambda graph: self.say(self.start("show", graph, "main"))
+        deadline = time.monotonic() + 300
+        while "| 1 commits in 10 s\n  latency of jobs" not in show("G").out:
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.1)
+        self.assertNotIn("| 1 commits", show("H").out)
+        self.server.send_signal(signal.SIGSTOP)
+        shown = show("G")
+        self.server.send_signal(signal.SIGCONT)
+        self.assertEqual((shown.code, "latency" in shown.out), (0, False))
+        self.end()
 
     def test_metrics_count_what_was_done(self):
         self.configure("G", "H", http=self.http_path)

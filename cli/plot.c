@@ -1,0 +1,93 @@
+/*
+ * Plots (see cli/plot.h).
+ */
+#include "cli/plot.h"
+#include "cli/hosted.h"
+#include "cli/output.h"
+#include "platform/local_socket.h"
+#include <stdlib.h>
+
+#define PATIENCE_MS 2000u /* a reader does not depend on a supervisor */
+
+sluice_status cli_plot(cli_run *run, const char *what, const double *values, uint32_t count, sluice_error *err)
+{
+    static const char *const bars[] = {" ",      "\u2581", "\u2582", "\u2583", "\u2584",
+                                       "\u2585", "\u2586", "\u2587", "\u2588"};
+    double most = 0;
+    for (uint32_t i = 0; i < count; i++)
+        most = values[i] > most ? values[i] : most;
+    PF_TRY(cli_print(run, err, "  %s |", what));
+    for (uint32_t i = 0; i < count; i++) {
+        double share = most > 0 ? values[i] / most * 8 : 0;
+        PF_TRY(cli_print(run, err, "%s", bars[share > 0 && share < 1 ? 1 : (unsigned)share]));
+    }
+    return cli_print(run, err, most < 10 ? "| %.2g" : "| %.0f", most);
+}
+
+sluice_status cli_plot_nodes(cli_run *run, const char *what, const st_node *list, sluice_error *err)
+{
+    double values[CLI_PLOT_BARS] = {0};
+    uint32_t count = 0;
+    for (const st_node *node = list ? list->first : NULL; node && count < CLI_PLOT_BARS; node = node->next)
+        values[count++] = node->kind == ST_NODE_NUMBER ? (double)strtoull(node->text, NULL, 10) : 0;
+    return cli_plot(run, what, values, count, err);
+}
+
+sluice_status cli_plot_commits(cli_run *run, const cli_plotted_commit *commits, uint32_t count, sluice_error *err)
+{
+    double rows[CLI_PLOT_BARS] = {0}, gaps[CLI_PLOT_BARS] = {0}, steps[CLI_PLOT_BARS] = {0};
+    if (count < 2)
+        return SLUICE_OK;
+    int64_t begin = commits[count - 1].time_us, span = commits[0].time_us - begin;
+    int64_t seconds = (span > 0 ? span : 0) / 1000000 / CLI_PLOT_BARS + 1, step = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const cli_plotted_commit *commit = &commits[count - 1 - i];
+        rows[i] = (double)commit->rows;
+        if (i > 0 && commit->time_us > commit[1].time_us)
+            gaps[i] = (double)(commit->time_us - commit[1].time_us) / 1e6;
+        while (step + 1 < CLI_PLOT_BARS && (commit->time_us - begin) / 1000000 / seconds > step)
+            step++;
+        steps[step] += rows[i];
+    }
+    PF_TRY(cli_print(run, err, "\n%u commits up to this one, the oldest first:\n", count));
+    PF_TRY(cli_plot(run, "rows of each    ", rows, count, err));
+    PF_TRY(cli_print(run, err, "\n"));
+    PF_TRY(cli_plot(run, "since the last  ", gaps, count, err));
+    PF_TRY(cli_print(run, err, " s\n"));
+    PF_TRY(cli_plot(run, "throughput      ", steps, (uint32_t)step + 1, err));
+    return cli_print(run, err, " rows in %lld s\n", (long long)seconds);
+}
+
+static sluice_status plot_recent(cli_run *run, const st_node *graph, sluice_error *err)
+{
+    PF_TRY(cli_print(run, err, "\nthe last 5 minutes of all branches, by the supervisor:\n"));
+    PF_TRY(cli_plot_nodes(run, "throughput      ", st_node_member(graph, "recent_commits"), err));
+    PF_TRY(cli_print(run, err, " commits in 10 s\n"));
+    PF_TRY(cli_plot_nodes(run, "latency of jobs ", st_node_member(graph, "recent_milliseconds"), err));
+    return cli_print(run, err, " ms, 95 of 100\n");
+}
+
+sluice_status cli_plot_hosted(cli_run *run, const char *graph, sluice_error *err)
+{
+    uint64_t device = 0, inode = 0;
+    bool visible = false, hinted = false;
+    co_call *call = NULL;
+    st_tree *tree = NULL;
+    const st_node *result = NULL, *graphs = NULL;
+    sluice_status status = SLUICE_OK;
+    if (run->hosted || pf_folder_identity(graph, &device, &inode, &visible, NULL) != SLUICE_OK)
+        return SLUICE_OK;
+    char *socket = cli_find_socket(graph, &hinted);
+    if (socket && co_call_open(socket, hinted, &call, NULL) == SLUICE_OK &&
+        co_call_bound(call, PATIENCE_MS, NULL) == SLUICE_OK &&
+        co_call_ask(call, "status", "{\"detail\":true}", &tree, &result, NULL) == SLUICE_OK)
+        graphs = st_node_member(result, "graphs");
+    for (const st_node *one = graphs ? graphs->first : NULL; one && status == SLUICE_OK; one = one->next)
+        if (strtoull(cli_node_text(one, "device"), NULL, 10) == device &&
+            strtoull(cli_node_text(one, "inode"), NULL, 10) == inode)
+            status = plot_recent(run, one, err);
+    st_tree_free(tree);
+    co_call_close(call);
+    free(socket);
+    return status;
+}
