@@ -1,0 +1,159 @@
+"""What the calls of the package give back: plain values, which hold nothing of the library."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Any, Dict, List, NamedTuple, Optional, Tuple
+
+
+class Receipt(NamedTuple):
+    """What a write did. commit is None when there was nothing to do."""
+
+    commit: Optional[str]
+    operation: Optional[str]
+    generation: int
+    index: int  # type: ignore[assignment]  # not tuple's
+    time: datetime.datetime
+    inserted: int
+    updated: int
+    deleted: int
+    skipped: int
+    repeated: bool
+    acknowledged: bool
+    restarts: int
+
+
+class Commit(NamedTuple):
+    """A commit of a branch's history."""
+
+    commit: str
+    parents: Tuple[str, ...]
+    operation: Optional[str]
+    generation: int
+    index: int  # type: ignore[assignment]  # not tuple's
+    time: datetime.datetime
+    kind: str
+    actor: str
+    message: Optional[str]
+    inserted: int
+    updated: int
+    deleted: int
+
+
+class MergeReceipt(NamedTuple):
+    """What a merge did: outcome "merged", "fast-forward" or "up-to-date" (then there is no commit)."""
+
+    outcome: str
+    receipt: Receipt
+    source_deleted: bool
+
+
+class Conflict(NamedTuple):
+    """What stood in the way of a merge; `ours` and `theirs` are the commits that last wrote it."""
+
+    kind: str
+    type: Optional[str]
+    key: Any
+    property: Optional[str]
+    text: Optional[str]
+    ours: Optional[str]
+    theirs: Optional[str]
+
+
+class Change(NamedTuple):
+    """A change between two states, or (with what comes behind `after`) of a commit of a feed.
+
+    change is "insert", "update" (before and after hold the properties that changed), "delete", and in feeds "schema" and "commit" (behind
+    all changes of one). name is what a row is known by: {"key": 7}; of an edge {"from": 7, "to": 8}.
+    """
+
+    change: str
+    type: Optional[str]
+    name: Dict[str, Any]
+    before: Optional[Dict[str, Any]]
+    after: Optional[Dict[str, Any]]
+    commit: Optional[str] = None
+    generation: int = 0
+    index: int = 0  # type: ignore[assignment]
+    time: Optional[datetime.datetime] = None
+    operation: Optional[str] = None
+    kind: Optional[str] = None
+    cursor: Optional[str] = None
+
+
+class Checkpoint(NamedTuple):
+    """A name for a commit, which then stays."""
+
+    name: str
+    commit: str
+    generation: int
+    index: int  # type: ignore[assignment]  # not tuple's
+    time: datetime.datetime
+
+
+class Reject(NamedTuple):
+    """A row that a load left out."""
+
+    input: str
+    line: int
+    code: str
+    text: str
+
+
+class Collected(NamedTuple):
+    """What gc removed, or in a dry run would."""
+
+    files: int
+    bytes: int
+    generations: int
+
+
+class Copied(NamedTuple):
+    """What a backup did: copied files, those that were there, those that went."""
+
+    first: bool
+    branches: int
+    files: int
+    bytes: int
+    reused_files: int
+    reused_bytes: int
+    removed_files: int
+
+
+class Finding(NamedTuple):
+    """What salvage lost, or guessed."""
+
+    lost: bool
+    object: str
+    what: str
+
+
+class Salvaged(NamedTuple):
+    """What salvage made: rows of the type in the new graph, and what became of the others."""
+
+    rows: int
+    whole: bool
+    lost_rows: Optional[int]
+    rejected: int
+    doubled: int
+    generation: Optional[int]
+    older: bool
+    deletions_unknown: bool
+    findings: List[Finding]
+
+
+class Branch(NamedTuple):
+    """A branch; name None, or head None: its records cannot be read."""
+
+    name: Optional[str]
+    head: Optional[str]
+    generation: int
+    time: Optional[datetime.datetime]
+
+
+class Neighbor(NamedTuple):
+    """A node that was reached, and over how many edges."""
+
+    type: str
+    key: Any
+    depth: int
