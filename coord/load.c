@@ -265,9 +265,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const co_attem
     else if (spec->options->skip_bad_rows)
         status = load_rejects_tell(spec, &spool, &answer->outcome, rejects, ret_result, err);
     if (status != SLUICE_OK && answer->receipt.committed) {
-        err->committed = SLUICE_TRUE;
-        err->acknowledged = answer->receipt.acknowledged ? SLUICE_TRUE : SLUICE_FALSE;
-        pf_id_text(&answer->receipt.commit, err->commit_id);
+        co_write_stands(&answer->receipt, err);
         if (spec->options->skip_bad_rows) {
             char operation[PF_ID_TEXT];
             pf_id_text(&answer->receipt.operation, operation);

@@ -163,11 +163,7 @@ static sluice_status finish(st_graph *graph, const maintain_spec *spec, const ma
     }
     if (status == SLUICE_OK)
         return SLUICE_OK;
-    if (answer->receipt.committed) {
-        error.committed = SLUICE_TRUE;
-        error.acknowledged = answer->receipt.acknowledged ? SLUICE_TRUE : SLUICE_FALSE;
-        pf_id_text(&answer->receipt.commit, error.commit_id);
-    }
+    co_write_stands(&answer->receipt, &error);
     if (err)
         *err = error;
     return status;

@@ -366,6 +366,8 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         ret_result->deleted = ret_result->receipt.deleted;
         if (ret_result->receipt.repeated)
             status = tell_repeated(graph, ret_result, err);
+        if (status != SLUICE_OK)
+            co_write_stands(&ret_result->receipt, err);
     }
     if (status == SLUICE_OK && !options->dry_run)
         end_source(graph, options, ret_result);

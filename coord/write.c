@@ -500,3 +500,13 @@ void co_write_not_begun(st_graph *graph, const co_request *request, sluice_error
     if (!none)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
 }
+
+void co_write_stands(const co_receipt *receipt, sluice_error *err)
+{
+    if (!err || !receipt->committed)
+        return;
+    err->committed = SLUICE_TRUE;
+    err->acknowledged = receipt->acknowledged ? SLUICE_TRUE : SLUICE_FALSE;
+    pf_id_text(&receipt->commit, err->commit_id);
+    pf_id_text(&receipt->operation, err->operation_id);
+}

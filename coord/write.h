@@ -133,5 +133,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
  * written before. Where that is so, or cannot be told, err says that it is not known whether the operation is
  * committed. Of the request: operation, operation_given, branch, creates. */
 void co_write_not_begun(st_graph *graph, const co_request *request, sluice_error *err);
+/* A job failed with `err` after its write had ended with this receipt: where there is a commit, err says that it
+ * stands. */
+void co_write_stands(const co_receipt *receipt, sluice_error *err);
 
 #endif

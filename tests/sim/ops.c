@@ -141,7 +141,10 @@ static sim_result result_of(const co_receipt *receipt)
                         .restarts = receipt->restarts,
                         .commit = receipt->commit,
                         .incarnation = receipt->incarnation,
-                        .followed = receipt->followed};
+                        .followed = receipt->followed,
+                        .follow_failed = receipt->not_followed[0] != '\0' &&
+                                         !strstr(receipt->not_followed, "is dead") &&
+                                         !strstr(receipt->not_followed, "fenced")};
 }
 
 static sluice_status do_mutate(sim_actor_state *actor, const sim_op *op, pf_id operation, sim_result *result,

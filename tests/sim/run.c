@@ -355,6 +355,7 @@ static bool try_once(sim_actor_state *actor, uint32_t number)
     sim_trace(run, "= %u op %u %s: %s%s %s", actor->number, number, sim_kind_name(run->plan->ops[number].kind),
               dead ? "(dead) " : "", sluice_status_name(status), status == SLUICE_OK ? "" : err.text);
     if (dead) {
+        run->ops[sim_plan_first_of(run->plan, number)].not_followed |= result.follow_failed;
         sim_invariants_died(run, actor, number);
         end_process(actor);
         state->outcome = SIM_UNKNOWN;

@@ -42,6 +42,7 @@ typedef struct sim_result { /* of an operation that ended well */
     pf_id commit;
     uint64_t incarnation; /* branches */
     bool followed;        /* merges */
+    bool follow_failed;   /* by a call that failed while its process lived: that is told, and not tried again */
 } sim_result;
 
 typedef struct sim_run sim_run;
