@@ -4,9 +4,9 @@
  * reached and is bounded.
  *
  * Each level goes through the fragments of the edge tables in order: those that adjacency covers (nearby.h) by the
- * edges that it names, sorted by where they stand, the others by a scan. So answers and their order are the same with
- * any index and with none. Where a level begins at so many nodes that looking them up costs more than scanning, it
- * scans.
+ * edges that it names, sorted by where they stand, the others by their runs of ends, which every load leaves, or else
+ * by a scan. So answers and their order are the same with any index and with none. Where a level begins at so many
+ * nodes that looking them up costs more than scanning, it scans.
  */
 #include "platform/check.h"
 #include "store/read/nearby.h"
@@ -175,8 +175,20 @@ typedef struct edge_table {
     st_table_reader *reader;
     st_nearby *nearby; /* NULL: everything is scanned */
     st_nearby_edges edges;
-    uint64_t next; /* of `edges`: the first that was not followed yet */
+    uint64_t starts; /* nodes of the frontier, once for each end at which they are sought */
+    uint64_t next;   /* of `edges`: the first that was not followed yet */
 } edge_table;
+
+/* `ends`: from and to. */
+static sluice_status follow_row(search *search_, const edge_table *table, const st_column *ends, uint64_t row,
+                                sluice_error *err)
+{
+    if (table->direction != ST_IN)
+        PF_TRY(follow(search_, table->ends[0], &ends[0], table->ends[1], &ends[1], row, err));
+    if (table->direction != ST_OUT)
+        PF_TRY(follow(search_, table->ends[1], &ends[1], table->ends[0], &ends[0], row, err));
+    return SLUICE_OK;
+}
 
 static sluice_status scan_fragment(search *search_, const edge_table *table, uint32_t fragment, sluice_error *err)
 {
@@ -186,17 +198,86 @@ static sluice_status scan_fragment(search *search_, const edge_table *table, uin
     PF_TRY(st_scan_open_fragment(search_->snapshot, table->edge, ends, 2, fragment, &scan, err));
     sluice_status status = st_scan_next(scan, &batch, err);
     while (status == SLUICE_OK && batch) {
-        const st_column *from = &batch->columns[0], *to = &batch->columns[1];
-        for (uint64_t row = 0; row < batch->rows && status == SLUICE_OK; row++) {
-            if (table->direction != ST_IN)
-                status = follow(search_, table->ends[0], from, table->ends[1], to, row, err);
-            if (table->direction != ST_OUT && status == SLUICE_OK)
-                status = follow(search_, table->ends[1], to, table->ends[0], from, row, err);
-        }
+        for (uint64_t row = 0; row < batch->rows && status == SLUICE_OK; row++)
+            status = follow_row(search_, table, batch->columns, row, err);
         if (status == SLUICE_OK)
             status = st_scan_next(scan, &batch, err);
     }
     st_scan_close(scan);
+    return status;
+}
+
+/* Sets the bit of each row whose end `to` (or from) hashes as a node of the frontier does. False: the fragment has no
+ * run of that end, or a damaged one, which decides nothing. */
+static bool mark_by_run(const search *search_, const edge_table *table, uint32_t fragment, bool to, uint64_t *marks)
+{
+    uint64_t rows = table->reader->list.fragments[fragment].fragment.rows;
+    st_run *run = NULL;
+
+    if (st_table_reader_run(table->reader, fragment, to ? ST_RUN_TO : ST_RUN_FROM, 0, &run, NULL) != SLUICE_OK || !run)
+        return false;
+    for (uint64_t i = 0; i < search_->from.count; i++) {
+        const frontier_node *node = &search_->from.nodes[i];
+        const st_run_entry *entry = NULL;
+        st_run_cursor cursor;
+        if (node->table != table->ends[to]->table)
+            continue;
+        if (st_run_seek(run, node->hash, node->hash, &cursor, NULL) != SLUICE_OK)
+            return false;
+        do {
+            if (st_run_next(&cursor, &entry, NULL) != SLUICE_OK || (entry && entry->position >= rows))
+                return false;
+            if (entry)
+                marks[entry->position / 64] |= UINT64_C(1) << entry->position % 64;
+        } while (entry);
+    }
+    return true;
+}
+
+/* The fragment is opened for this alone, so that what is unpacked of it goes again. */
+static sluice_status follow_marked(search *search_, const edge_table *table, uint32_t number, const uint64_t *marks,
+                                   sluice_error *err)
+{
+    const st_fragment_info *info = &table->reader->list.fragments[number].fragment;
+    st_fragment *fragment = NULL;
+    sluice_status status = SLUICE_OK;
+
+    for (uint64_t first = 0; first < info->rows; first += 64) {
+        for (uint64_t bits = marks[first / 64]; bits != 0; bits &= bits - 1) {
+            uint64_t position = first + (uint64_t)__builtin_ctzll(bits), row = 0;
+            uint32_t batch = 0;
+            st_column ends[2];
+            if (st_table_reader_row_is_dead(table->reader, number, position))
+                continue;
+            if (!fragment)
+                PF_TRY(
+                    st_fragment_open(st_graph_volume(table->reader->graph), table->edge->table, info, &fragment, err));
+            st_fragment_locate(fragment, position, &batch, &row);
+            PF_GOTO(status, done, st_table_reader_column(table->reader, fragment, batch, 0, &ends[0], err));
+            PF_GOTO(status, done, st_table_reader_column(table->reader, fragment, batch, 1, &ends[1], err));
+            PF_GOTO(status, done, follow_row(search_, table, ends, row, err));
+        }
+    }
+done:
+    st_fragment_close(fragment);
+    return status;
+}
+
+/* The edges of a fragment without adjacency that lead on from the frontier, in the order of a scan. */
+static sluice_status follow_uncovered(search *search_, const edge_table *table, uint32_t fragment, sluice_error *err)
+{
+    uint64_t rows = table->reader->list.fragments[fragment].fragment.rows;
+
+    if (table->starts > rows / LOOK_UP_COST)
+        return scan_fragment(search_, table, fragment, err);
+    uint64_t *marks = calloc(rows / 64 + 1, sizeof(*marks));
+    if (!marks)
+        return pf_fail_memory(err);
+    bool marked = (table->direction == ST_IN || mark_by_run(search_, table, fragment, false, marks)) &&
+                  (table->direction == ST_OUT || mark_by_run(search_, table, fragment, true, marks));
+    sluice_status status =
+        marked ? follow_marked(search_, table, fragment, marks, err) : scan_fragment(search_, table, fragment, err);
+    free(marks);
     return status;
 }
 
@@ -320,18 +401,18 @@ static sluice_status follow_edges(search *search_, const st_type_def *edge, st_d
     const st_schema *schema = search_->snapshot->view->schema;
     edge_table table = {
         .edge = edge, .ends = {&schema->types[edge->from], &schema->types[edge->to]}, .direction = direction};
-    uint64_t starts = direction != ST_IN ? count_at(search_, table.ends[0]) : 0;
-    starts += direction != ST_OUT ? count_at(search_, table.ends[1]) : 0;
-    if (starts == 0)
+    table.starts = direction != ST_IN ? count_at(search_, table.ends[0]) : 0;
+    table.starts += direction != ST_OUT ? count_at(search_, table.ends[1]) : 0;
+    if (table.starts == 0)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(search_->snapshot, edge->table, &table.reader, err));
     PF_TRY(find_nearby(search_, edge, &table.nearby, err));
-    if (starts > st_nearby_covered(table.nearby) / LOOK_UP_COST)
+    if (table.starts > st_nearby_covered(table.nearby) / LOOK_UP_COST)
         table.nearby = NULL;
     sluice_status status = table.nearby ? gather(search_, &table, err) : SLUICE_OK;
     for (uint32_t i = 0; i < st_table_reader_fragments(table.reader) && status == SLUICE_OK; i++)
         status = table.nearby && st_nearby_covers(table.nearby, i) ? follow_named(search_, &table, i, err)
-                                                                   : scan_fragment(search_, &table, i, err);
+                                                                   : follow_uncovered(search_, &table, i, err);
     free(table.edges.items);
     return status;
 }

@@ -94,7 +94,7 @@ static void a_step_opens_one_file_however_many_fragments_are_covered(void **stat
     for (int i = 0; i < 2; i++) {
         load_fixture f;
         make_graph(&f, loads[i], 300);
-        assert_int_equal(maps_of_a_step(&f), loads[i]); /* each fragment is scanned */
+        assert_int_equal(maps_of_a_step(&f), 2 * loads[i]); /* each fragment, where its run leads */
         maintain(&f, CO_INDEX);
         assert_int_equal(maps_of_a_step(&f), 1); /* keys follow from their hashes: no fragment is opened */
         load_fixture_text(&f, "k.csv", "from,to\n1,2\n");
