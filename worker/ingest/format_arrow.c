@@ -325,29 +325,39 @@ static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *er
 
 /* ---- fields ---- */
 
+/* A value that cannot be had is asked for again, to learn why: clearing an error for each value would cost more than
+ * reading it. */
+static sluice_status refuse_field(arrow_reader *r, uint32_t i, wk_fault *fault, sluice_error *err)
+{
+    st_arrow_value value;
+    sluice_error error;
+
+    pf_error_clear(&error);
+    sluice_status status = get(r, i, &value, &error);
+    if (status == SLUICE_OK)
+        return pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");
+    if (status == SLUICE_CONSTRAINT_TYPE) {
+        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s", r->mapping->targets[i].name, error.text);
+        return SLUICE_OK;
+    }
+    if (err)
+        *err = error;
+    return status;
+}
+
 static sluice_status add_field(wk_rows *rows, arrow_reader *r, uint32_t i, uint64_t *bytes, wk_fault *fault,
                                sluice_error *err)
 {
     const wk_target *target = &r->mapping->targets[i];
     st_arrow_value value;
-    sluice_error error;
     size_t length;
     char shown[WK_SHOWN_ROOM];
 
     if (target->kind == WK_TARGET_IGNORE)
         return SLUICE_OK;
     fault->column = i;
-    pf_error_clear(&error);
-    sluice_status status = get(r, i, &value, &error);
-    if (status == SLUICE_CONSTRAINT_TYPE) {
-        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s", target->name, error.text);
-        return SLUICE_OK;
-    }
-    if (status != SLUICE_OK) {
-        if (err)
-            *err = error;
-        return status;
-    }
+    if (get(r, i, &value, NULL) != SLUICE_OK)
+        return refuse_field(r, i, fault, err);
     if (is_value(target))
         return wk_arrow_put(rows, target, &value, bytes, fault, err);
     const char *text = text_of(rows->input, &r->record, i, &length);
