@@ -37,23 +37,23 @@ st_mark_place st_segment_place(const st_segment *segment)
 
 /* ---- opening ---- */
 
-/* Head and manifest of the opening record; false: they are not what CURRENT and the mark say. */
-sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
-                                       sluice_error *err)
+/* Head and manifest of the opening record, without its attachments; *ret_bytes NULL: they are not what `opening` and
+ * `check` say. */
+static sluice_status read_manifest(const st_segment *segment, const pf_sha256 *opening, uint64_t check,
+                                   st_head *ret_head, uint8_t **ret_bytes, sluice_error *err)
 {
-    st_head head;
     uint8_t *bytes = NULL;
     uint64_t length = segment->size < MANIFEST_GUESS ? segment->size : MANIFEST_GUESS;
     sluice_status status;
 
-    *ret_good = false;
+    *ret_bytes = NULL;
     PF_TRY(st_segment_allocate(length, &bytes, err));
     PF_GOTO(status, done, pf_read_exact(segment->file, 0, bytes, length, err));
-    if (st_head_decode(bytes, &head) != ST_HEAD_VALID || head.kind != ST_RECORD_OPENING ||
-        head.incarnation != segment->incarnation || !pf_sha256_equal(&head.own, opening) ||
-        st_head_record_size(&head) > segment->size)
+    if (st_head_decode(bytes, ret_head) != ST_HEAD_VALID || ret_head->kind != ST_RECORD_OPENING ||
+        ret_head->incarnation != segment->incarnation || !pf_sha256_equal(&ret_head->own, opening) ||
+        st_head_record_size(ret_head) > segment->size)
         goto done;
-    uint64_t end = ST_RECORD_HEAD + (uint64_t)head.manifest_length;
+    uint64_t end = ST_RECORD_HEAD + (uint64_t)ret_head->manifest_length;
     if (end > length) {
         free(bytes);
         bytes = NULL;
@@ -61,13 +61,45 @@ sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *ope
         PF_GOTO(status, done, st_segment_allocate(length, &bytes, err));
         PF_GOTO(status, done, pf_read_exact(segment->file, 0, bytes, length, err));
     }
-    if (bytes[end - 1] != '\n' || pf_xxh64_of(bytes + ST_RECORD_HEAD, head.manifest_length) != check)
+    if (bytes[end - 1] != '\n' || pf_xxh64_of(bytes + ST_RECORD_HEAD, ret_head->manifest_length) != check)
         goto done;
-    PF_GOTO(status, done, st_segment_take_manifest(segment, &head, bytes, err));
-    *ret_good = true;
+    *ret_bytes = bytes;
+    bytes = NULL;
 done:
     free(bytes);
     return status;
+}
+
+sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
+                                       sluice_error *err)
+{
+    st_head head;
+    uint8_t *bytes = NULL;
+
+    *ret_good = false;
+    PF_TRY(read_manifest(segment, opening, check, &head, &bytes, err));
+    if (!bytes)
+        return SLUICE_OK;
+    sluice_status status = st_segment_take_manifest(segment, &head, bytes, err);
+    *ret_good = status == SLUICE_OK;
+    free(bytes);
+    return status;
+}
+
+sluice_status st_log_read_opening_manifest(st_log *log, st_record *ret_record, sluice_error *err)
+{
+    const st_segment *segment = &log->active;
+    st_head head;
+    uint8_t *bytes = NULL;
+
+    PF_TRY(read_manifest(segment, &segment->opening, segment->opening_check, &head, &bytes, err));
+    if (!bytes) /* the whole record says what is wrong */
+        return st_log_read_opening(log, ret_record, err);
+    st_record_view(&head, segment->number, 0, bytes, true, ret_record);
+    ret_record->attachments = NULL;
+    ret_record->attachments_length = 0;
+    st_opening_line_skip(ret_record);
+    return SLUICE_OK;
 }
 
 /* The record at the mark as the first that is indexed. `bytes` hold `length` from there. */

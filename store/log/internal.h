@@ -125,6 +125,8 @@ sluice_status st_opening_line_encode(uint64_t segment, const st_opening_line *li
 /* Decodes the line at the head of an opening record's manifest into segment->repeats, oldest, earlier; its length. */
 sluice_status st_opening_line_decode(const char *manifest, size_t length, st_segment *segment, size_t *ret_line,
                                      sluice_error *err);
+/* Leaves of a checked opening record's manifest the caller's part. */
+void st_opening_line_skip(st_record *record);
 
 typedef struct st_segment_plan { /* a segment to be made */
     uint64_t number, incarnation;

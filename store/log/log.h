@@ -91,6 +91,8 @@ bool st_log_take_followed(st_log *log, uint64_t number, st_record *ret_record);
 sluice_status st_log_read_lineage(st_log *log, uint64_t number, st_record *ret_record, sluice_error *err);
 /* The active segment's opening record. */
 sluice_status st_log_read_opening(st_log *log, st_record *ret_record, sluice_error *err);
+/* The same without its attachments, which are up to a megabyte of receipts. */
+sluice_status st_log_read_opening_manifest(st_log *log, st_record *ret_record, sluice_error *err);
 /* The opening record of the segment that holds generation `number`; or, `behind`, of the one that continues it.
  * NOT_FOUND. */
 sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, st_record *ret_record,

@@ -108,3 +108,12 @@ done:
     st_json_free(document);
     return status;
 }
+
+void st_opening_line_skip(st_record *record)
+{
+    const char *end = memchr(record->manifest, '\n', record->manifest_length);
+    PF_ASSERT(end);
+    size_t line = (size_t)(end - record->manifest) + 1;
+    record->manifest += line;
+    record->manifest_length -= line;
+}

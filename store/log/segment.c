@@ -668,11 +668,7 @@ sluice_status st_segment_read_opening(const st_segment *segment, st_record *ret_
 {
     st_entry entry = {.number = segment->base, .offset = 0, .size = segment->opening_size, .own = segment->opening};
     PF_TRY(st_segment_read_entry(segment, &entry, ret_record, err));
-    const char *end = memchr(ret_record->manifest, '\n', ret_record->manifest_length);
-    PF_ASSERT(end);
-    size_t line = (size_t)(end - ret_record->manifest) + 1;
-    ret_record->manifest += line;
-    ret_record->manifest_length -= line;
+    st_opening_line_skip(ret_record);
     return SLUICE_OK;
 }
 

@@ -29,7 +29,8 @@ sluice_status st_opening_read(st_log *log, st_opening *ret_opening, st_receipt_t
     const void *bytes = NULL;
     size_t length = 0;
     sluice_status status;
-    PF_GOTO(status, done, st_log_read_opening(log, &record, err));
+    PF_GOTO(status, done,
+            ret_table ? st_log_read_opening(log, &record, err) : st_log_read_opening_manifest(log, &record, err));
     PF_GOTO(status, done, st_opening_decode(&record, ret_opening, &attachments, err));
     if (ret_table) {
         PF_GOTO(status, done, st_attachment_get(&record, &attachments, ret_opening->receipts, &bytes, &length, err));

@@ -3,6 +3,7 @@
  * and 10,000 commits into one table, each with one fragment, folding along the way.
  */
 #include "platform/sim.h"
+#include "store/state/lineage.h"
 #include "tests/support/graph_fixture.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -186,6 +187,14 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
     assert_false(found || receipt.expired);
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &no_time, &found, &receipt, &err));
     assert_false(found || receipt.expired);
+
+    /* Neither a new operation nor where the branch began is looked for in the megabyte of receipts. */
+    st_fork fork;
+    pf_volume *volume = st_graph_volume(fixture.graph);
+    pf_volume_counters_reset(volume);
+    ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &fresh, &found, &receipt, &err));
+    ASSERT_OK(st_log_fork(fixture.log, &fork, &err));
+    assert_in_range(pf_volume_counters(volume)->bytes_read, 1, 65536);
     graph_fixture_free(&fixture);
 }
 
