@@ -137,11 +137,11 @@ static sluice_status write_blocks(writing *w, const st_run_entry *near, uint64_t
     uint8_t header[HEADER] = {0};
     const footer *layout = &w->layout;
     memcpy(header, magic, sizeof magic);
-    st_put_u32(header + 8, VERSION);
-    st_put_u32(header + 12, layout->direction);
-    st_put_u64(header + 16, layout->table);
-    st_put_u64(header + 24, layout->edges);
-    st_put_u64(header + 32, layout->nodes);
+    st_set_u32(header + 8, VERSION);
+    st_set_u32(header + 12, layout->direction);
+    st_set_u64(header + 16, layout->table);
+    st_set_u64(header + 24, layout->edges);
+    st_set_u64(header + 32, layout->nodes);
     PF_TRY(st_output_append(&w->output, header, sizeof header, err));
     PF_TRY(write_entries(w, near, count, far, err));
     PF_TRY(st_output_align(&w->output, 64, err));
@@ -162,10 +162,10 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, covers, w->layout.covers * sizeof *covers, err));
     for (uint64_t i = 0; i < w->layout.fences; i++) {
-        st_put_u64(word, w->nodes[i * STRETCH]);
+        st_set_u64(word, w->nodes[i * STRETCH]);
         PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     }
-    st_put_u64(word, bytes.length + TAIL);
+    st_set_u64(word, bytes.length + TAIL);
     PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, end_magic, sizeof end_magic, err));
     *ret_digest = pf_sha256_of(bytes.data, bytes.length);

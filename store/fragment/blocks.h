@@ -17,8 +17,8 @@ static inline uint64_t st_blocks_digest(const uint8_t *bytes, size_t length, uin
     uint64_t blocks = 0;
     for (size_t at = 0; at < length; at += ST_BLOCK, blocks++) {
         pf_xxh128 digest = pf_xxh128_of(bytes + at, length - at < ST_BLOCK ? length - at : ST_BLOCK);
-        st_put_u64(digests + ST_BLOCK_DIGEST * blocks, digest.low);
-        st_put_u64(digests + ST_BLOCK_DIGEST * blocks + 8, digest.high);
+        st_set_u64(digests + ST_BLOCK_DIGEST * blocks, digest.low);
+        st_set_u64(digests + ST_BLOCK_DIGEST * blocks + 8, digest.high);
     }
     return blocks;
 }

@@ -222,9 +222,9 @@ static sluice_status encode_part(pf_buffer *buffer, uint64_t entry_at, const st_
     PF_ALWAYS(written == size);
     buffer->length += size;
     PF_TRY(pf_buffer_align(buffer, 8, err));
-    st_put_u32(buffer->data + entry_at, part->high);
-    st_put_u32(buffer->data + entry_at + 4, (uint32_t)size);
-    st_put_u64(buffer->data + entry_at + 8, roaring_bitmap_get_cardinality(part->low));
+    st_set_u32(buffer->data + entry_at, part->high);
+    st_set_u32(buffer->data + entry_at + 4, (uint32_t)size);
+    st_set_u64(buffer->data + entry_at + 8, roaring_bitmap_get_cardinality(part->low));
     return SLUICE_OK;
 }
 
@@ -239,15 +239,15 @@ static sluice_status encode(pf_buffer *buffer, uint64_t table, const st_row_set 
         PF_TRY(encode_part(buffer, HEADER + (uint64_t)PART * i, &set->parts[i], err));
     uint8_t *header = buffer->data;
     memcpy(header, magic, sizeof magic);
-    st_put_u32(header + 8, VERSION);
-    st_put_u32(header + 12, set->count);
-    st_put_u64(header + 16, table);
-    st_put_u64(header + 24, st_row_set_count(set));
-    st_put_u64(header + 32, buffer->length);
+    st_set_u32(header + 8, VERSION);
+    st_set_u32(header + 12, set->count);
+    st_set_u64(header + 16, table);
+    st_set_u64(header + 24, st_row_set_count(set));
+    st_set_u64(header + 32, buffer->length);
     pf_xxh128 content = pf_xxh128_of(header + HEADER, buffer->length - HEADER);
-    st_put_u64(header + 40, content.low);
-    st_put_u64(header + 48, content.high);
-    st_put_u64(header + HEADER_CHECK, pf_xxh64_of(header, HEADER_CHECK));
+    st_set_u64(header + 40, content.low);
+    st_set_u64(header + 48, content.high);
+    st_set_u64(header + HEADER_CHECK, pf_xxh64_of(header, HEADER_CHECK));
     return SLUICE_OK;
 }
 

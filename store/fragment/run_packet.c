@@ -38,7 +38,7 @@ static inline void put_bits(bit_writer *w, uint64_t value, unsigned bits)
         w->used += bits;
         return;
     }
-    st_put_u64(w->at, w->word);
+    st_set_u64(w->at, w->word);
     w->at += 8;
     w->word = w->used ? value >> (64 - w->used) : 0; /* the rest of the value */
     w->used = w->used + bits - 64;
@@ -104,7 +104,7 @@ size_t st_packet_pack(const st_run_entry *entries, unsigned count, unsigned posi
     unsigned word_bits = words ? find_words(hashes, distinct, bits, numbers, &least) : bits;
     words = 64 + distinct * word_bits < distinct * bits;
     if (words) {
-        st_put_u64(w.at, least);
+        st_set_u64(w.at, least);
         w.at += 8;
         packed = numbers;
         bits = word_bits;

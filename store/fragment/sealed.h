@@ -67,12 +67,12 @@ static inline uint64_t st_get_u64(const uint8_t *bytes)
     return value;
 }
 
-static inline void st_put_u32(uint8_t *bytes, uint32_t value)
+static inline void st_set_u32(uint8_t *bytes, uint32_t value)
 {
     __builtin_memcpy(bytes, &value, sizeof value);
 }
 
-static inline void st_put_u64(uint8_t *bytes, uint64_t value)
+static inline void st_set_u64(uint8_t *bytes, uint64_t value)
 {
     __builtin_memcpy(bytes, &value, sizeof value);
 }

@@ -3,6 +3,7 @@
  * no unique tuple occurs twice and that every edge has its ends.
  */
 #include "platform/check.h"
+#include "store/fragment/search.h"
 #include "store/read/key_pass.h"
 #include "store/read/verify.h"
 #include <inttypes.h>
@@ -66,15 +67,12 @@ static sluice_status check_end(void *context, uint32_t fragment, uint64_t positi
 {
     end_check *check = context;
     st_key_pass *nodes = check->nodes;
-    uint64_t low = 0, high = nodes->count;
     st_row_key end, node;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        if (nodes->rows[middle].hash < hash)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+
+    if (nodes->count == 0)
+        return report_end(check, fragment, position, err);
+    uint64_t low = st_search_hash((const uint8_t *)&nodes->rows[0].hash, sizeof(*nodes->rows), 0, nodes->count,
+                                  nodes->rows[0].hash, nodes->rows[nodes->count - 1].hash, hash);
     if (low < nodes->count && nodes->rows[low].hash == hash && nodes->exact)
         return SLUICE_OK;
     if (low < nodes->count && nodes->rows[low].hash == hash)
