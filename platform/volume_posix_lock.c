@@ -44,10 +44,13 @@ sluice_status pf_posix_lock_try(pf_file *file, uint64_t start, uint64_t length, 
     return SLUICE_OK;
 }
 
+/* Pauses grow slowly: a publish lock is free again after one flush, and who sleeps through many is overtaken by all. */
+#define TRIES_PER_PAUSE 8u
+
 bool pf_posix_lock_wait(pf_file *file, unsigned attempt, pf_deadline deadline)
 {
     (void)file;
-    pf_backoff(attempt, deadline);
+    pf_backoff(attempt / TRIES_PER_PAUSE, deadline);
     return true;
 }
 
