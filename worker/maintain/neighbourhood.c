@@ -68,6 +68,7 @@ static sluice_status hash_fragment(building *b, uint32_t ordinal, sluice_error *
     b->far[ordinal] = malloc((info->rows + 1) * sizeof(uint64_t));
     if (!b->far[ordinal])
         return pf_fail_memory(err);
+    pf_memory_to_fill(b->far[ordinal], info->rows * sizeof(uint64_t));
     PF_TRY(st_fragment_open(work->volume, work->table, info, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
         status = hash_batch(b, fragment, batch, ordinal, first, err);
@@ -117,6 +118,7 @@ sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *
         status = pf_fail_memory(err);
         goto done;
     }
+    pf_memory_to_fill(b.near, bytes);
     for (uint32_t i = 0; i < work->count; i++)
         PF_GOTO(status, done, hash_fragment(&b, i, err));
     status = write_file(&b, ret_info, err);
