@@ -26,7 +26,8 @@ typedef struct choosing {
     st_table_reader *reader;
     const st_table_list *list;
     uint64_t aim, rows_aim;
-    uint32_t *group; /* fragments that go together so far */
+    uint64_t rows_each; /* at which a group ends: from half of rows_aim to all of it */
+    uint32_t *group;    /* fragments that go together so far */
     uint32_t count;
     uint64_t bytes, rows; /* that live in them, about */
     bool worth;           /* one of them is rewritten for its own sake */
@@ -66,6 +67,24 @@ static sluice_status end_group(choosing *c, sluice_error *err)
     return status;
 }
 
+static bool is_small(const choosing *c, const st_fragment_info *info)
+{
+    return info->bytes < c->aim / 2 && info->rows < c->rows_aim / 2;
+}
+
+/* More rows than two fragments take go into an even number of equal ones, so that workers end together. */
+static uint64_t rows_of_each(const choosing *c)
+{
+    uint64_t rows = 0;
+    for (uint32_t i = 0; i < c->list->count; i++)
+        if (is_small(c, &c->list->fragments[i].fragment))
+            rows += c->list->fragments[i].fragment.rows - c->list->dead_count[i];
+    if (rows <= 2 * c->rows_aim)
+        return c->rows_aim;
+    uint64_t groups = 2 * ((rows - 1) / (2 * c->rows_aim) + 1);
+    return (rows - 1) / groups + 1;
+}
+
 static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
 {
     const st_fragment_info *info = &c->list->fragments[i].fragment;
@@ -74,13 +93,13 @@ static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
     if (info->attached) /* a fold moves its rows: it may go without an edit */
         return end_group(c, err);
     PF_TRY(is_due(c, i, &due, err));
-    if (!due && (info->bytes >= c->aim / 2 || info->rows >= c->rows_aim / 2))
+    if (!due && !is_small(c, info))
         return end_group(c, err);
     c->group[c->count++] = i;
     c->worth |= due;
     c->rows += live;
     c->bytes += (uint64_t)((double)info->bytes * ((double)live / (double)info->rows));
-    return c->bytes >= c->aim || c->rows >= c->rows_aim ? end_group(c, err) : SLUICE_OK;
+    return c->bytes >= c->aim || c->rows >= c->rows_each ? end_group(c, err) : SLUICE_OK;
 }
 
 static uint64_t rows_aimed_at(const st_type_def *type)
@@ -122,6 +141,7 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
     sluice_status status;
     PF_TRY(st_table_reader_get(base, type->table, &c.reader, err));
     c.list = st_table_reader_list(c.reader);
+    c.rows_each = rows_of_each(&c);
     c.group = malloc(((size_t)c.list->count + 1) * sizeof *c.group);
     if (!c.group)
         return pf_fail_memory(err);
