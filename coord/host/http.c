@@ -9,6 +9,7 @@
  * for a moment.
  */
 #include "coord/host/host.h"
+#include "platform/library.h"
 #include <microhttpd.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,34 @@
 #define TIMEOUT_SECONDS 10u
 #define MEMORY          16384u
 #define PATIENCE_MS     2000 /* for commits to be read */
+
+/* The library is loaded by a supervisor that serves HTTP: with the nine behind it, for TLS, it would be a third of
+ * every command's start. */
+#define LIBRARY "libmicrohttpd.so.12"
+#define FUNCTIONS(X)                                                                                                   \
+    X(add_response_header);                                                                                            \
+    X(create_response_from_buffer);                                                                                    \
+    X(destroy_response);                                                                                               \
+    X(get_daemon_info);                                                                                                \
+    X(lookup_connection_value);                                                                                        \
+    X(queue_response);                                                                                                 \
+    X(resume_connection);                                                                                              \
+    X(run);                                                                                                            \
+    X(start_daemon);                                                                                                   \
+    X(stop_daemon);                                                                                                    \
+    X(suspend_connection)
+#define DECLARE(name) __typeof__(MHD_##name) *(name)
+#define FIND(name)    PF_TRY(pf_library_find(LIBRARY, "MHD_" #name, &mhd.name, err))
+
+static struct {
+    FUNCTIONS(DECLARE);
+} mhd;
+
+static sluice_status load_library(sluice_error *err)
+{
+    FUNCTIONS(FIND);
+    return SLUICE_OK;
+}
 
 #define PUT(...) (void)pf_buffer_append_format(page, NULL, __VA_ARGS__) /* out of memory: the page is shorter */
 
@@ -30,7 +59,7 @@ static bool hold(host_server *host, struct MHD_Connection *connection, const hos
         if (held->connection)
             continue;
         *held = (host_http_held){connection, graph, pf_monotonic_ns() + PATIENCE_MS * INT64_C(1000000)};
-        MHD_suspend_connection(connection);
+        mhd.suspend_connection(connection);
         return true;
     }
     return false;
@@ -43,7 +72,7 @@ static void resume(host_server *host, const host_graph *graph, int64_t until_ns)
         host_http_held *held = &host->http_held[i];
         if (!held->connection || (graph && held->graph != graph) || held->until_ns > until_ns)
             continue;
-        MHD_resume_connection(held->connection);
+        mhd.resume_connection(held->connection);
         *held = (host_http_held){0};
         any = true;
     }
@@ -73,15 +102,15 @@ static enum MHD_Result respond(struct MHD_Connection *connection, unsigned code,
         {"X-Content-Type-Options", "nosniff"},
         {"Referrer-Policy", "no-referrer"},
         {"Cross-Origin-Resource-Policy", "same-origin"}};
-    struct MHD_Response *response = MHD_create_response_from_buffer(page->length, page->data, MHD_RESPMEM_MUST_COPY);
+    struct MHD_Response *response = mhd.create_response_from_buffer(page->length, page->data, MHD_RESPMEM_MUST_COPY);
     pf_buffer_free(page);
     if (!response)
         return MHD_NO;
-    (void)MHD_add_response_header(response, "Content-Type", type);
+    (void)mhd.add_response_header(response, "Content-Type", type);
     for (unsigned i = 0; i < sizeof headers / sizeof headers[0]; i++)
-        (void)MHD_add_response_header(response, headers[i][0], headers[i][1]);
-    enum MHD_Result result = MHD_queue_response(connection, code, response);
-    MHD_destroy_response(response);
+        (void)mhd.add_response_header(response, headers[i][0], headers[i][1]);
+    enum MHD_Result result = mhd.queue_response(connection, code, response);
+    mhd.destroy_response(response);
     return result;
 }
 
@@ -95,7 +124,7 @@ static enum MHD_Result respond_text(struct MHD_Connection *connection, unsigned 
 static bool is_here(const host_server *host, struct MHD_Connection *connection)
 {
     static const char *const names[] = {"127.0.0.1", "localhost", "[::1]"};
-    const char *name = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
+    const char *name = mhd.lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
     if (host->config.http[0] == '/') /* who can open the socket is meant */
         return true;
     for (unsigned i = 0; name && i < sizeof names / sizeof names[0]; i++) {
@@ -128,7 +157,7 @@ static enum MHD_Result answer_graph(host_server *host, struct MHD_Connection *co
     pf_buffer page = {0};
     char *end = NULL;
     unsigned long wanted = number[0] >= '0' && number[0] <= '9' ? strtoul(number, &end, 10) : 0;
-    const char *given = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "branch");
+    const char *given = mhd.lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "branch");
     const char *branch = given && given[0] && strlen(given) < 256 && host->config.http_names ? given : "main";
     host_graph *graph = host->graphs;
     while (graph && (graph->number != wanted || !end || *end != '\0'))
@@ -200,16 +229,17 @@ sluice_status host_http_open(host_server *host, sluice_error *err)
     const char *place = host->config.http;
     if (!place)
         return SLUICE_OK;
+    PF_TRY(load_library(err));
     if (place[0] == '/')
         PF_TRY(pf_socket_listen(place, host->config.socket_mode & 0660, &listener, err)); /* operators, not tenants */
     else
         PF_TRY(pf_socket_listen_local(place, &listener, err));
-    host->http = MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, answer, host,
+    host->http = mhd.start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, answer, host,
                                   MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS,
                                   MHD_OPTION_CONNECTION_TIMEOUT, TIMEOUT_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
                                   (size_t)MEMORY, MHD_OPTION_END);
     const union MHD_DaemonInfo *information =
-        host->http ? MHD_get_daemon_info(host->http, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
+        host->http ? mhd.get_daemon_info(host->http, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
     if (!information) {
         if (!host->http)
             pf_descriptor_close(&listener);
@@ -222,7 +252,7 @@ sluice_status host_http_open(host_server *host, sluice_error *err)
 void host_http_run(host_server *host)
 {
     if (host->http)
-        (void)MHD_run(host->http);
+        (void)mhd.run(host->http);
 }
 
 void host_http_close(host_server *host)
@@ -231,7 +261,7 @@ void host_http_close(host_server *host)
         return;
     resume(host, NULL, INT64_MAX);
     pf_watch_descriptor_forget(host->watch, host->http_epoll);
-    MHD_stop_daemon(host->http);
+    mhd.stop_daemon(host->http);
     host->http = NULL;
     if (host->config.http && host->config.http[0] == '/')
         pf_socket_remove(host->config.http);
