@@ -2,6 +2,7 @@
  * Handles that commit in a stream keep much at hand (readers with their deletions, a filter of operations) and fold
  * later: they answer as a fresh handle does, and a commit of any kind opens and reads next to nothing.
  */
+#include "coord/recover.h"
 #include "mutate_fixture.h"
 
 #include <stdio.h>
@@ -117,9 +118,34 @@ static void changes_under_operation_ids_open_and_read_next_to_nothing(void **sta
     assert_in_range(made->file_syncs + made->directory_syncs, COMMITS, COMMITS + COMMITS / 12);
 }
 
+static void collect(void *context)
+{
+    stream *at = context;
+    sluice_error err = {0};
+    co_gc_report report;
+    ASSERT_OK(co_gc_with(at->graphs[1], &(co_gc_options){.keep = 1}, &report, &err));
+}
+
+static void a_handle_whose_last_generation_was_collected_stands_in_no_collections_way(void **state)
+{
+    stream *at = *state;
+    char text[TEXT];
+    for (unsigned i = 0; i < 2 * ST_FOLD_AT + 4; i++) { /* the second fold comes after the first handle's last look */
+        next_change(at, i, text);
+        assert_true(mutate_text(at->graphs[i > 2 * ST_FOLD_AT - 4], text).receipt.committed);
+    }
+    collect(at);
+    next_change(at, COMMITS, text);
+    mutate_try late = {.text = text, .after_plan = collect, .context = at};
+    mutate_run(at->graphs[0], &late);
+    assert_int_equal(late.status, SLUICE_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_handle_whose_last_generation_was_collected_stands_in_no_collections_way,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(two_handles_in_turns_read_what_a_fresh_one_reads, begin, end),
         cmocka_unit_test_setup_teardown(every_operation_is_known_again_to_each_handle, begin, end),
         cmocka_unit_test_setup_teardown(changes_under_operation_ids_open_and_read_next_to_nothing, begin, end),
