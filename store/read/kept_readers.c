@@ -17,9 +17,9 @@
 #include <string.h>
 
 #define READERS       32u   /* tables of a handle, by their number */
-#define FRAGMENTS_MAX 1024u /* of a kept reader */
+#define FRAGMENTS_MAX 4096u /* of all kept readers */
 #define ENTRIES_MAX   65536u
-#define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that it keeps open */
+#define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that they keep open */
 #define WINDOW        256u                  /* how far off a fragment is sought in the other list */
 
 typedef struct kept_reader {
@@ -30,6 +30,7 @@ typedef struct kept_reader {
     uint32_t page_count;
     st_edit_place *edits;
     uint32_t edit_count;
+    uint64_t mapped; /* bytes */
 } kept_reader;
 
 static void forget(kept_reader *kept)
@@ -60,10 +61,28 @@ static kept_reader *place_of(st_graph *graph, uint64_t table)
 
 /* ---- keeping ---- */
 
-static bool is_small(const st_table_reader *reader)
+typedef struct budget {
+    uint64_t fragments, mapped;
+} budget;
+
+/* What the other readers of the handle leave to the one in this place. */
+static budget left_for(const kept_reader *place, uint64_t table)
+{
+    const kept_reader *all = place - table % READERS;
+    budget left = {FRAGMENTS_MAX, MAPPED_MAX};
+    for (const kept_reader *other = all; other < all + READERS; other++) {
+        if (other == place || !other->reader)
+            continue;
+        left.fragments -= other->reader->list.count < left.fragments ? other->reader->list.count : left.fragments;
+        left.mapped -= other->mapped;
+    }
+    return left;
+}
+
+static bool is_small(const st_table_reader *reader, budget left)
 {
     uint64_t entries = 0;
-    if (reader->list.count > FRAGMENTS_MAX)
+    if (reader->list.count > left.fragments)
         return false;
     for (uint32_t i = 0; i < reader->list.count; i++)
         for (const st_opened_run *run = reader->opened[i].runs; run; run = run->next)
@@ -71,7 +90,8 @@ static bool is_small(const st_table_reader *reader)
     return entries <= ENTRIES_MAX;
 }
 
-static void strip(st_table_reader *reader)
+/* Returns the bytes that stay mapped. */
+static uint64_t strip(st_table_reader *reader, budget left)
 {
     uint64_t mapped = 0;
     st_table_reader_free_initials(reader);
@@ -79,7 +99,7 @@ static void strip(st_table_reader *reader)
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         if (!reader->opened[i].fragment || info->attached)
             continue;
-        if (!st_fragment_has_unpacked(reader->opened[i].fragment) && info->bytes <= MAPPED_MAX - mapped) {
+        if (!st_fragment_has_unpacked(reader->opened[i].fragment) && info->bytes <= left.mapped - mapped) {
             mapped += info->bytes;
             continue;
         }
@@ -89,15 +109,19 @@ static void strip(st_table_reader *reader)
     reader->schema = NULL;
     reader->type = NULL;
     reader->probed = 0;
+    return mapped;
 }
 
 void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
 {
     const st_view *view = snapshot->view;
     const st_table_entry *entry = snapshot->recast ? NULL : st_view_table(view, reader->table);
-    kept_reader *kept = entry && is_small(reader) ? place_of(snapshot->graph, reader->table) : NULL;
+    kept_reader *kept = entry ? place_of(snapshot->graph, reader->table) : NULL;
+    budget left = {0};
     kept_reader now = {.incarnation = view->incarnation, .schema_identity = view->schema_identity};
-    if (kept) {
+    if (kept)
+        left = left_for(kept, reader->table);
+    if (kept && is_small(reader, left)) {
         now.pages = malloc(((size_t)entry->page_count + 1) * sizeof(*now.pages));
         now.edits = malloc(((size_t)entry->edit_count + 1) * sizeof(*now.edits));
     }
@@ -114,7 +138,7 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     now.page_count = entry->page_count;
     now.edit_count = entry->edit_count;
     now.reader = reader;
-    strip(reader);
+    now.mapped = strip(reader, left);
     forget(kept);
     *kept = now;
 }
