@@ -2,7 +2,10 @@
  * How many small commits a program makes per second from one handle, beside as many bare flushes of as many bytes in
  * the same run: the part of a commit that is not the disk.
  *
- *   bench_commits NEW_FOLDER [COMMITS]
+ *   bench_commits NEW_FOLDER [COMMITS [DEPTH]]
+ *
+ * With DEPTH, instead: microseconds of a commit behind so many and behind a hundred, one by one in turns; a line with
+ * both medians for each hundred.
  */
 #include <fcntl.h>
 #include <sluice/sluice.h>
@@ -73,23 +76,58 @@ static double commits(sluice_graph *graph, sluice_batch *batch, int64_t first, u
     return now() - start;
 }
 
-int main(int argc, char **argv)
+static sluice_graph *create(const char *folder, unsigned number)
 {
     static const char schema[] =
         "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"name\":\"string?\"}}}}";
-    unsigned count = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 1000, done = 0;
     char path[4096];
     sluice_error err = {0};
     sluice_graph *graph = NULL;
+    (void)snprintf(path, sizeof path, "%s/graph-%u", folder, number);
+    check(sluice_create(path, schema, sizeof schema - 1, SLUICE_OPTIMISTIC, &graph, &err), &err);
+    return graph;
+}
+
+static int by_value(const void *a, const void *b)
+{
+    const double *left = a, *right = b;
+    return (*left > *right) - (*left < *right);
+}
+
+static void compare_depths(const char *folder, sluice_graph *deep, sluice_batch *batch, unsigned count, unsigned depth)
+{
+    (void)commits(deep, batch, 0, depth);
+    for (unsigned done = 0; done < count; done += ROUND) {
+        double times[2][ROUND];
+        sluice_graph *shallow = create(folder, done + 1);
+        (void)commits(shallow, batch, 0, ROUND);
+        for (unsigned i = 0; i < ROUND; i++) {
+            times[0][i] = commits(deep, batch, depth + done + i, 1);
+            times[1][i] = commits(shallow, batch, ROUND + i, 1);
+        }
+        sluice_close(shallow);
+        qsort(times[0], ROUND, sizeof(double), by_value);
+        qsort(times[1], ROUND, sizeof(double), by_value);
+        printf("%.1f %.1f\n", times[0][ROUND / 2] * 1e6, times[1][ROUND / 2] * 1e6);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    unsigned count = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 1000, done = 0;
+    sluice_error err = {0};
     sluice_batch *batch = NULL;
     double bare = 0, whole = 0;
     if (argc < 2 || mkdir(argv[1], 0700) != 0) {
-        (void)fprintf(stderr, "usage: bench_commits NEW_FOLDER [COMMITS]\n");
+        (void)fprintf(stderr, "usage: bench_commits NEW_FOLDER [COMMITS [DEPTH]]\n");
         return 2;
     }
-    (void)snprintf(path, sizeof path, "%s/graph", argv[1]);
-    check(sluice_create(path, schema, sizeof schema - 1, SLUICE_OPTIMISTIC, &graph, &err), &err);
+    sluice_graph *graph = create(argv[1], 0);
     check(sluice_batch_new(&batch, &err), &err);
+    if (argc > 3) {
+        compare_depths(argv[1], graph, batch, count, (unsigned)strtoul(argv[3], NULL, 10));
+        goto done;
+    }
     int fd = scratch(argv[1], ROUND);
     while (done < count) { /* in turns, so that both meet the same disk */
         bare += flushes(fd, ROUND);
@@ -98,8 +136,9 @@ int main(int argc, char **argv)
     }
     printf("flushes  %8.0f /s\ncommits  %8.0f /s\nratio    %8.2f\nbeside the flush %.0f us\n", done / bare,
            done / whole, bare / whole, (whole - bare) / done * 1e6);
+    (void)close(fd);
+done:
     sluice_batch_free(batch);
     sluice_close(graph);
-    (void)close(fd);
     return 0;
 }

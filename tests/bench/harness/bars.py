@@ -61,7 +61,8 @@ def all_bars(sizes, depth, commits, fragments):
     for writers in (4, 16):
         bars += of_pool(writers)
     history = ("history", "%d commits" % depth, "sluice")
-    bars.append(Bar("commit at depth %d" % depth, "depth 100", history + ("commit at the end",), history + ("commit at depth 100",), 1.1))
+    turns = history[:2] + ("sluice, in turns",)
+    bars.append(Bar("commit at depth %d" % depth, "depth 100", turns + ("commit at the end",), turns + ("commit at depth 100",), 1.1))
 
     def read(subject, measure):
         return ("reads", small, subject, measure)

@@ -15,6 +15,12 @@ def run(bench):
     if sizes.depth >= FEW:
         bench.in_turns("history", "%d commits" % FEW, {"sluice": lambda number: sluice(bench, FEW, number)})
     bench.remove("history")
+    # Both depths in turns, commit by commit: the machine is not the same a minute later.
+    said = bench.run(bench.built("bench_commits"), bench.path("history"), FEW * bench.runs, sizes.depth).output.decode()
+    for number, line in enumerate(said.splitlines()):
+        for measure, value in zip(("commit at the end", "commit at depth 100"), line.split()):
+            bench.results.add("history", deep, "sluice, in turns", measure, "us", number, float(value))
+    bench.remove("history")
 
 
 def sluice(bench, depth, number):
