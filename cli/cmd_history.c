@@ -525,12 +525,13 @@ static sluice_status show_lines(cli_run *run, const st_generation *generation, u
 
 #define SHOWN_NEWER   3u
 #define SHOWN_COMMITS 10u
+#define SOUGHT_MAX    1000u /* commits from the head on; of an older one the drawing begins with itself */
 
 typedef struct surroundings {
     pf_id commit;
     pf_id newer[SHOWN_NEWER];                /* those listed just before it, the farthest first; nil: there are fewer */
     cli_plotted_commit older[CLI_PLOT_BARS]; /* from itself on */
-    uint32_t count;
+    uint32_t count, passed;
 } surroundings;
 
 static sluice_status note_commit(void *context, const st_generation *generation, uint32_t index, bool *stop,
@@ -545,8 +546,9 @@ static sluice_status note_commit(void *context, const st_generation *generation,
     } else {
         memmove(around->newer, around->newer + 1, (SHOWN_NEWER - 1) * sizeof *around->newer);
         around->newer[SHOWN_NEWER - 1] = commit->id;
+        around->passed++;
     }
-    *stop = around->count == CLI_PLOT_BARS;
+    *stop = around->count == CLI_PLOT_BARS || around->passed == SOUGHT_MAX;
     return SLUICE_OK;
 }
 
@@ -557,8 +559,11 @@ static sluice_status show_surroundings(cli_run *run, st_graph *graph, const char
     surroundings around = {.commit = *commit};
     const char *at = NULL;
     sluice_status status;
-    PF_TRY(walk_history(graph, branch, at, note_commit, &around, err));
-    if (around.count == 0) { /* a checkpoint of another branch */
+    status = walk_history(graph, branch, at, note_commit, &around, err);
+    if (status != SLUICE_OK && (status != SLUICE_CORRUPT || around.count > 0))
+        return status;
+    if (around.count == 0) { /* far back, behind damage, or a checkpoint of another branch */
+        pf_error_clear(err);
         around = (surroundings){.commit = *commit};
         at = run->arguments.operands[1];
         PF_TRY(walk_history(graph, branch, at, note_commit, &around, err));

@@ -57,16 +57,6 @@ static uint32_t graph_operand(const cli_command *command)
     return strncmp(command->operands, "GRAPH", 5) == 0 ? 0 : 1;
 }
 
-/* Does it only read? Then it goes by the files, where they can be seen: readers wait for nobody. */
-static bool only_reads(const cli_run *run)
-{
-    const char *verb = run->arguments.operands[0];
-    if (run->command->effect == CLI_READS)
-        return true;
-    return graph_operand(run->command) == 1 &&
-           (strcmp(verb, "list") == 0 || strcmp(verb, "show") == 0 || strcmp(verb, "plan") == 0);
-}
-
 static const cli_value *value_named(const cli_run *run, const char *name)
 {
     for (uint32_t i = 0; i < run->command->option_count; i++) {
@@ -80,6 +70,16 @@ static bool is_given(const cli_run *run, const char *name)
 {
     const cli_value *value = value_named(run, name);
     return value && value->given;
+}
+
+/* Does it only read? Then it goes by the files, where they can be seen: readers wait for nobody. */
+static bool only_reads(const cli_run *run)
+{
+    const char *verb = run->arguments.operands[0];
+    if (run->command->effect == CLI_READS || (run->command == &cli_schema && is_given(run, "dry-run")))
+        return true;
+    return graph_operand(run->command) == 1 &&
+           (strcmp(verb, "list") == 0 || strcmp(verb, "show") == 0 || strcmp(verb, "plan") == 0);
 }
 
 /* ---- the client ---- */
