@@ -18,6 +18,7 @@ import datetime
 import json
 import os
 import re
+import shutil
 import sys
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, Union
 
@@ -755,12 +756,16 @@ def salvage(path: Union[str, "os.PathLike[str]"], type: str, into: Union[str, "o
 def to_parquet(reader: pyarrow.RecordBatchReader, path: Union[str, "os.PathLike[str]"], **options: Any) -> int:
     """Writes a scan as a Parquet file, batch by batch; options are pyarrow.parquet.ParquetWriter's. The number of rows.
     A local file has its name only once it is whole."""
+    if hasattr(path, "write"):
+        return _write_parquet(reader, path, options)
     if options.get("filesystem") or "://" in os.fspath(path) or os.path.exists(path) and not os.path.isfile(path):
         return _write_parquet(reader, os.fspath(path), options)
     whole = os.path.realpath(path)
     part = "%s.%s.part" % (whole, os.urandom(4).hex())
     try:
         rows = _write_parquet(reader, part, options)
+        if os.path.exists(whole):
+            shutil.copymode(whole, part)
         os.replace(part, whole)
         return rows
     finally:
@@ -768,7 +773,7 @@ def to_parquet(reader: pyarrow.RecordBatchReader, path: Union[str, "os.PathLike[
             os.remove(part)
 
 
-def _write_parquet(reader: pyarrow.RecordBatchReader, path: str, options: Mapping[str, Any]) -> int:
+def _write_parquet(reader: pyarrow.RecordBatchReader, path: Any, options: Mapping[str, Any]) -> int:
     import pyarrow.parquet
     rows = 0
     with pyarrow.parquet.ParquetWriter(path, reader.schema, **options) as writer:
