@@ -45,8 +45,8 @@ static void a_small_mutation_is_one_sync_and_makes_no_file(void **state)
     pf_sim_disk *disk = mutate_disk(1);
     st_graph *graph = mutate_open(disk);
     static const char *const texts[] = {
-        "{\"op\":\"insert\",\"node\":\"P\",\"key\":1}\n{\"op\":\"insert\",\"node\":\"P\",\"key\":2}\n"
-        "{\"op\":\"insert\",\"edge\":\"E\",\"from\":1,\"to\":2}\n",
+        ("{\"op\":\"insert\",\"node\":\"P\",\"key\":1}\n{\"op\":\"insert\",\"node\":\"P\",\"key\":2}\n"
+         "{\"op\":\"insert\",\"edge\":\"E\",\"from\":1,\"to\":2}\n"),
         "{\"op\":\"update\",\"node\":\"P\",\"key\":1,\"set\":{\"a\":2}}\n",
         "{\"op\":\"upsert\",\"node\":\"P\",\"key\":1,\"set\":{\"a\":3}}\n",
         "{\"op\":\"delete\",\"node\":\"P\",\"key\":1,\"detach\":true}\n",

@@ -380,16 +380,8 @@ static void a_key_of_several_members_is_a_json_list(void **state)
     st_column column;
     pf_buffer text = {0};
     static const char key[] = "[\"x\\u0041,\", -9223372036854775808]";
-    static const char *const wrong[] = {"[\"a\"]",
-                                        "[\"a\",1,2]",
-                                        "[\"a\",\"b\"]",
-                                        "[\"a\",null]",
-                                        "x",
-                                        "",
-                                        "[\"a\",1] "
-                                        "x",
-                                        "{\"a\":1}",
-                                        "[[\"a\"],1]"};
+    static const char *const wrong[] = {"[\"a\"]", "[\"a\",1,2]", "[\"a\",\"b\"]", "[\"a\",null]", "x",
+                                        "",        "[\"a\",1] x", "{\"a\":1}",     "[[\"a\"],1]"};
     ASSERT_OK(st_column_builder_new(&spec, &builder, &err));
     ASSERT_OK(st_value_parse(&spec, key, strlen(key), builder, &err));
     st_builder_view(builder, &column);
