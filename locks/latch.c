@@ -25,22 +25,20 @@ void lk_latch_init(lk_latch *latch)
     atomic_store(&latch->holds, 0);
 }
 
-/* A try is a timed wait whose time has passed, and not pthread_mutex_trylock, which in glibc 2.36 keeps a mutex that it
- * has just called not recoverable. */
 static int lock_until(pthread_mutex_t *mutex, pf_deadline deadline)
 {
     if (deadline.monotonic_ns == INT64_MAX)
         return pthread_mutex_lock(mutex);
-    int64_t at = deadline.monotonic_ns > 0 ? deadline.monotonic_ns : 0;
+    int64_t at = deadline.monotonic_ns;
     struct timespec until = {.tv_sec = (time_t)(at / 1000000000), .tv_nsec = (long)(at % 1000000000)};
     return pthread_mutex_clocklock(mutex, CLOCK_MONOTONIC, &until);
 }
 
-lk_latch_result lk_latch_take(lk_latch *latch, lk_rank rank, pf_deadline deadline, lk_latch_repair_fn *repair,
-                              void *table)
+lk_latch_result lk_latch_insist(lk_latch *latch, int error_number, pf_deadline deadline, lk_latch_repair_fn *repair,
+                                void *table)
 {
-    lk_order_wait(NULL, rank, 0);
-    int error_number = lock_until(&latch->mutex, deadline);
+    if (error_number == ETIMEDOUT && deadline.monotonic_ns > 0)
+        error_number = lock_until(&latch->mutex, deadline);
     if (error_number == ETIMEDOUT)
         return LK_TIMEOUT;
     if (error_number == ENOTRECOVERABLE)
@@ -56,17 +54,7 @@ lk_latch_result lk_latch_take(lk_latch *latch, lk_rank rank, pf_deadline deadlin
         }
         result = LK_HELD_AFTER_DEATH;
     }
-    /* counted by the holder alone */
-    atomic_store_explicit(&latch->holds, atomic_load_explicit(&latch->holds, memory_order_relaxed) + 1,
-                          memory_order_relaxed);
-    lk_order_take(NULL, rank, 0);
     return result;
-}
-
-void lk_latch_release(lk_latch *latch, lk_rank rank)
-{
-    lk_order_drop(NULL, rank, 0);
-    PF_ALWAYS(pthread_mutex_unlock(&latch->mutex) == 0);
 }
 
 /* The first word of the mutex is the robust futex word of the kernel's interface

@@ -59,29 +59,4 @@ void lk_order_drop(const void *actor, lk_rank rank, uint64_t detail)
     list[i - 1] = list[--count];
 }
 
-#else
-
-void (*lk_order_failed)(lk_rank held, lk_rank wanted) = NULL;
-
-void lk_order_wait(const void *actor, lk_rank rank, uint64_t detail)
-{
-    (void)actor;
-    (void)rank;
-    (void)detail;
-}
-
-void lk_order_take(const void *actor, lk_rank rank, uint64_t detail)
-{
-    (void)actor;
-    (void)rank;
-    (void)detail;
-}
-
-void lk_order_drop(const void *actor, lk_rank rank, uint64_t detail)
-{
-    (void)actor;
-    (void)rank;
-    (void)detail;
-}
-
 #endif

@@ -67,7 +67,7 @@ typedef struct crowd { /* who is at a gate */
     uint32_t front; /* the slot with the lowest ticket, when somebody waits */
 } crowd;
 
-static crowd look_at(const shm_region *region, uint64_t gate)
+static inline crowd look_at(const shm_region *region, uint64_t gate)
 {
     crowd found = {0};
     for (uint32_t slot = 0; slot < region->config.workers; slot++) {
@@ -144,7 +144,7 @@ static sluice_status latch(shm_region *region, sluice_error *err)
 }
 
 /* A worker that was fenced and runs on changes nothing any more. */
-static sluice_status latch_as(shm_region *region, const shm_token *token, sluice_error *err)
+static inline sluice_status latch_as(shm_region *region, const shm_token *token, sluice_error *err)
 {
     PF_TRY(latch(region, err));
     if (shm_token_holds(region, token))
@@ -197,6 +197,7 @@ static pf_id get_operation(const shm_word words[2])
     return operation;
 }
 
+/* Tickets go on from those of the entry's last use, so none is taken for one whose turn was timed then. */
 static void open_gate(shm_region *region, shm_edit *edit, uint64_t index, const lk_gate_key *key)
 {
     shm_gate *gate = &region->gates->gates[index];
@@ -205,9 +206,6 @@ static void open_gate(shm_region *region, shm_edit *edit, uint64_t index, const 
     shm_set(edit, &gate->kind, (uint64_t)key->kind);
     shm_set(edit, &gate->incarnation, key->incarnation);
     shm_set(edit, &gate->table, key->kind == LK_GATE_TABLE ? key->table : 0);
-    shm_set(edit, &gate->next_ticket, 0);
-    shm_set(edit, &gate->turn_ticket, 0);
-    shm_set(edit, &gate->orphaned, 0);
     shm_set(edit, &gate->used, 1);
 }
 
@@ -284,6 +282,37 @@ static sluice_status find_place(shm_region *region, uint32_t slot, const lk_gate
     return SLUICE_OK;
 }
 
+/* At a gate that others are at: may this worker enter now? If not it is listed, and told what to wait on. *ret_more:
+ * others wait behind it. */
+static bool has_turn(shm_region *region, uint32_t slot, uint64_t index, const lk_gate_key *key, int64_t now_ns,
+                     shm_gate_answer *answer, bool *ret_more)
+{
+    shm_gate *gate = &region->gates->gates[index];
+    shm_holder *me = holder_of(region, slot);
+    crowd at = look_at(region, index);
+    if (at.waiting == 0 && admits(&at, key->exclusive))
+        return true;
+    if (me->waits_for == 0) {
+        shm_edit edit;
+        begin_edit(region, &edit, SHM_OP_GATE_ENTER);
+        list_as_waiter(&edit, gate, index, me, key);
+        shm_edit_commit(&edit);
+        at = look_at(region, index);
+    }
+    answer->sequence = &gate->sequence;
+    answer->seen = shm_sequence(&gate->sequence);
+    if (at.shared + at.exclusive > 0)
+        answer->holder_operation = get_operation(holder_of(region, at.someone)->operation);
+    if (!admits(&at, holder_of(region, at.front)->waits_exclusive != 0))
+        return false;
+    if (at.front != slot) {
+        time_the_turn(region, index, at.front, now_ns);
+        return false;
+    }
+    *ret_more = at.waiting > 1;
+    return true;
+}
+
 sluice_status shm_gate_try(shm_region *region, const shm_token *token, const lk_gate_key *key, const pf_id *operation,
                            int64_t now_ns, shm_gate_answer *ret_answer, sluice_error *err)
 {
@@ -293,37 +322,17 @@ sluice_status shm_gate_try(shm_region *region, const shm_token *token, const lk_
     *ret_answer = (shm_gate_answer){0};
     PF_TRY(latch_as(region, token, err));
     sluice_status status = find_place(region, token->slot, key, &index, &fresh, err);
-    if (status == SLUICE_OK) {
+    if (status == SLUICE_OK && (fresh || has_turn(region, token->slot, index, key, now_ns, ret_answer, &others))) {
         shm_gate *gate = &region->gates->gates[index];
-        shm_holder *me = holder_of(region, token->slot);
-        crowd at = {0};
-        if (!fresh)
-            at = look_at(region, index);
-        bool passes = at.waiting == 0 && admits(&at, key->exclusive);
-        if (!passes && me->waits_for == 0) {
-            begin_edit(region, &edit, SHM_OP_GATE_ENTER);
-            list_as_waiter(&edit, gate, index, me, key);
-            shm_edit_commit(&edit);
-            at = look_at(region, index);
-        }
-        bool open_to_front = passes || admits(&at, holder_of(region, at.front)->waits_exclusive != 0);
-        ret_answer->sequence = &gate->sequence;
-        ret_answer->seen = shm_sequence(&gate->sequence);
-        if (at.shared + at.exclusive > 0)
-            ret_answer->holder_operation = get_operation(holder_of(region, at.someone)->operation);
-        if (passes || (open_to_front && at.front == token->slot)) {
-            begin_edit(region, &edit, SHM_OP_GATE_ENTER);
-            if (fresh)
-                open_gate(region, &edit, index, key);
-            enter(&edit, gate, index, me, key, operation);
-            shm_edit_commit(&edit);
-            others = at.waiting > 1;
-            ret_answer->entered = true;
-            ret_answer->orphaned = gate->orphaned != 0;
+        begin_edit(region, &edit, SHM_OP_GATE_ENTER);
+        if (fresh)
+            open_gate(region, &edit, index, key);
+        enter(&edit, gate, index, holder_of(region, token->slot), key, operation);
+        shm_edit_commit(&edit);
+        ret_answer->entered = true;
+        ret_answer->orphaned = gate->orphaned != 0;
+        if (ret_answer->orphaned)
             ret_answer->orphan_operation = get_operation(gate->orphan_operation);
-        } else if (open_to_front) {
-            time_the_turn(region, index, at.front, now_ns);
-        }
     }
     unlatch(region);
     if (others) /* the next in line may share it */
@@ -353,9 +362,8 @@ sluice_status shm_gate_give_up(shm_region *region, const shm_token *token, sluic
 /* Where this worker lists the gate of this key; held_count when it does not hold it. */
 static uint64_t find_hold(const shm_region *region, const shm_holder *me, const lk_gate_key *key)
 {
-    uint64_t index = find_gate(region, key);
     uint64_t i = 0;
-    while (i < me->held_count && gate_of(me->held[i]) != index)
+    while (i < me->held_count && !same_key(&region->gates->gates[gate_of(me->held[i])], key))
         i++;
     return i;
 }

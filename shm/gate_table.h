@@ -25,7 +25,7 @@ typedef struct shm_gate_answer {
     bool orphaned; /* when entered */
     pf_id orphan_operation;
     pf_id holder_operation;           /* of somebody in the way, when not entered; nil: only waiters are */
-    const _Atomic uint32_t *sequence; /* what to wait on, and its value when the answer was given */
+    const _Atomic uint32_t *sequence; /* when not entered: what to wait on, and its value at the answer */
     uint32_t seen;
 } shm_gate_answer;
 

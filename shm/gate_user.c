@@ -78,11 +78,10 @@ static void hook_settle(void *context, const lk_gate_key *key)
 static void hook_leave(void *context, const lk_gate_key *key)
 {
     shm_gate_user *user = context;
-    sluice_error err;
-    sluice_status status = shm_gate_leave(user->region, &user->token, key, &err);
     /* A stuck latch: its holder is killed within the supervisor's bound, so this ends. */
-    while (status == SLUICE_TIMEOUT && shm_region_state(user->region) == SHM_READY)
-        status = shm_gate_leave(user->region, &user->token, key, &err);
+    while (shm_gate_leave(user->region, &user->token, key, NULL) == SLUICE_TIMEOUT &&
+           shm_region_state(user->region) == SHM_READY)
+        ;
 }
 
 lk_gate_hooks shm_gate_hooks(shm_gate_user *user)

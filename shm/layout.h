@@ -169,7 +169,7 @@ typedef struct shm_tasks {
 } shm_tasks;
 
 typedef struct shm_gate {
-    alignas(SHM_LINE) shm_word used; /* 0: free, and the rest means nothing */
+    alignas(SHM_LINE) shm_word used; /* 0: free, not orphaned, and its key means nothing */
     shm_word kind, incarnation, table;
     shm_word next_ticket;
     shm_word turn_ticket;   /* whose turn is being timed; 0: nobody's */

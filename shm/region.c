@@ -213,11 +213,6 @@ void shm_wake(_Atomic uint32_t *sequence)
     pf_futex_wake_all(futex_word(sequence));
 }
 
-uint32_t shm_sequence(const _Atomic uint32_t *sequence)
-{
-    return atomic_load(sequence);
-}
-
 void shm_wait(const _Atomic uint32_t *sequence, uint32_t seen, pf_deadline deadline)
 {
     pf_futex_wait(futex_word(sequence), seen, deadline);
@@ -234,10 +229,9 @@ void shm_wake_all(shm_region *region)
         shm_wake(&region->publish->entries[i].sequence);
 }
 
-sluice_status shm_latch_take(shm_region *region, lk_latch *latch, lk_rank rank, lk_latch_repair_fn *repair,
-                             sluice_error *err)
+sluice_status shm_latch_insist(shm_region *region, lk_latch *latch, lk_rank rank, lk_latch_repair_fn *repair,
+                               lk_latch_result result, sluice_error *err)
 {
-    lk_latch_result result = lk_latch_take(latch, rank, PF_AT_ONCE, repair, region); /* without a look at the clock */
     if (result == LK_TIMEOUT)
         result = lk_latch_take(latch, rank, pf_deadline_in_ms(region->latch_wait_ms), repair, region);
     switch (result) {

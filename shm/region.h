@@ -69,12 +69,24 @@ bool shm_region_is_cancelled(const shm_region *region);
 /* Bumps and wakes every futex word of the region: after each death, and whenever everybody must look again. */
 void shm_wake_all(shm_region *region);
 void shm_wake(_Atomic uint32_t *sequence); /* bumps and wakes one */
-uint32_t shm_sequence(const _Atomic uint32_t *sequence);
+static inline uint32_t shm_sequence(const _Atomic uint32_t *sequence)
+{
+    return atomic_load(sequence);
+}
 void shm_wait(const _Atomic uint32_t *sequence, uint32_t seen, pf_deadline deadline);
 
+/* The rest of shm_latch_take, after a try with this result. */
+sluice_status shm_latch_insist(shm_region *region, lk_latch *latch, lk_rank rank, lk_latch_repair_fn *repair,
+                               lk_latch_result result, sluice_error *err);
 /* Takes a table's latch within this process's bound, repairing the table after a death. TIMEOUT, or FENCED: poisoned.
  */
-sluice_status shm_latch_take(shm_region *region, lk_latch *latch, lk_rank rank, lk_latch_repair_fn *repair,
-                             sluice_error *err);
+static inline sluice_status shm_latch_take(shm_region *region, lk_latch *latch, lk_rank rank,
+                                           lk_latch_repair_fn *repair, sluice_error *err)
+{
+    lk_latch_result result = lk_latch_take(latch, rank, PF_AT_ONCE, repair, region); /* without a look at the clock */
+    if (result == LK_HELD && region->header->state != SHM_POISONED)
+        return SLUICE_OK;
+    return shm_latch_insist(region, latch, rank, repair, result, err);
+}
 
 #endif

@@ -26,12 +26,6 @@ void shm_slot_revoke(shm_region *region, uint32_t slot)
     region->slots[slot].deaths = region->slots[slot].deaths + 1;
 }
 
-bool shm_token_holds(const shm_region *region, const shm_token *token)
-{
-    const shm_slot *slot = &region->slots[token->slot];
-    return slot->generation == token->generation && slot->random == token->random;
-}
-
 bool shm_token_allowed(shm_region *region, const shm_token *token)
 {
     shm_state state = shm_region_state(region);

@@ -22,7 +22,11 @@ shm_token shm_slot_assign(shm_region *region, uint32_t slot);
 void shm_slot_started(shm_region *region, uint32_t slot, int64_t pid);
 void shm_slot_revoke(shm_region *region, uint32_t slot);
 
-bool shm_token_holds(const shm_region *region, const shm_token *token);
+static inline bool shm_token_holds(const shm_region *region, const shm_token *token)
+{
+    const shm_slot *slot = &region->slots[token->slot];
+    return slot->generation == token->generation && slot->random == token->random;
+}
 /* The fence check: the token holds and the region is in order; a refusal is counted. */
 bool shm_token_allowed(shm_region *region, const shm_token *token);
 shm_owner shm_token_owner(const shm_token *token);
