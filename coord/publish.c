@@ -235,6 +235,7 @@ sluice_status co_publish_alone(co_run *run, co_next *ret_next, sluice_error *err
 sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err)
 {
     const wk_executor *executor = run->write.executor;
+    PF_TRY(st_delta_render(&run->write.delta, err));
     for (;;) {
         bool in_line = false;
         *ret_next = CO_GO_ON;

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define REPLACEMENT "\xEF\xBF\xBD" /* U+FFFD */
+#define SIMPLE_NAME 24u
 
 /* Room for so many bytes more; false after an error. */
 static inline bool make_room(st_json *json, size_t length)
@@ -96,10 +97,31 @@ void st_json_array_end(st_json *json)
     close_bracket(json, "]");
 }
 
+/* Most names are a few small letters: those are copied as they are looked at. False: nothing was written. */
+static bool put_simple_name(st_json *json, const char *name)
+{
+    if (!make_room(json, SIMPLE_NAME + sizeof ",\"\":"))
+        return false;
+    uint8_t *to = json->buffer->data + json->buffer->length;
+    if (json->comma)
+        *to++ = ',';
+    *to++ = '"';
+    for (unsigned i = 0; i < SIMPLE_NAME && *name >= '_' && *name <= 'z'; i++)
+        *to++ = (uint8_t)*name++;
+    if (*name != '\0')
+        return false;
+    *to++ = '"';
+    *to++ = ':';
+    json->buffer->length = (size_t)(to - json->buffer->data);
+    return true;
+}
+
 void st_json_name(st_json *json, const char *name)
 {
-    st_json_text(json, name);
-    put(json, ":", 1);
+    if (!put_simple_name(json, name)) {
+        st_json_text(json, name);
+        put(json, ":", 1);
+    }
     json->comma = false;
 }
 

@@ -23,6 +23,7 @@ typedef struct generation_build {
     st_attachments attachments;
     pf_buffer *bytes;
     pf_buffer scratch;
+    struct st_rendering rest; /* of the delta that is being added: the lines that are not attached yet */
     st_entries entries;
     st_schema *new_schema; /* NULL: the head's */
     uint64_t *changed;     /* table ids whose entry is another now, in any order, with repetitions */
@@ -59,13 +60,22 @@ static sluice_status attach_scratch(generation_build *build, uint32_t *ret_numbe
     return st_attach(&build->attachments, build->bytes, build->scratch.data, build->scratch.length, ret_number, err);
 }
 
+static sluice_status attach_line(generation_build *build, uint32_t *ret_number, sluice_error *err)
+{
+    const char *line = build->rest.lines, *end = memchr(line, '\n', build->rest.length);
+    if (!end)
+        return pf_fail(err, SLUICE_INTERNAL, "a delta changed after it was rendered");
+    size_t length = (size_t)(end - line) + 1;
+    build->rest.lines += length;
+    build->rest.length -= length;
+    return st_attach(&build->attachments, build->bytes, line, length, ret_number, err);
+}
+
 /* An attached edit, and right behind it its attached fragments, in its order. */
 static sluice_status attach_edit(generation_build *build, const st_edit *edit, uint32_t *ret_number, sluice_error *err)
 {
     uint32_t number;
-    build->scratch.length = 0;
-    PF_TRY(st_edit_encode(edit, &build->scratch, err));
-    PF_TRY(attach_scratch(build, ret_number, err));
+    PF_TRY(attach_line(build, ret_number, err));
     for (uint32_t i = 0; i < edit->add_count; i++) {
         const st_fragment_info *fragment = &edit->adds[i].fragment;
         if (!fragment->attached)
@@ -138,17 +148,17 @@ static sluice_status add_commit(generation_build *build, st_delta *delta, sluice
     if (build->new_schema)
         generation->schema_identity = delta->new_schema;
     PF_TRY(copy_commit(delta, commit, err));
-    commit->delta = delta->built = st_delta_digest(delta);
+    if (delta->rendering.length == 0)
+        PF_TRY(st_delta_render(delta, err));
+    build->rest = delta->rendering;
+    commit->delta = delta->rendering.digest;
     commit->parents[0] = generation->head;
     commit->time_us = commit->minted_us > generation->head_time_us ? commit->minted_us : generation->head_time_us;
     for (uint32_t at = 0; at < delta->edit_count; at++) {
         PF_TRY(add_edit(build, &delta->edits[at], index, at, &commit->edits[at], err));
         commit->edit_count++;
     }
-    st_edit_source edits = st_delta_edits(delta);
-    build->scratch.length = 0;
-    PF_TRY(st_changes_encode(&delta->changes, &edits, &build->scratch, err));
-    PF_TRY(attach_scratch(build, &commit->changes_attachment, err));
+    PF_TRY(attach_line(build, &commit->changes_attachment, err));
     generation->head = commit->id;
     generation->head_time_us = commit->time_us;
     return SLUICE_OK;

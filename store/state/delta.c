@@ -21,6 +21,7 @@ void st_delta_free(st_delta *delta)
     for (uint32_t i = 0; i < delta->fold_count; i++)
         st_fold_free(&delta->folds[i]);
     free(delta->folds);
+    free(delta->rendering.lines);
     *delta = (st_delta){0};
 }
 
@@ -114,6 +115,27 @@ pf_sha256 st_delta_digest(const st_delta *delta)
         pf_random_bytes(digest.bytes, sizeof(digest.bytes)); /* equals no other: the write is refused, not confused */
     pf_buffer_free(&bytes);
     return digest;
+}
+
+sluice_status st_delta_render(st_delta *delta, sluice_error *err)
+{
+    st_edit_source edits = st_delta_edits(delta);
+    pf_buffer text = {0};
+    sluice_status status;
+
+    PF_GOTO(status, failed, st_delta_encode(delta, &text, err));
+    pf_sha256 digest = pf_sha256_of(text.data, text.length);
+    text.length = 0;
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        if (!delta->edits[i].staged)
+            PF_GOTO(status, failed, st_edit_encode(&delta->edits[i].edit, &text, err));
+    PF_GOTO(status, failed, st_changes_encode(&delta->changes, &edits, &text, err));
+    free(delta->rendering.lines);
+    delta->rendering = (struct st_rendering){digest, (char *)text.data, text.length};
+    return SLUICE_OK;
+failed:
+    pf_buffer_free(&text);
+    return status;
 }
 
 /* ---- reading ---- */

@@ -422,8 +422,12 @@ typedef struct st_delta {
     st_changes changes;
     st_fold *folds; /* ride along; neither encoded nor digested */
     uint32_t fold_count;
-    uint32_t folded; /* how many of them its generation took, and the digest as it was then: set when that is built */
-    pf_sha256 built;
+    uint32_t folded;      /* how many of them its generation took: set when that is built */
+    struct st_rendering { /* by st_delta_render */
+        pf_sha256 digest; /* as it was then */
+        char *lines;      /* the attached edits in order, then the change set */
+        size_t length;    /* 0: it is not rendered */
+    } rendering;
 } st_delta;
 void st_delta_free(st_delta *delta); /* its insides; safe on a zeroed one */
 bool st_delta_changes_schema(const st_delta *delta);
@@ -431,6 +435,9 @@ sluice_status st_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_e
 sluice_status st_delta_decode(const void *bytes, size_t length, st_delta *ret_delta, sluice_error *err);
 /* SHA-256 of the encoding, which leaves slots out. Without memory: a random digest, which equals none. */
 pf_sha256 st_delta_digest(const st_delta *delta);
+/* Digests the delta as it is now and encodes all of it that no slot is in, so that this need not be done under the
+ * publish lock. st_generation_build does it for one that comes without. */
+sluice_status st_delta_render(st_delta *delta, sluice_error *err);
 /* Adds an edit to a delta and takes its insides over (also when it fails). One over ST_ATTACHED_EDIT_MAX is staged as
  * tables/<id>/lists/<stem>-e.json, synced with its folder. */
 sluice_status st_delta_add_edit(pf_volume *volume, st_delta *delta, st_edit *edit, const char *stem, sluice_error *err);

@@ -163,6 +163,7 @@ void st_wire_delta(st_wire *wire, st_delta *delta)
     for (uint32_t i = 0; i < delta->edit_count; i++)
         st_wire_edit(wire, &delta->edits[i].edit);
     st_wire_changes(wire, &delta->changes);
+    ST_WIRE_ARRAY(wire, delta->rendering.lines, delta->rendering.length);
     if (wire->into)
         return;
     delta->folds = NULL;
