@@ -84,6 +84,7 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 /* ---- by place ---- */
 
 #define KEPT_RECORDS 160u            /* of a handle: more than edits stand unfolded behind a list */
+#define KEPT_NEWEST  16u             /* folded or not: writes that began before them are judged by them */
 #define KEPT_BYTES   ((size_t)65536) /* of one record at most */
 
 static void free_parts(st_edit_record *read)
@@ -168,6 +169,35 @@ static sluice_status place_of(st_graph *graph, const st_edit_place *place, st_ed
 static bool is_it(const st_edit_record *read, const st_edit_place *place)
 {
     return read->number == place->generation && read->incarnation == place->incarnation;
+}
+
+/* The oldest generation from `from` on that has an edit which is not folded, or is one of the newest. */
+static uint64_t oldest_of_use(const st_view *head, uint64_t from)
+{
+    uint64_t oldest = head->generation - KEPT_NEWEST;
+    for (const st_table_entry *entry = head->tables; entry < head->tables + head->table_count; entry++) {
+        uint32_t i = 0;
+        while (i < entry->edit_count && entry->edits[i].generation < from)
+            i++;
+        if (i < entry->edit_count && entry->edits[i].generation < oldest)
+            oldest = entry->edits[i].generation;
+    }
+    return oldest;
+}
+
+void st_records_trim(st_graph *graph, const st_view *head)
+{
+    st_edit_record *all = kept_of(graph);
+    if (!all || head->generation <= KEPT_NEWEST)
+        return;
+    uint64_t from = head->generation > KEPT_RECORDS ? head->generation - KEPT_RECORDS : 1;
+    st_edit_place place = {.incarnation = head->incarnation, .generation = oldest_of_use(head, from)};
+    while (place.generation-- > from) { /* down to where the last call has ended */
+        st_edit_record *kept = &all[(place.incarnation + place.generation) % KEPT_RECORDS];
+        if (!is_it(kept, &place))
+            break;
+        st_record_forget(kept);
+    }
 }
 
 void st_edit_reader_close(st_edit_reader *reader)
@@ -402,16 +432,13 @@ static sluice_status edit_of(st_graph *graph, const st_edit_record *read, uint32
 static sluice_status find_edit(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
                                const st_edit_record **ret_read, st_bound_edit *ret_bound, sluice_error *err)
 {
-    sluice_error probe = {0};
-    sluice_status status = open_place(reader, place, ret_read, &probe);
-    if (status == SLUICE_NOT_FOUND)
+    sluice_status status = open_place(reader, place, ret_read, err);
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
         return pf_fail(err, SLUICE_CORRUPT, "table %llu needs generation %llu, which is gone",
                        (unsigned long long)table, (unsigned long long)place->generation);
-    if (status != SLUICE_OK) {
-        if (err)
-            *err = probe;
-        return status;
     }
+    PF_TRY(status);
     const st_generation *generation = &(*ret_read)->generation;
     const st_commit *commit = place->index < generation->commit_count ? &generation->commits[place->index] : NULL;
     const st_commit_edit *edit = commit && place->at < commit->edit_count ? &commit->edits[place->at] : NULL;

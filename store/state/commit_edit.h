@@ -50,6 +50,8 @@ void st_record_published(st_graph *graph, uint64_t incarnation, uint64_t number)
 void st_record_wire(st_wire *wire, st_edit_record *record);
 /* Keeps one that was read so, whose record has this digest; takes it over. False: without memory. */
 bool st_record_keep(st_graph *graph, st_edit_record *read, const pf_sha256 *digest);
+/* Lets go of older generations whose edits are all folded in this state: those of groups are large. */
+void st_records_trim(st_graph *graph, const st_view *head);
 /* How many generations the handle has kept as it published them, or from news. */
 uint64_t st_records_witnessed(st_graph *graph);
 /* What is kept of the generation that stands under this number in the log; NULL: nothing. Good until the next one is
