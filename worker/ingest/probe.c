@@ -469,6 +469,7 @@ static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *er
 {
     const st_type_def *node = c->probe->node;
 
+    c->node_plan.use = ST_RUN_KEY;
     for (uint32_t i = 0; i < node->key_count; i++)
         c->node_plan.columns[c->node_plan.count++] = node->key[i];
     PF_TRY(side_of_load(c->run, node, &c->node_load, err));
@@ -477,6 +478,24 @@ static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *er
         return SLUICE_OK;
     PF_TRY(side_of_base(c->run, node, &c->node_base, err));
     return wk_lookup_open(c->node_base, ST_RUN_KEY, 0, c->run->range, expected, &c->lookup_base, err);
+}
+
+static sluice_status check_ends(checking *c, uint64_t expected, sluice_error *err)
+{
+    const st_type_def *node = c->probe->node;
+    st_type type = node->key_count == 1 ? node->properties[node->key[0]].type : ST_STRUCT;
+    bool there = false;
+
+    PF_TRY(open_nodes(c, expected, err));
+    wk_ends ends = {.edges = c->load,
+                    .end = &c->probe->plan,
+                    .nodes = {c->node_load, c->node_base},
+                    .key = &c->node_plan,
+                    .by_text = type == ST_STRING || type == ST_BYTES,
+                    .range = c->run->range};
+    if (c->exact || ends.by_text)
+        PF_TRY(wk_ends_are_there(&ends, &there, err));
+    return there ? SLUICE_OK : run_ends(c, err);
 }
 
 /* Edges of the base. Nodes without a key get other ids by a replacement: none of their edges finds them. */
@@ -521,18 +540,8 @@ static sluice_status check(checking *c, sluice_error *err)
         PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->behind, err));
         return run_last(c, err);
     }
-    if (probe->rule == WK_RULE_ENDS) {
-        if (probe->node->key_count == 0)
-            return run_row_ids(c, err);
-        PF_TRY(open_nodes(c, expected, err));
-        if (c->exact && (!c->node_base || wk_side_count(c->node_base) == 0)) {
-            bool there = false;
-            PF_TRY(wk_ends_are_there(c->load, probe->plan.use, c->node_load, c->run->range, &there, err));
-            if (there)
-                return SLUICE_OK;
-        }
-        return run_ends(c, err);
-    }
+    if (probe->rule == WK_RULE_ENDS)
+        return probe->node->key_count == 0 ? run_row_ids(c, err) : check_ends(c, expected, err);
     if (!probe->alone) {
         PF_TRY(side_of_base(c->run, probe->type, &c->base, err));
         if (probe->rule == WK_RULE_UNIQUE)

@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+"""Ends that are looked for at a glance (worker/ingest/ends.h): none is taken for there that is not."""
+
+import json
+
+from support.program import ProgramTest, main
+
+
+def schema(key):
+    return {"nodes": {"N": {"key": "id", "properties": {"id": key}}}, "edges": {"E": {"from": "N", "to": "N"}}}
+
+
+class Ends(ProgramTest):
+    def nodes(self, keys):
+        self.write("n.csv", "id\n" + "".join("%s\n" % key for key in keys))
+        return "N=n.csv"
+
+    def edges(self, pairs):
+        self.write("e.csv", "from,to\n" + "".join("%s,%s\n" % pair for pair in pairs))
+        return "E=e.csv"
+
+    def dangles(self, line, *words, **options):
+        result = self.run_program("load", *words, "--json", **options)
+        self.assertEqual((result.error["code"], result.error["details"]["line"]), ("CONSTRAINT_ENDPOINT", line))
+
+    def test_an_equal_hash_is_no_proof_of_a_text(self):
+        equal = {"SLUICE_TEST_EQUAL_HASHES": "1"}
+        self.init(schema("string"))
+        for other in ("adb", "ad", "adaa", '""'):
+            self.dangles(3, "G", self.nodes(["ada"]), self.edges([("ada", "ada"), ("ada", other)]), env=equal)
+        self.done("load", "G", self.nodes(["ada", "bo", '""']), self.edges([("ada", "bo"), ('""', "ada")]), env=equal)
+
+    def test_nodes_of_the_base_count_unless_they_are_deleted_or_replaced(self):
+        for graph, key in (("int64", int), ("string", str)):
+            self.init(schema(graph), graph)
+            self.done("load", graph, self.nodes([1, 2, 3]), "--compress")
+            self.write("m.jsonl", "".join(json.dumps({"op": op, "node": "N", "key": key(which)}) + "\n" for op, which in (("delete", 2), ("insert", 4))))
+            self.done("mutate", graph, "m.jsonl")
+            good = [(1, 3), (4, 5), (5, 1)]
+            self.dangles(5, graph, self.nodes([5]), self.edges(good + [(1, 2)]))
+            self.dangles(3, graph, self.nodes([1, 3, 5]), self.edges(good), "--mode", "overwrite")
+            self.done("load", graph, self.nodes([5]), self.edges(good))
+            self.clean(graph)
+
+    def test_one_end_is_missed_in_the_last_batch_of_many(self):
+        keys = ["k%d" % i for i in range(140000)]
+        pairs = list(zip(keys, reversed(keys)))
+        self.init(schema("string"))
+        self.dangles(len(pairs) + 2, "G", self.nodes(keys), self.edges(pairs + [("k1", "k")]))
+        self.done("load", "G", "N=n.csv", self.edges(pairs))
+
+
+if __name__ == "__main__":
+    main()
