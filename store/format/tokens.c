@@ -282,6 +282,13 @@ bool st_tokens_next(st_tokens *tokens, st_token *ret_token)
     return read_value(tokens, ret_token);
 }
 
+const char *st_token_scalar(const char *text, const char *end, st_token *ret_token)
+{
+    st_tokens tokens = {.at = text, .end = end};
+    *ret_token = (st_token){.text = text};
+    return text < end && read_value(&tokens, ret_token) && tokens.depth == 0 ? tokens.at : NULL;
+}
+
 bool st_tokens_skip(st_tokens *tokens, const st_token *token)
 {
     if (token->kind != ST_TOKEN_OBJECT && token->kind != ST_TOKEN_ARRAY)

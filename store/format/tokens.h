@@ -51,6 +51,8 @@ typedef struct st_tokens {
 void st_tokens_begin(st_tokens *tokens, const char *text, size_t length);
 /* False at a fault: tokens->problem and tokens->line say which; the tokenizer must not be asked again. */
 bool st_tokens_next(st_tokens *tokens, st_token *ret_token);
+/* The string, number or word that begins at `text`; returns what is behind it, or NULL when none stands there. */
+const char *st_token_scalar(const char *text, const char *end, st_token *ret_token);
 /* Passes over the value that begins with `token` (already read). */
 bool st_tokens_skip(st_tokens *tokens, const st_token *token);
 /* Appends a name or string with its escapes resolved (UTF-8). */

@@ -2,6 +2,7 @@
 
 #include "store/read/snapshot.h"
 #include "tests/support/test.h"
+#include "worker/ingest/rows_build.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -98,6 +99,8 @@ char *table_read(const table_request *request)
                               .piece = request->piece ? request->piece : 65536};
         wk_rows *rows;
         ASSERT_OK(wk_rows_make(&input, &columns, &rows, &err));
+        if (request->slowly)
+            memset(rows->quick, 0, rows->count * sizeof *rows->quick);
         read_records(out, rows, &view, input.format->has_header && !dialect.no_header);
         wk_rows_free(rows);
     }

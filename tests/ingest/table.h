@@ -14,6 +14,7 @@ typedef struct table_request {
     size_t length; /* 0: strlen(text) */
     wk_dialect dialect;
     bool ignore_unknown;
+    bool slowly;  /* no value is taken quickly */
     size_t piece; /* 0: 64 KiB */
 } table_request;
 

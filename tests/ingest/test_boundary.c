@@ -71,9 +71,10 @@ static void random_texts_are_cut_at_every_size_to_one_result(void **state)
         wk_lexer lexer = make_lexer(escape);
         ref_file want;
         ref_parse(text, length, ',', '"', escape, &want);
-        for (size_t size = 1; size <= 64; size += 1 + size / 8) {
+        for (size_t size = 1; size <= TEXT_MAX; size += 1 + size / 6) {
             wk_shape shape;
-            uint32_t count = chunks_of(&lexer, text, length, size, 1 + ref_random(&seed) % 20, chunks, &shape);
+            size_t piece = size < WK_MARKS_BLOCK ? 1 + ref_random(&seed) % 20 : size; /* whole blocks go by marks */
+            uint32_t count = chunks_of(&lexer, text, length, size, piece, chunks, &shape);
             compare(chunks, count, &shape, size, text, &want);
         }
         ref_free(&want);

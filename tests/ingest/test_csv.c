@@ -281,7 +281,7 @@ static void random_texts_read_like_the_simple_reader_does(void **state)
         ref_file want;
         ref_parse(text, length, ',', '"', escape, &want);
         wk_lexer lexer = make_lexer(',', escape);
-        for (size_t piece = 1; piece <= 64; piece = piece < 9 ? piece + 1 : piece * 2) {
+        for (size_t piece = 1; piece <= 300; piece = piece < 9 ? piece + 1 : piece * 2) {
             wk_memory_source memory = {text, length};
             wk_source source = wk_source_of_memory(&memory);
             wk_csv_start start = {.line = 1, .piece = piece, .fields = 1000};

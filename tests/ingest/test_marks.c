@@ -34,6 +34,7 @@ static void every_way_of_marking_says_the_same(void **state)
             assert_int_equal(marks->lines >> bit & 1, byte == '\n');
             assert_int_equal(marks->ends >> bit & 1, byte == '\n' || byte == of.delimiter);
             assert_int_equal(marks->odd >> bit & 1, byte == '\r' || byte == of.quote || byte == of.escape);
+            assert_int_equal(marks->quotes >> bit & 1, byte == of.quote);
         }
     }
 }

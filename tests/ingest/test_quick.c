@@ -2,6 +2,8 @@
 #include "table.h"
 #include "tests/support/csv_reference.h"
 #include "tests/support/test.h"
+#include "worker/ingest/jsonl.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,7 +48,7 @@ static size_t put_value(uint64_t *seed, unsigned column, char *to)
             to[i] = (char)('0' + ref_random(seed) % 10);
         return digits;
     }
-    if (ref_random(seed) % 40 == 0) { /* quoted: never quick */
+    if (ref_random(seed) % 5 == 0) {
         to[0] = '"';
         memcpy(to + 1, value, length);
         to[length + 1] = '"';
@@ -54,6 +56,16 @@ static size_t put_value(uint64_t *seed, unsigned column, char *to)
     }
     memcpy(to, value, length);
     return length;
+}
+
+static void compare_both_ways(table_request *request)
+{
+    char *quick = table_read(request);
+    request->slowly = true;
+    char *usual = table_read(request);
+    assert_string_equal(quick, usual);
+    free(quick);
+    free(usual);
 }
 
 static void rows_and_faults_are_those_of_the_usual_way(void **state)
@@ -86,19 +98,78 @@ static void rows_and_faults_are_those_of_the_usual_way(void **state)
                                  .text = text,
                                  .length = length,
                                  .piece = round % 3 ? 0 : 1 + ref_random(&seed) % 300};
-        char *quick = table_read(&request);
-        request.dialect.null_token = "<never there>"; /* no record is then taken quickly */
-        char *usual = table_read(&request);
-        assert_string_equal(quick, usual);
-        free(quick);
-        free(usual);
+        request.dialect.null_token = round % 4 ? NULL : "0";
+        compare_both_ways(&request);
     }
+}
+
+static const char *const json_values[] = {
+    "1",           "-7",           "123456789012", "0.5",      "1e3",  "\"1\"",          "\"\"",      "\"text\"",
+    "\"\\u0031\"", "\"\xc3\xbc\"", "true",         "\"true\"", "null", "\"2022-09-05\"", "\"AAAA\"",  "[1]",
+    "{\"a\":1}",   "01",           "1.",           "\"",       "",     "truer",          "1,\"z\":2", " 1"};
+#define JSON_VALUES (sizeof json_values / sizeof *json_values)
+
+static void every_json_value_is_in_every_column_what_it_is_the_usual_way(void **state)
+{
+    static const char *const types[] = {"int32",  "int64", "uint64", "float32",   "float64",
+                                        "string", "bool",  "date",   "timestamp", "bytes"};
+    char text[2048], with_type[128];
+    size_t length = 0;
+
+    (void)state;
+    for (size_t i = 0; i < JSON_VALUES; i++)
+        length += (size_t)snprintf(text + length, sizeof text - length, "{\"v\":%s}\n", json_values[i]);
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        (void)snprintf(with_type, sizeof with_type, "{\"nodes\":{\"N\":{\"properties\":{\"v\":\"%s?\"}}}}", types[i]);
+        compare_both_ways(&(table_request){.schema = with_type, .type = "N", .name = "t.jsonl", .text = text});
+    }
+}
+
+static void a_json_line_is_read_the_same_whatever_line_came_before(void **state)
+{
+    static const st_type_def edge = {.edge = true};
+    wk_json_line going = {0};
+    sluice_error err = {0};
+    uint64_t seed = 5;
+    unsigned alike = 0;
+
+    (void)state;
+    for (unsigned round = 0; round < 20000; round++) {
+        char text[128];
+        const char *value[3];
+        wk_json_line alone = {0};
+        wk_fault want, got;
+        for (unsigned i = 0; i < 3; i++)
+            value[i] = json_values[ref_random(&seed) % JSON_VALUES];
+        size_t length = (size_t)snprintf(text, sizeof text, "{\"from\":{\"a\":%s}, \"to\":%s,\"v\": %s} ", value[0],
+                                         value[1], value[2]);
+        if (round % 5 == 0)
+            text[ref_random(&seed) % length] = (char)ref_random(&seed);
+        if (round % 7 == 0)
+            length = ref_random(&seed) % (length + 2);
+        ASSERT_OK(wk_json_line_read(&alone, &edge, text, length, &want, &err));
+        ASSERT_OK(wk_json_line_read(&going, &edge, text, length, &got, &err));
+        alike += going.alike;
+        assert_int_equal(got.present, want.present);
+        assert_int_equal(going.count, alone.count);
+        assert_int_equal(going.names.length, alone.names.length);
+        assert_memory_equal(going.names.data, alone.names.data, alone.names.length);
+        for (uint32_t i = 0; i < alone.count; i++)
+            assert_true(going.fields[i].start == alone.fields[i].start &&
+                        going.fields[i].length == alone.fields[i].length &&
+                        going.fields[i].flags == alone.fields[i].flags);
+        wk_json_line_free(&alone);
+    }
+    assert_true(alike > 300);
+    wk_json_line_free(&going);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rows_and_faults_are_those_of_the_usual_way),
+        cmocka_unit_test(every_json_value_is_in_every_column_what_it_is_the_usual_way),
+        cmocka_unit_test(a_json_line_is_read_the_same_whatever_line_came_before),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -167,11 +167,31 @@ uint64_t ref_random(uint64_t *seed)
     return x ^ (x >> 31);
 }
 
+/* Fields as programs write them, and now and then a byte out of place. */
+static void random_table(uint64_t *seed, char escape, char *ret_text, size_t length)
+{
+    static const char *const fields[] = {"",        "a",     "words",      "\"\"",     "\"q\"",      "\"quoted\"",
+                                         "\"a,b\"", "\",\"", "\"a\"\"b\"", "\"\"\"\"", "\"a\r\nb\"", "\"\r\""};
+    static const char *const ends[] = {",", ",", "\n", "\r\n"};
+    uint64_t kinds = 1 + ref_random(seed) % (sizeof fields / sizeof *fields);
+
+    for (size_t at = 0, piece = 0; at < length; piece++) {
+        const char *text = piece % 2 ? ends[ref_random(seed) % 4] : fields[ref_random(seed) % kinds];
+        for (; *text && at < length; text++)
+            ret_text[at++] =
+                ref_random(seed) % 150 ? *text : (char[]){'"', '\r', 'x', escape ? escape : ','}[ref_random(seed) % 4];
+    }
+}
+
 void ref_random_text(uint64_t *seed, char escape, char *ret_text, size_t length)
 {
     /* Some texts are mostly quotes, some mostly words: the mix is drawn once per text. */
     uint64_t quotes = 1 + ref_random(seed) % 6, others = 1 + ref_random(seed) % 12;
 
+    if (ref_random(seed) % 2) {
+        random_table(seed, escape, ret_text, length);
+        return;
+    }
     for (size_t i = 0; i < length; i++) {
         uint64_t pick = ref_random(seed) % (quotes + others + 7);
         if (pick < quotes)

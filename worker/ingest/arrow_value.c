@@ -35,6 +35,16 @@ bool wk_arrow_fits(const st_arrow_field *field, st_type type)
     return false;
 }
 
+bool wk_arrow_is_native(const st_arrow_field *field, st_type type)
+{
+    st_arrow_class class = st_arrow_field_class(field);
+
+    if (field->has_dictionary || st_arrow_field_width(field) != st_type_width(type))
+        return false;
+    return class == ST_CLASS_SIGNED ? type == ST_INT64 || type == ST_INT32
+                                    : class == ST_CLASS_FLOATING && type == ST_FLOAT64;
+}
+
 /* ---- text ---- */
 
 /* The shortest text of a decimal: no zeros behind its point, and no point before nothing. */
@@ -229,7 +239,7 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
 {
     char text[DECIMAL_ROOM];
 
-    *bytes += 8;
+    *bytes += WK_ARROW_VALUE_BYTES;
     if (value->class == ST_CLASS_NOTHING)
         return wk_rows_nothing(rows, target, false, fault, err);
     if (value->class == ST_CLASS_TEXT || value->class == ST_CLASS_BYTES)

@@ -13,8 +13,12 @@
 #include "store/arrow/array.h"
 #include "worker/ingest/rows_build.h"
 
+#define WK_ARROW_VALUE_BYTES 8u /* what a value counts for in a batch, beside its text */
+
 /* Can values of this field go into a column of this type? */
 bool wk_arrow_fits(const st_arrow_field *field, st_type type);
+/* Are the values of this field, byte for byte, those of a column of this type? */
+bool wk_arrow_is_native(const st_arrow_field *field, st_type type);
 /* Appends a value, or sets the fault (code and text). *bytes grows by what it takes. */
 sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arrow_value *value, uint64_t *bytes,
                            wk_fault *fault, sluice_error *err);

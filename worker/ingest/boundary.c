@@ -81,21 +81,40 @@ static void scan_bytes(const wk_lexer *lexer, const uint8_t *at, const uint8_t *
     io->exit = state;
 }
 
-/* A whole block entered outside quotes in which nothing but delimiters and LF has a meaning: a record begins at each
- * byte that is no LF and stands behind one. */
-static inline void scan_marks(const wk_marks *marks, uint64_t offset, block_result *io)
+/* Bit i: an odd number of bits is set up to and with bit i. */
+static inline uint64_t prefix_parity(uint64_t bits)
 {
-    uint64_t begins = ~marks->lines & (marks->lines << 1 | (io->exit == WK_LEX_RECORD_START));
+    for (unsigned shift = 1; shift < 64 && bits; shift *= 2)
+        bits ^= bits << shift;
+    return bits;
+}
 
+/* A whole block by its marks (as in Langdale and Lemire, "Parsing Gigabytes of JSON per Second": inside quotes is what
+ * follows an odd number of them). False, and nothing is done: an escape, a quote that is text or a bare CR may be in
+ * it. */
+static inline bool scan_marks(const wk_lexer *lexer, const wk_marks *marks, uint64_t offset, block_result *io)
+{
+    wk_lex_state state = io->exit;
+    uint64_t inside = prefix_parity(marks->quotes) ^ (state == WK_LEX_QUOTED ? UINT64_MAX : 0);
+    uint64_t opens = marks->quotes & inside, closes = marks->quotes & ~inside, others = marks->odd & ~marks->quotes;
+    uint64_t lines = marks->lines & ~inside, ends = marks->ends & ~inside, returns = others & ~inside;
+    uint64_t fields = ends << 1 | (state == WK_LEX_RECORD_START || state == WK_LEX_FIELD_START);
+    uint64_t doubled = closes << 1 | (state == WK_LEX_QUOTE);
+    uint64_t begins = (lines << 1 | (state == WK_LEX_RECORD_START)) & ~lines & ~returns;
+
+    if (state >= WK_LEX_CR_AT_START || (others && lexer->has_escape) || (opens & ~fields & ~doubled) ||
+        (returns & ~(lines >> 1)))
+        return false;
     if (begins && io->records == 0)
         io->first = offset + (unsigned)__builtin_ctzll(begins);
     io->records += (unsigned)__builtin_popcountll(begins);
-    io->exit = marks->lines >> 63 ? WK_LEX_RECORD_START : marks->ends >> 63 ? WK_LEX_FIELD_START : WK_LEX_PLAIN;
-}
-
-static bool is_outside(wk_lex_state state)
-{
-    return state == WK_LEX_RECORD_START || state == WK_LEX_FIELD_START || state == WK_LEX_PLAIN;
+    if (opens & fields)
+        io->last_open = offset + 63 - (unsigned)__builtin_clzll(opens & fields);
+    if ((inside | closes) >> 63)
+        io->exit = inside >> 63 ? WK_LEX_QUOTED : WK_LEX_QUOTE;
+    else
+        io->exit = lines >> 63 ? WK_LEX_RECORD_START : ends >> 63 ? WK_LEX_FIELD_START : WK_LEX_PLAIN;
+    return true;
 }
 
 /* `offset`: of `at` in the chunk. */
@@ -105,14 +124,17 @@ static block_result scan_block(const wk_lexer *lexer, wk_lex_state state, const 
     block_result result = {.exit = state, .first = WK_NOWHERE, .last_open = WK_NOWHERE};
     wk_marks marks[MARKED];
 
-    while (lexer->mark && (size_t)(end - at) >= WK_MARKS_BLOCK && result.exit != WK_LEX_QUOTED) {
+    if (state == WK_LEX_QUOTED) { /* in a file without quotes this lane never ends */
+        const uint8_t *quote = wk_lex_skip_quoted(lexer, at, end);
+        offset += (uint64_t)(quote - at);
+        at = quote;
+    }
+    while (lexer->mark && (size_t)(end - at) >= WK_MARKS_BLOCK) {
         size_t blocks = (size_t)(end - at) / WK_MARKS_BLOCK;
         blocks = blocks < MARKED ? blocks : MARKED;
         lexer->mark(&lexer->marked, at, blocks, marks);
         for (size_t i = 0; i < blocks; i++, at += WK_MARKS_BLOCK, offset += WK_MARKS_BLOCK)
-            if (!marks[i].odd && is_outside(result.exit))
-                scan_marks(&marks[i], offset, &result);
-            else
+            if (!scan_marks(lexer, &marks[i], offset, &result))
                 scan_bytes(lexer, at, at + WK_MARKS_BLOCK, offset, &result);
     }
     scan_bytes(lexer, at, end, offset, &result);

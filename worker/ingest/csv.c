@@ -264,11 +264,34 @@ static inline bool end_fields(wk_csv *csv, size_t block, uint64_t ends)
     return true;
 }
 
-/* Takes a record that lies whole in the buffer and in which nothing but delimiters and LF has a meaning. False: it has
+/* Of a line that was cut at each delimiter and has so many odd bytes: takes away a CR before its end and quotes around
+ * whole fields. False: some are left, so these may not be its fields. */
+static bool strip_odd(wk_csv *csv, size_t odd)
+{
+    const uint8_t *text = csv->buffer + csv->begin;
+    uint8_t quote = csv->lexer->quote;
+
+    if (csv->record.kept != csv->record.count || text[0] == '\r')
+        return false;
+    wk_field *last = &csv->record.fields[csv->record.kept - 1];
+    if (last->length > 0 && text[last->start + last->length - 1] == '\r') {
+        last->length--;
+        odd--;
+    }
+    for (wk_field *field = csv->record.fields; odd > 0 && field <= last; field++) {
+        if (field->length < 2 || text[field->start] != quote || text[field->start + field->length - 1] != quote)
+            continue;
+        *field = (wk_field){.start = field->start + 1, .length = field->length - 2, .flags = WK_FIELD_QUOTED};
+        odd -= 2;
+    }
+    return odd == 0;
+}
+
+/* Takes a record that lies whole in the buffer and in which each delimiter and LF ends a field. False: it has
  * to be looked at byte by byte, from where the reader stands still. */
 static bool take_plain(wk_csv *csv)
 {
-    size_t at = csv->at;
+    size_t at = csv->at, odd = 0;
 
     if (csv->state != WK_LEX_RECORD_START || csv->counted != at || !csv->lexer->mark)
         return false;
@@ -286,7 +309,9 @@ static bool take_plain(wk_csv *csv)
         uint64_t here = ~UINT64_C(0) << (at - block), line = marks->lines & here;
         if (line)
             here &= (line & (0 - line)) * 2 - 1; /* up to the first LF */
-        if (marks->odd & here || !end_fields(csv, block, marks->ends & here))
+        if (marks->odd & here)
+            odd += (unsigned)__builtin_popcountll(marks->odd & here);
+        if (!end_fields(csv, block, marks->ends & here))
             return false;
         if (line) {
             at = block + (unsigned)__builtin_ctzll(line);
@@ -296,11 +321,12 @@ static bool take_plain(wk_csv *csv)
     }
     if (at == csv->begin)
         return false; /* an empty line */
+    if (odd > 0 && !strip_odd(csv, odd))
+        return false;
     csv->at = at + 1;
     csv->record.number = csv->number++;
     csv->record.line = csv->line++;
     csv->record.unclosed = false;
-    csv->record.plain = true;
     csv->counted = csv->at;
     return true;
 }
@@ -328,7 +354,6 @@ sluice_status wk_csv_next(wk_csv *csv, wk_record **ret_record, sluice_error *err
 
     *ret_record = NULL;
     while (!whole) {
-        csv->record.plain = false;
         PF_TRY(scan(csv, &whole, err));
         if (!whole && csv->at_end)
             PF_TRY(end_of_file(csv, &whole, err));

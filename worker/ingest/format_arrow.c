@@ -26,6 +26,8 @@ typedef struct arrow_reader {
     uint64_t first, count; /* of the arrays' rows in the input */
     uint64_t row;          /* of the record in the arrays */
     pf_buffer text;
+    const uint8_t **native; /* per column of the input: the values of its array, where they need only be copied */
+    bool native_known;      /* for these arrays */
 } arrow_reader;
 
 #define NO_SLOT UINT32_MAX
@@ -127,6 +129,7 @@ static void close_reader(void *reader)
     st_arrow_reader_free(r->rows);
     pf_buffer_free(&r->text);
     free(r->slots);
+    free(r->native);
     free(r);
 }
 
@@ -152,7 +155,8 @@ static sluice_status open_rows(arrow_reader *r, sluice_error *err)
     uint32_t *leaves = calloc((size_t)fields + 1, sizeof *leaves);
 
     r->slots = calloc((size_t)fields + 1, sizeof *r->slots);
-    if (leaves == NULL || r->slots == NULL) {
+    r->native = calloc((size_t)fields + 1, sizeof *r->native);
+    if (leaves == NULL || r->slots == NULL || r->native == NULL) {
         free(leaves);
         return pf_fail_memory(err);
     }
@@ -182,6 +186,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
         return pf_fail_memory(err);
     r->input = state->input;
     r->mapping = &view->columns->mapping;
+    r->record = (wk_record){.kept = r->mapping->field_count, .count = r->mapping->field_count, .mapping = r->mapping};
     r->next = view->place->first_record;
     r->end = r->next + view->place->records;
     r->batch = find_batch(r->input, r->next);
@@ -232,13 +237,13 @@ static sluice_status read_slice(arrow_reader *r, sluice_error *err)
     if (status != SLUICE_OK)
         return blame(r, status, leaf, &error, err);
     r->first = r->next;
+    r->native_known = false;
     return SLUICE_OK;
 }
 
 static sluice_status next(void *reader, wk_record **ret_record, sluice_error *err)
 {
     arrow_reader *r = reader;
-    uint32_t fields = r->mapping->field_count;
 
     *ret_record = NULL;
     if (r->next == r->end)
@@ -248,9 +253,9 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
         PF_TRY(read_slice(r, err));
     }
     r->row = r->next - r->first;
-    r->record = (wk_record){
-        .number = r->next, .line = r->next + 1, .kept = fields, .count = fields, .mapping = r->mapping, .length = 1};
-    r->next++;
+    r->record.number = r->next++;
+    r->record.line = r->next;
+    r->record.length = 1;
     *ret_record = &r->record;
     return SLUICE_OK;
 }
@@ -369,12 +374,53 @@ static sluice_status add_field(wk_rows *rows, arrow_reader *r, uint32_t i, uint6
     return SLUICE_OK;
 }
 
+static void find_native(const wk_rows *rows, arrow_reader *r)
+{
+    for (uint32_t i = 0; i < r->mapping->field_count; i++) {
+        const wk_target *target = &r->mapping->targets[i];
+        r->native[i] = NULL;
+        if (target->kind != WK_TARGET_COLUMN || !rows->quick[target->column].builder)
+            continue;
+        const st_arrow_array *array = &r->arrays[r->slots[i]];
+        st_type type = rows->quick[target->column].type;
+        if (!array->validity && !array->parent && wk_arrow_is_native(array->field, type))
+            r->native[i] = array->values + array->offset * st_type_width(type);
+    }
+    r->native_known = true;
+}
+
+static sluice_status copy_value(const wk_quick *to, const uint8_t *values, uint64_t row, sluice_error *err)
+{
+    union {
+        int32_t i32;
+        int64_t i64;
+        double f64;
+    } value;
+
+    if (to->type == ST_INT32) {
+        memcpy(&value.i32, values + row * sizeof value.i32, sizeof value.i32);
+        return st_append_i32(to->builder, value.i32, err);
+    }
+    memcpy(&value, values + row * sizeof value, sizeof value);
+    return to->type == ST_INT64 ? st_append_i64(to->builder, value.i64, err)
+                                : st_append_f64(to->builder, value.f64, err);
+}
+
 static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
+    arrow_reader *r = (arrow_reader *)record;
     uint64_t bytes = 0;
 
-    for (uint32_t i = 0; i < record->kept && !fault->present; i++)
-        PF_TRY(add_field(rows, (arrow_reader *)record, i, &bytes, fault, err));
+    if (!r->native_known)
+        find_native(rows, r);
+    for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
+        if (r->native[i]) {
+            PF_TRY(copy_value(&rows->quick[r->mapping->targets[i].column], r->native[i], r->row, err));
+            bytes += WK_ARROW_VALUE_BYTES;
+        } else {
+            PF_TRY(add_field(rows, r, i, &bytes, fault, err));
+        }
+    }
     record->length = bytes; /* what batches are measured by */
     return SLUICE_OK;
 }

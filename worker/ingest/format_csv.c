@@ -3,6 +3,7 @@
  */
 #include "worker/ingest/hints.h"
 #include "worker/ingest/infer.h"
+#include "worker/ingest/quick.h"
 #include "worker/ingest/rows_build.h"
 #include "worker/ingest/text.h"
 #include <stdlib.h>
@@ -194,8 +195,11 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
                 wk_hint_line_end(fault);
         return SLUICE_OK;
     }
-    for (uint32_t i = 0; i < record->kept && !fault->present; i++)
-        PF_TRY(add_field(rows, record, i, fault, err));
+    for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
+        i = wk_quick_add(rows, record, i);
+        if (i < record->kept)
+            PF_TRY(add_field(rows, record, i, fault, err));
+    }
     return SLUICE_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "store/format/tokens.h"
 #include "worker/ingest/infer.h"
 #include "worker/ingest/jsonl.h"
+#include "worker/ingest/quick.h"
 #include "worker/ingest/rows_build.h"
 #include "worker/ingest/text.h"
 #include <stdlib.h>
@@ -32,6 +33,7 @@ typedef struct jsonl_reader {
     wk_record record;
     wk_fault fault;
     name_shape *shapes[SHAPES_MAX];
+    const name_shape *shape; /* of the last line that had names */
 } jsonl_reader;
 
 static void prepare(wk_input *input)
@@ -184,7 +186,6 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
 {
     jsonl_reader *r = reader;
     wk_record *line = NULL, *record = &r->record;
-    const name_shape *found = NULL;
 
     *ret_record = NULL;
     PF_TRY(wk_csv_next(r->lines, &line, err));
@@ -198,13 +199,14 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     record->count = 0;
     record->fault = &r->fault;
     if (!r->fault.present) {
-        PF_TRY(find_shape(r, &found, err));
-        record->fault = found->fault.present ? &found->fault : NULL;
+        if (!r->line.alike)
+            PF_TRY(find_shape(r, &r->shape, err));
+        record->fault = r->shape->fault.present ? &r->shape->fault : NULL;
     }
     if (record->fault == NULL) {
         record->kept = r->line.count;
         record->count = r->line.count;
-        record->mapping = &found->mapping;
+        record->mapping = &r->shape->mapping;
     }
     *ret_record = record;
     return SLUICE_OK;
@@ -298,8 +300,11 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
 {
     if (record->fault != NULL)
         *fault = *record->fault;
-    for (uint32_t i = 0; i < record->kept && !fault->present; i++)
-        PF_TRY(add_field(rows, record, i, fault, err));
+    for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
+        i = wk_quick_add(rows, record, i);
+        if (i < record->kept)
+            PF_TRY(add_field(rows, record, i, fault, err));
+    }
     return SLUICE_OK;
 }
 

@@ -387,6 +387,18 @@ static sluice_status copy_names(wk_mapping *mapping, const wk_name *names, uint3
     return SLUICE_OK;
 }
 
+static bool is_direct(const wk_mapping *mapping, uint32_t columns)
+{
+    uint32_t filled = 0;
+
+    for (uint32_t i = 0; i < mapping->field_count; i++) {
+        if (mapping->targets[i].names != WK_NAMES_NOTHING)
+            return false;
+        filled += mapping->targets[i].kind == WK_TARGET_COLUMN;
+    }
+    return filled == columns;
+}
+
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
                               unsigned allow, wk_mapping *ret_mapping, wk_fault *ret_fault, sluice_error *err)
 {
@@ -412,6 +424,7 @@ sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, 
     name_ends(&r, allow);
     if (!ret_fault->present)
         check_missing(&r, (allow & WK_MAP_PARTIAL) != 0);
+    ret_mapping->direct = is_direct(ret_mapping, r.column_count);
 done:
     free(r.filled_by);
     if (status != SLUICE_OK || ret_fault->present)

@@ -38,6 +38,7 @@ typedef struct wk_mapping {
     wk_target *targets; /* one per column of the input */
     uint32_t field_count;
     bool *present; /* per column of the type: an input column fills it */
+    bool direct;   /* all are filled, none by members, and there is no load-local name */
 } wk_mapping;
 
 /* A name of a header. */

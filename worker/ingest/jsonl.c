@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define FRAME_FIELDS 1024u
+
 typedef struct line_reader {
     wk_json_line *line;
     const st_type_def *type;
@@ -17,6 +19,7 @@ void wk_json_line_free(wk_json_line *line)
 {
     free(line->fields);
     pf_buffer_free(&line->names);
+    pf_buffer_free(&line->frame);
     *line = (wk_json_line){0};
 }
 
@@ -88,12 +91,20 @@ static unsigned flags_of(const st_token *value)
     return WK_FIELD_WORD;
 }
 
+static wk_field field_of(const char *text, const st_token *value, const char *behind)
+{
+    unsigned flags = flags_of(value);
+
+    return (wk_field){.start = (size_t)(value->text - text),
+                      .length = flags & WK_FIELD_QUOTED ? value->length : (size_t)(behind - value->text),
+                      .flags = flags};
+}
+
 /* A value whose first token was read. */
 static sluice_status add_value(line_reader *r, const char *prefix, const st_token *name, const st_token *value,
                                sluice_error *err)
 {
     wk_json_line *line = r->line;
-    unsigned flags = flags_of(value);
 
     if (!st_tokens_skip(&r->tokens, value)) {
         refuse(r);
@@ -111,10 +122,7 @@ static sluice_status add_value(line_reader *r, const char *prefix, const st_toke
         line->fields = fields;
         line->room = room;
     }
-    bool scalar = flags & (WK_FIELD_QUOTED | WK_FIELD_NUMBER);
-    line->fields[line->count++] = (wk_field){.start = (size_t)(value->text - r->text),
-                                             .length = scalar ? value->length : (size_t)(r->tokens.at - value->text),
-                                             .flags = flags};
+    line->fields[line->count++] = field_of(r->text, value, r->tokens.at);
     return add_name(line, prefix, name, err);
 }
 
@@ -149,17 +157,61 @@ static sluice_status read_members(line_reader *r, const char *prefix, sluice_err
     return SLUICE_OK;
 }
 
+/* ---- lines that are alike ---- */
+
+/* Of a line that was read well. */
+static sluice_status keep_frame(wk_json_line *line, const char *text, size_t length, sluice_error *err)
+{
+    size_t from = 0, kept = 0;
+
+    if (line->count > FRAME_FIELDS)
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_reserve(&line->frame, ((size_t)line->count + 1) * (1 + UINT8_MAX), err));
+    for (uint32_t i = 0; i <= line->count; i++) {
+        wk_field field = i < line->count ? line->fields[i] : (wk_field){.start = length};
+        size_t quote = field.flags & WK_FIELD_QUOTED ? 1 : 0, gap = field.start - quote - from;
+        if (gap > UINT8_MAX || (field.flags & (WK_FIELD_LIST | WK_FIELD_OBJECT)))
+            return SLUICE_OK;
+        line->frame.data[kept] = (uint8_t)gap;
+        memcpy(line->frame.data + kept + 1, text + from, gap);
+        kept += 1 + gap;
+        from = field.start + field.length + quote;
+    }
+    line->frame.length = kept;
+    return SLUICE_OK;
+}
+
+static bool read_in_frame(wk_json_line *line, const char *text, size_t length)
+{
+    const char *at = text, *end = text + length;
+    const uint8_t *gap = line->frame.data;
+
+    for (uint32_t i = 0; *gap <= end - at && memcmp(at, gap + 1, *gap) == 0; i++, gap += 1 + *gap) {
+        st_token value;
+        if (i == line->count)
+            return at + *gap == end;
+        at = st_token_scalar(at + *gap, end, &value);
+        if (!at)
+            break;
+        line->fields[i] = field_of(text, &value, at);
+    }
+    return false;
+}
+
 sluice_status wk_json_line_read(wk_json_line *line, const st_type_def *type, const char *text, size_t length,
                                 wk_fault *ret_fault, sluice_error *err)
 {
-    line_reader r = {.line = line, .type = type, .text = text, .fault = ret_fault};
     st_token token;
 
-    line->count = 0;
-    line->names.length = 0;
     ret_fault->present = false;
     ret_fault->column = 0;
     ret_fault->line = 0;
+    line->alike = line->frame.length > 0 && read_in_frame(line, text, length);
+    if (line->alike)
+        return SLUICE_OK;
+    line_reader r = {.line = line, .type = type, .text = text, .fault = ret_fault};
+    line->count = 0;
+    line->names.length = line->frame.length = 0;
     st_tokens_begin(&r.tokens, text, length);
     r.tokens.at = text; /* the mark of a file is no part of its lines */
     if (!st_tokens_next(&r.tokens, &token)) {
@@ -171,7 +223,8 @@ sluice_status wk_json_line_read(wk_json_line *line, const st_type_def *type, con
         if (!ret_fault->present && !st_tokens_next(&r.tokens, &token))
             refuse(&r);
     }
-    if (ret_fault->present)
-        (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "JSON Lines has one object on each line");
+    if (!ret_fault->present)
+        return keep_frame(line, text, length, err);
+    (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "JSON Lines has one object on each line");
     return SLUICE_OK;
 }

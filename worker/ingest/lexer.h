@@ -25,6 +25,7 @@ typedef enum wk_lex_state {
     WK_LEX_PLAIN,
     WK_LEX_QUOTED,
     WK_LEX_QUOTE,       /* a quote inside quotes: the end, or the first half of a doubled one */
+                        /* From here on: behind a byte whose meaning marks do not tell. */
     WK_LEX_CR_AT_START, /* a CR as the first byte of a line: an empty line if LF follows, else the record began there */
     WK_LEX_CR,          /* a CR anywhere else outside quotes */
     WK_LEX_ESCAPE_PLAIN,

@@ -13,6 +13,7 @@ static void mark_plainly(const wk_mark_bytes *of, const uint8_t *bytes, size_t b
             marks.lines |= bytes[i] == '\n' ? bit : 0;
             marks.ends |= bytes[i] == '\n' || bytes[i] == of->delimiter ? bit : 0;
             marks.odd |= bytes[i] == '\r' || bytes[i] == of->quote || bytes[i] == of->escape ? bit : 0;
+            marks.quotes |= bytes[i] == of->quote ? bit : 0;
         }
         ret_marks[b] = marks;
     }
@@ -38,6 +39,7 @@ static void mark_by_16(const wk_mark_bytes *of, const uint8_t *bytes, size_t blo
             __m128i lines = _mm_cmpeq_epi8(part, line);
             __m128i odd = _mm_or_si128(_mm_cmpeq_epi8(part, cr), _mm_cmpeq_epi8(part, quote));
             marks.lines |= bits_of(lines) << i;
+            marks.quotes |= bits_of(_mm_cmpeq_epi8(part, quote)) << i;
             marks.ends |= bits_of(_mm_or_si128(lines, _mm_cmpeq_epi8(part, delimiter))) << i;
             marks.odd |= bits_of(_mm_or_si128(odd, _mm_cmpeq_epi8(part, escape))) << i;
         }
@@ -63,6 +65,7 @@ __attribute__((target("avx2"))) static void mark_by_32(const wk_mark_bytes *of, 
             marks.lines |= (uint64_t)(uint32_t)_mm256_movemask_epi8(lines) << i;
             marks.ends |= (uint64_t)(uint32_t)_mm256_movemask_epi8(ends) << i;
             marks.odd |= (uint64_t)(uint32_t)_mm256_movemask_epi8(odd) << i;
+            marks.quotes |= (uint64_t)(uint32_t)_mm256_movemask_epi8(_mm256_cmpeq_epi8(part, quote)) << i;
         }
         ret_marks[b] = marks;
     }

@@ -1,9 +1,9 @@
 /*
  * Marks: where the bytes of structure are in a text, 64 at a time, as bits.
  *
- * Where nothing but delimiters and line ends has a meaning, which is nearly everywhere, records and fields follow from
- * the marks alone; a block with anything else in it is the state machine's (lexer.h). The same marks are made by every
- * way that a processor has for it; which one is chosen when a lexer is made.
+ * Where nothing is escaped and quotes stand around whole fields, which is nearly everywhere, records and fields follow
+ * from the marks alone; a block with anything else in it is the state machine's (lexer.h). The same marks are made by
+ * every way that a processor has for it; which one is chosen when a lexer is made.
  */
 #ifndef WORKER_INGEST_MARKS_H
 #define WORKER_INGEST_MARKS_H
@@ -17,6 +17,7 @@ typedef struct wk_marks { /* of one block: bit i stands for byte i */
     uint64_t ends;        /* delimiters and LF */
     uint64_t lines;       /* LF */
     uint64_t odd;         /* quotes, escapes, CR */
+    uint64_t quotes;
 } wk_marks;
 
 typedef struct wk_mark_bytes {

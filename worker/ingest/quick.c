@@ -14,79 +14,26 @@
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "eight digits are read as one number");
 
-typedef struct quick_field {
-    const st_column_spec *spec; /* NULL: it is left out */
-    bool nullable;              /* nothing means null */
-    st_column_builder *builder;
-} quick_field;
-
-struct wk_quick {
-    uint32_t count;
-    quick_field *fields;
-};
-
-/* ---- making ---- */
-
-/* May every record come this way? */
-static bool fits(const wk_rows *rows)
+/* The flags that a field may have whose text is a value of this type as it stands. */
+static unsigned flags_of(st_type type)
 {
-    const wk_columns *columns = rows->columns;
-    const wk_mapping *mapping = &columns->mapping;
-    uint32_t filled = 0;
-
-    if (!mapping->targets || columns->partial || columns->names_rows || columns->named[0] || columns->named[1] ||
-        rows->group_count > 0 || rows->input->dialect->null_token)
-        return false;
-    for (uint32_t i = 0; i < mapping->field_count; i++) {
-        const wk_target *target = &mapping->targets[i];
-        if (target->names != WK_NAMES_NOTHING)
-            return false;
-        if (target->kind == WK_TARGET_IGNORE)
-            continue;
-        if (target->kind != WK_TARGET_COLUMN || rows->checks[target->column].any ||
-            rows->specs[target->column].child_count > 0)
-            return false;
-        filled++;
-    }
-    return filled == rows->count;
+    if (type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_FLOAT32 || type == ST_FLOAT64)
+        return WK_FIELD_QUOTED | WK_FIELD_NUMBER;
+    return type == ST_BOOL ? WK_FIELD_QUOTED | WK_FIELD_WORD : WK_FIELD_QUOTED;
 }
 
-sluice_status wk_quick_make(const wk_rows *rows, struct wk_quick **ret_quick, sluice_error *err)
+sluice_status wk_quick_make(wk_rows *rows, sluice_error *err)
 {
-    const wk_mapping *mapping = &rows->columns->mapping;
+    const char *token = rows->input->dialect->null_token;
 
-    *ret_quick = NULL;
-    if (!fits(rows))
-        return SLUICE_OK;
-    struct wk_quick *quick = malloc(sizeof *quick);
-    quick_field *fields = calloc(mapping->field_count + (size_t)1, sizeof *fields);
-    if (!quick || !fields) {
-        free(quick);
-        free(fields);
+    rows->quick = calloc((size_t)rows->count + 1, sizeof *rows->quick);
+    if (!rows->quick)
         return pf_fail_memory(err);
-    }
-    for (uint32_t i = 0; i < mapping->field_count; i++) {
-        const wk_target *target = &mapping->targets[i];
-        if (target->kind == WK_TARGET_IGNORE)
-            continue;
-        fields[i].spec = &rows->specs[target->column];
-        fields[i].builder = rows->builders[target->column];
-        if (target->column >= rows->ends) {
-            const st_property *property = &rows->columns->type->properties[target->column - rows->ends];
-            fields[i].nullable = property->nullable && !property->default_value.present;
-        }
-    }
-    *quick = (struct wk_quick){.count = mapping->field_count, .fields = fields};
-    *ret_quick = quick;
+    rows->null_length = token ? strlen(token) : 0;
+    for (uint32_t i = 0; i < rows->count; i++)
+        if (!rows->checks[i].any && rows->specs[i].child_count == 0)
+            rows->quick[i] = (wk_quick){rows->builders[i], rows->specs[i].type, flags_of(rows->specs[i].type)};
     return SLUICE_OK;
-}
-
-void wk_quick_free(struct wk_quick *quick)
-{
-    if (quick == NULL)
-        return;
-    free(quick->fields);
-    free(quick);
 }
 
 /* ---- values ---- */
@@ -166,16 +113,14 @@ static inline bool is_text(const char *text, size_t length)
     return odd == 0 || (st_utf8_is_valid(text, length) && memchr(text, 0, length) == NULL);
 }
 
-static bool append_value(const quick_field *field, const char *text, size_t length)
+static bool append_value(const wk_quick *quick, const st_column_spec *spec, const char *text, size_t length)
 {
-    st_column_builder *builder = field->builder;
+    st_column_builder *builder = quick->builder;
     int64_t i64;
     int32_t i32;
     double f64;
 
-    if (length == 0)
-        return field->nullable && st_append_null(builder, NULL) == SLUICE_OK;
-    switch (field->spec->type) {
+    switch (quick->type) {
     case ST_INT64:
         return read_i64(text, length, &i64) && st_append_i64(builder, i64, NULL) == SLUICE_OK;
     case ST_FLOAT64:
@@ -196,25 +141,21 @@ static bool append_value(const quick_field *field, const char *text, size_t leng
     case ST_STRUCT:
         break;
     }
-    return length <= WK_VALUE_MAX && st_value_parse(field->spec, text, length, builder, NULL) == SLUICE_OK;
+    return length <= WK_VALUE_MAX && st_value_parse(spec, text, length, builder, NULL) == SLUICE_OK;
 }
 
-bool wk_quick_add(const wk_rows *rows, const wk_record *record)
+uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t first)
 {
-    const struct wk_quick *quick = rows->quick;
-    const char *text = (const char *)record->text;
+    const wk_target *targets = record->mapping->targets;
+    const wk_field *fields = record->fields;
+    uint32_t i = first;
 
-    PF_ASSERT(record->plain);
-    if (record->count != quick->count)
-        return false;
-    for (uint32_t i = 0; i < quick->count; i++) {
-        const quick_field *field = &quick->fields[i];
-        if (field->spec == NULL || append_value(field, text + record->fields[i].start, record->fields[i].length))
-            continue;
-        for (uint32_t done = 0; done < i; done++)
-            if (quick->fields[done].spec)
-                st_builder_truncate(quick->fields[done].builder, rows->length);
-        return false;
+    for (uint32_t count = record->kept; i < count && targets[i].kind == WK_TARGET_COLUMN; i++) {
+        const wk_quick *quick = &rows->quick[targets[i].column];
+        size_t length = fields[i].length;
+        if (!quick->builder || (fields[i].flags & ~quick->flags) || length == 0 || length == rows->null_length ||
+            !append_value(quick, &rows->specs[targets[i].column], (const char *)record->text + fields[i].start, length))
+            break;
     }
-    return true;
+    return i;
 }

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define MEMBER_BYTES (UINT64_C(4) + 8) /* of a key, for a member that is no text: length and value */
+
 /* Members that together must keep the limit of a key: a node's key, an end, an edge's own key, a unique tuple. */
 typedef struct wk_key_group {
     uint32_t *columns; /* in the type's layout; an end is one column */
@@ -138,7 +140,7 @@ sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_
     PF_GOTO(status, failed, make_names(rows, err));
     PF_GOTO(status, failed, make_checks(rows, err));
     PF_GOTO(status, failed, make_groups(rows, err));
-    PF_GOTO(status, failed, wk_quick_make(rows, &rows->quick, err));
+    PF_GOTO(status, failed, wk_quick_make(rows, err));
     *ret_rows = rows;
     return SLUICE_OK;
 failed:
@@ -168,7 +170,7 @@ void wk_rows_free(wk_rows *rows)
     st_type_columns_free(rows->specs, rows->count);
     for (unsigned i = 0; i < 3; i++)
         st_column_builder_free(rows->names[i]);
-    wk_quick_free(rows->quick);
+    free(rows->quick);
     pf_buffer_free(&rows->absent);
     free(rows);
 }
@@ -282,7 +284,7 @@ static uint64_t member_bytes(const st_column *column, uint64_t row)
     if (column->type == ST_STRING || column->type == ST_BYTES)
         return 4 + (uint64_t)(column->offsets[row + 1] - column->offsets[row]);
     if (column->child_count == 0)
-        return 4 + 8;
+        return MEMBER_BYTES;
     for (uint32_t i = 0; i < column->child_count; i++)
         bytes += member_bytes(&column->children[i], row);
     return bytes;
@@ -432,12 +434,17 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     PF_TRY(rows->input->format->add(rows, record, fault, err));
-    if (!fault->present)
-        PF_TRY(add_names(rows, record, fault, err));
     if (fault->present)
         return SLUICE_OK;
-    PF_TRY(add_rest(rows, record->mapping, err));
-    check_groups(rows, record->mapping, fault);
+    if (!record->mapping->direct || rows->names[0]) {
+        PF_TRY(add_names(rows, record, fault, err));
+        if (fault->present)
+            return SLUICE_OK;
+        PF_TRY(add_rest(rows, record->mapping, err));
+    }
+    /* No text is longer than what it was made of. */
+    if (record->length + rows->default_bytes + ST_KEY_LEAVES_MAX * MEMBER_BYTES > ST_KEY_BYTES_MAX)
+        check_groups(rows, record->mapping, fault);
     return SLUICE_OK;
 }
 
@@ -447,11 +454,6 @@ sluice_status wk_rows_add(wk_rows *rows, wk_record *record, wk_fault *ret_fault,
 
     ret_fault->present = false;
     rows->default_bytes = 0;
-    if (record->plain && rows->quick && wk_quick_add(rows, record)) {
-        rows->length++;
-        rows->bytes += record->length + rows->row_bytes;
-        return SLUICE_OK;
-    }
     status = add_values(rows, record, ret_fault, err);
     if (status != SLUICE_OK || ret_fault->present) {
         for (uint32_t i = 0; i < rows->count; i++)

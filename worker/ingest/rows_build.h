@@ -7,6 +7,12 @@
 
 #include "worker/ingest/rows.h"
 
+typedef struct wk_quick {       /* a column that takes any value of its type (quick.h) */
+    st_column_builder *builder; /* NULL: this one does not */
+    st_type type;
+    unsigned flags; /* that a field for it may have */
+} wk_quick;
+
 struct wk_rows {
     const wk_input *input;
     const wk_columns *columns;
@@ -23,7 +29,8 @@ struct wk_rows {
     uint64_t row_bytes;          /* what each row takes whatever it holds */
     uint64_t default_bytes;      /* of defaults in the record at hand */
     st_column_builder *names[3]; /* load-local names of rows and ends, as texts; NULL: none */
-    struct wk_quick *quick;      /* NULL: there are none that are taken quickly */
+    wk_quick *quick;             /* per column */
+    size_t null_length;          /* of the dialect's word for null */
     pf_buffer absent;            /* of partial columns: per row, bits of the columns that no value came for */
 };
 
