@@ -79,14 +79,17 @@ st_parse st_parse_bool(const char *text, size_t length, bool *ret_value)
 
 size_t st_format_u64(uint64_t value, char *ret_text)
 {
-    char reversed[20];
-    size_t length = 0;
-    do {
-        reversed[length++] = (char)('0' + value % 10);
-        value /= 10;
-    } while (value > 0);
-    for (size_t i = 0; i < length; i++)
-        ret_text[i] = reversed[length - 1 - i];
+    size_t length = 1;
+    for (uint64_t power = 10; length < 20 && value >= power; power *= 10)
+        length++;
+    char *to = ret_text + length;
+    for (; to - ret_text >= 2; value /= 100) { /* one long division for two digits */
+        unsigned pair = (unsigned)(value % 100);
+        *--to = (char)('0' + pair % 10);
+        *--to = (char)('0' + pair / 10);
+    }
+    if (to > ret_text)
+        *ret_text = (char)('0' + value);
     return length;
 }
 

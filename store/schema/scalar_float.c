@@ -16,6 +16,10 @@
 #include <string.h>
 
 #define TEXT_ON_STACK 128
+#define POWERS        23 /* of ten that are doubles */
+
+static const double powers[POWERS] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
+                                      1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
 
 /* What the grammar found: value = digits * 10^power, unless too long to say. */
 typedef struct decimal {
@@ -100,8 +104,6 @@ static bool convert(const char *text, size_t length, bool narrow, double *ret_va
 
 st_parse st_parse_f64(const char *text, size_t length, double *ret_value)
 {
-    static const double powers[] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
-                                    1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
     decimal number;
     if (!read_decimal(text, length, &number))
         return read_word(text, length, ret_value) ? ST_PARSE_OK : ST_PARSE_BAD;
@@ -120,7 +122,7 @@ st_parse st_parse_f64(const char *text, size_t length, double *ret_value)
 
 st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
 {
-    static const float powers[] = {1e0F, 1e1F, 1e2F, 1e3F, 1e4F, 1e5F, 1e6F, 1e7F, 1e8F, 1e9F, 1e10F};
+    static const float narrow_powers[] = {1e0F, 1e1F, 1e2F, 1e3F, 1e4F, 1e5F, 1e6F, 1e7F, 1e8F, 1e9F, 1e10F};
     decimal number;
     double value = 0;
     if (!read_decimal(text, length, &number)) {
@@ -131,7 +133,7 @@ st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
     }
     if (number.exact && number.digits <= UINT64_C(1) << 24 && number.power >= -10 && number.power <= 10) {
         float narrow = (float)number.digits;
-        narrow = number.power < 0 ? narrow / powers[-number.power] : narrow * powers[number.power];
+        narrow = number.power < 0 ? narrow / narrow_powers[-number.power] : narrow * narrow_powers[number.power];
         *ret_value = number.minus ? -narrow : narrow;
         return ST_PARSE_OK;
     }
@@ -199,6 +201,26 @@ static size_t format_special(double value, char *ret_text)
     return length;
 }
 
+/* The same as take_digits at DBL_DIG, of a value that so many digits say exactly, as most do that were text once; else
+ * 0. Whatever the multiplication rounds, the division is how they would be read, and no two such decimals are one
+ * double. */
+static size_t take_few_digits(double value, char ret_digits[20], int *ret_exponent)
+{
+    int power = POWERS - 1;
+    while (power >= 0 && value * powers[power] >= powers[DBL_DIG])
+        power--;
+    if (power < 0)
+        return 0;
+    uint64_t digits = (uint64_t)(value * powers[power] + 0.5);
+    if ((double)digits / powers[power] != value)
+        return 0;
+    size_t count = st_format_u64(digits, ret_digits);
+    *ret_exponent = (int)count - 1 - power;
+    while (count > 1 && ret_digits[count - 1] == '0')
+        count--;
+    return count;
+}
+
 static size_t format_float(double value, int least, int most, bool narrow, char *ret_text)
 {
     char digits[20];
@@ -208,6 +230,9 @@ static size_t format_float(double value, int least, int most, bool narrow, char 
         return format_special(value, ret_text);
     if (value < 0)
         ret_text[at++] = '-';
+    count = narrow ? 0 : take_few_digits(fabs(value), digits, &exponent);
+    if (count > 0)
+        return lay_out(digits, count, exponent, ret_text + at) + at;
     for (int precision = least; precision <= most; precision++) {
         float narrow_again = 0;
         double again = 0;

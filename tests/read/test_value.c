@@ -2,6 +2,7 @@
  * Values as text and JSON, both ways: exact at the edges of every type, strict about everything around, free of locale.
  */
 #include "store/read/snapshot.h"
+#include "store/schema/scalar.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
@@ -316,6 +317,32 @@ static void every_float_reads_back_from_its_text(void **state)
     st_column_builder_free(floats);
 }
 
+static void a_float_of_few_digits_is_written_with_those(void **state)
+{
+    (void)state;
+    uint64_t seed = 88172645463325252u, bound = 1;
+    for (int i = 0; i < 30000; i++) {
+        char digits[32], text[64], got[64];
+        double value = 0, again = 0;
+        size_t count = 0;
+        bound = i % 15 ? bound * 10 : 10;
+        (void)snprintf(digits, sizeof digits, "%llu",
+                       (unsigned long long)(i % 7 ? next_random(&seed) % bound | 1 : bound - 1));
+        int length = snprintf(text, sizeof text, "%se%d", digits, (int)(next_random(&seed) % 60) - 40);
+        assert_int_equal(st_parse_f64(text, (size_t)length, &value), ST_PARSE_OK);
+        text[st_format_f64(value, text)] = '\0';
+        assert_int_equal(st_parse_f64(text, strlen(text), &again), ST_PARSE_OK);
+        assert_memory_equal(&again, &value, sizeof value);
+        for (const char *at = text + strspn(text, "0."); *at && *at != 'e'; at++)
+            if (*at != '.')
+                got[count++] = *at;
+        while (count > 0 && got[count - 1] == '0')
+            count--;
+        got[count] = '\0';
+        assert_string_equal(got, digits);
+    }
+}
+
 static void dates_run_through_the_calendar(void **state)
 {
     (void)state;
@@ -406,6 +433,7 @@ int main(void)
         cmocka_unit_test(a_long_value_is_shown_in_part),
         cmocka_unit_test(long_base64_and_long_decimals_are_read_whole),
         cmocka_unit_test(every_float_reads_back_from_its_text),
+        cmocka_unit_test(a_float_of_few_digits_is_written_with_those),
         cmocka_unit_test(dates_run_through_the_calendar),
         cmocka_unit_test(nothing_follows_the_locale),
         cmocka_unit_test(a_key_of_several_members_is_a_json_list),
