@@ -11,12 +11,19 @@
 static inline uint64_t st_search_hash(const uint8_t *base, size_t stride, uint64_t low, uint64_t high, uint64_t from,
                                       uint64_t to, uint64_t hash)
 {
-    enum { STEP = 8 };
+    enum { STEP = 8, MANY = 4096 };
     uint64_t guess = low;
 
 #define HASH_AT_(i) st_get_u64(base + (i)*stride)
-    if (hash > from && hash < to && high > low)
-        guess += (uint64_t)((double)(hash - from) / (double)(to - from) * (double)(high - low - 1));
+    if (hash > from && hash < to && high > low) {
+        double last = (double)(high - low - 1), density = last / (double)(to - from),
+               place = (double)(hash - from) * density;
+        for (unsigned again = high - low > MANY ? 2 : 0; again > 0; again--) { /* each leaves the root of the error */
+            place += (double)(int64_t)(hash - HASH_AT_(low + (uint64_t)place)) * density;
+            place = place < 0 ? 0 : place > last ? last : place;
+        }
+        guess += (uint64_t)place;
+    }
     if (guess < high && HASH_AT_(guess) < hash) {
         low = guess + 1;
         for (uint64_t step = STEP; step < high - low; step *= 2) {
