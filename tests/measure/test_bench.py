@@ -39,10 +39,10 @@ class Whole(unittest.TestCase):
         self.assertEqual(said["failures"], [])
         self.assertEqual(set(said["left out"]) - {"sqlite"}, {"lmdb", "rocksdb", "duckdb", "kuzu", "ladybug", "lancedb", "postgresql"})
         parts = {row["part"] for row in said["rows"]}
-        self.assertEqual(parts, {"limits", "load", "commits", "history", "reads", "optimize", "gates", "command"})
+        self.assertEqual(parts, {"limits", "load", "inputs", "commits", "history", "reads", "optimize", "gates", "command"})
         self.assertEqual(set(said["seconds of each part"]), parts)
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
-        self.assertIn("| load of 1k + 5k, 2 workers | kuzu | ≤ 0.3 | not measured |", table)
+        self.assertIn("| load and index of 1k + 5k, 2 workers | kuzu | ≤ 0.3 | not measured |", table)
         if "sqlite" not in said["left out"]:
             answers = {row["value"] for row in said["rows"] if row["measure"] == "answer of 2-hop"}
             self.assertEqual(len(answers), 1)  # sluice and SQLite found the same

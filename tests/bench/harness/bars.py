@@ -21,12 +21,12 @@ class Bar:
         return "%s %g%s" % ("≥" if self.least else "≤", self.limit, self.unit)
 
 
-def of_load(case, beside_kuzu, beside_bare):
+def of_load(case, *peers):
     def load(subject, measure="wall"):
         return ("load", case, subject, measure)
     work = "load of %s, 2 workers" % case
-    yield Bar(work, "kuzu", load("sluice"), load("kuzu"), beside_kuzu)
-    yield Bar(work, "bare loader, 2 processes", load("sluice"), load("bare loader"), beside_bare)
+    for peer, said, limit in peers:
+        yield Bar("load and index of %s, 2 workers" % case, said, load("sluice", "with index"), load(peer), limit)
     yield Bar(work + ", --memory 256M", "without it", load("sluice --memory 256M"), load("sluice"), 2)
     yield Bar("peak memory of the load of %s, --memory 256M" % case, "", load("sluice --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
     yield Bar("bytes on disk after %s" % case, "kuzu", load("sluice", "disk"), load("kuzu", "disk"), 1)
@@ -48,11 +48,10 @@ def of_pool(writers):
 def all_bars(sizes, depth, commits, fragments):
     """`sizes`: names of the graphs that are loaded, the first of 5M edges in a whole run."""
     small = sizes[0]
-    bars = list(of_load(small, 0.30, 1.5))
-    bars.insert(1, Bar("load of %s, 2 workers" % small, "duckdb, primary key, ends unchecked", ("load", small, "sluice", "wall"),
-                       ("load", small, "duckdb", "wall"), 1))
+    kuzu, bare = ("kuzu", "kuzu", 0.30), ("bare loader", "bare loader, 2 processes")
+    bars = list(of_load(small, kuzu, ("duckdb", "duckdb, primary key, ends unchecked", 1), (*bare, 1.5)))
     for large in sizes[1:]:
-        bars += of_load(large, 0.30, 1.4)
+        bars += of_load(large, kuzu, (*bare, 1.4))
         bars.append(Bar("peak memory of the load of %s" % large, "", ("load", large, "sluice", "anonymous memory"), None, 1228.8, unit=" MiB"))
     one = ("commits", "1 writer", "sluice", "commits")
     bars += [Bar("one writer, small synced commits, library", "bare flush loop", ("commits", "1 writer", "sluice", "commits beside flushes"),

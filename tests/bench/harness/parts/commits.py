@@ -1,6 +1,10 @@
 """Small durable commits: a program's own handle, and 1, 4 and 16 writers at once."""
 
+import os
 import re
+import sys
+
+from harness.bench import SOURCES
 
 GROUP = re.compile(r"(\w+) +(\d+) writers +([\d.]+) commits/s +least (\d+) most (\d+) +p50 ([\d.]+) ms +p99 ([\d.]+) ms +([\d.]+)")
 KINDS = "by kind"
@@ -14,6 +18,7 @@ def run(bench):
         if writers == 1:
             subjects["sluice"] = lambda number: library(bench, number)
         subjects["sluice pool"] = lambda number, case=case, writers=writers: pool(bench, case, writers, number)
+        subjects["sluice serve"] = lambda number, case=case, writers=writers: hosted(bench, case, writers, number)
         for peer in bench.of("commits"):
             # Those that are called from Python write by one connection; of many they answer with errors, or one after the other.
             if writers == 1 or peer.name in ("sqlite", "lmdb", "rocksdb", "postgresql"):
@@ -35,6 +40,13 @@ def of_peer(bench, case, writers, peer, number):
     bench.remove("commits")
     ran = bench.run(*peer.words, "commits", bench.path("commits"), writers, bench.sizes.seconds, env=peer.env)
     bench.results.add_printed("commits", case, peer.name, number, ran)
+
+
+def hosted(bench, case, writers, number):
+    bench.remove("commits")
+    os.mkdir(bench.path("commits"))
+    ran = bench.run(sys.executable, os.path.join(SOURCES, "bench_hosted.py"), bench.program, bench.path("commits"), bench.sizes.seconds, writers)
+    bench.results.add_printed("commits", case, "sluice serve", number, ran)
 
 
 def library(bench, number):

@@ -2,7 +2,7 @@
 
 from harness import measure
 
-SLOW = ("sqlite", "ladybug", "lancedb", "kuzu")  # ten times as long as the others, and more
+SLOW = ("sqlite", "ladybug", "lancedb")  # they take long, and no bar is about them
 
 
 def run(bench):
@@ -19,6 +19,7 @@ def run(bench):
                 if index:
                     indexed = bench.run(bench.program, "index", bench.path(database), "--workers", "2")
                     bench.results.add("load", case, name, "then index", "s", number, indexed.wall)
+                    bench.results.add("load", case, name, "with index", "s", number, ran.wall + indexed.wall)
             return once
 
         def bare(number):
@@ -42,5 +43,5 @@ def run(bench):
         # Of the large graph only those that a bar is about: the others take minutes each.
         subjects.update((peer.name, of(peer)) for peer in bench.of("load") if not large or peer.name in ("duckdb", "kuzu"))
         subjects["bare loader"] = bare
-        bench.in_turns("load", case, subjects, slow=[peer.name for peer in bench.of("load")] if large else SLOW)
+        bench.in_turns("load", case, subjects, slow=SLOW)
         bench.remove("bare", "compressed", "bounded")
