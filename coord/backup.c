@@ -3,16 +3,19 @@
  *
  *   1 the folder is looked at and its locks are taken, by tries: nobody writes into it, no second backup
  *   2 the graph's cut: under the refs lock shared, all branches are pinned in all of their generations, then all
- * publish locks are held for as long as it takes to read where each log ends. From here on nothing that the cut leads
- * to changes or goes, and writers, optimize and gc go on 3 a first backup: backup.new says that this is one in the
- * making, the layout is made. Another one: where its logs end and its names go into backup.before, and from then on
- * rule for all readers 4 files are copied, then logs, then names; all synced 5 what is new in the copy is looked at,
- * every byte 6 a first backup: FORMAT. Another one: backup.before goes. That is the moment in which the folder changes
- * from the one whole state to the other 7 what nothing names any more is collected
+ *     publish locks are held for as long as it takes to read where each log ends. From here on nothing that the cut
+ *     leads to changes or goes, and writers, optimize and gc go on
+ *   3 a first backup: backup.new says that this is one in the making, the layout is made. Another one: where its logs
+ *     end and its names go into backup.before, and from then on rule for all readers
+ *   4 files are copied, then logs, then names; all synced
+ *   5 what is new in the copy is looked at, every byte
+ *   6 a first backup: FORMAT. Another one: backup.before goes. That is the moment in which the folder changes from the
+ *     one whole state to the other
+ *   7 what nothing names any more is collected
  *
  * Killed before 6, a first backup is no graph yet and is taken up by the same command; another one shows the state
  * before to readers, and is put back to it by whoever writes there first, or by the same command. An error puts it back
- * at once.
+ * at once, but only while backup.before stands: nothing else hides the steps of that, should it be cut short too.
  */
 #include "coord/backup_job.h"
 #include "coord/recover.h"
@@ -192,12 +195,14 @@ static sluice_status look_at_folder(co_backup_job *job, sluice_error *err)
 static sluice_status begin_first(co_backup_job *job, sluice_error *err)
 {
     st_cut nothing = {.graph = *st_graph_id(job->source)};
-    pf_stat stat;
-    if (pf_stat_path(job->to, ST_BACKUP_NEW, &stat, NULL) != SLUICE_OK)
+    bool there = false;
+    PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
+    if (!there)
         PF_TRY(st_cut_write(job->to, ST_BACKUP_NEW, &nothing, err));
     PF_TRY(st_backup_make_locks(job->to, err));
     PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
-    if (pf_stat_path(job->to, "FORMAT", &stat, NULL) == SLUICE_OK)
+    PF_TRY(pf_is_there(job->to, "FORMAT", &there, err));
+    if (there)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this folder has just ended");
     return st_backup_make_layout(st_graph_volume(job->source), job->to, err);
 }
@@ -232,9 +237,10 @@ static sluice_status check_continues(co_backup_job *job, sluice_error *err)
 
 static sluice_status begin_again(co_backup_job *job, sluice_error *err)
 {
-    pf_stat stat;
+    bool there = false;
     PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
-    if (pf_stat_path(job->to, ST_BACKUP_BEFORE, &stat, NULL) == SLUICE_OK)
+    PF_TRY(pf_is_there(job->to, ST_BACKUP_BEFORE, &there, err));
+    if (there)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this folder was cut short a moment ago");
     sluice_error local = {0};
     sluice_status status = lk_claim_take(job->to, LK_CLAIM_RETENTION, PF_AT_ONCE, &job->claim, &local);
@@ -249,7 +255,8 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
     PF_TRY(hold_branches(job, LK_BYTE_ADMISSION, err));
     PF_TRY(hold_branches(job, LK_BYTE_PUBLISH, err));
     PF_TRY(check_continues(job, err));
-    if (pf_stat_path(job->to, ST_BACKUP_NEW, &stat, NULL) == SLUICE_OK)
+    PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
+    if (there)
         PF_TRY(st_cut_remove(job->to, ST_BACKUP_NEW, err)); /* of a first one that died behind its end */
     PF_TRY(st_cut_write(job->to, ST_BACKUP_BEFORE, &job->before, err));
     job->begun = true; /* only now: what was not touched is not put back, on a full disk least of all */
@@ -305,8 +312,10 @@ sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_pr
         .source = graph, .to = destination, .progress = progress, .context = context, .report = ret_report};
     *ret_report = (co_backup_report){0};
     sluice_status status = run(&job, err);
-    if (status != SLUICE_OK && job.begun) /* what this cannot do now, the next writer does */
-        (void)st_cut_put_back(job.to, &job.before, NULL);
+    bool guarded = false;
+    if (status != SLUICE_OK && job.begun && pf_is_there(job.to, ST_BACKUP_BEFORE, &guarded, NULL) == SLUICE_OK &&
+        guarded)
+        (void)st_cut_put_back(job.to, &job.before, NULL); /* what this cannot do now, the next writer does */
     for (uint32_t i = job.held_count; i-- > 0;)
         lk_lockfile_close(job.held[i]);
     free(job.held);

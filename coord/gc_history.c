@@ -86,11 +86,12 @@ static sluice_status on_lineage(void *context, const char *name, pf_kind kind, s
 static sluice_status remove_temporaries(gc_job *gc, uint64_t incarnation, sluice_error *err)
 {
     char branch[64], folder[96];
-    pf_stat stat;
+    bool there = false;
     st_branch_folder(incarnation, branch);
     (void)snprintf(folder, sizeof folder, "%s/lineage", branch);
     lineage_walk walk = {gc, folder};
-    if (pf_stat_path(gc->volume, folder, &stat, NULL) != SLUICE_OK)
+    PF_TRY(pf_is_there(gc->volume, folder, &there, err));
+    if (!there)
         return SLUICE_OK; /* none was made yet */
     return pf_list(gc->volume, folder, on_lineage, &walk, err);
 }

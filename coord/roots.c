@@ -81,12 +81,13 @@ static sluice_status on_scope(void *context, const co_scope *scope, sluice_error
     return scope->visible ? add(context, scope->incarnation, err) : SLUICE_OK;
 }
 
-static bool has_folder(st_graph *graph, uint64_t incarnation)
+static sluice_status add_if_there(st_graph *graph, co_roots *roots, uint64_t incarnation, sluice_error *err)
 {
     char folder[64];
-    pf_stat stat;
+    bool there = false;
     st_branch_folder(incarnation, folder);
-    return pf_stat_path(st_graph_volume(graph), folder, &stat, NULL) == SLUICE_OK;
+    PF_TRY(pf_is_there(st_graph_volume(graph), folder, &there, err));
+    return there ? add(roots, incarnation, err) : SLUICE_OK;
 }
 
 typedef struct pin_walk {
@@ -133,9 +134,8 @@ static sluice_status add_merged(st_graph *graph, st_log *log, co_roots *roots, s
         goto done;
     PF_GOTO(status, done, st_history_of(graph, view, &history, err));
     PF_GOTO(status, done, st_history_reduce(graph, &history, &reaches, &count, err));
-    for (uint32_t i = 0; i < count; i++)
-        if (has_folder(graph, reaches[i].incarnation)) /* else it went before this branch began to need it */
-            PF_GOTO(status, done, add(roots, reaches[i].incarnation, err));
+    for (uint32_t i = 0; i < count; i++) /* one that is gone went before this branch began to need it */
+        PF_GOTO(status, done, add_if_there(graph, roots, reaches[i].incarnation, err));
 done:
     free(reaches);
     st_history_free(&history);
@@ -158,7 +158,8 @@ static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error 
             status = st_log_fork(log, &fork, &local);
         if (status == SLUICE_OK)
             status = add_merged(graph, log, roots, &local);
-        if (status != SLUICE_OK && !co_roots_may_be_half_made(roots, i)) {
+        bool unknown = status == SLUICE_IO || status == SLUICE_RESOURCE_LIMIT; /* it may be whole for all that */
+        if (unknown || (status != SLUICE_OK && !co_roots_may_be_half_made(roots, i))) {
             if (err)
                 *err = local;
             return status;

@@ -232,6 +232,19 @@ sluice_status pf_remove_if_there(pf_volume *volume, const char *path, sluice_err
     return status;
 }
 
+sluice_status pf_is_there(pf_volume *volume, const char *path, bool *ret_there, sluice_error *err)
+{
+    sluice_error local = {0};
+    pf_stat stat;
+    sluice_status status = pf_stat_path(volume, path, &stat, &local);
+    *ret_there = status == SLUICE_OK;
+    if (status == SLUICE_OK || status == SLUICE_NOT_FOUND)
+        return SLUICE_OK;
+    if (err)
+        *err = local;
+    return status;
+}
+
 sluice_status pf_remove_folder(pf_volume *volume, const char *path, sluice_error *err)
 {
     PF_TRY(check_path(path, err));

@@ -101,6 +101,8 @@ sluice_status pf_sync_dir(pf_volume *volume, const char *path, sluice_error *err
 typedef sluice_status pf_list_fn(void *context, const char *name, pf_kind kind, sluice_error *err);
 sluice_status pf_list(pf_volume *volume, const char *path, pf_list_fn *each, void *context, sluice_error *err);
 sluice_status pf_stat_path(pf_volume *volume, const char *path, pf_stat *ret_stat, sluice_error *err);
+/* For whoever acts on an absence: a look that failed is an error, never "no". */
+sluice_status pf_is_there(pf_volume *volume, const char *path, bool *ret_there, sluice_error *err);
 
 /* ---- one file ---- */
 

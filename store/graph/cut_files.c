@@ -141,8 +141,9 @@ static sluice_status remove_entry(void *context, const char *name, pf_kind kind,
 static sluice_status remove_tree(pf_volume *volume, const char *folder, unsigned depth, sluice_error *err)
 {
     removal walk = {volume, folder, depth};
-    pf_stat stat;
-    if (pf_stat_path(volume, folder, &stat, NULL) != SLUICE_OK)
+    bool there = false;
+    PF_TRY(pf_is_there(volume, folder, &there, err));
+    if (!there)
         return SLUICE_OK;
     PF_TRY(pf_list(volume, folder, remove_entry, &walk, err));
     return pf_remove_folder(volume, folder, err);

@@ -210,13 +210,14 @@ sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mo
 {
     st_graph_info info = {.id = pf_id_new(), .created_us = pf_wall_us(), .mode = mode};
     lk_lockfile *lock = NULL;
-    pf_stat stat;
+    bool there = false;
     sluice_status status;
 
     PF_TRY(check_place(volume, err));
     PF_TRY(begin(volume, err));
     PF_GOTO(status, done, take_init_lock(volume, &lock, err));
-    if (pf_stat_path(volume, ST_FORMAT_FILE, &stat, NULL) == SLUICE_OK) { /* another init was faster */
+    PF_GOTO(status, done, pf_is_there(volume, ST_FORMAT_FILE, &there, err));
+    if (there) { /* another init was faster */
         (void)pf_remove(volume, ST_FORMAT_NEW, NULL);
         status = exists_already(err);
         goto done;

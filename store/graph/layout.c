@@ -145,9 +145,10 @@ static sluice_status empty_folder(pf_volume *volume, const char *folder, sluice_
 {
     litter found = {.count = 0};
     char path[NAME_MAX_BYTES + 64];
-    pf_stat stat;
+    bool there = false;
 
-    if (pf_stat_path(volume, folder, &stat, NULL) != SLUICE_OK)
+    PF_TRY(pf_is_there(volume, folder, &there, err));
+    if (!there)
         return SLUICE_OK;
     PF_TRY(pf_list(volume, folder, note_file, &found, err));
     for (size_t i = 0; i < found.count; i++) {

@@ -56,8 +56,9 @@ done:
 
 static sluice_status look_for_backup(st_graph *graph, sluice_error *err)
 {
-    pf_stat stat;
-    if (pf_stat_path(graph->volume, ST_BACKUP_BEFORE, &stat, NULL) != SLUICE_OK)
+    bool there = false;
+    PF_TRY(pf_is_there(graph->volume, ST_BACKUP_BEFORE, &there, err));
+    if (!there)
         return SLUICE_OK;
     if (graph->access == PF_WRITE)
         return put_back(graph, err);

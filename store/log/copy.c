@@ -148,11 +148,15 @@ static sluice_status copy_segment(const st_segment *segment, pf_volume *to, cons
     pf_stat stat;
     uint64_t from = 0;
     sluice_status status;
-    bool there;
+    bool there = false;
 
     st_segment_path(folder, segment->number, path);
-    there = have && segment->number <= have->segment && pf_stat_path(to, path, &stat, NULL) == SLUICE_OK &&
-            stat.size == segment->size;
+    if (have && segment->number <= have->segment)
+        PF_TRY(pf_is_there(to, path, &there, err));
+    if (there) {
+        PF_TRY(pf_stat_path(to, path, &stat, err));
+        there = stat.size == segment->size;
+    }
     if (there && segment->number < have->segment) {
         copied->reused_files++;
         copied->reused_bytes += segment->end;

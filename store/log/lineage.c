@@ -315,12 +315,9 @@ sluice_status st_log_segments(st_log *log, st_log_segment **ret_segments, size_t
     }
     for (size_t i = 0; i < count; i++) {
         char path[128];
-        pf_stat stat;
         lineage_path(log->folder, stops[i].at.number, path);
-        list[i] = (st_log_segment){.number = stops[i].at.number,
-                                   .first = stops[i].at.first,
-                                   .last = stops[i].last,
-                                   .collected = pf_stat_path(log->volume, path, &stat, NULL) == SLUICE_OK};
+        list[i] = (st_log_segment){.number = stops[i].at.number, .first = stops[i].at.first, .last = stops[i].last};
+        PF_GOTO(status, done, pf_is_there(log->volume, path, &list[i].collected, err));
     }
     list[count] = (st_log_segment){.number = log->active.number,
                                    .first = st_segment_first(&log->active),

@@ -288,16 +288,12 @@ static void another_backup_that_dies_at_any_call_leaves_the_state_before_or_afte
     pf_sim_world_remove();
 }
 
-/* A writer that opens a folder with half a backup puts it back first: killed at any call of that. */
-static void putting_back_may_die_at_any_call(void **state)
+/* The copy behind another backup that died late: much is there, and backup.before rules. */
+static pf_sim_disk *died_late(st_graph *source, pf_sim_disk *copy)
 {
-    (void)state;
     sluice_error err = {0};
     co_backup_report report;
-    pf_sim_disk *disk, *copy, *half = NULL;
-    st_graph *source = prepare(&disk, &copy);
-    write_later(source);
-    /* One that died late: much is there, and backup.before rules. */
+    pf_sim_disk *half = NULL;
     for (uint64_t k = 40;; k += 16) {
         pf_sim_disk *struck = NULL;
         ASSERT_OK(pf_sim_disk_clone(copy, 1, &struck, &err));
@@ -310,6 +306,51 @@ static void putting_back_may_die_at_any_call(void **state)
         half = struck;
     }
     assert_non_null(half);
+    return half;
+}
+
+static void a_look_that_fails_lets_no_writer_into_half_a_backup(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    pf_sim_disk *disk, *copy;
+    st_graph *source = prepare(&disk, &copy);
+    write_later(source);
+    pf_sim_disk *half = died_late(source, copy);
+    sluice_status status = SLUICE_OK;
+    for (uint64_t k = 1; k < 100; k++) {
+        pf_sim_disk *struck = NULL;
+        pf_volume *volume = NULL;
+        st_graph *graph = NULL;
+        pf_stat stat;
+        ASSERT_OK(pf_sim_disk_clone(half, k, &struck, &err));
+        ASSERT_OK(pf_sim_actor(struck, "graph", &volume, &err));
+        pf_sim_fail_look_at(volume, k, 5 /* EIO */, 1);
+        status = st_graph_open_on(volume, PF_WRITE, &graph, NULL);
+        if (status == SLUICE_OK) {
+            pf_sim_fail_look_at(volume, 0, 0, 0);
+            assert_int_equal(pf_stat_path(volume, "backup.before", &stat, NULL), SLUICE_NOT_FOUND);
+        }
+        st_graph_close(graph);
+        pf_sim_disk_free(struck);
+    }
+    assert_int_equal(status, SLUICE_OK); /* behind its last look */
+    st_graph_close(source);
+    pf_sim_disk_free(half);
+    pf_sim_disk_free(copy);
+    pf_sim_disk_free(disk);
+    pf_sim_world_remove();
+}
+
+/* A writer that opens a folder with half a backup puts it back first: killed at any call of that. */
+static void putting_back_may_die_at_any_call(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    pf_sim_disk *disk, *copy;
+    st_graph *source = prepare(&disk, &copy);
+    write_later(source);
+    pf_sim_disk *half = died_late(source, copy);
     for (size_t d = 0; d < DEATHS; d++) {
         for (uint64_t k = 1 + d;; k += getenv("SLUICE_LONG") ? 1 : 4) {
             pf_sim_disk *struck = NULL;
@@ -335,34 +376,38 @@ static void putting_back_may_die_at_any_call(void **state)
     pf_sim_world_remove();
 }
 
+/* Another backup whose calls fail from the k-th on: all of them for want of space, or that one by EIO. */
+static sluice_status fails_at(st_graph *source, pf_sim_disk *copy, uint64_t k, bool full)
+{
+    sluice_error err = {0};
+    co_backup_report report;
+    pf_sim_disk *struck = NULL;
+    pf_volume *volume = NULL;
+    ASSERT_OK(pf_sim_disk_clone(copy, k, &struck, &err));
+    ASSERT_OK(pf_sim_actor(struck, "graph", &volume, &err));
+    pf_sim_fail_at(volume, k, full ? 28 /* ENOSPC */ : 5 /* EIO */, full ? 0 : 1);
+    sluice_status status = co_backup_on(source, volume, NULL, NULL, &report, &err);
+    seen found = see_whole(struck, PF_READ);
+    assert_true(same(found, later) || (status != SLUICE_OK && same(found, early)));
+    if (status != SLUICE_OK && full)
+        assert_int_equal(status, SLUICE_NO_SPACE);
+    wanted = later;
+    again_is_whole(source, struck);
+    pf_sim_disk_free(struck);
+    return status;
+}
+
 static void a_full_disk_and_failing_calls_leave_the_state_before(void **state)
 {
     (void)state;
     pf_sim_disk *disk, *copy;
     st_graph *source = prepare(&disk, &copy);
+    uint64_t stride = getenv("SLUICE_LONG") ? 1 : 13, end = 1;
     write_later(source);
-    for (int full = 0; full < 2; full++) {
-        for (uint64_t k = 1;; k += getenv("SLUICE_LONG") ? 2 : 13) {
-            sluice_error err = {0};
-            co_backup_report report;
-            pf_sim_disk *struck = NULL;
-            pf_volume *volume = NULL;
-            ASSERT_OK(pf_sim_disk_clone(copy, k, &struck, &err));
-            ASSERT_OK(pf_sim_actor(struck, "graph", &volume, &err));
-            pf_sim_fail_at(volume, k, full ? 28 /* ENOSPC */ : 5 /* EIO */, full ? 0 : 1);
-            sluice_status status = co_backup_on(source, volume, NULL, NULL, &report, &err);
-            seen found = see_whole(struck, PF_READ);
-            assert_true(same(found, status == SLUICE_OK ? later : early) ||
-                        (status != SLUICE_OK && same(found, later)));
-            if (status != SLUICE_OK && full)
-                assert_int_equal(status, SLUICE_NO_SPACE);
-            wanted = later;
-            again_is_whole(source, struck);
-            pf_sim_disk_free(struck);
-            if (status == SLUICE_OK)
-                break;
-        }
-    }
+    for (; fails_at(source, copy, end, true) != SLUICE_OK; end += stride)
+        (void)fails_at(source, copy, end, false);
+    for (uint64_t k = end - stride - 2; k < end; k++) /* each of those by which it becomes the other state */
+        (void)fails_at(source, copy, k, true);
     st_graph_close(source);
     pf_sim_disk_free(copy);
     pf_sim_disk_free(disk);
@@ -413,6 +458,7 @@ int main(void)
         cmocka_unit_test(a_backup_is_the_graph_with_all_of_its_branches),
         cmocka_unit_test(a_first_backup_that_dies_at_any_call_is_no_graph_or_whole),
         cmocka_unit_test(another_backup_that_dies_at_any_call_leaves_the_state_before_or_after),
+        cmocka_unit_test(a_look_that_fails_lets_no_writer_into_half_a_backup),
         cmocka_unit_test(putting_back_may_die_at_any_call),
         cmocka_unit_test(a_full_disk_and_failing_calls_leave_the_state_before),
         cmocka_unit_test(a_disk_that_fills_at_any_call_leaves_the_state_before),

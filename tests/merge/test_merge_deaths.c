@@ -4,6 +4,7 @@
  * moved on.
  */
 #include "coord/recover.h"
+#include "coord/roots.h"
 #include "coord/schema_change.h"
 #include "merge_fixture.h"
 #include <errno.h>
@@ -367,9 +368,32 @@ static void a_merge_on_a_full_disk_stands_with_its_source_gone_or_said_to_be_the
     fixture_free(&fixture);
 }
 
+static void a_look_that_fails_never_makes_a_merged_branch_unreachable(void **state)
+{
+    (void)state;
+    merge_fixture fixture = prepare();
+    sluice_status status = SLUICE_OK;
+    branch_make(fixture.graph, "t", NULL);
+    expect_merge(fixture.graph, "s", "t", CO_MERGE_MERGED);
+    branch_remove(fixture.graph, "s");
+    for (uint64_t k = 1; k < 400; k++) {
+        co_roots roots = {0};
+        st_graph *graph = fixture_open(fixture.disk);
+        pf_sim_fail_look_at(st_graph_volume(graph), k, EIO, 1);
+        status = co_roots_find(graph, &roots, NULL);
+        if (status == SLUICE_OK)
+            assert_int_equal(roots.count, 3);
+        co_roots_free(&roots);
+        st_graph_close(graph);
+    }
+    assert_int_equal(status, SLUICE_OK); /* behind its last look */
+    fixture_free(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_look_that_fails_never_makes_a_merged_branch_unreachable),
         cmocka_unit_test(a_merge_leaves_all_of_it_or_nothing),
         cmocka_unit_test(a_merge_of_schemas_leaves_schema_and_rows_or_neither),
         cmocka_unit_test(a_merge_that_deletes_its_source_leaves_both_or_neither),

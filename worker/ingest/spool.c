@@ -148,16 +148,7 @@ sluice_status wk_spool_get_range(const wk_spool *spool, const char *name, uint64
 sluice_status wk_spool_has(const wk_spool *spool, const char *name, bool *ret_found, sluice_error *err)
 {
     char path[WK_SPOOL_PATH];
-    pf_stat stat;
-    sluice_error error;
-    sluice_status status;
 
     wk_spool_path(spool, name, path);
-    status = pf_stat_path(spool->volume, path, &stat, &error);
-    *ret_found = status == SLUICE_OK;
-    if (status == SLUICE_OK || status == SLUICE_NOT_FOUND)
-        return SLUICE_OK;
-    if (err)
-        *err = error;
-    return status;
+    return pf_is_there(spool->volume, path, ret_found, err);
 }
