@@ -4,6 +4,7 @@
  */
 #include "coord/infer_job.h"
 #include "store/fragment/key.h"
+#include "store/fragment/search.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -120,19 +121,14 @@ sluice_status infer_keys_has(infer_keys *keys, const st_column *const *columns, 
 {
     infer_key key = {0};
     bool fits;
-    uint64_t low = 0, high = keys->count;
 
     PF_TRY(digest(keys, columns, count, row, &key.digest, ret_asked, &fits, err));
     *ret_has = false;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        int order = compare_digests(&keys->items[middle].digest, &key.digest);
-        if (order == 0)
-            *ret_has = true;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    if (!*ret_asked || keys->count == 0)
+        return SLUICE_OK;
+    uint64_t at = st_search_hash((const uint8_t *)&keys->items->digest.high, sizeof *keys->items, 0, keys->count, 0,
+                                 UINT64_MAX, key.digest.high);
+    for (; at < keys->count && keys->items[at].digest.high == key.digest.high && !*ret_has; at++)
+        *ret_has = keys->items[at].digest.low == key.digest.low;
     return SLUICE_OK;
 }

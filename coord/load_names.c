@@ -86,7 +86,8 @@ sluice_status load_names_find(load_job *job, sluice_error *err)
         load_name_set *set = &names->sets[names->set_count++];
         set->node = columns->type;
         wk_name_type_make(columns->type->table, &set->type);
-        set->names = (wk_names){.volume = job->spool.volume, .type = &set->type, .catalogue = &names->catalogue};
+        set->names = (wk_names){
+            .spool = &job->spool, .payload = &job->payload.number, .type = &set->type, .catalogue = &names->catalogue};
     }
     return SLUICE_OK;
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Ends that are looked for at a glance (worker/ingest/ends.h): none is taken for there that is not."""
+"""Ends that are looked for at a glance (worker/ingest/ends.h) or by name (names.h): none is taken for there that is not."""
 
 import json
 
@@ -48,6 +48,15 @@ class Ends(ProgramTest):
         self.init(schema("string"))
         self.dangles(len(pairs) + 2, "G", self.nodes(keys), self.edges(pairs + [("k1", "k")]))
         self.done("load", "G", "N=n.csv", self.edges(pairs))
+
+    def test_short_and_long_names_of_many_chunks_find_their_rows(self):
+        names = ["%d" % i + "x" * (i % 20) for i in range(6144)]
+        pairs = [(i, i * 7 % len(names)) for i in range(len(names))]
+        self.init({"nodes": {"N": {"properties": {"n": "int64"}}}, "edges": {"E": {"from": "N", "to": "N"}}})
+        self.write("n.csv", ":ID,n\n" + "".join("%s,%d\n" % (name, i) for i, name in enumerate(names)))
+        self.done("load", "G", "N=n.csv", self.edges((names[a], names[b]) for a, b in pairs), "--compress", env={"SLUICE_TEST_CHUNK": "20000"})
+        number = {row["_row_id"]: row["n"] for row in self.rows("N")}
+        self.assertEqual(sorted((number[edge["from"]], number[edge["to"]]) for edge in self.rows("E")), pairs)
 
 
 if __name__ == "__main__":

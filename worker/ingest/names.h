@@ -4,6 +4,9 @@
  *
  * Beside a chunk's fragment its names are staged, as a fragment of one column with a sorted run, which nothing ever
  * adds. Rows that names are given for get their ids from a block of the load's own, before the edges are read.
+ *
+ * Whoever needs them first merges the runs of a type into one directory in the attempt's folder, sorted by hash and in
+ * the order of the input. Everybody maps that, so finding a name costs the same however many there are.
  */
 #ifndef WORKER_INGEST_NAMES_H
 #define WORKER_INGEST_NAMES_H
@@ -25,12 +28,17 @@ void wk_name_type_make(uint64_t table, wk_name_type *ret_type);
 /* The names of one type: one item per item of the load's catalogue, its `add` the staged names, with the ids of the
  * rows given. */
 typedef struct wk_names {
-    pf_volume *volume;
+    const wk_spool *spool;
+    const uint32_t *payload; /* the number of the payload that has staged them */
     const wk_name_type *type;
     const wk_catalogue *catalogue;
 } wk_names;
+
+typedef struct wk_name_finder wk_name_finder;
+sluice_status wk_names_open(const wk_names *names, wk_name_finder **ret_finder, sluice_error *err);
+void wk_names_close(wk_name_finder *finder); /* NULL allowed */
 /* The ids of the rows that these texts name; 0 for no row. Of rows that share a name, the first. */
-sluice_status wk_names_find(const wk_names *names, const st_column *texts, uint64_t rows, uint64_t *ret_ids,
+sluice_status wk_names_find(wk_name_finder *finder, const st_column *texts, uint64_t rows, uint64_t *ret_ids,
                             sluice_error *err);
 
 #endif

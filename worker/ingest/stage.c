@@ -14,7 +14,8 @@ typedef struct staging {
     const wk_format_ops *format;
     void *reader;
     wk_sink *sink;
-    wk_sink *names; /* NULL: rows have none */
+    wk_sink *names;          /* NULL: rows have none */
+    wk_name_finder *ends[2]; /* NULL: none was needed */
     wk_spool_file absent;
     bool absent_open;
     uint64_t bad_room;
@@ -42,11 +43,13 @@ static sluice_status resolve_ends(staging *s, uint64_t rows, sluice_error *err)
         st_column texts;
         if (s->stage->ends[end] == NULL)
             continue;
+        if (s->ends[end] == NULL)
+            PF_TRY(wk_names_open(s->stage->ends[end], &s->ends[end], err));
         uint64_t *ids = malloc(rows * sizeof *ids);
         if (ids == NULL)
             return pf_fail_memory(err);
         wk_rows_names(s->rows, which[end], &texts);
-        sluice_status status = wk_names_find(s->stage->ends[end], &texts, rows, ids, err);
+        sluice_status status = wk_names_find(s->ends[end], &texts, rows, ids, err);
         if (status == SLUICE_OK)
             status = wk_rows_resolve(s->rows, which[end], ids, err);
         free(ids);
@@ -221,6 +224,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
     setup.type = &stage->name_type->type;
     setup.specs = &stage->name_type->spec;
     setup.count = 1;
+    setup.compress = false; /* they are read in no order, and not kept */
     (void)snprintf(setup.prefix, sizeof setup.prefix, "%s-n", attempt);
     return wk_sink_open(&setup, &s->names, err);
 }
@@ -232,6 +236,8 @@ static void free_staging(staging *s)
         wk_spool_abandon(&s->absent);
     wk_sink_close(s->sink);
     wk_sink_close(s->names);
+    wk_names_close(s->ends[0]);
+    wk_names_close(s->ends[1]);
     wk_rows_free(s->rows);
 }
 
