@@ -3,6 +3,7 @@
 
 #include "coord/recover.h"
 #include "store/state/lineage.h"
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -281,6 +282,49 @@ static void learn(scene *s, load_fixture *ready)
         s->halfway = run_and_look(s, ready, s->act->halfway, NULL);
 }
 
+/* ---- calls that fail ---- */
+
+typedef enum failure { ONE_LOOK, ALL_LOOKS, ONE_CHANGE, ALL_CHANGES, FAILURES } failure;
+
+/* The act's k-th call of a kind fails, or all from there on. What it answers is what recovery then finds. */
+static void fail_at(scene *s, const load_fixture *ready, failure how, uint32_t k)
+{
+    sluice_error err = {0};
+    load_fixture f;
+    matrix_copy(ready, 5, &f);
+    st_graph *graph = load_fixture_open(&f);
+    if (how == ONE_LOOK || how == ALL_LOOKS)
+        pf_sim_fail_look_at(st_graph_volume(graph), k, EIO, how == ONE_LOOK);
+    else
+        pf_sim_fail_at(st_graph_volume(graph), k, how == ONE_CHANGE ? EIO : ENOSPC, how == ONE_CHANGE);
+    sluice_status status = s->act->run(&f, graph, &s->operation, &err);
+    st_graph_close(graph);
+    s->moment = k;
+    s->counts->failures++;
+    if (getenv("SLUICE_EVERY_DISK_TRACE"))
+        print_message("%s: failure %d at call %u: %s, committed %d: %s\n", s->act->name, how, k,
+                      sluice_status_name(status), err.committed, err.text);
+    verdict found = recover(s, &f, NULL);
+    if (status == SLUICE_OK || (err.committed == SLUICE_TRUE && s->commits))
+        assert_true(is_done(s, found));
+    else if (err.committed == SLUICE_FALSE && s->commits)
+        assert_int_equal(commits_of(&f, &s->operation).count, 0);
+    if (s->act->blocks)
+        matrix_take_away(&f);
+    judge_thoroughly(s, &f, found);
+    pf_sim_disk_free(f.disk);
+}
+
+/* From the last call back: a sample has the one that ends the act. */
+static void fail_everywhere(scene *s, const load_fixture *ready, uint32_t calls, uint32_t changes)
+{
+    for (failure how = 0; how < FAILURES; how++) {
+        int64_t last = how == ONE_LOOK || how == ALL_LOOKS ? calls : changes;
+        for (int64_t k = last; k > 0; k -= last / s->limits->failures + 1)
+            fail_at(s, ready, how, (uint32_t)k);
+    }
+}
+
 void every_disk_of(const load_fixture *base, const matrix_writer *act, const every_disk_limits *limits,
                    every_disk_counts *ret_counts)
 {
@@ -296,7 +340,9 @@ void every_disk_of(const load_fixture *base, const matrix_writer *act, const eve
     matrix_copy(&ready, 5, &f);
     st_graph *graph = load_fixture_open(&f);
     recording_begin(&record, f.disk);
+    uint64_t calls = pf_volume_counters(st_graph_volume(graph))->calls;
     ASSERT_OK(act->run(&f, graph, &s.operation, &err));
+    calls = pf_volume_counters(st_graph_volume(graph))->calls - calls;
     recording_end(&record);
     ret_counts->calls = record.count;
     uint32_t stride = record.count / limits->moments + 1;
@@ -305,6 +351,7 @@ void every_disk_of(const load_fixture *base, const matrix_writer *act, const eve
     s.moment = record.count;
     strike_moment(&s, f.disk, &limits->bounds, &ret_counts->act);
     st_graph_close(graph);
+    fail_everywhere(&s, &ready, (uint32_t)calls, record.count);
     recording_free(&record);
     seen_free(&s.seen);
     for (unsigned i = 0; i < 2; i++) {
@@ -338,7 +385,8 @@ every_disk_limits every_disk_here(void)
                                    .least = 1,
                                    .inner_stride = 1,
                                    .alone = true,
-                                   .thorough = 16};
+                                   .thorough = 16,
+                                   .failures = UINT32_MAX};
     return (every_disk_limits){.bounds = {.disks = DISKS, .samples = 4},
                                .inner = {.disks = 2},
                                .moments = MOMENTS,
@@ -346,7 +394,8 @@ every_disk_limits every_disk_here(void)
                                .least = 4,
                                .inner_stride = 2,
                                .alone = true,
-                               .thorough = THOROUGH};
+                               .thorough = THOROUGH,
+                               .failures = MOMENTS / 4};
 }
 
 bool every_disk_wanted(const matrix_writer *act)
@@ -360,8 +409,8 @@ void every_disk_print(const char *name, const every_disk_counts *counts)
     const aftermath_counts *act = &counts->act;
     print_message("%s: %u calls; of %" PRIu64 " moments (%" PRIu64 " whole) %" PRIu64 " disks, %" PRIu64
                   " distinct; of recovery %" PRIu64 " of %" PRIu64 " moments, of the next one %" PRIu64 " of %" PRIu64
-                  "; judged %" PRIu64 ", %" PRIu64 " thoroughly\n",
+                  "; judged %" PRIu64 ", %" PRIu64 " thoroughly; %" PRIu64 " with failing calls\n",
                   name, counts->calls, act->moments, act->whole, act->tried, act->distinct,
                   counts->recovery[0].distinct, counts->recovery[0].moments, counts->recovery[1].distinct,
-                  counts->recovery[1].moments, counts->judged, counts->thoroughly);
+                  counts->recovery[1].moments, counts->judged, counts->thoroughly, counts->failures);
 }

@@ -8,6 +8,9 @@
  * or confirmed, is there. Judged thoroughly, also: the next write works; the same request again gives the first result,
  * or runs now, by one commit; collection leaves nothing; verify finds nothing.
  *
+ * Then the act lives, and each of its calls fails, those that only look too, alone and with all after it: judged
+ * thoroughly, and what it has said of its commit is true.
+ *
  * SLUICE_EVERY_DISK=name runs one act, SLUICE_EVERY_DISK_TRACE=1 says which disk is next.
  */
 #ifndef TESTS_MATRIX_EVERY_DISK_H
@@ -25,12 +28,13 @@ typedef struct every_disk_limits {
     uint32_t inner_stride;   /* each so-many-th moment of them loses power */
     bool alone;              /* nothing is unsynced when the act begins, unless it is about that */
     uint32_t thorough;       /* each so-many-th disk is judged thoroughly */
+    uint32_t failures;       /* calls of the act that fail in each way, at most */
 } every_disk_limits;
 
 typedef struct every_disk_counts {
     uint32_t calls;
     aftermath_counts act, recovery[2]; /* recovery: the first one, the second one */
-    uint64_t judged, thoroughly;
+    uint64_t judged, thoroughly, failures;
 } every_disk_counts;
 
 /* What is done in this build: a sample, or with SLUICE_LONG=1 all. */

@@ -32,6 +32,7 @@ static void every_act_of(const matrix_writer *acts, unsigned count)
         add_up(&sum.act, &counts.act);
         for (unsigned depth = 0; depth < 2; depth++)
             add_up(&sum.recovery[depth], &counts.recovery[depth]);
+        sum.failures += counts.failures;
         sum.judged += counts.judged;
         sum.thoroughly += counts.thoroughly;
     }
