@@ -31,6 +31,7 @@
 #define NAME_SIZE    48u
 #define CREATE_TRIES 64u /* a try is lost when another probe sweeps in the moment between folder and lock */
 #define CONTENT      4096u
+#define CHILDREN     3u
 #define CHILD_MS     10000 /* until the forked child holds its locks */
 #define RELEASE_MS   1000  /* until the locks of a reaped process must be free */
 #define BENEATH      (RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV)
@@ -347,11 +348,9 @@ static sluice_status lock_against_self(const probe *p)
     return status;
 }
 
-static sluice_status lock_against_child(probe *p)
+/* *ret_held: the child was seen to hold its locks. */
+static sluice_status lock_against_child(probe *p, bool *ret_held)
 {
-    if (__atomic_load_n(&without_children, __ATOMIC_RELAXED))
-        return lock_against_self(p);
-
     pf_child child = {.pid = 0, .pidfd = -1};
     bool in_child = false, ended = false;
     int ends[2] = {-1, -1}, fd = -1, wait_status;
@@ -370,6 +369,7 @@ static sluice_status lock_against_child(probe *p)
     close_if(&ends[1]); /* its death ends the wait */
     status = wait_for_child(ends[0]) ? check_excluded(p, fd)
                                      : refuse(p, "call", "another process could not take byte-range locks");
+    *ret_held = status == SLUICE_OK;
     pf_child_kill(&child);
     if (pf_child_wait(&child, pf_deadline_in_ms(CHILD_MS), &ended, &wait_status, NULL) != SLUICE_OK || !ended)
         status = status != SLUICE_OK ? status : pf_fail(p->err, SLUICE_TIMEOUT, "the probe's child does not end");
@@ -380,6 +380,20 @@ done:
     close_if(&ends[0]);
     close_if(&ends[1]);
     return status;
+}
+
+/* A child that somebody kills holds no locks either: only what happens each time is said of the file system. */
+static sluice_status check_locks(probe *p)
+{
+    if (__atomic_load_n(&without_children, __ATOMIC_RELAXED))
+        return lock_against_self(p);
+    for (unsigned child = 1;; child++) {
+        bool held = false;
+        sluice_status status = lock_against_child(p, &held);
+        if (held || status != SLUICE_UNSUPPORTED_FILESYSTEM || child == CHILDREN)
+            return status;
+        pf_error_clear(p->err);
+    }
 }
 
 static bool is_refused_as_there(int result)
@@ -472,7 +486,7 @@ static const struct {
     {"create", PF_PROBE_CREATE, PF_FP_PREFLIGHT_CREATE, false, create},
     {"write", PF_PROBE_WRITE, PF_FP_PREFLIGHT_WRITE, false, write_content},
     {"file_sync", PF_PROBE_FILE_SYNC, PF_FP_PREFLIGHT_FILE_SYNC, true, sync_file},
-    {"lock", PF_PROBE_LOCK, PF_FP_PREFLIGHT_LOCK, false, lock_against_child},
+    {"lock", PF_PROBE_LOCK, PF_FP_PREFLIGHT_LOCK, false, check_locks},
     {"exclusive", PF_PROBE_EXCLUSIVE, PF_FP_PREFLIGHT_EXCLUSIVE, true, create_exclusively},
     {"replace", PF_PROBE_REPLACE, PF_FP_PREFLIGHT_REPLACE, false, replace},
     {"dir_sync", PF_PROBE_DIR_SYNC, PF_FP_PREFLIGHT_DIR_SYNC, false, sync_folders},

@@ -311,6 +311,31 @@ static void locks_that_outlive_their_process_are_refused(void **state)
     assert_nothing_left(state);
 }
 
+static unsigned *deaths_left;
+
+static void be_killed(int folder)
+{
+    (void)folder;
+    if (*deaths_left == 0)
+        return;
+    --*deaths_left;
+    (void)raise(SIGKILL);
+}
+
+static void a_child_that_is_killed_says_nothing_of_the_file_system(void **state)
+{
+    static fault f = {PF_PROBE_LOCK_CHILD, NULL, be_killed};
+
+    deaths_left = test_shared(sizeof *deaths_left);
+    pf_preflight_spoil(act_at, &f);
+    *deaths_left = 3;
+    ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, probe(state, true));
+    assert_nothing_left(state);
+    *deaths_left = 2;
+    ASSERT_OK(probe(state, true));
+    assert_int_equal(*deaths_left, 0);
+}
+
 static void an_error_in_any_phase_leaves_nothing(void **state)
 {
     static const char *const phases[] = {"create",  "write",    "file_sync", "lock",   "exclusive",
@@ -500,6 +525,7 @@ int main(void)
         WITH(evidence_that_is_torn_foreign_or_old_denies_nothing),
         WITH(each_broken_promise_is_refused_in_its_phase),
         WITH(locks_that_outlive_their_process_are_refused),
+        WITH(a_child_that_is_killed_says_nothing_of_the_file_system),
         WITH(an_error_in_any_phase_leaves_nothing),
         WITH(a_probe_killed_in_any_phase_is_swept_by_the_next),
         WITH(residue_is_swept_even_when_evidence_spares_the_probe),
