@@ -13,13 +13,16 @@ from support.program import ProgramTest, main
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string"}}}}
 GRAPHS, WRITERS, STEPS = (20, 5, 50) if os.environ.get("SLUICE_LONG") else (2, 3, 8)
 TRIES = 50
-MORE = 2 << 20  # segments and slots have sizes of their own
+MORE = 1 << 20  # the lineage stays, and slots have sizes of their own
 
 
 class SmallWrites(ProgramTest):
     def size(self, graph):
+        """Without the active segment, which is allocated ahead, the more the longer the history."""
+        log = self.path(graph + "/branches/1/log")
+        active = (log, max(os.listdir(log), key=lambda name: int(name.split(".")[0])))
         return sum(os.stat(os.path.join(folder, name)).st_blocks * 512
-                   for folder, _, names in os.walk(self.path(graph)) for name in names)
+                   for folder, _, names in os.walk(self.path(graph)) for name in names if (folder, name) != active)
 
     def mutate(self, graph, record):
         name = self.write("%s-%d.jsonl" % (graph, threading.get_ident()), json.dumps(record) + "\n")
