@@ -306,6 +306,8 @@ sluice_status load_last_get(load_job *job, bool *ret_whole, sluice_error *err);
 bool load_completes(const load_job *job);
 const wk_catalogue *load_plan_rows(const load_job *job); /* what the plan adds: the catalogue, or what it became */
 uint64_t load_slice_rows(void);                          /* that are completed at a time */
+/* By the conductor, once its plan has begun (wk_match_prepare). */
+sluice_status load_complete_prepare(load_job *job, sluice_error *err);
 void load_absent_name(const load_job *job, uint32_t task, char ret_name[WK_SPOOL_NAME]);
 sluice_status load_complete_task(load_job *job, uint32_t task, sluice_error *err);
 sluice_status load_complete_run(load_job *job, co_write *write, sluice_error *err); /* nothing for other modes */

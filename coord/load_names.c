@@ -319,7 +319,13 @@ sluice_status load_names_run(load_job *job, wk_executor *executor, sluice_error 
     if (job->names.set_count == 0)
         return SLUICE_OK;
     PF_TRY(executor->run(executor->context, LOAD_NAMED + job->payload.number, job->chunk_count, err));
-    return job->names.wanted ? take_block(job, err) : SLUICE_OK;
+    if (!job->names.wanted)
+        return SLUICE_OK;
+    PF_TRY(take_block(job, err));
+    PF_TRY(load_names_get(job, err));
+    for (uint32_t i = 0; i < job->names.set_count; i++)
+        PF_TRY(wk_names_merge(&job->names.sets[i].names, err));
+    return SLUICE_OK;
 }
 
 sluice_status load_names_apply(load_job *job, sluice_error *err)

@@ -385,6 +385,7 @@ static sluice_status skip_from(load_job *job, st_snapshot *base, const pf_id *co
     load_catalogue_drop(job);
     PF_TRY(load_catalogue_get(job, err));
     PF_TRY(load_plan_begin(job, base, commit, err));
+    PF_TRY(load_complete_prepare(job, err));
     return load_skip_run(job, commit, err);
 }
 

@@ -20,6 +20,7 @@
 #include "platform/failpoint.h"
 #include "store/arrow/bits.h"
 #include "worker/ingest/complete.h"
+#include "worker/ingest/match.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +57,18 @@ uint64_t load_slice_rows(void)
         return rows;
 #endif
     return WK_COMPLETE_SLICE;
+}
+
+sluice_status load_complete_prepare(load_job *job, sluice_error *err)
+{
+    const st_schema *schema = job->payload.schema;
+    wk_match keys = {.spool = &job->spool, .plan = job->plan.number, .base = job->plan.base};
+
+    for (uint32_t i = 0; load_completes(job) && i < schema->type_count; i++) {
+        keys.type = &schema->types[i];
+        PF_TRY(wk_match_prepare(&keys, &job->catalogue, load_slice_rows(), err));
+    }
+    return SLUICE_OK;
 }
 
 static uint32_t slices_of(const wk_staged *staged)
@@ -156,6 +169,7 @@ sluice_status load_complete_task(load_job *job, uint32_t task, sluice_error *err
                            .schema = job->payload.schema,
                            .type = job->files[staged->argument].columns.type,
                            .base = job->plan.base,
+                           .plan = job->plan.number,
                            .staged = staged,
                            .dead = job->catalogue.dead ? job->catalogue.dead[task] : NULL,
                            .absent = absent,

@@ -60,6 +60,7 @@ static sluice_status make_chunk(load_job *job, uint32_t task, wk_staged *ret_who
                               .schema = job->payload.schema,
                               .type = job->files[staged->argument].columns.type,
                               .base = job->plan.base,
+                              .plan = job->plan.number,
                               .staged = staged,
                               .absent = absent,
                               .stem = stem,

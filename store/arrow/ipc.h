@@ -54,6 +54,7 @@ typedef struct st_ipc_owned {
     void **blocks;
     uint32_t count, capacity;
     st_codec codec;
+    uint64_t unpacked; /* bytes */
 } st_ipc_owned;
 void st_ipc_owned_free(st_ipc_owned *owned); /* safe on a zeroed one */
 

@@ -131,6 +131,7 @@ static sluice_status decompress(reader *in, plain *buffer, uint64_t maximum, uin
     uint8_t *bytes = own(in->owned, size);
     if (!bytes)
         return pf_fail_memory(err);
+    in->owned->unpacked += size;
     PF_TRY(st_codec_unpack(&in->owned->codec, in->body->batch->codec, stored.bytes, stored.length, bytes, size, err));
     *buffer = (plain){bytes, size};
     return SLUICE_OK;

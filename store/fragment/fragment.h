@@ -71,8 +71,8 @@ void st_fragment_close(st_fragment *fragment); /* NULL allowed */
 /* One more close is needed to end it. Any thread may do that last one, whatever became of the volume: for columns that
  * are handed out as they lie in it. */
 void st_fragment_hold(st_fragment *fragment);
-/* Does it hold columns in memory beside its mapping? */
-bool st_fragment_has_unpacked(const st_fragment *fragment);
+/* About the bytes that it holds in memory of compressed columns that were read. */
+uint64_t st_fragment_unpacked(const st_fragment *fragment);
 /* About how much memory it takes while it is open, beside what it unpacked. */
 uint64_t st_fragment_memory(const st_fragment *fragment);
 uint32_t st_fragment_batches(const st_fragment *fragment);

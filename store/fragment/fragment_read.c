@@ -282,9 +282,10 @@ void st_fragment_hold(st_fragment *fragment)
     (void)__atomic_add_fetch(&fragment->holds, 1, __ATOMIC_RELAXED);
 }
 
-bool st_fragment_has_unpacked(const st_fragment *fragment)
+uint64_t st_fragment_unpacked(const st_fragment *fragment)
 {
-    return fragment->owned.count > 0;
+    enum { CODEC_BYTES = 160 << 10 }; /* of zstd's context */
+    return fragment->owned.unpacked > 0 ? fragment->owned.unpacked + CODEC_BYTES : 0;
 }
 
 void st_fragment_drop_content(st_fragment_info *info)

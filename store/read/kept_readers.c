@@ -99,12 +99,12 @@ static uint64_t strip(st_table_reader *reader, budget left)
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         if (!reader->opened[i].fragment || info->attached)
             continue;
-        if (!st_fragment_has_unpacked(reader->opened[i].fragment) && info->bytes <= left.mapped - mapped) {
+        if (!reader->opened[i].stands_in && st_fragment_unpacked(reader->opened[i].fragment) == 0 &&
+            info->bytes <= left.mapped - mapped) {
             mapped += info->bytes;
             continue;
         }
-        st_fragment_close(reader->opened[i].fragment);
-        reader->opened[i].fragment = NULL;
+        st_table_reader_replace(reader, i, NULL);
     }
     reader->schema = NULL;
     reader->type = NULL;

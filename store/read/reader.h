@@ -31,10 +31,13 @@ typedef struct st_opened_run { /* a run of one fragment, as it is at hand */
 typedef struct st_opened { /* one fragment of the table */
     st_fragment *fragment; /* NULL: not opened yet */
     st_opened_run *runs;
+    uint64_t unpacked; /* of the fragment, when that was counted last */
+    bool stands_in;    /* it is a copy */
 } st_opened;
 
 struct st_table_reader {
     st_graph *graph;
+    uint64_t unpacked; /* the sum of what is opened */
     const st_schema *schema;
     const st_type_def *type;
     uint64_t table;

@@ -99,6 +99,11 @@ uint32_t st_table_reader_fragments(const st_table_reader *reader);
  * reads the fragment instead; st_table_find_key does that by itself). */
 sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_fragment **ret_fragment,
                                        sluice_error *err);
+/* Counts what fragment i holds unpacked. 0 when that is nothing; else the bytes of all that were counted so. */
+uint64_t st_table_reader_unpacked(st_table_reader *reader, uint32_t i);
+/* Closes fragment i. `copy`, with the same columns and batches, is taken over and read in its place until the snapshot
+ * ends; NULL: it is opened again. */
+void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *copy);
 /* Column `column` of the type's layout in one batch of an opened fragment of this table. Of a property that was added
  * after the fragment was written: its initial value; such a column may have more rows than the batch. */
 sluice_status st_table_reader_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t column,

@@ -169,6 +169,24 @@ sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_f
     return SLUICE_OK;
 }
 
+uint64_t st_table_reader_unpacked(st_table_reader *reader, uint32_t i)
+{
+    st_opened *opened = &reader->opened[i];
+    uint64_t now =
+        opened->fragment && !reader->list.fragments[i].fragment.attached ? st_fragment_unpacked(opened->fragment) : 0;
+    reader->unpacked += now - opened->unpacked;
+    opened->unpacked = now;
+    return now > 0 ? reader->unpacked : 0;
+}
+
+void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *copy)
+{
+    st_opened *opened = &reader->opened[i];
+    st_fragment_close(opened->fragment);
+    reader->unpacked -= opened->unpacked;
+    *opened = (st_opened){.fragment = copy, .runs = opened->runs, .stands_in = copy != NULL};
+}
+
 bool st_table_reader_row_is_dead(const st_table_reader *reader, uint32_t i, uint64_t position)
 {
     const uint64_t *dead = reader->list.dead[i];

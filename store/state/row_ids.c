@@ -66,14 +66,18 @@ done:
     return status;
 }
 
-/* Positions in one batch of the wanted ids (ascending): both sides ascend, so one pass with binary steps. */
+/* Positions in one batch of the wanted ids (ascending): both sides ascend, so one pass with growing steps. */
 static void match_batch(const uint64_t *ids, uint64_t count, uint64_t first_position, const uint64_t *wanted,
                         uint64_t wanted_count, uint64_t *positions, uint64_t *position_count)
 {
     uint64_t low = 0;
     for (uint64_t w = 0; w < wanted_count && low < count; w++) {
-        uint64_t high = count;
+        uint64_t high = low;
 
+        for (uint64_t step = 1; high < count && ids[high] < wanted[w]; step *= 2) {
+            low = high + 1;
+            high = count - high > step ? high + step : count;
+        }
         while (low < high) {
             uint64_t middle = low + (high - low) / 2;
             if (ids[middle] < wanted[w])
@@ -136,7 +140,7 @@ static sluice_status explicit_positions(pf_volume *volume, st_open_ids *open, ui
             return st_row_ids_find(open->fragments[i], wanted, wanted_count, positions, ret_count, err);
     PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
     sluice_status status = st_row_ids_find(fragment, wanted, wanted_count, positions, ret_count, err);
-    if (open && open->count < ST_OPEN_IDS && !st_fragment_has_unpacked(fragment)) {
+    if (open && open->count < ST_OPEN_IDS && st_fragment_unpacked(fragment) == 0) {
         open->footers[open->count] = add->fragment.footer;
         open->fragments[open->count++] = fragment;
     } else {
@@ -162,15 +166,10 @@ sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_
         *ret_count = wanted_count;
         return SLUICE_OK;
     }
-    uint64_t *positions = malloc(wanted_count * sizeof(*positions));
-    if (!positions) {
-        free(wanted);
-        return pf_fail_memory(err);
-    }
+    uint64_t *positions = wanted; /* in their place: none is written before its id was read */
     for (uint64_t i = 0; i < wanted_count; i++)
         wanted[i] += item->low;
     status = explicit_positions(volume, open, table, add, wanted, wanted_count, positions, ret_count, err);
-    free(wanted);
     if (status != SLUICE_OK || *ret_count == 0) {
         free(positions);
         *ret_count = 0;

@@ -49,6 +49,11 @@ class Ends(ProgramTest):
         self.dangles(len(pairs) + 2, "G", self.nodes(keys), self.edges(pairs + [("k1", "k")]))
         self.done("load", "G", "N=n.csv", self.edges(pairs))
 
+    def test_names_of_one_hash_may_be_as_long_as_any(self):
+        self.init({"nodes": {"N": {"properties": {"n": "int64"}}}})
+        self.write("n.csv", ":ID,n\n" + "".join("%01024d,1\n" % i for i in range(12)))
+        self.done("load", "G", "N=n.csv", env={"SLUICE_TEST_EQUAL_HASHES": "1"})
+
     def test_short_and_long_names_of_many_chunks_find_their_rows(self):
         names = ["%d" % i + "x" * (i % 20) for i in range(6144)]
         pairs = [(i, i * 7 % len(names)) for i in range(len(names))]

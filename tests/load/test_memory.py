@@ -108,6 +108,21 @@ class Memory(ProgramTest):
         self.write("l.csv", "from,to,w\nnobody,nobody,1\n")
         self.assertIn("l.csv:2", self.refused(4, "load", "bound", "K=l.csv").err)
 
+    def test_an_upsert_of_a_compressed_table_that_is_larger_than_the_bound(self):
+        def key(i):
+            return "%0600d" % i
+        count, changed = 120000, range(0, 120000, 500)
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "string", "n": "int64", "m": "int64"}}}})
+        self.write("p.csv", "id,n,m\n" + "".join("%s,0,%d\n" % (key(i), i) for i in range(count)))
+        self.done("load", "G", "P=p.csv", "--compress")
+        for n, words in ((1, ()), (2, ("--on-error", "skip"))):
+            self.write("u.csv", "id,n\n" + "".join("%s,%d\n" % (key(i + n), n) for i in changed))
+            self.done("load", "G", "P=u.csv", "--mode", "upsert", "--memory", "48M", "--workers", "1", *words)
+            self.assertEqual(sorted((row["id"], row["m"]) for row in self.rows("P", "G", "--where", "n = %d" % n)),
+                             [(key(i + n), i + n) for i in changed])
+            self.done("optimize", "G", "--compress")  # rows have their ids in a column then
+        self.assertEqual(os.listdir(self.path("G/attempts")), [])
+
     def test_runs_that_are_spilled_are_the_same(self):
         if not self.failpoints:
             self.skipTest("a build without failpoints")

@@ -4,6 +4,7 @@
 #include "store/arrow/bits.h"
 #include "store/read/snapshot.h"
 #include "worker/ingest/match.h"
+#include "worker/ingest/plain.h"
 #include "worker/ingest/rows.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -70,7 +71,8 @@ static uint64_t *place_of(const completing *c, uint64_t position)
 
 static wk_match match_of(const wk_complete *request)
 {
-    return (wk_match){.volume = request->spool->volume,
+    return (wk_match){.spool = request->spool,
+                      .plan = request->plan,
                       .schema = request->schema,
                       .type = request->type,
                       .base = request->base,
@@ -101,6 +103,7 @@ static sluice_status sort_matches(completing *c, sluice_error *err)
         if (place >= PASSED)
             continue;
         PF_TRY(st_reader_row_id(c->reader, (uint32_t)(place >> 32), (uint32_t)place, &c->matches[at].row, err));
+        PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->reader, (uint32_t)(place >> 32), err));
         c->matches[at++].position = position;
     }
     qsort(c->matches, c->match_count, sizeof *c->matches, by_row);
@@ -253,6 +256,7 @@ static sluice_status read_old(completing *c, uint64_t place, sluice_error *err)
         st_builder_truncate(c->old[i], 0);
     PF_TRY(st_table_row(c->request->base, c->request->type, c->reader, (uint32_t)(place >> 32), (uint32_t)place, c->old,
                         &row_id, err));
+    PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->reader, (uint32_t)(place >> 32), err));
     for (uint32_t i = 0; i < c->count; i++)
         st_builder_view(c->old[i], &c->views[i]);
     return SLUICE_OK;

@@ -20,6 +20,7 @@ typedef struct wk_complete {
     const st_schema *schema;
     const st_type_def *type;
     st_snapshot *base;
+    uint32_t plan;           /* whose base it is */
     const wk_staged *staged; /* of this chunk */
     st_row_set *dead;        /* positions of the chunk that are passed over; NULL: none */
     const char *absent;      /* the file of what its records did not give */

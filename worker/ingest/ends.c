@@ -176,7 +176,8 @@ sluice_status wk_ends_are_there(const wk_ends *ends, bool *ret_there, sluice_err
     PF_TRY(wk_stream_entries(ends->edges, ends->end->use, ends->range, &edges, err));
     for (unsigned i = 0; i < 2 && ends->nodes[i]; i++)
         PF_TRY(wk_stream_entries(ends->nodes[i], ST_RUN_KEY, ends->range, &nodes[i], err));
-    if (nodes[1] / NODES_PER_END > edges || !make_table(&t, nodes[0] + nodes[1], ends->range, ends->by_text))
+    uint64_t all = nodes[0] + nodes[1];
+    if (all / NODES_PER_END > edges || !make_table(&t, all, ends->range, ends->by_text))
         return SLUICE_OK;
     for (unsigned i = 0; i < 2; i++)
         PF_GOTO(status, done,

@@ -33,8 +33,18 @@ static sluice_status strong_hash(wk_group *group, const wk_key *key, uint64_t *r
         group->seed = pf_random_u64() | 1;
     group->scratch.length = 0;
     PF_TRY(pf_buffer_append(&group->scratch, &group->seed, sizeof group->seed, err));
-    for (uint32_t i = 0; i < key->count; i++) /* one by one: the limit of a key is of each of its parts */
-        PF_TRY(st_key_encode(&key->columns[i], 1, key->row, &group->scratch, err));
+    for (uint32_t i = 0; i < key->count; i++) {
+        const st_column *column = key->columns[i];
+        if (!column->offsets) {
+            PF_TRY(st_key_encode(&column, 1, key->row, &group->scratch, err));
+            continue;
+        }
+        /* A load-local name may be longer than a key. */
+        size_t length = (size_t)(column->offsets[key->row + 1] - column->offsets[key->row]);
+        PF_TRY(pf_buffer_append(&group->scratch, &length, sizeof length, err));
+        if (length > 0)
+            PF_TRY(pf_buffer_append(&group->scratch, column->data + column->offsets[key->row], length, err));
+    }
     *ret_hash = pf_xxh64_of(group->scratch.data, group->scratch.length);
     return SLUICE_OK;
 }

@@ -5,8 +5,7 @@
  * Beside a chunk's fragment its names are staged, as a fragment of one column with a sorted run, which nothing ever
  * adds. Rows that names are given for get their ids from a block of the load's own, before the edges are read.
  *
- * Whoever needs them first merges the runs of a type into one directory in the attempt's folder, sorted by hash and in
- * the order of the input. Everybody maps that, so finding a name costs the same however many there are.
+ * The runs of a type that edges name become a directory (directory.h).
  */
 #ifndef WORKER_INGEST_NAMES_H
 #define WORKER_INGEST_NAMES_H
@@ -33,6 +32,9 @@ typedef struct wk_names {
     const wk_name_type *type;
     const wk_catalogue *catalogue;
 } wk_names;
+
+/* Once, before anybody opens them. */
+sluice_status wk_names_merge(const wk_names *names, sluice_error *err);
 
 typedef struct wk_name_finder wk_name_finder;
 sluice_status wk_names_open(const wk_names *names, wk_name_finder **ret_finder, sluice_error *err);

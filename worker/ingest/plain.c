@@ -1,12 +1,15 @@
 #include "worker/ingest/plain.h"
 
 #include "platform/check.h"
+#include "platform/memory.h"
 #include "store/state/layout.h"
 #include "worker/ingest/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define UNPACKED_PART 8u /* of the process's memory */
 
 /* Which columns of a fragment are copied, by their indexes in it. */
 typedef struct copied {
@@ -31,7 +34,8 @@ static bool has_column(const copied *c, uint32_t column)
     return false;
 }
 
-static sluice_status choose_columns(const st_type_def *type, const st_fragment *fragment, copied *c, sluice_error *err)
+static sluice_status choose_columns(const st_type_def *type, bool whole, const st_fragment *fragment, copied *c,
+                                    sluice_error *err)
 {
     uint32_t room = st_fragment_columns(fragment), plan_count = 0;
     wk_run_plan *plans = NULL;
@@ -41,6 +45,10 @@ static sluice_status choose_columns(const st_type_def *type, const st_fragment *
     c->views = calloc((size_t)room + 1, sizeof *c->views);
     if (c->columns == NULL || c->specs == NULL || c->views == NULL)
         return pf_fail_memory(err);
+    for (; whole && c->count < room; c->count++) {
+        c->columns[c->count] = c->count;
+        c->specs[c->count] = *st_fragment_spec(fragment, c->count);
+    }
     PF_TRY(wk_run_plans(type, &plans, &plan_count, err));
     for (uint32_t p = 0; p < plan_count; p++) {
         for (uint32_t i = 0; i < plans[p].count; i++) {
@@ -55,8 +63,9 @@ static sluice_status choose_columns(const st_type_def *type, const st_fragment *
     return SLUICE_OK;
 }
 
-static sluice_status write_copy(const wk_spool *spool, const st_type_def *type, const st_fragment_info *from,
-                                const char *path, st_fragment_info *ret_info, sluice_error *err)
+static sluice_status write_copy(const wk_spool *spool, const st_type_def *type, bool whole,
+                                const st_fragment_info *from, const char *path, st_fragment_info *ret_info,
+                                sluice_error *err)
 {
     st_fragment *fragment = NULL;
     st_fragment_writer *writer = NULL, *finishing;
@@ -64,7 +73,7 @@ static sluice_status write_copy(const wk_spool *spool, const st_type_def *type, 
     sluice_status status;
 
     PF_GOTO(status, done, st_fragment_open(spool->volume, type->table, from, &fragment, err));
-    PF_GOTO(status, done, choose_columns(type, fragment, &c, err));
+    PF_GOTO(status, done, choose_columns(type, whole, fragment, &c, err));
     PF_GOTO(status, done, st_fragment_create_at(spool->volume, path, type->table, c.specs, c.count, &writer, err));
     for (uint32_t batch = 0, batches = st_fragment_batches(fragment); batch < batches; batch++) {
         for (uint32_t i = 0; i < c.count; i++)
@@ -85,7 +94,7 @@ done:
     return status;
 }
 
-static sluice_status make_copy(const wk_spool *spool, const st_type_def *type, const st_fragment_info *from,
+static sluice_status make_copy(const wk_spool *spool, const st_type_def *type, bool whole, const st_fragment_info *from,
                                const char *name, sluice_error *err)
 {
     st_fragment_info info = {0};
@@ -94,14 +103,14 @@ static sluice_status make_copy(const wk_spool *spool, const st_type_def *type, c
 
     (void)snprintf(file, sizeof file, "copy-%016" PRIx64, pf_random_u64());
     wk_spool_path(spool, file, path);
-    PF_TRY(write_copy(spool, type, from, path, &info, err));
+    PF_TRY(write_copy(spool, type, whole, from, path, &info, err));
     (void)snprintf(info.name, sizeof info.name, "%s", file);
     PF_TRY(wk_spool_put(spool, name, &info, sizeof info, &first, err));
     return first ? SLUICE_OK : pf_remove(spool->volume, path, err);
 }
 
-sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
-                            st_fragment **ret_copy, sluice_error *err)
+static sluice_status open_copy(const wk_spool *spool, const st_type_def *type, bool whole, const st_fragment_info *info,
+                               st_fragment **ret_copy, sluice_error *err)
 {
     st_fragment_info copy;
     pf_buffer buffer = {0};
@@ -109,10 +118,10 @@ sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, cons
     bool found = false;
     sluice_status status;
 
-    (void)snprintf(name, sizeof name, "plain-%" PRIu64 "-%s", type->table, info->name);
+    (void)snprintf(name, sizeof name, "%s-%" PRIu64 "-%s", whole ? "whole" : "plain", type->table, info->name);
     PF_GOTO(status, done, wk_spool_get(spool, name, &buffer, &found, err));
     if (!found) {
-        PF_GOTO(status, done, make_copy(spool, type, info, name, err));
+        PF_GOTO(status, done, make_copy(spool, type, whole, info, name, err));
         PF_GOTO(status, done, wk_spool_get(spool, name, &buffer, &found, err));
     }
     if (!found || buffer.length != sizeof copy) {
@@ -125,4 +134,24 @@ sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, cons
 done:
     pf_buffer_free(&buffer);
     return status;
+}
+
+sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
+                            st_fragment **ret_copy, sluice_error *err)
+{
+    return open_copy(spool, type, false, info, ret_copy, err);
+}
+
+sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
+                               uint32_t fragment, sluice_error *err)
+{
+    uint64_t unpacked = st_table_reader_unpacked(reader, fragment);
+    st_fragment *copy = NULL;
+
+    if (unpacked == 0 || unpacked <= pf_memory_part(UNPACKED_PART, 0, UINT64_MAX))
+        return SLUICE_OK;
+    st_table_reader_replace(reader, fragment, NULL); /* copying needs the room */
+    PF_TRY(open_copy(spool, type, true, &st_table_reader_list(reader)->fragments[fragment].fragment, &copy, err));
+    st_table_reader_replace(reader, fragment, copy);
+    return SLUICE_OK;
 }

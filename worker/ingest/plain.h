@@ -10,6 +10,7 @@
 #define WORKER_INGEST_PLAIN_H
 
 #include "store/fragment/fragment.h"
+#include "store/read/snapshot.h"
 #include "store/schema/schema.h"
 #include "worker/ingest/spool.h"
 
@@ -17,5 +18,9 @@
  * (st_layout_find), in the same rows. */
 sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
                             st_fragment **ret_copy, sluice_error *err);
+/* After a row of this fragment of the base was read, and with no column of it in hand: once the reader holds more
+ * unpacked than its part of the memory, it gets a plain copy of all columns ("whole-…") in that fragment's place. */
+sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
+                               uint32_t fragment, sluice_error *err);
 
 #endif

@@ -4,9 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* One look-up in a run costs about as much as walking past so many entries. */
-#define PROBE_COST 32u
-
 typedef struct source {
     wk_entries in;
     uint32_t fragment;
@@ -334,7 +331,7 @@ sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_
     lookup->side = side;
     status = open_sources(side, use, unique, &lookup->sources, &lookup->count, err);
     if (status == SLUICE_OK &&
-        expected * PROBE_COST * lookup->count >= estimate(lookup->sources, lookup->count, range)) {
+        expected * WK_PROBE_COST * lookup->count >= estimate(lookup->sources, lookup->count, range)) {
         source *sources = lookup->sources;
         lookup->sources = NULL;
         status = make_stream(side, sources, lookup->count, range, &lookup->stream, err);

@@ -50,6 +50,9 @@ typedef struct wk_places {
 void wk_places_free(wk_places *places); /* safe on a zeroed one */
 sluice_status wk_places_add(wk_places *places, const wk_place *place, sluice_error *err);
 
+/* One look-up in a run costs about as much as walking past so many entries. */
+#define WK_PROBE_COST 32u
+
 typedef struct wk_lookup wk_lookup;
 
 /* `expected`: about how many hashes will be asked for; decides whether runs are walked or probed. */

@@ -2,6 +2,7 @@
 
 #include "platform/check.h"
 #include "store/arrow/bits.h"
+#include "worker/ingest/plain.h"
 #include "worker/ingest/rows.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -139,6 +140,7 @@ static sluice_status complete_row(making *m, uint64_t position, uint64_t row, ui
         st_builder_truncate(m->old[i], 0);
     PF_TRY(st_table_row(m->request->base, m->request->type, m->reader, (uint32_t)(place >> 32), (uint32_t)place, m->old,
                         &row_id, err));
+    PF_TRY(wk_plain_relieve(m->request->spool, m->request->type, m->reader, (uint32_t)(place >> 32), err));
     for (uint32_t i = 0; i < m->count; i++)
         st_builder_view(m->old[i], &m->views[i]);
     for (uint32_t i = 0; i < m->count; i++) {
@@ -179,7 +181,8 @@ static sluice_status write_row(making *m, uint64_t position, sluice_error *err)
 static wk_match match_of(const making *m)
 {
     const wk_whole *request = m->request;
-    return (wk_match){.volume = request->spool->volume,
+    return (wk_match){.spool = request->spool,
+                      .plan = request->plan,
                       .schema = request->schema,
                       .type = request->type,
                       .base = request->base,

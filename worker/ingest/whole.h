@@ -20,6 +20,7 @@ typedef struct wk_whole {
     const st_schema *schema;
     const st_type_def *type;
     st_snapshot *base;
+    uint32_t plan;           /* whose base it is */
     const wk_staged *staged; /* of this chunk */
     const char *absent;      /* the file of what its records did not give */
     const char *stem;        /* of the names of the files that it leaves in the attempt's folder */
