@@ -202,6 +202,7 @@ static sluice_status make_payload(void *context, co_write *write, sluice_error *
     PF_TRY(PF_FAILPOINT(MAINTAIN_AFTER_LIST, err));
     if (job->work.item_count == 0)
         return SLUICE_OK;
+    st_snapshot_close_readers(write->base); /* tasks have a snapshot of their own, and deleted rows take memory */
     PF_TRY(executor->run(executor->context, MAINTAIN_WORK + job->work.number, job->work.item_count, err));
     write->attempt->litter = true; /* a task that was tried twice, a list that was given up */
     return sync_folders(job, err);

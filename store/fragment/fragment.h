@@ -73,6 +73,8 @@ void st_fragment_close(st_fragment *fragment); /* NULL allowed */
 void st_fragment_hold(st_fragment *fragment);
 /* About the bytes that it holds in memory of compressed columns that were read. */
 uint64_t st_fragment_unpacked(const st_fragment *fragment);
+/* Frees those, unless somebody else holds it too: no column that was read is valid any more. */
+void st_fragment_drop_unpacked(st_fragment *fragment);
 /* About how much memory it takes while it is open, beside what it unpacked. */
 uint64_t st_fragment_memory(const st_fragment *fragment);
 uint32_t st_fragment_batches(const st_fragment *fragment);

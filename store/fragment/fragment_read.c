@@ -288,6 +288,14 @@ uint64_t st_fragment_unpacked(const st_fragment *fragment)
     return fragment->owned.unpacked > 0 ? fragment->owned.unpacked + CODEC_BYTES : 0;
 }
 
+void st_fragment_drop_unpacked(st_fragment *fragment)
+{
+    if (fragment->owned.unpacked == 0 || __atomic_load_n(&fragment->holds, __ATOMIC_ACQUIRE) > 0)
+        return;
+    st_ipc_owned_free(&fragment->owned);
+    memset(fragment->ready, 0, (size_t)fragment->batch_count * fragment->columns * sizeof *fragment->ready);
+}
+
 void st_fragment_drop_content(st_fragment_info *info)
 {
     if (info->content && info->within)

@@ -373,6 +373,7 @@ sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_err
         uint32_t batch = scan->next_batch++;
         if (rows.live == 0)
             continue;
+        st_fragment_drop_unpacked(scan->fragment);
         PF_TRY(fill_batch(scan, batch, &rows, err));
         *ret_batch = &scan->batch;
         return SLUICE_OK;

@@ -276,12 +276,18 @@ done:
     return status;
 }
 
+void st_snapshot_close_readers(st_snapshot *snapshot)
+{
+    for (uint32_t i = 0; i < snapshot->reader_count; i++)
+        st_reader_keep(snapshot, snapshot->readers[i]);
+    snapshot->reader_count = 0;
+}
+
 void st_snapshot_close(st_snapshot *snapshot)
 {
     if (!snapshot)
         return;
-    for (uint32_t i = 0; i < snapshot->reader_count; i++)
-        st_reader_keep(snapshot, snapshot->readers[i]);
+    st_snapshot_close_readers(snapshot);
     free(snapshot->readers);
     unpin(snapshot);
     free(snapshot);

@@ -99,6 +99,8 @@ uint32_t st_table_reader_fragments(const st_table_reader *reader);
  * reads the fragment instead; st_table_find_key does that by itself). */
 sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_fragment **ret_fragment,
                                        sluice_error *err);
+/* Ends all readers that were got, so that another snapshot may take their lists over instead of making them again. */
+void st_snapshot_close_readers(st_snapshot *snapshot);
 /* Counts what fragment i holds unpacked. 0 when that is nothing; else the bytes of all that were counted so. */
 uint64_t st_table_reader_unpacked(st_table_reader *reader, uint32_t i);
 /* Closes fragment i. `copy`, with the same columns and batches, is taken over and read in its place until the snapshot

@@ -108,7 +108,7 @@ class Memory(ProgramTest):
         self.write("l.csv", "from,to,w\nnobody,nobody,1\n")
         self.assertIn("l.csv:2", self.refused(4, "load", "bound", "K=l.csv").err)
 
-    def test_an_upsert_of_a_compressed_table_that_is_larger_than_the_bound(self):
+    def test_upsert_and_optimize_of_a_compressed_table_that_is_larger_than_the_bound(self):
         def key(i):
             return "%0600d" % i
         count, changed = 120000, range(0, 120000, 500)
@@ -120,7 +120,8 @@ class Memory(ProgramTest):
             self.done("load", "G", "P=u.csv", "--mode", "upsert", "--memory", "48M", "--workers", "1", *words)
             self.assertEqual(sorted((row["id"], row["m"]) for row in self.rows("P", "G", "--where", "n = %d" % n)),
                              [(key(i + n), i + n) for i in changed])
-            self.done("optimize", "G", "--compress")  # rows have their ids in a column then
+            # Rows have their ids in a column then, and all are in one fragment.
+            self.done("optimize", "G", "--compress", "--memory", "80M", "--workers", "1")
         self.assertEqual(os.listdir(self.path("G/attempts")), [])
 
     def test_runs_that_are_spilled_are_the_same(self):
