@@ -59,4 +59,8 @@ void lk_order_drop(const void *actor, lk_rank rank, uint64_t detail)
     list[i - 1] = list[--count];
 }
 
+#else
+
+void (*lk_order_failed)(lk_rank held, lk_rank wanted) = NULL;
+
 #endif

@@ -34,13 +34,14 @@ typedef enum lk_rank {
     LK_RANK_LATCH_WORKERS
 } lk_rank;
 
+extern void (*lk_order_failed)(lk_rank held, lk_rank wanted); /* aborts unless replaced (tests) */
+
 #ifndef NDEBUG
 /* Before waiting for something: may this actor wait for it, given what it holds? */
 void lk_order_wait(const void *actor, lk_rank rank, uint64_t detail); /* detail: table id, slot; else 0 */
 /* After it was taken, and after it was let go. Several holds of one thing are kept one by one. */
 void lk_order_take(const void *actor, lk_rank rank, uint64_t detail);
 void lk_order_drop(const void *actor, lk_rank rank, uint64_t detail);
-extern void (*lk_order_failed)(lk_rank held, lk_rank wanted); /* aborts unless replaced (tests) */
 #else
 #define lk_order_wait(actor, rank, detail) ((void)(actor), (void)(rank), (void)(detail))
 #define lk_order_take                      lk_order_wait
