@@ -36,6 +36,17 @@ class SystemCalls(ProgramTest):
                  for name in os.listdir(self.path("traces"))]
         return Result(ran.returncode, ran.stdout, ran.stderr), calls
 
+    def test_the_keys_of_the_base_are_merged_once_for_an_upsert_of_many_chunks_and_not_for_one(self):
+        self.done("mutate", "G", "m.jsonl")
+        inputs = ["P=" + self.write("p%d.csv" % part, "id\n" + "".join("%d\n" % key for key in range(part, ROWS + 5, 5))) for part in range(5)]
+        for given, made, read in ((inputs[:1], 0, 0), (inputs, 1, 5)):
+            result, processes = self.traced(("-e", "trace=pwrite64,mmap"), "load", "T", *given, "--mode", "upsert", "--workers", "2")
+            self.assertEqual(result.code, 0, result.err)
+            self.assertEqual(len(self.rows("P", "T")), ROWS + len(given))
+            self.assertEqual(len({file for calls in processes for _, file in calls if "/keys-" in file}), made)
+            traces = "".join(self.read("traces/" + name) for name in os.listdir(self.path("traces")))
+            self.assertEqual(len(re.findall(r"^mmap\(.*/keys-", traces, re.M)), read)
+
     def test_a_flush_or_close_of_what_is_staged_that_fails_is_never_acknowledged(self):
         result, (calls,) = self.traced((), "mutate", "T", "m.jsonl")
         self.assertEqual(result.code, 0, result.err)
