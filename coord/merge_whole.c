@@ -53,12 +53,6 @@ static int by_name(const void *a, const void *b)
     return strcmp((*one)->fragment.name, (*two)->fragment.name);
 }
 
-static bool same_dead(const st_table_list *a, uint32_t i, const st_table_list *b, uint32_t k)
-{
-    return a->dead_count[i] == b->dead_count[k] &&
-           (a->dead_count[i] == 0 || memcmp(a->dead[i], b->dead[k], a->dead_count[i] * sizeof **a->dead) == 0);
-}
-
 /* What a side's list is against the base's; *ret_fresh (malloc'd) are the fragments that only it has. */
 static sluice_status compare_lists(const st_table_list *base, const st_table_list *side, change *ret_change,
                                    uint32_t **ret_fresh, uint32_t *ret_count, uint64_t *ret_rows, sluice_error *err)
@@ -84,7 +78,7 @@ static sluice_status compare_lists(const st_table_list *base, const st_table_lis
         }
         met++;
         uint32_t k = (uint32_t)(*found - base->fragments);
-        dead |= !same_dead(base, k, side, i);
+        dead |= !st_row_set_equal(base->dead[k], side->dead[i]);
         *ret_rows += side->dead_count[i] > base->dead_count[k] ? side->dead_count[i] - base->dead_count[k] : 0;
     }
     free(sorted);

@@ -10,8 +10,9 @@
 
 #include <stdlib.h>
 
-#define FIRST_ROWS  64u
-#define FIRST_BYTES 512u
+#define FIRST_ROWS   64u
+#define FIRST_BYTES  512u
+#define LONG_STRETCH 64u /* rows between two that are masked, from which on they are copied together */
 
 static bool has_offsets(st_type type)
 {
@@ -322,6 +323,44 @@ sluice_status st_append_slice(st_column_builder *builder, const st_column *from,
     if (nulls)
         st_bits_copy(builder->validity, start, from->validity, first, count);
     builder->nulls += nulls;
+    return SLUICE_OK;
+}
+
+/* Without a branch: a value that is not wanted is written over by the next. Returns how many stay. */
+static inline uint64_t keep_values(uint8_t *to, const uint8_t *from, const uint8_t *keep, uint64_t count, size_t width)
+{
+    uint64_t kept = 0;
+    for (uint64_t row = 0; row < count; row++) {
+        memcpy(to + kept * width, from + row * width, width);
+        kept += keep[row];
+    }
+    return kept;
+}
+
+/* The first row from `at` on whose byte is this; the length when none is. */
+static uint64_t find_byte(const uint8_t *keep, uint64_t at, uint64_t length, uint8_t byte)
+{
+    const uint8_t *found = at < length && keep[at] == byte ? keep + at : memchr(keep + at, byte, length - at);
+    return found ? (uint64_t)(found - keep) : length;
+}
+
+sluice_status st_append_masked(st_column_builder *builder, const st_column *from, const uint8_t *keep, uint64_t kept,
+                               sluice_error *err)
+{
+    size_t width = builder->type == from->type && !from->validity ? st_type_width(from->type) : 0;
+
+    if ((width == 4 || width == 8) && from->length - kept > from->length / LONG_STRETCH) {
+        PF_TRY(st_builder_reserve(builder, from->length, 0, err));
+        uint8_t *to = builder->values + builder->length * width;
+        builder->length += width == 4 ? keep_values(to, from->values, keep, from->length, 4)
+                                      : keep_values(to, from->values, keep, from->length, 8);
+        return SLUICE_OK;
+    }
+    for (uint64_t end = 0; end < from->length;) {
+        uint64_t first = find_byte(keep, end, from->length, 1);
+        end = find_byte(keep, first, from->length, 0);
+        PF_TRY(st_append_slice(builder, from, first, end - first, err));
+    }
     return SLUICE_OK;
 }
 

@@ -99,6 +99,9 @@ sluice_status st_append_from(st_column_builder *builder, const st_column *from, 
  * nulls; nulls. */
 sluice_status st_append_slice(st_column_builder *builder, const st_column *from, uint64_t first, uint64_t count,
                               sluice_error *err);
+/* The `kept` rows whose byte in `keep` is 1; that of the others is 0. */
+sluice_status st_append_masked(st_column_builder *builder, const st_column *from, const uint8_t *keep, uint64_t kept,
+                               sluice_error *err);
 sluice_status st_append_values(st_column_builder *builder, const void *values, uint64_t count, sluice_error *err);
 sluice_status st_append_nulls(st_column_builder *builder, uint64_t count, sluice_error *err);
 /* Drops the rows from `length` on (to undo a row that turned out bad). Members of a struct too, also those of a row

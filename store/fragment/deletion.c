@@ -214,17 +214,34 @@ done:
 
 static sluice_status encode_part(pf_buffer *buffer, uint64_t entry_at, const st_row_part *part, sluice_error *err)
 {
-    roaring_bitmap_run_optimize(part->low);
     size_t size = roaring_bitmap_portable_size_in_bytes(part->low);
     PF_ALWAYS(size <= UINT32_MAX);
     PF_TRY(pf_buffer_reserve(buffer, size + 8, err));
     size_t written = roaring_bitmap_portable_serialize(part->low, (char *)buffer->data + buffer->length);
-    PF_ALWAYS(written == size);
+    PF_ALWAYS(written == size &&
+              bitmap_is_sound(buffer->data + buffer->length, size, roaring_bitmap_get_cardinality(part->low)));
     buffer->length += size;
     PF_TRY(pf_buffer_align(buffer, 8, err));
     st_set_u32(buffer->data + entry_at, part->high);
     st_set_u32(buffer->data + entry_at + 4, (uint32_t)size);
     st_set_u64(buffer->data + entry_at + 8, roaring_bitmap_get_cardinality(part->low));
+    return SLUICE_OK;
+}
+
+/* The same rows, added in order and packed: the bytes do not depend on how a set came about. (CRoaring 0.2's
+ * roaring_bitmap_remove_run_compression writes beyond its memory when a run ends with its container.) */
+static sluice_status copy_canonical(const st_row_set *set, st_row_set **ret_copy, sluice_error *err)
+{
+    uint64_t rows[ST_ROW_WINDOW];
+
+    PF_TRY(st_row_set_new(ret_copy, err));
+    for (uint64_t next = 0;; next = rows[ST_ROW_WINDOW - 1] + 1) {
+        uint32_t got = st_row_set_read(set, next, rows, ST_ROW_WINDOW);
+        PF_TRY(st_row_set_add_many(*ret_copy, rows, got, err));
+        if (got < ST_ROW_WINDOW || rows[got - 1] == UINT64_MAX)
+            break;
+    }
+    st_row_set_pack(*ret_copy);
     return SLUICE_OK;
 }
 
@@ -251,19 +268,21 @@ static sluice_status encode(pf_buffer *buffer, uint64_t table, const st_row_set 
     return SLUICE_OK;
 }
 
-sluice_status st_deletion_write(pf_volume *volume, uint64_t table, const char *name, st_row_set *set,
+sluice_status st_deletion_write(pf_volume *volume, uint64_t table, const char *name, const st_row_set *set,
                                 st_dead_ref *ret_ref, sluice_error *err)
 {
     char path[ST_PATH_MAX];
     pf_buffer buffer = {0};
     st_output output = {0};
+    st_row_set *copy = NULL;
     uint64_t bytes;
     sluice_status status;
 
     if (strlen(name) >= sizeof ret_ref->name)
         return pf_fail(err, SLUICE_INTERNAL, "the name of a deletion file is too long");
     PF_TRY(st_sealed_path(table, "deletions", name, path, err));
-    PF_GOTO(status, done, encode(&buffer, table, set, err));
+    PF_GOTO(status, done, copy_canonical(set, &copy, err));
+    PF_GOTO(status, done, encode(&buffer, table, copy, err));
     PF_GOTO(status, done, st_output_create(volume, path, &output, err));
     PF_GOTO(status, done, st_output_append(&output, buffer.data, buffer.length, err));
     PF_GOTO(status, done, st_output_finish(&output, &bytes, err));
@@ -273,6 +292,7 @@ sluice_status st_deletion_write(pf_volume *volume, uint64_t table, const char *n
     *ret_ref = ref;
 done:
     st_output_abandon(&output);
+    st_row_set_free(copy);
     pf_buffer_free(&buffer);
     return status;
 }

@@ -111,16 +111,52 @@ sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice
     return SLUICE_OK;
 }
 
+void st_row_set_remove_set(st_row_set *set, const st_row_set *less)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < set->count; i++) {
+        st_row_part part = set->parts[i];
+        uint32_t at = find(less, part.high);
+        if (at < less->count && less->parts[at].high == part.high)
+            roaring_bitmap_andnot_inplace(part.low, less->parts[at].low);
+        if (roaring_bitmap_is_empty(part.low))
+            roaring_bitmap_free(part.low);
+        else
+            set->parts[kept++] = part;
+    }
+    set->count = kept;
+}
+
 bool st_row_set_contains(const st_row_set *set, uint64_t row)
 {
+    if (!set)
+        return false;
     uint32_t high = (uint32_t)(row >> 32), at = find(set, high);
     return at < set->count && set->parts[at].high == high && roaring_bitmap_contains(set->parts[at].low, (uint32_t)row);
+}
+
+bool st_row_set_equal(const st_row_set *a, const st_row_set *b)
+{
+    if (!a || !b)
+        return st_row_set_count(a) == st_row_set_count(b);
+    bool equal = a->count == b->count;
+    for (uint32_t i = 0; equal && i < a->count; i++)
+        equal = a->parts[i].high == b->parts[i].high &&
+                roaring_bitmap_xor_cardinality(a->parts[i].low, b->parts[i].low) == 0;
+    return equal;
+}
+
+void st_row_set_pack(st_row_set *set)
+{
+    for (uint32_t i = 0; i < set->count; i++)
+        (void)roaring_bitmap_run_optimize(set->parts[i].low);
 }
 
 uint64_t st_row_set_count(const st_row_set *set)
 {
     uint64_t count = 0;
-    for (uint32_t i = 0; i < set->count; i++)
+    for (uint32_t i = 0; set && i < set->count; i++)
         count += roaring_bitmap_get_cardinality(set->parts[i].low);
     return count;
 }
@@ -135,7 +171,7 @@ uint64_t st_row_set_count_range(const st_row_set *set, uint64_t first, uint64_t 
 {
     uint64_t sum = 0;
 
-    if (!count)
+    if (!set || !count)
         return 0;
     uint64_t last = last_of(first, count);
     for (uint32_t i = find(set, (uint32_t)(first >> 32)); i < set->count && set->parts[i].high <= last >> 32; i++) {
@@ -147,24 +183,46 @@ uint64_t st_row_set_count_range(const st_row_set *set, uint64_t first, uint64_t 
     return sum;
 }
 
-/* The rows of one part within [first, last], less `first`. */
-static uint64_t copy_part(const st_row_part *part, uint64_t first, uint64_t last, uint64_t *ret_rows)
+/* Of one part: as st_row_set_read. */
+static uint32_t read_part(const st_row_part *part, uint64_t first, uint64_t *ret_rows, uint32_t room)
 {
-    uint64_t base = (uint64_t)part->high << 32, copied = 0;
-    uint32_t lows[512];
+    uint64_t base = (uint64_t)part->high << 32;
+    uint32_t lows[ST_ROW_WINDOW];
     roaring_uint32_iterator_t at;
 
     roaring_init_iterator(part->low, &at);
     if (first > base && !roaring_move_uint32_iterator_equalorlarger(&at, (uint32_t)(first - base)))
         return 0;
-    for (uint32_t got; (got = roaring_read_uint32_iterator(&at, lows, 512)) > 0;) {
-        for (uint32_t i = 0; i < got; i++) {
-            if (base + lows[i] > last)
-                return copied;
-            ret_rows[copied++] = base + lows[i] - first;
-        }
+    uint32_t count = roaring_read_uint32_iterator(&at, lows, room);
+    for (uint32_t i = 0; i < count; i++)
+        ret_rows[i] = base + lows[i];
+    return count;
+}
+
+uint32_t st_row_set_read(const st_row_set *set, uint64_t first, uint64_t *ret_rows, uint32_t room)
+{
+    uint32_t count = 0;
+
+    PF_ALWAYS(room <= ST_ROW_WINDOW);
+    if (!set)
+        return 0;
+    for (uint32_t i = find(set, (uint32_t)(first >> 32)); i < set->count && count < room; i++)
+        count += read_part(&set->parts[i], first, ret_rows + count, room - count);
+    return count;
+}
+
+void st_row_set_mask(const st_row_set *set, uint64_t first, uint64_t count, uint8_t *ret_keep)
+{
+    uint64_t rows[ST_ROW_WINDOW];
+
+    memset(ret_keep, 1, count);
+    for (uint64_t next = first;; next = rows[ST_ROW_WINDOW - 1] + 1) {
+        uint32_t got = st_row_set_read(set, next, rows, ST_ROW_WINDOW), i = 0;
+        for (; i < got && rows[i] - first < count; i++)
+            ret_keep[rows[i] - first] = 0;
+        if (i < ST_ROW_WINDOW)
+            return;
     }
-    return copied;
 }
 
 sluice_status st_row_set_range(const st_row_set *set, uint64_t first, uint64_t count, uint64_t **ret_rows,
@@ -180,10 +238,14 @@ sluice_status st_row_set_range(const st_row_set *set, uint64_t first, uint64_t c
     uint64_t *rows = pf_mul_size(total, sizeof *rows, &bytes) ? malloc(bytes) : NULL;
     if (!rows)
         return pf_fail_memory(err);
-    uint64_t last = last_of(first, count);
-    for (uint32_t i = find(set, (uint32_t)(first >> 32)); i < set->count && set->parts[i].high <= last >> 32; i++)
-        copied += copy_part(&set->parts[i], first, last, rows + copied);
-    PF_ALWAYS(copied == total);
+    for (uint64_t next = first; copied < total;) {
+        uint32_t room = total - copied < ST_ROW_WINDOW ? (uint32_t)(total - copied) : ST_ROW_WINDOW;
+        uint32_t got = st_row_set_read(set, next, rows + copied, room);
+        PF_ALWAYS(got == room);
+        next = rows[copied + got - 1] + 1;
+        while (got-- > 0)
+            rows[copied++] -= first;
+    }
     *ret_rows = rows;
     *ret_count = total;
     return SLUICE_OK;

@@ -40,7 +40,7 @@ typedef struct walk {
     side *here;
     const side *there;
     uint32_t fragment;
-    uint64_t next;  /* position; of a fragment that both list: index among what the other has deleted */
+    uint64_t next;  /* position */
     bool placeless; /* hashes are not asked for */
     uint64_t *hashes;
     uint64_t room, first, end; /* `hashes` is of the rows from `first` on to `end` of this fragment */
@@ -147,9 +147,9 @@ static bool next_position(walk *walk_, uint64_t *ret_position)
             *ret_position = walk_->next++;
         } else {
             const st_table_list *list = st_table_reader_list(walk_->there->reader);
-            if (walk_->next == list->dead_count[twin])
+            if (st_row_set_read(list->dead[twin], walk_->next, ret_position, 1) == 0)
                 return false;
-            *ret_position = list->dead[twin][walk_->next++];
+            walk_->next = *ret_position + 1;
         }
         if (!st_table_reader_row_is_dead(here->reader, walk_->fragment, *ret_position))
             return true;

@@ -181,60 +181,29 @@ typedef struct taking {
 
 /* ---- rows that are there already ---- */
 
-static int by_position(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-    return (left > right) - (left < right);
-}
-
 /* The rows of the item that were taken already count as deleted. */
 static sluice_status drop_seen(taking *take, st_item *item, sluice_error *err)
 {
-    uint64_t *positions = NULL, count = 0, kept = 0;
+    bool changed = false;
     if (item->low >= ST_FILES_NO_ROW) {
         take->blind++;
         return SLUICE_OK;
     }
-    PF_TRY(st_row_ids_positions(st_graph_volume(take->salvage->graph), NULL, take->list->table, item, take->seen,
-                                &positions, &count, err));
-    uint64_t *all = calloc(item->dead_count + count + 1, sizeof(*all));
-    if (!all) {
-        free(positions);
-        return pf_fail_memory(err);
-    }
-    if (item->dead_count > 0)
-        memcpy(all, item->dead, item->dead_count * sizeof(*all));
-    if (count > 0)
-        memcpy(all + item->dead_count, positions, count * sizeof(*all));
-    count += item->dead_count;
-    qsort(all, count, sizeof(*all), by_position);
-    for (uint64_t i = 0; i < count; i++)
-        if (kept == 0 || all[kept - 1] != all[i])
-            all[kept++] = all[i];
-    free(positions);
-    free(item->dead);
-    item->dead = all;
-    item->dead_count = kept;
-    return SLUICE_OK;
+    return st_item_delete(take->list, item, take->seen, &changed, err);
 }
 
 static sluice_status note_ids(taking *take, const st_item *item, sluice_error *err)
 {
-    uint64_t rows = item->add.fragment.rows, dead = 0, count = 0;
+    st_row_set *living = NULL;
     if (item->low >= ST_FILES_NO_ROW)
         return SLUICE_OK;
-    uint64_t *living = calloc(rows + 1, sizeof(*living));
-    if (!living)
-        return pf_fail_memory(err);
-    for (uint64_t position = 0; position < rows; position++) {
-        if (dead < item->dead_count && item->dead[dead] == position)
-            dead++;
-        else
-            living[count++] = position;
-    }
-    sluice_status status =
-        st_row_ids_of(st_graph_volume(take->salvage->graph), take->list->table, item, living, count, take->seen, err);
-    free(living);
+    sluice_status status = st_row_set_new(&living, err);
+    for (uint64_t position = 0; position < item->add.fragment.rows && status == SLUICE_OK; position++)
+        if (!st_row_set_contains(item->dead, position))
+            status = st_row_set_add(living, position, err);
+    if (status == SLUICE_OK)
+        status = st_row_ids_of(st_graph_volume(take->salvage->graph), take->list->table, item, living, take->seen, err);
+    st_row_set_free(living);
     return status;
 }
 
@@ -262,7 +231,6 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
         status =
             st_salvage_lose(take->salvage, object, err, "which %llu rows of %s were deleted: all of them are taken",
                             (unsigned long long)item->add.dead.rows, item->add.fragment.name);
-        item->dead_count = 0;
     }
     if (status != SLUICE_OK)
         return local.code ? hand_on(&local, err) : status;
@@ -275,7 +243,7 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
         st_edit_add *fragments = realloc(into->fragments, room * sizeof(*fragments));
         if (fragments)
             into->fragments = fragments;
-        uint64_t **dead = realloc(into->dead, room * sizeof(*dead));
+        st_row_set **dead = realloc(into->dead, room * sizeof(*dead));
         if (dead)
             into->dead = dead;
         uint64_t *counts = realloc(into->dead_count, room * sizeof(*counts));
@@ -286,16 +254,14 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
         take->room = room;
     }
     into->fragments[into->count] = item->add;
-    into->dead[into->count] = item->dead_count > 0 ? item->dead : NULL;
+    into->dead[into->count] = item->dead;
     into->dead_count[into->count] = item->dead_count;
     into->count++;
     item->add.runs = NULL;
     item->add.run_count = 0;
     item->add.fragment.content = NULL;
-    if (item->dead_count > 0) {
-        item->dead = NULL;
-        item->dead_count = 0;
-    }
+    item->dead = NULL;
+    item->dead_count = 0;
     return SLUICE_OK;
 }
 

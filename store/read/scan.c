@@ -2,7 +2,7 @@
  * Scans (snapshot.h): batch by batch through the fragments of a table, in list order, then file order.
  *
  * Columns come as they lie in the mapped file, uncopied, unless rows of the batch are deleted: then the living ones are
- * copied together in stretches; so are those of a property whose type was made wider. A property that a fragment lacks
+ * copied through a mask; so are those of a property whose type was made wider. A property that a fragment lacks
  * (it was added later) is what it was said to be then, or null. One fragment is open at a time, or they stay open with
  * the snapshot's reader (st_scan_open_kept).
  */
@@ -33,8 +33,7 @@ struct st_scan {
     uint32_t next_fragment, end;
     st_fragment *fragment;
     uint32_t next_batch;
-    uint64_t first;     /* position of the next batch in its fragment */
-    uint64_t next_dead; /* index into the fragment's dead positions */
+    uint64_t first; /* position of the next batch in its fragment */
     st_batch batch;
     st_column *views;
     bool *borrowed; /* views that lie in the fragment */
@@ -185,7 +184,6 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     PF_TRY(open_fragment(scan, scan->next_fragment++, err));
     scan->next_batch = 0;
     scan->first = 0;
-    scan->next_dead = 0;
     for (uint32_t i = 0; i < scan->count; i++)
         scan->columns[i].at = st_layout_find(scan->type, scan->fragment, scan->columns[i].layout);
     *ret_any = true;
@@ -194,9 +192,9 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
 
 /* ---- one batch ---- */
 
-typedef struct living {   /* the rows of a batch that are not deleted */
-    const uint64_t *dead; /* positions within the batch, less `first` */
-    uint64_t dead_count, first, rows, live;
+typedef struct living { /* the rows of a batch that are not deleted */
+    uint8_t *keep;      /* a byte for each row of the batch: 1 when it lives; NULL: all do */
+    uint64_t first, rows, live;
 } living;
 
 static sluice_status own_builder(scan_column *column, const st_column_spec *spec, sluice_error *err)
@@ -224,20 +222,6 @@ static sluice_status fill_lacking(st_scan *scan, uint32_t i, uint64_t rows, slui
     return SLUICE_OK;
 }
 
-/* The living rows of a column, copied in stretches between the deleted ones. */
-static sluice_status copy_living(st_column_builder *builder, const st_column *from, const living *rows,
-                                 sluice_error *err)
-{
-    uint64_t at = 0;
-    for (uint64_t d = 0; d <= rows->dead_count; d++) {
-        uint64_t end = d < rows->dead_count ? rows->dead[d] - rows->first : rows->rows;
-        if (end > at)
-            PF_TRY(st_append_slice(builder, from, at, end - at, err));
-        at = end + 1;
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, const living *rows, sluice_error *err)
 {
     scan_column *column = &scan->columns[i];
@@ -252,12 +236,13 @@ static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, cons
     if (!st_type_reads_as(scan->views[i].type, scan->specs[i].type))
         return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu is of another type than its property",
                        (unsigned long long)scan->type->table);
-    scan->borrowed[i] = rows->dead_count == 0 && !widens;
+    scan->borrowed[i] = !rows->keep && !widens;
     if (scan->borrowed[i])
         return SLUICE_OK;
     st_column from = scan->views[i];
     PF_TRY(own_builder(column, &scan->specs[i], err));
-    PF_TRY(copy_living(column->builder, &from, rows, err));
+    PF_TRY(rows->keep ? st_append_masked(column->builder, &from, rows->keep, rows->live, err)
+                      : st_append_slice(column->builder, &from, 0, rows->rows, err));
     st_builder_view(column->builder, &scan->views[i]);
     return SLUICE_OK;
 }
@@ -282,13 +267,9 @@ static sluice_status fill_row_ids(st_scan *scan, uint32_t batch, const living *r
         PF_TRY(st_fragment_column(scan->fragment, batch, (uint32_t)at, &column, err));
         ids = column.values;
     }
-    uint64_t live = 0, d = 0;
-    for (uint64_t row = 0; row < rows->rows; row++) {
-        if (d < rows->dead_count && rows->dead[d] - rows->first == row) {
-            d++;
-            continue;
-        }
-        scan->row_ids[live++] = ids ? ids[row] : add->first_row + rows->first + row;
+    for (uint64_t row = 0, live = 0; live < rows->live; row++) {
+        scan->row_ids[live] = ids ? ids[row] : add->first_row + rows->first + row;
+        live += rows->keep ? rows->keep[row] : 1u;
     }
     return SLUICE_OK;
 }
@@ -312,12 +293,9 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
                            (unsigned long long)scan->type->table);
         commits = column.values;
     }
-    uint64_t live = 0, d = 0;
-    for (uint64_t row = 0; row < rows->rows; row++) {
-        if (d < rows->dead_count && rows->dead[d] - rows->first == row)
-            d++;
-        else
-            scan->commits[live++] = commits ? commits[row] : add->commit;
+    for (uint64_t row = 0, live = 0; live < rows->live; row++) {
+        scan->commits[live] = commits ? commits[row] : add->commit;
+        live += rows->keep ? rows->keep[row] : 1u;
     }
     return SLUICE_OK;
 }
@@ -341,40 +319,42 @@ static sluice_status fill_batch(st_scan *scan, uint32_t batch, const living *row
     return SLUICE_OK;
 }
 
-/* Takes the deleted positions of the next batch off the fragment's. */
-static living next_living(st_scan *scan)
+/* *ret_any false: no row of it lives. */
+static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
 {
-    uint32_t fragment = scan->next_fragment - 1;
-    const uint64_t *dead = scan->list->dead[fragment];
-    living rows = {.first = scan->first, .rows = st_fragment_batch_rows(scan->fragment, scan->next_batch)};
-    uint64_t begin = scan->next_dead, end = begin;
-    while (end < scan->list->dead_count[fragment] && dead[end] < rows.first + rows.rows)
-        end++;
-    rows.dead = dead ? dead + begin : NULL;
-    rows.dead_count = end - begin;
-    rows.live = rows.rows - rows.dead_count;
-    scan->next_dead = end;
+    uint32_t batch = scan->next_batch;
+    living rows = {.first = scan->first, .rows = st_fragment_batch_rows(scan->fragment, batch)};
+
+    const st_row_set *dead = scan->list->dead[scan->next_fragment - 1];
+    rows.live = rows.rows - st_row_set_count_range(dead, rows.first, rows.rows);
+    if (rows.live > 0 && rows.live < rows.rows) {
+        rows.keep = malloc(rows.rows);
+        if (!rows.keep)
+            return pf_fail_memory(err);
+        st_row_set_mask(dead, rows.first, rows.rows, rows.keep);
+    }
+    scan->next_batch++;
     scan->first += rows.rows;
-    return rows;
+    st_fragment_drop_unpacked(scan->fragment);
+    *ret_any = rows.live > 0;
+    sluice_status status = *ret_any ? fill_batch(scan, batch, &rows, err) : SLUICE_OK;
+    free(rows.keep);
+    return status;
 }
 
 sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_error *err)
 {
     *ret_batch = NULL;
-    for (;;) {
+    for (bool any = false;;) {
         if (!scan->fragment || scan->next_batch == st_fragment_batches(scan->fragment)) {
-            bool any = false;
             PF_TRY(next_fragment(scan, &any, err));
             if (!any)
                 return SLUICE_OK;
             continue;
         }
-        living rows = next_living(scan);
-        uint32_t batch = scan->next_batch++;
-        if (rows.live == 0)
+        PF_TRY(next_batch(scan, &any, err));
+        if (!any)
             continue;
-        st_fragment_drop_unpacked(scan->fragment);
-        PF_TRY(fill_batch(scan, batch, &rows, err));
         *ret_batch = &scan->batch;
         return SLUICE_OK;
     }

@@ -189,16 +189,7 @@ void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *c
 
 bool st_table_reader_row_is_dead(const st_table_reader *reader, uint32_t i, uint64_t position)
 {
-    const uint64_t *dead = reader->list.dead[i];
-    uint64_t low = 0, high = reader->list.dead_count[i];
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        if (dead[middle] < position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < reader->list.dead_count[i] && dead[low] == position;
+    return reader->list.dead[i] && st_row_set_contains(reader->list.dead[i], position);
 }
 
 /* ---- runs ---- */

@@ -18,23 +18,10 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b)
         return false;
     for (uint32_t i = 0; i < a->count; i++) {
         if (strcmp(a->fragments[i].fragment.name, b->fragments[i].fragment.name) != 0 ||
-            a->dead_count[i] != b->dead_count[i] ||
-            (a->dead_count[i] > 0 && memcmp(a->dead[i], b->dead[i], a->dead_count[i] * sizeof(**a->dead)) != 0))
+            !st_row_set_equal(a->dead[i], b->dead[i]))
             return false;
     }
     return true;
-}
-
-static sluice_status stage_dead(st_graph *graph, uint64_t table, const char *name, const uint64_t *positions,
-                                uint64_t count, st_dead_ref *ret_ref, sluice_error *err)
-{
-    st_row_set *set = NULL;
-    PF_TRY(st_row_set_new(&set, err));
-    sluice_status status = st_row_set_add_many(set, positions, count, err);
-    if (status == SLUICE_OK)
-        status = st_deletion_write(st_graph_volume(graph), table, name, set, ret_ref, err);
-    st_row_set_free(set);
-    return status;
 }
 
 /* A fragment that lies in a record becomes a file of its own, the same bytes. */
@@ -73,7 +60,7 @@ static sluice_status adopt_one(st_graph *graph, uint64_t table, const st_table_l
     if (list->dead_count[i] == 0)
         return SLUICE_OK;
     (void)snprintf(name, sizeof(name), "%s-d%u", stem, (unsigned)i);
-    return stage_dead(graph, table, name, list->dead[i], list->dead_count[i], &add->dead, err);
+    return st_deletion_write(st_graph_volume(graph), table, name, list->dead[i], &add->dead, err);
 }
 
 sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list *list, const char *stem,

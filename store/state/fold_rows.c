@@ -134,12 +134,9 @@ static sluice_status note_rows(fold_rows *fold, uint32_t number, sluice_error *e
 {
     const moving *from = &fold->from[number];
     const st_item *item = from->item;
-    uint64_t dead = 0;
     for (uint64_t position = 0; position < item->add.fragment.rows; position++) {
-        if (dead < item->dead_count && item->dead[dead] == position) {
-            dead++;
+        if (st_row_set_contains(item->dead, position))
             continue;
-        }
         moved_row *row = &fold->rows[fold->row_count++];
         *row = (moved_row){.id = item->low + position, .position = position, .from = number};
         if (from->ids >= 0) {

@@ -119,37 +119,31 @@ sluice_status st_item_load_dead(const st_list *list, st_item *item, sluice_error
         return SLUICE_OK;
     if (item->add.dead.present) {
         PF_TRY(st_deletion_read(st_graph_volume(list->graph), list->table, &item->add.dead, &set, err));
-        sluice_status status = st_row_set_rows(set, &item->dead, &item->dead_count, err);
-        st_row_set_free(set);
-        PF_TRY(status);
-        if (item->dead_count != item->add.dead.rows ||
-            (item->dead_count > 0 && item->dead[item->dead_count - 1] >= item->add.fragment.rows))
+        if (st_row_set_count_range(set, 0, item->add.fragment.rows) != item->add.dead.rows) {
+            st_row_set_free(set);
             return pf_fail(err, SLUICE_CORRUPT, "tables/%llu/deletions/%s names rows that the fragment does not have",
                            (unsigned long long)list->table, item->add.dead.name);
+        }
+        item->dead = set;
+        item->dead_count = item->add.dead.rows;
     }
     item->dead_loaded = true;
     return SLUICE_OK;
 }
 
-/* Adds positions (ascending) to the dead ones; *ret_changed when any is new. */
-static sluice_status add_dead(const st_list *list, st_item *item, const uint64_t *positions, uint64_t count,
-                              bool *ret_changed, sluice_error *err)
+/* Adds positions to the dead ones; *ret_changed when any is new. */
+static sluice_status add_dead(const st_list *list, st_item *item, const st_row_set *positions, bool *ret_changed,
+                              sluice_error *err)
 {
-    *ret_changed = false;
     PF_TRY(st_item_load_dead(list, item, err));
-    uint64_t *merged = malloc((item->dead_count + count + 1) * sizeof(*merged)), length = 0, a = 0, b = 0;
-    if (!merged)
-        return pf_fail_memory(err);
-    while (a < item->dead_count || b < count) {
-        bool take_new = a == item->dead_count || (b < count && positions[b] < item->dead[a]);
-        if (!take_new && b < count && positions[b] == item->dead[a])
-            b++;
-        *ret_changed = *ret_changed || take_new;
-        merged[length++] = take_new ? positions[b++] : item->dead[a++];
-    }
-    free(item->dead);
-    item->dead = merged;
-    item->dead_count = length;
+    if (!item->dead)
+        PF_TRY(st_row_set_new(&item->dead, err));
+    PF_TRY(st_row_set_add_set(item->dead, positions, err));
+    uint64_t more = st_row_set_count(item->dead) - item->dead_count;
+    if (more > ST_LISTED_ROWS_MAX)
+        st_row_set_pack(item->dead);
+    item->dead_count += more;
+    *ret_changed = more > 0;
     if (*ret_changed)
         item->add.dead = (st_dead_ref){0}; /* that file is not the set any more */
     return SLUICE_OK;
@@ -158,12 +152,14 @@ static sluice_status add_dead(const st_list *list, st_item *item, const uint64_t
 sluice_status st_item_delete(const st_list *list, st_item *item, const st_row_set *rows, bool *ret_changed,
                              sluice_error *err)
 {
-    uint64_t *positions = NULL, count = 0;
+    st_row_set *positions = NULL;
     *ret_changed = false;
-    PF_TRY(st_row_ids_positions(st_graph_volume(list->graph), list->open, list->table, item, rows, &positions, &count,
-                                err));
-    sluice_status status = count > 0 ? add_dead(list, item, positions, count, ret_changed, err) : SLUICE_OK;
-    free(positions);
+    PF_TRY(st_row_set_new(&positions, err));
+    sluice_status status =
+        st_row_ids_positions(st_graph_volume(list->graph), list->open, list->table, item, rows, positions, err);
+    if (status == SLUICE_OK && st_row_set_count(positions) > 0)
+        status = add_dead(list, item, positions, ret_changed, err);
+    st_row_set_free(positions);
     return status;
 }
 

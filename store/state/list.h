@@ -19,7 +19,7 @@
 typedef struct st_item { /* a fragment that stands in the list */
     st_edit_add add;     /* bound; dead: the file that holds the positions, while `dead` is not loaded or unchanged */
     uint64_t low, high;  /* its row ids lie in [low, high] */
-    uint64_t *dead;      /* ascending positions of deleted rows, once loaded */
+    st_row_set *dead;    /* positions of deleted rows, once loaded; NULL: none */
     uint64_t dead_count;
     bool dead_loaded;
 } st_item;
@@ -92,16 +92,15 @@ sluice_status st_list_file_write(pf_volume *volume, uint64_t table, const char *
 /* Least and greatest row id of a fragment; with a column _row_id they are read from it. */
 sluice_status st_row_ids_bounds(pf_volume *volume, uint64_t table, const st_edit_add *add, uint64_t *ret_low,
                                 uint64_t *ret_high, sluice_error *err);
-/* The positions in the fragment of those of `rows` that it holds, ascending; NULL when none. `open` may be NULL. */
+/* Adds to a set the positions in the fragment of those of `rows` that it holds. `open` may be NULL. */
 sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_t table, const st_item *item,
-                                   const st_row_set *rows, uint64_t **ret_positions, uint64_t *ret_count,
-                                   sluice_error *err);
-/* The same for ids (ascending, at least one) in an open fragment with a column _row_id; `positions` has room for all.
+                                   const st_row_set *rows, st_row_set *positions, sluice_error *err);
+/* Positions of ids (ascending, at least one) in an open fragment with a column _row_id; `positions` has room for all.
  */
 sluice_status st_row_ids_find(st_fragment *fragment, const uint64_t *wanted, uint64_t wanted_count, uint64_t *positions,
                               uint64_t *ret_count, sluice_error *err);
 /* Adds the row ids of positions to a set. */
-sluice_status st_row_ids_of(pf_volume *volume, uint64_t table, const st_item *item, const uint64_t *positions,
-                            uint64_t count, st_row_set *rows, sluice_error *err);
+sluice_status st_row_ids_of(pf_volume *volume, uint64_t table, const st_item *item, const st_row_set *positions,
+                            st_row_set *rows, sluice_error *err);
 
 #endif

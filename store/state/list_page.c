@@ -19,7 +19,7 @@ static sluice_status damaged(const char *what, sluice_error *err)
 void st_item_free(st_item *item)
 {
     st_add_free(&item->add);
-    free(item->dead);
+    st_row_set_free(item->dead);
     item->dead = NULL;
     item->dead_count = 0;
 }
@@ -85,8 +85,8 @@ static void write_dead(st_json *json, const st_item *item)
     }
     st_json_name(json, "dead");
     st_json_array(json);
-    for (uint64_t i = 0; i < item->dead_count; i++)
-        st_json_unsigned(json, item->dead[i]);
+    for (uint64_t position = 0; st_row_set_read(item->dead, position, &position, 1) > 0; position++)
+        st_json_unsigned(json, position);
     st_json_array_end(json);
 }
 
@@ -139,23 +139,24 @@ sluice_status st_list_node_encode(uint64_t table, const st_list_node *node, pf_b
 static sluice_status read_dead(const cJSON *object, st_item *item, sluice_error *err)
 {
     const cJSON *list = NULL, *position = NULL;
-    void *dead = NULL;
+    uint64_t least = 0;
     if (!cJSON_IsArray(st_json_field(object, "dead"))) {
         PF_TRY(st_dead_read(object, "dead", &item->add.dead, err));
         item->dead_loaded = !item->add.dead.present;
         return item->add.dead.rows <= item->add.fragment.rows ? SLUICE_OK : damaged("more rows deleted than are", err);
     }
-    PF_TRY(st_take_list(object, "dead", sizeof(uint64_t), &list, &dead, err));
-    item->dead = dead;
+    PF_TRY(st_json_get_array(object, "dead", &list, err));
+    PF_TRY(st_row_set_new(&item->dead, err));
     item->dead_loaded = true;
     cJSON_ArrayForEach(position, list)
     {
         double value = cJSON_IsNumber(position) ? position->valuedouble : -1;
         if (!(value >= 0 && value < (double)item->add.fragment.rows))
             return damaged("a deleted position", err);
-        item->dead[item->dead_count] = (uint64_t)value;
-        if (item->dead_count > 0 && item->dead[item->dead_count] <= item->dead[item->dead_count - 1])
+        if ((uint64_t)value < least)
             return damaged("deleted positions do not ascend", err);
+        PF_TRY(st_row_set_add(item->dead, (uint64_t)value, err));
+        least = (uint64_t)value + 1;
         item->dead_count++;
     }
     return item->dead_count > 0 ? SLUICE_OK : damaged("an empty list of deleted positions", err);

@@ -80,24 +80,17 @@ static sluice_status prepare(substitution *sub, sluice_error *err)
 
 /* The dead positions now, without those that were applied. */
 static sluice_status later_positions(const substitution *sub, const st_item *item, const st_dead_ref *applied,
-                                     uint64_t **ret_later, uint64_t *ret_count, sluice_error *err)
+                                     st_row_set *later, sluice_error *err)
 {
     st_row_set *done = NULL;
-    uint64_t met = 0;
-    *ret_count = 0;
-    *ret_later = malloc((item->dead_count + 1) * sizeof(**ret_later));
-    if (!*ret_later)
-        return pf_fail_memory(err);
-    if (applied->present)
-        PF_TRY(st_deletion_read(st_graph_volume(sub->list->graph), sub->list->table, applied, &done, err));
-    for (uint64_t i = 0; i < item->dead_count; i++) {
-        if (done && st_row_set_contains(done, item->dead[i]))
-            met++;
-        else
-            (*ret_later)[(*ret_count)++] = item->dead[i];
-    }
-    bool all = !done || met == st_row_set_count(done);
+    if (item->dead)
+        PF_TRY(st_row_set_add_set(later, item->dead, err));
+    if (!applied->present)
+        return SLUICE_OK;
+    PF_TRY(st_deletion_read(st_graph_volume(sub->list->graph), sub->list->table, applied, &done, err));
+    st_row_set_remove_set(later, done);
     st_row_set_free(done);
+    bool all = item->dead_count - st_row_set_count(later) == applied->rows;
     return all ? SLUICE_OK : does_not_hold("a deletion that it applied is gone", err);
 }
 
@@ -106,16 +99,16 @@ static sluice_status look_at(void *context, st_item *item, sluice_error *err)
 {
     substitution *sub = context;
     leaving *out = find_out(sub, item->add.fragment.name);
-    uint64_t *later = NULL, count = 0;
+    st_row_set *later = NULL;
     if (!out)
         return SLUICE_OK;
     out->found = true;
     PF_TRY(st_item_load_dead(sub->list, item, err));
-    sluice_status status = later_positions(sub, item, &out->out->applied, &later, &count, err);
+    PF_TRY(st_row_set_new(&later, err));
+    sluice_status status = later_positions(sub, item, &out->out->applied, later, err);
     if (status == SLUICE_OK && !out->same)
-        status =
-            st_row_ids_of(st_graph_volume(sub->list->graph), sub->list->table, item, later, count, sub->later, err);
-    free(later);
+        status = st_row_ids_of(st_graph_volume(sub->list->graph), sub->list->table, item, later, sub->later, err);
+    st_row_set_free(later);
     return status;
 }
 

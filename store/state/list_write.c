@@ -117,18 +117,12 @@ static sluice_status gather(st_list_node *root, sluice_error *err)
 
 static sluice_status write_dead(list_writer *writer, st_item *item, sluice_error *err)
 {
-    st_row_set *set = NULL;
     char name[72];
     if (item->add.dead.present || item->dead_count <= ST_LIST_DEAD_MAX)
         return SLUICE_OK;
     (void)snprintf(name, sizeof(name), "%s-d%u", writer->stem, writer->next_dead++);
-    PF_TRY(st_row_set_new(&set, err));
-    sluice_status status = st_row_set_add_many(set, item->dead, item->dead_count, err);
-    if (status == SLUICE_OK)
-        status = st_deletion_write(st_graph_volume(writer->list->graph), writer->list->table, name, set,
-                                   &item->add.dead, err);
-    st_row_set_free(set);
-    return status;
+    return st_deletion_write(st_graph_volume(writer->list->graph), writer->list->table, name, item->dead,
+                             &item->add.dead, err);
 }
 
 static void widen(st_list_ref *ref, bool first, uint64_t low, uint64_t high, uint64_t fragments)

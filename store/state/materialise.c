@@ -12,7 +12,7 @@ void st_table_list_cut(st_table_list *list, uint32_t count)
 {
     for (uint32_t i = count; i < list->count; i++) {
         st_add_free(&list->fragments[i]);
-        free(list->dead[i]);
+        st_row_set_free(list->dead[i]);
     }
     list->count = count < list->count ? count : list->count;
 }
@@ -85,10 +85,8 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     item->add.low = item->low;
     item->add.high = item->high;
     into->fragments[into->count] = item->add;
-    into->dead[into->count] = item->dead_count > 0 ? item->dead : NULL;
+    into->dead[into->count] = item->dead;
     into->dead_count[into->count] = item->dead_count;
-    if (item->dead_count == 0)
-        free(item->dead);
     into->count++;
     item->add.runs = NULL;
     item->add.run_count = 0;
@@ -124,7 +122,7 @@ static sluice_status make_room(st_table_list *list, uint32_t more, sluice_error 
     st_edit_add *fragments = realloc(list->fragments, room * sizeof(*fragments));
     if (fragments)
         list->fragments = fragments;
-    uint64_t **dead = realloc(list->dead, room * sizeof(*dead));
+    st_row_set **dead = realloc(list->dead, room * sizeof(*dead));
     if (dead)
         list->dead = dead;
     uint64_t *dead_count = realloc(list->dead_count, room * sizeof(*dead_count));
@@ -143,14 +141,9 @@ static bool extends(const st_edit *edit)
 
 static sluice_status mark_dead(st_table_list *list, uint32_t fragment, uint64_t position, sluice_error *err)
 {
-    uint64_t at = list->dead_count[fragment];
-    uint64_t *dead = realloc(list->dead[fragment], (at + 1) * sizeof(*dead));
-    if (!dead)
-        return pf_fail_memory(err);
-    for (; at > 0 && dead[at - 1] > position; at--)
-        dead[at] = dead[at - 1];
-    dead[at] = position;
-    list->dead[fragment] = dead;
+    if (!list->dead[fragment])
+        PF_TRY(st_row_set_new(&list->dead[fragment], err));
+    PF_TRY(st_row_set_add(list->dead[fragment], position, err));
     list->dead_count[fragment]++;
     list->fragments[fragment].dead = (st_dead_ref){0}; /* that file is not the set any more */
     return SLUICE_OK;

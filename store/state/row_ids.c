@@ -128,80 +128,131 @@ void st_open_ids_close(st_open_ids *open)
         st_fragment_close(open->fragments[--open->count]);
 }
 
-static sluice_status explicit_positions(pf_volume *volume, st_open_ids *open, uint64_t table, const st_edit_add *add,
-                                        const uint64_t *wanted, uint64_t wanted_count, uint64_t *positions,
-                                        uint64_t *ret_count, sluice_error *err)
+/* Few ids: each is sought in the column. */
+static sluice_status seek_ids(st_fragment *fragment, const st_item *item, const st_row_set *rows, st_row_set *positions,
+                              sluice_error *err)
 {
-    st_fragment *fragment = NULL;
-    uint32_t column = 0;
+    uint64_t wanted[ST_ROW_WINDOW], found[ST_ROW_WINDOW], count = 0;
 
+    for (uint64_t next = item->low;; next = wanted[ST_ROW_WINDOW - 1] + 1) {
+        uint32_t got = st_row_set_read(rows, next, wanted, ST_ROW_WINDOW);
+        if (got == 0)
+            return SLUICE_OK;
+        PF_TRY(st_row_ids_find(fragment, wanted, got, found, &count, err));
+        PF_TRY(st_row_set_add_many(positions, found, count, err));
+        if (got < ST_ROW_WINDOW || wanted[got - 1] >= item->high)
+            return SLUICE_OK;
+    }
+}
+
+/* More ids than the fragment has: each of its own is sought among them. */
+static sluice_status sift_ids(st_fragment *fragment, const st_row_set *rows, st_row_set *positions, sluice_error *err)
+{
+    uint32_t column = (uint32_t)st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID);
+    uint64_t first = 0, count = 0;
+
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++, first += count) {
+        const uint64_t *ids = NULL;
+        PF_TRY(batch_ids(fragment, batch, column, &ids, &count, err));
+        for (uint64_t i = 0; i < count; i++)
+            if (st_row_set_contains(rows, ids[i]))
+                PF_TRY(st_row_set_add(positions, first + i, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Without gaps, ids less the first one are the positions. */
+static sluice_status shift_ids(const st_item *item, const st_row_set *rows, uint64_t count, st_row_set *positions,
+                               sluice_error *err)
+{
+    uint64_t ids[ST_ROW_WINDOW];
+
+    for (uint64_t next = item->low; count > 0;) {
+        uint32_t got = st_row_set_read(rows, next, ids, count < ST_ROW_WINDOW ? (uint32_t)count : ST_ROW_WINDOW);
+        PF_ALWAYS(got > 0);
+        next = ids[got - 1] + 1;
+        count -= got;
+        for (uint32_t i = 0; i < got; i++)
+            ids[i] -= item->low;
+        PF_TRY(st_row_set_add_many(positions, ids, got, err));
+    }
+    return SLUICE_OK;
+}
+
+static st_fragment *find_open(const st_open_ids *open, const st_edit_add *add)
+{
     for (uint32_t i = 0; open && i < open->count; i++)
         if (pf_sha256_equal(&open->footers[i], &add->fragment.footer))
-            return st_row_ids_find(open->fragments[i], wanted, wanted_count, positions, ret_count, err);
-    PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
-    sluice_status status = st_row_ids_find(fragment, wanted, wanted_count, positions, ret_count, err);
+            return open->fragments[i];
+    return NULL;
+}
+
+static void keep_or_close(st_open_ids *open, const st_edit_add *add, st_fragment *fragment)
+{
     if (open && open->count < ST_OPEN_IDS && st_fragment_unpacked(fragment) == 0) {
         open->footers[open->count] = add->fragment.footer;
         open->fragments[open->count++] = fragment;
     } else {
         st_fragment_close(fragment);
     }
-    return status;
 }
 
 sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_t table, const st_item *item,
-                                   const st_row_set *rows, uint64_t **ret_positions, uint64_t *ret_count,
-                                   sluice_error *err)
+                                   const st_row_set *rows, st_row_set *positions, sluice_error *err)
 {
     const st_edit_add *add = &item->add;
-    uint64_t *wanted = NULL, wanted_count = 0;
     uint64_t span = item->high - item->low < UINT64_MAX ? item->high - item->low + 1 : UINT64_MAX;
-    sluice_status status = SLUICE_OK;
-    *ret_positions = NULL;
-    *ret_count = 0;
-    PF_TRY(st_row_set_range(rows, item->low, span, &wanted, &wanted_count, err));
-    if (!add->fragment.explicit_ids || span == add->fragment.rows || wanted_count == 0) {
-        /* Without gaps, ids less the first one are the positions. */
-        *ret_positions = wanted;
-        *ret_count = wanted_count;
-        return SLUICE_OK;
-    }
-    uint64_t *positions = wanted; /* in their place: none is written before its id was read */
-    for (uint64_t i = 0; i < wanted_count; i++)
-        wanted[i] += item->low;
-    status = explicit_positions(volume, open, table, add, wanted, wanted_count, positions, ret_count, err);
-    if (status != SLUICE_OK || *ret_count == 0) {
-        free(positions);
-        *ret_count = 0;
-        return status;
-    }
-    *ret_positions = positions;
+    uint64_t count = st_row_set_count_range(rows, item->low, span);
+    uint32_t column = 0;
+
+    if (!add->fragment.explicit_ids || span == add->fragment.rows || count == 0)
+        return shift_ids(item, rows, count, positions, err);
+    st_fragment *kept = find_open(open, add), *fragment = kept;
+    if (!kept)
+        PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
+    sluice_status status = count > add->fragment.rows ? sift_ids(fragment, rows, positions, err)
+                                                      : seek_ids(fragment, item, rows, positions, err);
+    if (!kept)
+        keep_or_close(open, add, fragment);
+    return status;
+}
+
+/* Makes a position the id that stands there. */
+static sluice_status id_at(st_fragment *fragment, uint32_t column, uint64_t *row, sluice_error *err)
+{
+    const uint64_t *ids = NULL;
+    uint64_t within = 0, length = 0;
+    uint32_t batch = 0;
+
+    st_fragment_locate(fragment, *row, &batch, &within);
+    PF_TRY(batch_ids(fragment, batch, column, &ids, &length, err));
+    if (within >= length)
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks some of its row ids");
+    *row = ids[within];
     return SLUICE_OK;
 }
 
-sluice_status st_row_ids_of(pf_volume *volume, uint64_t table, const st_item *item, const uint64_t *positions,
-                            uint64_t count, st_row_set *rows, sluice_error *err)
+sluice_status st_row_ids_of(pf_volume *volume, uint64_t table, const st_item *item, const st_row_set *positions,
+                            st_row_set *rows, sluice_error *err)
 {
     st_fragment *fragment = NULL;
+    uint64_t window[ST_ROW_WINDOW], next = 0;
     uint32_t column = 0;
     sluice_status status = SLUICE_OK;
-    if (!item->add.fragment.explicit_ids) {
-        for (uint64_t i = 0; i < count; i++)
-            PF_TRY(st_row_set_add(rows, item->low + positions[i], err));
-        return SLUICE_OK;
+
+    if (item->add.fragment.explicit_ids)
+        PF_TRY(open_ids(volume, table, &item->add, &fragment, &column, err));
+    for (uint32_t got; (got = st_row_set_read(positions, next, window, ST_ROW_WINDOW)) > 0;) {
+        next = window[got - 1] + 1;
+        for (uint32_t i = 0; i < got; i++) {
+            if (fragment)
+                PF_GOTO(status, done, id_at(fragment, column, &window[i], err));
+            else
+                window[i] += item->low;
+        }
+        PF_GOTO(status, done, st_row_set_add_many(rows, window, got, err));
     }
-    PF_TRY(open_ids(volume, table, &item->add, &fragment, &column, err));
-    for (uint64_t i = 0; i < count && status == SLUICE_OK; i++) {
-        const uint64_t *ids = NULL;
-        uint64_t within = 0, length = 0;
-        uint32_t batch = 0;
-        st_fragment_locate(fragment, positions[i], &batch, &within);
-        status = batch_ids(fragment, batch, column, &ids, &length, err);
-        if (status == SLUICE_OK && within >= length)
-            status = damaged(&item->add, table, err);
-        if (status == SLUICE_OK)
-            status = st_row_set_add(rows, ids[within], err);
-    }
+done:
     st_fragment_close(fragment);
     return status;
 }

@@ -251,8 +251,7 @@ const st_table_entry *st_view_table(const st_view *view, uint64_t table); /* NUL
 typedef struct st_table_list {
     st_edit_add *fragments;
     uint32_t count;
-    /* per fragment: sorted positions of deleted rows, NULL when none */
-    uint64_t **dead;
+    st_row_set **dead; /* per fragment: positions of deleted rows; NULL: none */
     uint64_t *dead_count;
     size_t room; /* for so many fragments, once it was extended; 0 before */
 } st_table_list;

@@ -244,12 +244,90 @@ static void hostile_bytes_are_refused_or_harmless(void **state)
     table_dir_remove(&dir);
 }
 
+#define MODEL_ROWS 200000u
+#define MODEL_BASE ((UINT64_C(3) << 32) - 70000) /* so that rows lie in two parts */
+
+/* A stretch of rows, all of it or some; they become `value` in the model. */
+static st_row_set *some_rows(test_random *random, uint8_t *model, uint8_t value)
+{
+    sluice_error err = {0};
+    st_row_set *set = new_set();
+    uint64_t row = test_random_next(random) % MODEL_ROWS, end = row + (UINT64_C(1) << test_random_next(random) % 18);
+    uint64_t step = UINT64_C(1) << test_random_next(random) % 3 * 3;
+    for (; row < end && row < MODEL_ROWS; row += 1 + test_random_next(random) % step) {
+        ASSERT_OK(st_row_set_add(set, MODEL_BASE + row, &err));
+        model[row] = value;
+    }
+    if (test_random_next(random) % 2)
+        st_row_set_pack(set);
+    return set;
+}
+
+/* `keep`: 0 for the rows that the set has. */
+static void expect_model(const st_row_set *set, const uint8_t *keep, uint64_t first, uint64_t count)
+{
+    static uint8_t mask[MODEL_ROWS];
+    uint64_t has = 0, next = 0;
+    st_row_set_mask(set, MODEL_BASE + first, count, mask);
+    assert_int_equal(memcmp(mask, keep + first, count), 0);
+    for (uint64_t row = first; row < first + count; row++)
+        has += !keep[row];
+    assert_int_equal(st_row_set_count_range(set, MODEL_BASE + first, count), has);
+    const uint8_t *found = memchr(keep + first, 0, MODEL_ROWS - first);
+    assert_int_equal(st_row_set_read(set, MODEL_BASE + first, &next, 1), found != NULL);
+    assert_true(!found || next == MODEL_BASE + (uint64_t)(found - keep));
+}
+
+static void sets_that_are_packed_joined_and_cut_agree_with_a_model(void **state)
+{
+    (void)state;
+    static uint8_t keep[MODEL_ROWS];
+    sluice_error err = {0};
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        test_random random = {seed};
+        table_dir dir = table_dir_simulate();
+        st_row_set *set = new_set(), *back = NULL;
+        st_dead_ref ref;
+        memset(keep, 1, sizeof keep);
+        for (unsigned step = 0; step < 20; step++) {
+            bool cuts = test_random_next(&random) % 4 == 0;
+            st_row_set *other = some_rows(&random, keep, cuts);
+            uint64_t row = test_random_next(&random) % MODEL_ROWS, first = test_random_next(&random) % MODEL_ROWS;
+            if (cuts)
+                st_row_set_remove_set(set, other);
+            else
+                ASSERT_OK(st_row_set_add_set(set, other, &err));
+            st_row_set_free(other);
+            if (step % 3 == 0)
+                st_row_set_pack(set);
+            ASSERT_OK(st_row_set_add(set, MODEL_BASE + row, &err));
+            keep[row] = 0;
+            expect_model(set, keep, first, test_random_next(&random) % (MODEL_ROWS - first));
+        }
+        ASSERT_OK(st_deletion_write(dir.volume, TABLE, NAME, set, &ref, &err));
+        ASSERT_OK(st_deletion_read(dir.volume, TABLE, &ref, &back, &err));
+        expect_model(back, keep, 0, MODEL_ROWS);
+        assert_true(st_row_set_equal(set, back) && !st_row_set_equal(set, NULL));
+        ASSERT_OK(st_row_set_add(back, MODEL_BASE + MODEL_ROWS, &err));
+        assert_false(st_row_set_equal(set, back));
+        st_row_set_remove_set(set, back);
+        assert_true(st_row_set_equal(set, NULL));
+        st_row_set_free(back);
+        st_row_set_free(set);
+        table_dir_remove(&dir);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_row_set_holds_what_was_added),     cmocka_unit_test(ranges_end_with_the_numbers),
-        cmocka_unit_test(files_bring_back_the_same_set),      cmocka_unit_test(equal_sets_give_equal_bytes),
-        cmocka_unit_test(one_flipped_byte_anywhere_is_found), cmocka_unit_test(hostile_bytes_are_refused_or_harmless),
+        cmocka_unit_test(a_row_set_holds_what_was_added),
+        cmocka_unit_test(ranges_end_with_the_numbers),
+        cmocka_unit_test(sets_that_are_packed_joined_and_cut_agree_with_a_model),
+        cmocka_unit_test(files_bring_back_the_same_set),
+        cmocka_unit_test(equal_sets_give_equal_bytes),
+        cmocka_unit_test(one_flipped_byte_anywhere_is_found),
+        cmocka_unit_test(hostile_bytes_are_refused_or_harmless),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -124,6 +124,17 @@ class Memory(ProgramTest):
             self.done("optimize", "G", "--compress", "--memory", "80M", "--workers", "1")
         self.assertEqual(os.listdir(self.path("G/attempts")), [])
 
+    def test_rows_that_were_updated_and_wait_for_optimize_stay_within_the_bound(self):
+        self.skip_what_cannot_be_measured()
+        count, rounds = 1000000, 4  # as numbers of eight bytes their positions would be a worker's whole share
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int32"}}}})
+        for n in range(rounds + 1):
+            self.write("p.csv", "id,n\n" + "".join("%d,%d\n" % (i, n) for i in range(count) if n == 0 or i % 1000))
+            self.done("load", "G", "P=p.csv", "--mode", "upsert")
+        self.write("p.csv", "id,n\n%d,0\n" % count)
+        self.done("load", "G", "P=p.csv", "--memory", "34M", "--workers", "1")
+        self.assertEqual(sorted(row["id"] for row in self.rows("P", "G", "--where", "n < %d" % rounds)), list(range(0, count + 1, 1000)))
+
     def test_runs_that_are_spilled_are_the_same(self):
         if not self.failpoints:
             self.skipTest("a build without failpoints")

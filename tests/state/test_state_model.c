@@ -347,10 +347,11 @@ static void compare_table(st_graph *graph, const st_view *view, uint64_t table, 
             if (!wanted->dead[r])
                 continue;
             assert_true(dead < list.dead_count[f]);
-            assert_int_equal(list.dead[f][dead], r);
+            assert_true(st_row_set_contains(list.dead[f], r));
             dead++;
         }
         assert_int_equal(list.dead_count[f], dead);
+        assert_int_equal(st_row_set_count(list.dead[f]), dead);
         rows += wanted->rows - dead;
         bytes += wanted->info.bytes;
     }
@@ -595,7 +596,7 @@ static void a_fragment_may_be_substituted_by_itself_with_new_runs(void **state)
     assert_int_equal(list.fragments[0].first_row, ST_ROW_BLOCK);
     assert_true(pf_id_equal(&list.fragments[0].commit, &writer));
     assert_int_equal(list.dead_count[0], 1);
-    assert_int_equal(list.dead[0][0], 2);
+    assert_true(st_row_set_contains(list.dead[0], 2));
     st_table_list_free(&list);
     st_view_free(view);
     graph_fixture_free(&fixture);

@@ -67,7 +67,7 @@ static uint64_t limit_of(const merge *m)
 static uint64_t first_living(const st_table_list *list, uint32_t fragment, bool *ret_any)
 {
     uint64_t position = 0;
-    while (position < list->dead_count[fragment] && list->dead[fragment][position] == position)
+    while (st_row_set_contains(list->dead[fragment], position))
         position++;
     *ret_any = position < list->fragments[fragment].fragment.rows;
     return list->fragments[fragment].first_row + position;
@@ -363,7 +363,7 @@ static sluice_status name_dead(const merge *m, uint32_t i, st_dead_ref *ret_ref,
     const wk_compaction *compaction = m->compaction;
     uint32_t fragment = compaction->fragments[i];
     uint64_t count = m->list->dead_count[fragment];
-    st_row_set *set = NULL;
+    const st_row_set *set = m->list->dead[fragment];
     sluice_error error = {0};
     if (count == 0)
         return SLUICE_OK;
@@ -371,8 +371,7 @@ static sluice_status name_dead(const merge *m, uint32_t i, st_dead_ref *ret_ref,
         *ret_ref = m->list->fragments[fragment].dead;
         return SLUICE_OK;
     }
-    PF_TRY(st_row_set_new(&set, err));
-    sluice_status status = st_row_set_add_many(set, m->list->dead[fragment], count, &error);
+    sluice_status status = SLUICE_OK;
     for (uint32_t try = 0; status == SLUICE_OK && !ret_ref->present; try++) {
         char name[sizeof ret_ref->name];
         (void)snprintf(name, sizeof name, "%s%" PRIu64 "-%u.dead", compaction->prefix, compaction->number + try, i);
@@ -382,7 +381,6 @@ static sluice_status name_dead(const merge *m, uint32_t i, st_dead_ref *ret_ref,
             status = SLUICE_OK;
         }
     }
-    st_row_set_free(set);
     if (status != SLUICE_OK && err)
         *err = error;
     return status;
