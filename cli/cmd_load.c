@@ -22,6 +22,7 @@ enum {
     LOAD_REJECTS_FILE,
     LOAD_DRY_RUN,
     LOAD_COMPRESS,
+    LOAD_INDEX,
     LOAD_INFER,
     LOAD_SCHEMA_OUT,
     LOAD_INPUT,
@@ -48,6 +49,8 @@ static const cli_option load_options[LOAD_OPTIONS] = {
                            "the rows left out, as JSON Lines (default: each is named on standard error)"},
     [LOAD_DRY_RUN] = {"dry-run", 0, CLI_FLAG, NULL, "check everything and change nothing"},
     [LOAD_COMPRESS] = {"compress", 0, CLI_FLAG, NULL, "compress what is stored (zstd)"},
+    [LOAD_INDEX] = {"index", 0, CLI_FLAG, NULL,
+                    "build the adjacency of the edges in the same commit, for fast traversals"},
     [LOAD_INFER] = {"infer", 0, CLI_FLAG, NULL, "print the schema that the files would have, and load nothing"},
     [LOAD_SCHEMA_OUT] = {"schema-out", 0, CLI_TEXT, "FILE", "where --infer writes the schema"},
     [LOAD_INPUT] = CLI_INPUT_OPTIONS,
@@ -100,6 +103,7 @@ static void fill_options(const cli_run *run, cli_progress *progress, co_load_opt
     options->workers = (unsigned)cli_option_value(run, LOAD_WORKERS)->number;
     options->memory = cli_option_value(run, LOAD_MEMORY)->number;
     options->compress = cli_option_value(run, LOAD_COMPRESS)->given;
+    options->index = cli_option_value(run, LOAD_INDEX)->given;
     options->dry_run = cli_option_value(run, LOAD_DRY_RUN)->given;
     options->skip_bad_rows = cli_option_value(run, LOAD_ON_ERROR)->number == 1;
     options->max_errors =

@@ -2,9 +2,9 @@
  * What index does to a table: lost runs are made again, and every fragment of an edge table that is a file gets
  * adjacency in both directions.
  *
- * One pair of files covers fragments of at most EDGES_MAX edges together. A pair that covers half of that is kept as it
- * is while most of its edges are still listed; the fragments of smaller ones are covered anew together with those that
- * are not covered at all. So what is indexed once is left alone, and files stay few.
+ * One pair of files covers fragments of at most WK_COVER_EDGES edges together. A pair that covers half of that is kept
+ * as it is while most of its edges are still listed; the fragments of smaller ones are covered anew together with those
+ * that are not covered at all. So what is indexed once is left alone, and files stay few.
  */
 #include "coord/maintain_job.h"
 #include "platform/check.h"
@@ -15,8 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define EDGES_MAX (UINT64_C(4) << 20) /* of one file; fewer where there is less memory to make it */
-#define NAMES     256u                /* see maintain_names */
+#define NAMES 256u /* see maintain_names */
 
 /* ---- choosing ---- */
 
@@ -141,7 +140,7 @@ static sluice_status choose_adjacency(choosing *c, sluice_error *err)
 
 sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err)
 {
-    choosing c = {.job = job, .type = type, .most = wk_neighbourhood_edges(EDGES_MAX)};
+    choosing c = {.job = job, .type = type, .most = wk_neighbourhood_edges(WK_COVER_EDGES)};
     st_table_reader *reader = NULL;
     sluice_status status;
     PF_TRY(st_table_reader_get(base, type->table, &reader, err));
@@ -188,6 +187,7 @@ static sluice_status build_adjacency(maintain_job *job, uint32_t number, const s
     st_run_info info = {0};
     const st_edit_add **fragments = calloc((size_t)item->count + 1, sizeof *fragments);
     wk_neighbourhood work = {.volume = job->spool.volume,
+                             .spool = &job->spool,
                              .table = item->table,
                              .fragments = fragments,
                              .count = item->count,

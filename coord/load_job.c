@@ -67,6 +67,8 @@ static sluice_status run_task(void *context, uint32_t phase, uint32_t index, slu
         return load_boundary_task(job, index, err);
     if (phase == LOAD_REJECTS)
         return load_reject_task(job, index, err);
+    if (phase == LOAD_INDEX)
+        return load_index_task(job, index, err);
     if (phase == LOAD_LAST)
         return load_last_task(job, index, err);
     if (phase == LOAD_WHOLE)

@@ -12,6 +12,7 @@
  *   | LOAD_NAMED + s  | as LOAD_ROWS, but only of inputs that name their rows (load_names.c)  |
  *   | LOAD_PROBES + r | one range of one probe    | the rows refused                         |
  *   | LOAD_REJECTS    | one chunk of one input    | the rows left out of it, in words        |
+ *   | LOAD_INDEX      | one direction of a cover  | its adjacency file (load_index.c)        |
  *
  * s counts the schemas that the load met (nearly always one), r is the rule of a skipping load, 0 for all rules at
  * once. What the tasks of a phase go by besides is written down by the conductor first: "payload-<s>" the schema,
@@ -33,6 +34,7 @@
 #define LOAD_COMPLETE   49u
 #define LOAD_LAST       50u
 #define LOAD_WHOLE      51u
+#define LOAD_INDEX      52u
 #define LOAD_ROWS       2u /* + number of the payload */
 #define LOAD_PAYLOADS   32u
 #define LOAD_PROBES     64u /* + rule */
@@ -352,6 +354,10 @@ static inline const wk_catalogue *load_probe_rows(const load_job *job, const wk_
 
 /* load_settle.c: what falls because unique tuples come back */
 sluice_status load_settle_run(load_job *job, sluice_error *err);
+
+/* load_index.c: adjacency of the plan's edges, which their fragments then name */
+sluice_status load_index_task(load_job *job, uint32_t task, sluice_error *err);
+sluice_status load_index_run(load_job *job, sluice_error *err);
 
 /* load_fault.c: events as faults */
 sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err);

@@ -542,6 +542,8 @@ sluice_status load_plan_make(void *context, co_write *write, sluice_error *err)
     write->delta.commit.rejected = job->rejected;
     if (job->spec->options->dry_run)
         return SLUICE_OK;
+    if (job->spec->options->index)
+        PF_TRY(load_index_run(job, err));
     for (uint32_t i = 0; i < job->payload.schema->type_count; i++)
         PF_TRY(add_type(job, &job->payload.schema->types[i], write, err));
     if (write->delta.edit_count == 0)

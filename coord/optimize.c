@@ -180,6 +180,7 @@ static sluice_status cover(const wk_compaction *compaction, st_edit_add *add, sl
 {
     const st_edit_add *fragments[] = {add};
     wk_neighbourhood work = {.volume = compaction->volume,
+                             .spool = compaction->spool,
                              .table = compaction->type->table,
                              .fragments = fragments,
                              .count = 1,

@@ -103,6 +103,7 @@ static sluice_status run(sluice_graph *graph, const spooled_inputs *spooled, co_
                                .create_branch = how->create_branch,
                                .from = how->from,
                                .compress = how->compress,
+                               .index = how->index,
                                .ignore_unknown = how->ignore_unknown,
                                .dialect = {.format = how->format,
                                            .delimiter = how->delimiter,

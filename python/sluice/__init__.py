@@ -704,11 +704,11 @@ class Graph:
              rejects: Optional[List[Reject]] = None, create_branch: bool = False, start: Optional[str] = None,
              ignore_unknown: bool = False, format: Optional[str] = None, delimiter: Optional[str] = None, quote: Optional[str] = None,
              escape: Optional[str] = None, null: Optional[str] = None, no_header: bool = False,
-             columns: Union[None, str, Sequence[str]] = None) -> Receipt:
+             columns: Union[None, str, Sequence[str]] = None, index: bool = False, compress: bool = False) -> Receipt:
         """Loads rows as one commit: for each type a file (also Parquet), or anything with an Arrow stream (pyarrow, polars, pandas,
         DuckDB). Several inputs of one type are given as pairs. `progress` gets rows and bytes. on_error="skip" leaves bad rows out, at most
         `max_errors`, and appends them to `rejects`. create_branch makes `branch` with this load, beginning at `start`.
-        `format` and the arguments behind it say how files are read, as the flags of `sluice load` do."""
+        `format` and the arguments behind it say how files are read and rows are stored, as the flags of `sluice load` do."""
         pairs = list(data.items()) if isinstance(data, Mapping) else list(data)
         if on_error not in ("fail", "skip") or max_errors is not None and max_errors < 1:
             raise ValueError("on_error is fail or skip, max_errors at least 1")
@@ -719,7 +719,8 @@ class Graph:
             "mode": _choice(_LOADS, mode), "skip_bad_rows": on_error == "skip", "max_errors": max_errors or 0,
             "create_branch": create_branch, "from": words(start), "ignore_unknown": ignore_unknown, "format": words(format),
             "delimiter": _byte("delimiter", delimiter), "quote": _byte("quote", quote), "escape": _byte("escape", escape),
-            "null_token": words(null), "no_header": no_header, "columns": words(_heading(columns))})
+            "null_token": words(null), "no_header": no_header, "columns": words(_heading(columns)), "index": index,
+            "compress": compress})
         if rejects is not None:
             def reject(_context: Any, name: Any, line: int, code: Any, text: Any) -> None:
                 rejects.append(Reject(_text(name) or "", line, _text(code) or "", _text(text) or ""))

@@ -29,10 +29,10 @@ typedef struct st_adjacency_cover { /* a covered fragment, by its number */
     uint64_t rows;
 } st_adjacency_cover;
 
-/* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted here in place; far[ordinal]: the
+/* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted; far[ordinal]: the
  * far hashes by position. Writes exclusively and syncs the file, not the folder. */
 sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
-                                 const st_adjacency_cover *covers, uint32_t cover_count, st_run_entry *near,
+                                 const st_adjacency_cover *covers, uint32_t cover_count, const st_run_source *near,
                                  uint64_t count, const uint64_t *const *far, st_run_info *ret_info, sluice_error *err);
 
 typedef struct st_adjacency st_adjacency;
@@ -46,9 +46,9 @@ uint64_t st_adjacency_edges(const st_adjacency *adjacency);
 sluice_status st_adjacency_find(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_first, uint64_t *ret_end,
                                 sluice_error *err);
 sluice_status st_adjacency_get(st_adjacency *adjacency, uint64_t entry, st_adjacent *ret_adjacent, sluice_error *err);
-/* The entries [first, end) as they lie, for the hashes of their far ends; nothing is said of where the edges stand. */
-sluice_status st_adjacency_entries(st_adjacency *adjacency, uint64_t first, uint64_t end,
-                                   const st_adjacent **ret_entries, sluice_error *err);
+/* The keys at the far ends of the entries [first, end), where their hashes are exact. */
+sluice_status st_adjacency_far_words(st_adjacency *adjacency, uint64_t first, uint64_t end, uint64_t *ret_words,
+                                     sluice_error *err);
 /* What stands for one edge in a sum over edges, which does not depend on their order. */
 static inline uint64_t st_adjacent_digest(uint64_t near, const st_adjacent *edge)
 {

@@ -364,9 +364,3 @@ bool st_key_type_is_exact(st_type type)
 {
     return is_integer_like(type) && !hashes_are_forced();
 }
-
-void st_key_words_of_hashes(const uint64_t *hashes, size_t stride, uint64_t count, uint64_t *restrict ret_words)
-{
-    for (uint64_t i = 0; i < count; i++)
-        ret_words[i] = st_unmix(hashes[i * stride]);
-}

@@ -37,6 +37,12 @@ typedef struct st_run_source {
     /* The next block; *ret_count 0 at the end. Valid until the next call. */
     sluice_status (*next)(void *context, const st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err);
 } st_run_source;
+typedef struct st_run_array { /* entries in memory, as one block */
+    const st_run_entry *entries;
+    uint64_t count;
+    bool given;
+} st_run_array;
+st_run_source st_run_source_of(st_run_array *array);
 /* The same run from a source of `count` entries, in little memory. */
 sluice_status st_run_write_sorted(pf_volume *volume, uint64_t table, const char *name, const st_run_source *source,
                                   uint64_t count, st_run_info *ret_info, sluice_error *err);

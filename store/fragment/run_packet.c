@@ -2,18 +2,12 @@
 
 #include "platform/check.h"
 #include "store/fragment/mix.h"
+#include "store/fragment/packed.h"
 #include "store/fragment/sealed.h"
 
 #include <string.h>
 
-#define SHORT_BITS 57u /* a number of so many lies in eight bytes, wherever it begins */
-
 /* ---- bits ---- */
-
-static unsigned width_of(uint64_t value)
-{
-    return value ? 64u - (unsigned)__builtin_clzll(value) : 0;
-}
 
 static uint64_t bytes_of(uint64_t bits)
 {
@@ -23,46 +17,6 @@ static uint64_t bytes_of(uint64_t bits)
 static uint64_t words_of(unsigned count)
 {
     return (count + 63) / 64;
-}
-
-typedef struct bit_writer {
-    uint8_t *at;
-    uint64_t word;
-    unsigned used; /* bits of `word`, below 64 */
-} bit_writer;
-
-static inline void put_bits(bit_writer *w, uint64_t value, unsigned bits)
-{
-    w->word |= value << w->used;
-    if (w->used + bits < 64) {
-        w->used += bits;
-        return;
-    }
-    st_set_u64(w->at, w->word);
-    w->at += 8;
-    w->word = w->used ? value >> (64 - w->used) : 0; /* the rest of the value */
-    w->used = w->used + bits - 64;
-}
-
-/* Up to the next whole byte. */
-static void end_bits(bit_writer *w)
-{
-    for (unsigned done = 0; done < w->used; done += 8)
-        *w->at++ = (uint8_t)(w->word >> done);
-    w->word = w->used = 0;
-}
-
-/* Number `i` of those of `bits` bits. Reads 16 bytes from its first byte on. */
-static inline uint64_t get_bits(const uint8_t *bytes, unsigned i, unsigned bits)
-{
-    if (bits == 0)
-        return 0;
-    const uint8_t *at = bytes + (size_t)i * bits / 8;
-    unsigned skipped = i * bits % 8;
-    uint64_t value = st_get_u64(at) >> skipped;
-    if (skipped + bits > 64)
-        value |= st_get_u64(at + 8) << (64 - skipped);
-    return value & UINT64_MAX >> (64 - bits);
 }
 
 /* ---- packing ---- */
@@ -79,7 +33,7 @@ static unsigned find_words(const uint64_t *hashes, unsigned distinct, unsigned m
         int64_t word = (int64_t)(ret_words[i] = st_unmix(hashes[i]));
         least = word < least ? word : least;
         greatest = word > greatest ? word : greatest;
-        width = width_of((uint64_t)greatest - (uint64_t)least);
+        width = st_width_of((uint64_t)greatest - (uint64_t)least);
     }
     *ret_least = (uint64_t)least;
     return width;
@@ -90,8 +44,8 @@ size_t st_packet_pack(const st_run_entry *entries, unsigned count, unsigned posi
 {
     uint64_t base = entries[0].hash, marks = words_of(count), firsts[ST_RUN_PACKET / 64] = {0};
     uint64_t hashes[ST_RUN_PACKET], numbers[ST_RUN_PACKET] = {0}, *packed = hashes;
-    unsigned bits = width_of(entries[count - 1].hash - base), distinct = 0;
-    bit_writer w = {.at = ret_bytes + ST_PACKET_HEAD + 8 * marks};
+    unsigned bits = st_width_of(entries[count - 1].hash - base), distinct = 0;
+    st_bit_writer w = {.at = ret_bytes + ST_PACKET_HEAD + 8 * marks};
 
     PF_ASSERT(count > 0 && count <= ST_RUN_PACKET);
     for (unsigned i = 0; i < count; i++) {
@@ -112,11 +66,11 @@ size_t st_packet_pack(const st_run_entry *entries, unsigned count, unsigned posi
         least = base;
     }
     for (unsigned i = 0; i < distinct; i++)
-        put_bits(&w, packed[i] - least, bits);
-    end_bits(&w);
+        st_put_bits(&w, packed[i] - least, bits);
+    st_end_bits(&w);
     for (unsigned i = 0; i < count; i++)
-        put_bits(&w, entries[i].position, position_bits);
-    end_bits(&w);
+        st_put_bits(&w, entries[i].position, position_bits);
+    st_end_bits(&w);
     memset(ret_bytes, 0, ST_PACKET_HEAD);
     ret_bytes[0] = (uint8_t)bits;
     ret_bytes[1] = words;
@@ -180,7 +134,7 @@ static unsigned first_of(const st_packet *packet, unsigned number)
 /* Hash `number` of the different ones. */
 static inline uint64_t hash_of(const st_packet *packet, unsigned number)
 {
-    uint64_t bits = get_bits(packet->hashes, number, packet->hash_bits);
+    uint64_t bits = st_get_bits(packet->hashes, number, packet->hash_bits);
     return packet->words ? st_mix(packet->least + bits) : packet->base + bits;
 }
 
@@ -217,12 +171,12 @@ static void unpack_positions(const st_packet *packet, unsigned first, unsigned e
     const uint8_t *positions = packet->positions;
     unsigned bits = packet->position_bits;
 
-    if (bits <= SHORT_BITS)
+    if (bits <= ST_SHORT_BITS)
         for (unsigned i = first; i < end; i++)
             ret_entries[i - first].position = get_short_bits(positions, i, bits);
     else
         for (unsigned i = first; i < end; i++)
-            ret_entries[i - first].position = get_bits(positions, i, bits);
+            ret_entries[i - first].position = st_get_bits(positions, i, bits);
 }
 
 /* How many hashes begin before an entry. */

@@ -235,23 +235,17 @@ done:
     return status;
 }
 
-typedef struct array_source { /* entries in memory, as one block */
-    const st_run_entry *entries;
-    uint64_t count;
-    bool given;
-} array_source;
-
 static sluice_status rewind_array(void *context, sluice_error *err)
 {
     (void)err;
-    ((array_source *)context)->given = false;
+    ((st_run_array *)context)->given = false;
     return SLUICE_OK;
 }
 
 static sluice_status next_of_array(void *context, const st_run_entry **ret_entries, uint64_t *ret_count,
                                    sluice_error *err)
 {
-    array_source *array = context;
+    st_run_array *array = context;
 
     (void)err;
     *ret_entries = array->entries;
@@ -260,11 +254,16 @@ static sluice_status next_of_array(void *context, const st_run_entry **ret_entri
     return SLUICE_OK;
 }
 
+st_run_source st_run_source_of(st_run_array *array)
+{
+    return (st_run_source){.context = array, .rewind = rewind_array, .next = next_of_array};
+}
+
 sluice_status st_run_write(pf_volume *volume, uint64_t table, const char *name, st_run_entry *entries, uint64_t count,
                            st_run_info *ret_info, sluice_error *err)
 {
-    array_source array = {.entries = entries, .count = count};
-    st_run_source source = {.context = &array, .rewind = rewind_array, .next = next_of_array};
+    st_run_array array = {.entries = entries, .count = count};
+    st_run_source source = st_run_source_of(&array);
 
     PF_TRY(st_run_sort(entries, count, err));
     return st_run_write_sorted(volume, table, name, &source, count, ret_info, err);

@@ -1,6 +1,7 @@
 #include "store/read/nearby.h"
 
 #include "platform/check.h"
+#include "store/fragment/mix.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -206,9 +207,7 @@ sluice_status st_nearby_words_reserve(st_nearby_words *words, uint64_t more, slu
 static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash,
                               st_nearby_words *words, sluice_error *err)
 {
-    enum { STRIDE = sizeof(st_adjacent) / sizeof(uint64_t) };
     uint64_t entry = 0, end = 0;
-    const st_adjacent *entries = NULL;
     PF_TRY(open_file(nearby, covering, direction, err));
     st_adjacency *file = covering->files[direction];
     PF_TRY(st_adjacency_find(file, hash, &entry, &end, err));
@@ -216,8 +215,7 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
         return SLUICE_OK;
     PF_TRY(st_nearby_words_reserve(words, end - entry, err));
     if (covering->all_live) {
-        PF_TRY(st_adjacency_entries(file, entry, end, &entries, err));
-        st_key_words_of_hashes(&entries->far, STRIDE, end - entry, words->items + words->count);
+        PF_TRY(st_adjacency_far_words(file, entry, end, words->items + words->count, err));
         words->count += end - entry;
         return SLUICE_OK;
     }
@@ -227,7 +225,7 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
         uint32_t fragment = covering->fragments[found.ordinal];
         if (fragment == NOT_LISTED || st_table_reader_row_is_dead(nearby->reader, fragment, found.position))
             continue;
-        st_key_words_of_hashes(&found.far, 1, 1, words->items + words->count++);
+        words->items[words->count++] = st_unmix(found.far);
     }
     return SLUICE_OK;
 }

@@ -5,6 +5,7 @@
  */
 #include "store/fragment/adjacency.h"
 #include "store/fragment/blocks.h"
+#include "store/fragment/mix.h"
 #include "table_dir.h"
 
 #include <stdio.h>
@@ -61,8 +62,11 @@ static sluice_status graph_write(const graph *g, pf_volume *volume, const char *
         for (uint64_t i = 0; i < g->rows[o]; i++)
             near[g->first[o] + i] = (st_run_entry){g->near[g->first[o] + i], (uint64_t)o << 32 | i};
     }
-    sluice_status status =
-        st_adjacency_write(volume, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS, near, g->count, far, ret_info, err);
+    st_run_array array = {.entries = near, .count = g->count};
+    st_run_source sorted = st_run_source_of(&array);
+    assert_int_equal(st_run_sort(near, g->count, err), SLUICE_OK);
+    sluice_status status = st_adjacency_write(volume, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS, &sorted, g->count,
+                                              far, ret_info, err);
     free(near);
     return status;
 }
@@ -78,8 +82,10 @@ static void expect_edges(const graph *g, st_adjacency *adjacency, uint64_t hash)
             continue;
         st_adjacent found;
         assert_true(entry < end);
+        uint64_t word = 0;
+        ASSERT_OK(st_adjacency_far_words(adjacency, entry, entry + 1, &word, &err));
         ASSERT_OK(st_adjacency_get(adjacency, entry++, &found, &err));
-        assert_true(found.far == g->far[i]);
+        assert_true(found.far == g->far[i] && st_mix(word) == g->far[i]);
         assert_int_equal(g->first[found.ordinal] + found.position, i);
     }
     assert_int_equal(entry, end);
@@ -123,6 +129,33 @@ static void every_edge_is_found_at_its_near_end(void **state)
         }
     }
     table_dir_remove(&dir);
+}
+
+static void far_ends_take_the_bits_that_their_keys_need(void **state)
+{
+    (void)state;
+    enum { EDGES = 3 * 4096, PLACE_BITS = 2 + 12 };
+    static uint64_t words[EDGES];
+    sluice_error err = {0};
+    for (unsigned bits = 0; bits <= 64; bits++) {
+        table_dir dir = table_dir_simulate();
+        graph g = graph_make(EDGES, 1);
+        st_run_info info = {0};
+        st_adjacency *adjacency = NULL;
+        for (uint64_t i = 0; i < EDGES; i++) /* some are below zero */
+            g.far[i] = st_mix((bits > 0 ? g.far[i] >> (64 - bits) : 0) - 5);
+        ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
+        assert_in_range(info.bytes, EDGES / 8 * (bits + PLACE_BITS), EDGES / 8 * (bits + PLACE_BITS) + 1024);
+        ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
+        ASSERT_OK(st_adjacency_far_words(adjacency, 0, EDGES, words, &err));
+        for (uint64_t i = 0; i < EDGES; i++)
+            assert_true(st_mix(words[i]) == g.far[i]);
+        expect_edges(&g, adjacency, g.near[0]);
+        ASSERT_OK(st_adjacency_verify(adjacency, &err));
+        st_adjacency_close(adjacency);
+        graph_free(&g);
+        table_dir_remove(&dir);
+    }
 }
 
 /* Opens, reads everything through the accessors, verifies; each step only after the ones before have passed. */
@@ -184,17 +217,17 @@ static void wrong_content_is_told_by_verify(void **state)
     pf_buffer whole = table_dir_read(&dir, "indexes/" NAME);
     uint64_t length = st_get_u64(whole.data + whole.length - 16), footer = whole.length - length;
     uint64_t nodes = st_get_u64(whole.data + footer + 48), firsts = st_get_u64(whole.data + footer + 56);
-    const uint64_t places[] = {0,     12,     32,         40,          64 + 8,    64 + 16 * 50 + 8,
+    const uint64_t places[] = {0,     12,     32,         40,          64 + 8,    64 + 9 * 50 + 8,
                                nodes, firsts, firsts + 4, firsts + 40, footer - 1};
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
         whole.data[places[i]] ^= 1;
-        (void)st_blocks_digest(whole.data, footer, whole.data + footer + 88);
+        (void)st_blocks_digest(whole.data, footer, whole.data + footer + 104);
         info.footer = pf_sha256_of(whole.data + footer, length);
         table_dir_write(&dir, "indexes/" NAME, whole.data, whole.length);
         assert_int_equal(use_all(dir.volume, &info, true, &err), SLUICE_CORRUPT);
         whole.data[places[i]] ^= 1;
     }
-    (void)st_blocks_digest(whole.data, footer, whole.data + footer + 88);
+    (void)st_blocks_digest(whole.data, footer, whole.data + footer + 104);
     info.footer = pf_sha256_of(whole.data + footer, length);
     table_dir_write(&dir, "indexes/" NAME, whole.data, whole.length);
     ASSERT_OK(use_all(dir.volume, &info, true, &err));
@@ -207,6 +240,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_edge_is_found_at_its_near_end),
+        cmocka_unit_test(far_ends_take_the_bits_that_their_keys_need),
         cmocka_unit_test(no_damage_goes_unseen),
         cmocka_unit_test(wrong_content_is_told_by_verify),
     };

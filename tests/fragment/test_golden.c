@@ -57,10 +57,13 @@ static st_run_info write_adjacency(pf_volume *volume)
     test_random random = {2};
     for (uint64_t i = 0; i < ENTRIES; i++) {
         uint64_t second = i >= covers[0].rows;
-        hashes[i] = test_random_next(&random);
+        hashes[i] = st_mix(test_random_next(&random) % 1000 - 100);
         near[i] = (st_run_entry){i % 5 ? test_random_next(&random) : 7, second << 32 | (i - second * covers[0].rows)};
     }
-    ASSERT_OK(st_adjacency_write(volume, TABLE, "adjacency-1.out", ST_ADJACENCY_OUT, covers, 2, near, ENTRIES, far,
+    st_run_array array = {.entries = near, .count = ENTRIES};
+    st_run_source sorted = st_run_source_of(&array);
+    ASSERT_OK(st_run_sort(near, ENTRIES, &err));
+    ASSERT_OK(st_adjacency_write(volume, TABLE, "adjacency-2.out", ST_ADJACENCY_OUT, covers, 2, &sorted, ENTRIES, far,
                                  &info, &err));
     return info;
 }
@@ -287,14 +290,13 @@ static void runs_are_those_of_version_3(void **state)
     table_dir_remove(&dir);
 }
 
-static void adjacency_is_that_of_version_1(void **state)
+static void read_golden_adjacency(const char *name, uint64_t size, const char *footer, uint64_t first_far)
 {
-    (void)state;
     sluice_error err = {0};
     table_dir dir = table_dir_make();
-    st_run_info info = {.name = "golden.out", .entries = ENTRIES, .bytes = 1232};
-    info.footer = digest_of("420308a33f4f4f6ccc7b63fe90fe2e946081a9c02c54620b41ddac5237c3bab9");
-    pf_buffer bytes = golden("adjacency-1.out");
+    st_run_info info = {.name = "golden.out", .entries = ENTRIES, .bytes = size};
+    info.footer = digest_of(footer);
+    pf_buffer bytes = golden(name);
     table_dir_write(&dir, "indexes/golden.out", bytes.data, bytes.length);
     pf_buffer_free(&bytes);
     st_adjacency *adjacency;
@@ -307,10 +309,23 @@ static void adjacency_is_that_of_version_1(void **state)
         st_adjacent edge;
         ASSERT_OK(st_adjacency_get(adjacency, first + i, &edge, &err));
         assert_int_equal(edge.ordinal * (ENTRIES / 3) + edge.position, 5 * i);
+        assert_true(i > 0 || edge.far == first_far);
     }
     st_adjacency_close(adjacency);
+    table_dir_remove(&dir);
+}
+
+static void adjacency_is_that_of_version_2_and_version_1_is_read(void **state)
+{
+    (void)state;
+    table_dir dir = table_dir_make();
+    uint64_t first = test_random_next(&(test_random){2});
+    read_golden_adjacency("adjacency-1.out", 1232, "420308a33f4f4f6ccc7b63fe90fe2e946081a9c02c54620b41ddac5237c3bab9",
+                          first);
+    read_golden_adjacency("adjacency-2.out", 800, "ba0f194dc2b69d2d8ff3fa76435de2ad7022747e6da9fe6db6195b4d439c47d2",
+                          st_mix(first % 1000 - 100));
     write_adjacency(dir.volume);
-    assert_same_file(&dir, "indexes/adjacency-1.out", "adjacency-1.out");
+    assert_same_file(&dir, "indexes/adjacency-2.out", "adjacency-2.out");
     table_dir_remove(&dir);
 }
 
@@ -338,9 +353,12 @@ static void deletions_are_those_of_version_1(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(fragments_of_version_1_are_read),  cmocka_unit_test(fragments_are_written_as_in_version_1),
-        cmocka_unit_test(runs_of_version_1_are_read),       cmocka_unit_test(runs_of_version_2_are_read),
-        cmocka_unit_test(runs_are_those_of_version_3),      cmocka_unit_test(adjacency_is_that_of_version_1),
+        cmocka_unit_test(fragments_of_version_1_are_read),
+        cmocka_unit_test(fragments_are_written_as_in_version_1),
+        cmocka_unit_test(runs_of_version_1_are_read),
+        cmocka_unit_test(runs_of_version_2_are_read),
+        cmocka_unit_test(runs_are_those_of_version_3),
+        cmocka_unit_test(adjacency_is_that_of_version_2_and_version_1_is_read),
         cmocka_unit_test(deletions_are_those_of_version_1),
     };
     if (argc == 3 && strcmp(argv[1], "--write") == 0)

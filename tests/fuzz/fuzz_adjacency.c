@@ -16,7 +16,10 @@ static void read_adjacency(st_adjacency *adjacency, uint64_t probe)
         fuzz_demand(status != SLUICE_OK || (entry <= end && end <= st_adjacency_edges(adjacency)));
         for (; status == SLUICE_OK && entry < end; entry++) {
             st_adjacent found;
-            status = st_adjacency_get(adjacency, entry, &found, NULL);
+            uint64_t word;
+            status = st_adjacency_far_words(adjacency, entry, entry + 1, &word, NULL);
+            if (status == SLUICE_OK)
+                status = st_adjacency_get(adjacency, entry, &found, NULL);
             fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
         }
     }

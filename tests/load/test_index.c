@@ -158,7 +158,10 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     (void)snprintf(edit.out[0].fragment, sizeof edit.out[0].fragment, "%s", listed->fragment.name);
     edit.out[0].bytes = listed->fragment.bytes;
     PF_TRY(wk_neighbourhood_write(&in, &edit.adds[0].index.in, err));
-    PF_TRY(st_adjacency_write(in.volume, type->table, name, ST_ADJACENCY_OUT, &cover, 1, near, 4, fars,
+    st_run_array array = {.entries = near, .count = 4};
+    st_run_source sorted = st_run_source_of(&array);
+    PF_TRY(st_run_sort(near, 4, err));
+    PF_TRY(st_adjacency_write(in.volume, type->table, name, ST_ADJACENCY_OUT, &cover, 1, &sorted, 4, fars,
                               &edit.adds[0].index.out, err));
     (void)snprintf(folder, sizeof folder, "tables/%llu/indexes", (unsigned long long)type->table);
     PF_TRY(pf_sync_dir(in.volume, folder, err));

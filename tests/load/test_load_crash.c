@@ -21,6 +21,8 @@ static const char schema[] = "{\"nodes\": {\"P\": {\"key\": \"id\", \"properties
 #define STRIDE 1u
 #endif
 
+static const co_load_options indexing = {.index = true}; /* the calls of a load without, and more */
+
 #define OLD_P "[a][1]\n"
 #define NEW_P OLD_P "[b][2]\n[c][3]\n"
 
@@ -88,6 +90,7 @@ static void settle(load_fixture *f, bool acknowledged)
     /* one fragment and its runs for each load that stands; a killed load's staged files are gone */
     assert_int_equal(load_fixture_files(f, "tables/64/fragments"), settled ? 3 : 2);
     assert_int_equal(load_fixture_files(f, "tables/66/fragments"), settled ? 1 : 0);
+    assert_int_equal(load_fixture_files(f, "tables/66/indexes"), settled ? 2 : 0);
 }
 
 static bool crash_at(const load_fixture *base, uint64_t k, const fate *how, uint64_t seed)
@@ -99,7 +102,7 @@ static bool crash_at(const load_fixture *base, uint64_t k, const fate *how, uint
     load_fixture_copy(base, seed, &f);
     pf_volume *volume = st_graph_volume(f.graph);
     pf_sim_crash_at(volume, k, how->before, how->fate, how->loss);
-    sluice_status status = load_fixture_try(&f, f.graph, "P=p.csv Q=q.csv K=k.csv", NULL, &result, &err);
+    sluice_status status = load_fixture_try(&f, f.graph, "P=p.csv Q=q.csv K=k.csv", &indexing, &result, &err);
     bool dead = pf_sim_is_dead(volume);
     if (status == SLUICE_OK)
         co_load_result_free(&result);
@@ -140,7 +143,7 @@ static uint64_t fail_at(const load_fixture *base, uint64_t k, int number)
     pf_volume *volume = st_graph_volume(f.graph);
     uint64_t calls = pf_sim_calls(volume);
     pf_sim_fail_at(volume, k, number, 1);
-    sluice_status status = load_fixture_try(&f, f.graph, "P=p.csv Q=q.csv K=k.csv", NULL, &result, &err);
+    sluice_status status = load_fixture_try(&f, f.graph, "P=p.csv Q=q.csv K=k.csv", &indexing, &result, &err);
     calls = pf_sim_calls(volume) - calls;
     if (status == SLUICE_OK)
         co_load_result_free(&result);
@@ -228,7 +231,7 @@ static bool meet_at(const load_fixture *base, uint64_t k, const char *inputs, bo
     load_fixture_copy(base, k, &f);
     load_rival o = {.f = &f, .inputs = inputs};
     pf_sim_interrupt_at(st_graph_volume(f.graph), k, load_fixture_run_rival, &o);
-    sluice_status status = load_fixture_try(&f, f.graph, "P=p.csv Q=q.csv K=k.csv", NULL, &result, &err);
+    sluice_status status = load_fixture_try(&f, f.graph, "P=p.csv Q=q.csv K=k.csv", &indexing, &result, &err);
     if (status == SLUICE_OK)
         co_load_result_free(&result);
     pf_sim_interrupt_at(st_graph_volume(f.graph), 0, NULL, NULL);

@@ -87,7 +87,8 @@ static sluice_status overwrite(load_fixture *f, st_graph *graph, const pf_id *op
 static sluice_status load_branch(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
 {
     return load_as(f, graph, "P=new.csv",
-                   (co_load_options){.operation = *operation, .branch = "made", .create_branch = true}, err);
+                   (co_load_options){.operation = *operation, .branch = "made", .create_branch = true, .index = true},
+                   err);
 }
 
 static sluice_status merge_as(st_graph *graph, const pf_id *operation, bool deletes, sluice_error *err)

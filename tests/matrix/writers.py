@@ -140,7 +140,7 @@ FILES.update({"one.csv": "id,name\n61,a\n62,b\n", "one-k.csv": "from,to\n61,62\n
 
 WRITERS = [
     Writer("load", LOAD, insert, pool=True, env=MANY),
-    Writer("load-skip", ("load", "G", "P=bad.csv.gz", "K=edges.csv", "--workers", "2", "--on-error", "skip", "--rejects", "r.jsonl"),
+    Writer("load-skip", ("load", "G", "P=bad.csv.gz", "K=edges.csv", "--workers", "2", "--on-error", "skip", "--rejects", "r.jsonl", "--index"),
            insert, pool=True, env=MANY),
     Writer("upsert", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, env=MANY),
     Writer("overwrite", ("load", "G", "P=over.csv", "--mode", "overwrite", "--workers", "2"), overwrite, pool=True, env=MANY,

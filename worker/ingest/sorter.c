@@ -222,8 +222,8 @@ static sluice_status next_of_merge(void *context, const st_run_entry **ret_entri
     return SLUICE_OK;
 }
 
-static sluice_status write_merged(const wk_sorter *sorter, const gathered *run, pf_volume *volume, uint64_t table,
-                                  const char *name, st_run_info *ret_info, sluice_error *err)
+static sluice_status read_merged(const wk_sorter *sorter, const gathered *run, wk_sorted_fn *use, void *context,
+                                 sluice_error *err)
 {
     sluice_status status;
     merge *m = calloc(1, sizeof *m);
@@ -235,28 +235,54 @@ static sluice_status write_merged(const wk_sorter *sorter, const gathered *run, 
     m->cursors = calloc((size_t)run->segment_count + 1, sizeof *m->cursors);
     status = m->cursors ? pf_map_file(sorter->file, &m->map, err) : pf_fail_memory(err);
     if (status == SLUICE_OK)
-        status = st_run_write_sorted(volume, table, name, &source, run->spilled, ret_info, err);
+        status = use(context, &source, run->spilled, err);
     pf_unmap(&m->map);
     free(m->cursors);
     free(m);
     return status;
 }
 
-sluice_status wk_sorter_write(wk_sorter *sorter, uint32_t which, pf_volume *volume, uint64_t table, const char *name,
-                              st_run_info *ret_info, sluice_error *err)
+static void drop_entries(gathered *run)
 {
-    gathered *run = &sorter->runs[which];
-    sluice_status status = SLUICE_OK;
-
-    if (run->spilled == 0) {
-        status = st_run_write(volume, table, name, run->entries, run->count, ret_info, err);
-    } else {
-        if (run->count > 0)
-            PF_TRY(spill(sorter, run, err));
-        status = write_merged(sorter, run, volume, table, name, ret_info, err);
-    }
     free(run->entries);
     run->entries = NULL;
     run->count = run->room = 0;
+}
+
+sluice_status wk_sorter_read(wk_sorter *sorter, uint32_t which, wk_sorted_fn *use, void *context, sluice_error *err)
+{
+    gathered *run = &sorter->runs[which];
+    st_run_array array = {.entries = run->entries, .count = run->count};
+    st_run_source source = st_run_source_of(&array);
+
+    if (run->spilled > 0) {
+        if (run->count > 0)
+            PF_TRY(spill(sorter, run, err));
+        drop_entries(run);
+        return read_merged(sorter, run, use, context, err);
+    }
+    PF_TRY(st_run_sort(run->entries, run->count, err));
+    sluice_status status = use(context, &source, run->count, err);
+    drop_entries(run);
     return status;
+}
+
+typedef struct run_file {
+    pf_volume *volume;
+    uint64_t table;
+    const char *name;
+    st_run_info *info;
+} run_file;
+
+static sluice_status write_run(void *context, const st_run_source *source, uint64_t count, sluice_error *err)
+{
+    const run_file *file = context;
+    return st_run_write_sorted(file->volume, file->table, file->name, source, count, file->info, err);
+}
+
+sluice_status wk_sorter_write(wk_sorter *sorter, uint32_t which, pf_volume *volume, uint64_t table, const char *name,
+                              st_run_info *ret_info, sluice_error *err)
+{
+    run_file file = {volume, table, name, ret_info};
+    return wk_sorter_read(sorter, which, write_run, &file, err);
 }

@@ -21,7 +21,10 @@ void wk_sorter_close(wk_sorter *sorter); /* NULL allowed */
 /* Adds the entries of the rows from `position` on to a run; positions of a run ascend. */
 sluice_status wk_sorter_add(wk_sorter *sorter, uint32_t run, const uint64_t *hashes, uint64_t count, uint64_t position,
                             sluice_error *err);
-/* Writes the run (store/fragment/run.h) and lets go of its memory: the same bytes, however much was spilled. */
+/* Hands the entries of a run to `use`, sorted, and lets go of their memory. */
+typedef sluice_status wk_sorted_fn(void *context, const st_run_source *source, uint64_t count, sluice_error *err);
+sluice_status wk_sorter_read(wk_sorter *sorter, uint32_t run, wk_sorted_fn *use, void *context, sluice_error *err);
+/* Writes them as a file (store/fragment/run.h): the same bytes, however much was spilled. */
 sluice_status wk_sorter_write(wk_sorter *sorter, uint32_t run, pf_volume *volume, uint64_t table, const char *name,
                               st_run_info *ret_info, sluice_error *err);
 

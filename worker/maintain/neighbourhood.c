@@ -4,6 +4,7 @@
 #include "platform/memory.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/key.h"
+#include "worker/ingest/sorter.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,9 +21,9 @@ uint64_t wk_neighbourhood_edges(uint64_t most)
 typedef struct building {
     const wk_neighbourhood *work;
     st_adjacency_cover *covers;
-    st_run_entry *near;
+    wk_sorter *near;
     uint64_t **far; /* per fragment, by position */
-    uint64_t edges;
+    st_run_info *info;
 } building;
 
 static sluice_status end_column(st_fragment *fragment, uint32_t batch, const char *name, uint64_t table,
@@ -44,15 +45,11 @@ static sluice_status hash_batch(building *b, st_fragment *fragment, uint32_t bat
     const st_column *key[1] = {&near};
     PF_TRY(end_column(fragment, batch, out ? "from" : "to", work->table, &near, err));
     PF_TRY(end_column(fragment, batch, out ? "to" : "from", work->table, &far, err));
-    uint64_t *hashes = malloc((rows + 1) * sizeof *hashes);
-    if (!hashes)
-        return pf_fail_memory(err);
+    uint64_t *hashes = b->far[ordinal] + first;
     st_key_hash_rows(key, 1, rows, hashes);
-    for (uint64_t row = 0; row < rows; row++)
-        b->near[b->edges++] = (st_run_entry){.hash = hashes[row], .position = (uint64_t)ordinal << 32 | (first + row)};
-    free(hashes);
+    PF_TRY(wk_sorter_add(b->near, 0, hashes, rows, (uint64_t)ordinal << 32 | first, err));
     key[0] = &far;
-    st_key_hash_rows(key, 1, rows, b->far[ordinal] + first);
+    st_key_hash_rows(key, 1, rows, hashes);
     return SLUICE_OK;
 }
 
@@ -73,6 +70,7 @@ static sluice_status hash_fragment(building *b, uint32_t ordinal, sluice_error *
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
         status = hash_batch(b, fragment, batch, ordinal, first, err);
         first += st_fragment_batch_rows(fragment, batch);
+        st_fragment_drop_unpacked(fragment);
     }
     st_fragment_close(fragment);
     if (status == SLUICE_OK && work->advance)
@@ -81,17 +79,18 @@ static sluice_status hash_fragment(building *b, uint32_t ordinal, sluice_error *
 }
 
 /* Under the first name that no earlier try has taken. */
-static sluice_status write_file(building *b, st_run_info *ret_info, sluice_error *err)
+static sluice_status write_file(void *context, const st_run_source *near, uint64_t edges, sluice_error *err)
 {
+    const building *b = context;
     const wk_neighbourhood *work = b->work;
     sluice_error error = {0};
     sluice_status status = SLUICE_ALREADY_EXISTS;
     for (uint32_t i = 0; i < work->tries && status == SLUICE_ALREADY_EXISTS; i++) {
-        char name[sizeof ret_info->name];
+        char name[sizeof b->info->name];
         (void)snprintf(name, sizeof name, "%s%" PRIu64 ".%s", work->prefix, work->number + i,
                        work->direction == ST_ADJACENCY_OUT ? "out" : "in");
-        status = st_adjacency_write(work->volume, work->table, name, work->direction, b->covers, work->count, b->near,
-                                    b->edges, (const uint64_t *const *)b->far, ret_info, &error);
+        status = st_adjacency_write(work->volume, work->table, name, work->direction, b->covers, work->count, near,
+                                    edges, (const uint64_t *const *)b->far, b->info, &error);
     }
     if (status == SLUICE_ALREADY_EXISTS)
         return pf_fail(err, SLUICE_INTERNAL, "an adjacency file was tried %u times without success", work->tries);
@@ -102,7 +101,7 @@ static sluice_status write_file(building *b, st_run_info *ret_info, sluice_error
 
 sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *ret_info, sluice_error *err)
 {
-    building b = {.work = work};
+    building b = {.work = work, .info = ret_info};
     uint64_t edges = 0;
     sluice_status status;
     for (uint32_t i = 0; i < work->count; i++) {
@@ -112,21 +111,19 @@ sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *
     }
     b.covers = calloc((size_t)work->count + 1, sizeof *b.covers);
     b.far = calloc((size_t)work->count + 1, sizeof *b.far);
-    size_t bytes = 0;
-    b.near = pf_mul_size(edges + 1, sizeof *b.near, &bytes) ? malloc(bytes) : NULL;
-    if (!b.covers || !b.far || !b.near) {
+    if (!b.covers || !b.far) {
         status = pf_fail_memory(err);
         goto done;
     }
-    pf_memory_to_fill(b.near, bytes);
+    PF_GOTO(status, done, wk_sorter_open(work->spool, 1, edges, &b.near, err));
     for (uint32_t i = 0; i < work->count; i++)
         PF_GOTO(status, done, hash_fragment(&b, i, err));
-    status = write_file(&b, ret_info, err);
+    status = wk_sorter_read(b.near, 0, write_file, &b, err);
 done:
     for (uint32_t i = 0; b.far && i < work->count; i++)
         free(b.far[i]);
     free(b.far);
     free(b.covers);
-    free(b.near);
+    wk_sorter_close(b.near);
     return status;
 }

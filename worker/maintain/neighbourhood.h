@@ -1,17 +1,20 @@
 /*
  * Building the adjacency of some fragments of an edge table for one direction: both ends of every edge are hashed, the
- * near ones sorted. Memory: WK_EDGE_BYTES an edge, and one fragment open at a time.
+ * near ones sorted. Memory: the sorter's part, 8 bytes an edge, 12 a node, and one batch of a fragment at a time.
  */
 #ifndef WORKER_MAINTAIN_NEIGHBOURHOOD_H
 #define WORKER_MAINTAIN_NEIGHBOURHOOD_H
 
 #include "store/fragment/adjacency.h"
 #include "store/state/state.h"
+#include "worker/ingest/spool.h"
 
-#define WK_EDGE_BYTES 56u
+#define WK_EDGE_BYTES  40u /* that are set aside for an edge: twice what it takes when each has a node of its own */
+#define WK_COVER_EDGES (UINT64_C(4) << 20) /* of one file; fewer where there is less memory to make it */
 
 typedef struct wk_neighbourhood {
     pf_volume *volume;
+    const wk_spool *spool; /* where near ends go that do not fit into memory; NULL: nowhere */
     uint64_t table;
     const st_edit_add *const *fragments; /* staged ones */
     uint32_t count;

@@ -1,0 +1,228 @@
+/*
+ * Writing adjacency files (adjacency_format.h). The sorted near ends are gone through twice: nodes are counted, then
+ * entries are packed while the nodes are noted, twelve bytes each.
+ */
+#include "platform/check.h"
+#include "store/fragment/adjacency_format.h"
+#include "store/fragment/blocks.h"
+#include "store/fragment/mix.h"
+#include "store/fragment/packed.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define PIECE 1024u /* entries that are packed at a time */
+
+static uint64_t aligned(uint64_t offset)
+{
+    return (offset + 63) & ~(uint64_t)63;
+}
+
+void st_adjacency_lay_out(st_adjacency_footer *layout)
+{
+    memcpy(layout->magic, st_adjacency_footer_magic, sizeof layout->magic);
+    layout->block_size = ST_BLOCK;
+    layout->nodes_offset = aligned(st_adjacency_entries_end(&layout->packing, layout->edges));
+    layout->firsts_offset = aligned(layout->nodes_offset + layout->nodes * 8);
+    layout->end = aligned(layout->firsts_offset + (layout->nodes + 1) * 4);
+    layout->blocks = (layout->end + ST_BLOCK - 1) / ST_BLOCK;
+    layout->fences = (layout->nodes + ST_ADJACENCY_STRETCH - 1) / ST_ADJACENCY_STRETCH;
+}
+
+/* Keys are signed more often than they are huge, so the least word is that of signed numbers. */
+static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uint32_t count, const uint64_t *const *far)
+{
+    int64_t least = INT64_MAX, greatest = INT64_MIN;
+    uint64_t last = 1; /* position; an entry has a bit at least */
+
+    for (uint32_t ordinal = 0; ordinal < count; ordinal++) {
+        for (uint64_t i = 0; i < covers[ordinal].rows; i++) {
+            int64_t word = (int64_t)st_unmix(far[ordinal][i]);
+            least = word < least ? word : least;
+            greatest = word > greatest ? word : greatest;
+        }
+        last = covers[ordinal].rows > last ? covers[ordinal].rows - 1 : last;
+    }
+    unsigned far_bits = least <= greatest ? st_width_of((uint64_t)greatest - (uint64_t)least) : 64;
+    return (st_adjacency_packing){.least = far_bits < 64 ? (uint64_t)least : 0,
+                                  .far_bits = (uint8_t)far_bits,
+                                  .ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
+                                  .position_bits = (uint8_t)st_width_of(last)};
+}
+
+typedef struct writing {
+    st_output output;
+    st_adjacency_footer layout;
+    uint64_t *nodes; /* near hashes */
+    uint32_t *firsts;
+    uint64_t noted, entries; /* nodes and entries so far */
+    st_bit_writer bits;      /* holds what does not fill a word yet */
+    uint8_t *digests;
+    uint64_t blocks;
+} writing;
+
+static void digest_blocks(void *context, const uint8_t *bytes, size_t length)
+{
+    writing *w = context;
+    w->blocks += st_blocks_digest(bytes, length, w->digests + ST_BLOCK_DIGEST * w->blocks);
+}
+
+static sluice_status count_nodes(const st_run_source *near, uint64_t *ret_nodes, sluice_error *err)
+{
+    const st_run_entry *block = NULL;
+    uint64_t nodes = 0, last = 0, count = 0;
+
+    PF_TRY(near->rewind(near->context, err));
+    do {
+        PF_TRY(near->next(near->context, &block, &count, err));
+        if (nodes == 0 && count > 0)
+            last = ~block[0].hash;
+        for (uint64_t i = 0; i < count; last = block[i++].hash)
+            nodes += block[i].hash != last;
+    } while (count > 0);
+    *ret_nodes = nodes;
+    return SLUICE_OK;
+}
+
+/* Without a branch: what is no new node is written over. Both lists have room for one more. */
+static void note_nodes(writing *w, const st_run_entry *near, uint64_t count)
+{
+    uint64_t noted = w->noted, entry = w->entries, last = noted > 0 ? w->nodes[noted - 1] : ~near[0].hash;
+
+    for (uint64_t i = 0; i < count; last = near[i++].hash) {
+        w->nodes[noted] = near[i].hash;
+        w->firsts[noted] = (uint32_t)entry++;
+        noted += near[i].hash != last;
+    }
+    w->noted = noted;
+    w->entries = entry;
+}
+
+static sluice_status write_piece(writing *w, const st_run_entry *near, uint64_t count, const uint64_t *const *far,
+                                 sluice_error *err)
+{
+    const st_adjacency_packing packing = w->layout.packing;
+    uint64_t hashes[PIECE];
+    uint8_t bytes[(PIECE + 1) * 16];
+    st_bit_writer bits = {.at = bytes, .word = w->bits.word, .used = w->bits.used};
+
+    for (uint64_t i = 0; i < count; i++) /* by themselves, so that misses of the cache overlap */
+        hashes[i] = far[near[i].position >> 32][(uint32_t)near[i].position];
+    for (uint64_t i = 0; i < count; i++) {
+        st_put_bits(&bits, packing.far_bits < 64 ? st_unmix(hashes[i]) - packing.least : hashes[i], packing.far_bits);
+        st_put_bits(&bits, near[i].position >> 32 | (near[i].position & UINT32_MAX) << packing.ordinal_bits,
+                    (unsigned)(packing.ordinal_bits + packing.position_bits));
+    }
+    note_nodes(w, near, count);
+    if (w->entries == w->layout.edges)
+        st_end_bits(&bits);
+    w->bits = (st_bit_writer){.word = bits.word, .used = bits.used};
+    return st_output_append(&w->output, bytes, (size_t)(bits.at - bytes), err);
+}
+
+static sluice_status write_entries(writing *w, const st_run_source *near, const uint64_t *const *far, sluice_error *err)
+{
+    const st_run_entry *block = NULL;
+    uint64_t count = 0;
+
+    PF_TRY(near->rewind(near->context, err));
+    do {
+        PF_TRY(near->next(near->context, &block, &count, err));
+        for (uint64_t at = 0; at < count; at += PIECE)
+            PF_TRY(write_piece(w, block + at, count - at < PIECE ? count - at : PIECE, far, err));
+    } while (count > 0);
+    PF_ALWAYS(w->noted == w->layout.nodes && w->entries == w->layout.edges);
+    w->firsts[w->noted] = (uint32_t)w->entries;
+    return SLUICE_OK;
+}
+
+static sluice_status write_blocks(writing *w, const st_run_source *near, const uint64_t *const *far, sluice_error *err)
+{
+    uint8_t header[ST_ADJACENCY_HEADER] = {0};
+    const st_adjacency_footer *layout = &w->layout;
+    memcpy(header, st_adjacency_magic, 8);
+    st_set_u32(header + 8, ST_ADJACENCY_VERSION);
+    st_set_u32(header + 12, layout->direction);
+    st_set_u64(header + 16, layout->table);
+    st_set_u64(header + 24, layout->edges);
+    st_set_u64(header + 32, layout->nodes);
+    PF_TRY(st_output_append(&w->output, header, sizeof header, err));
+    PF_TRY(write_entries(w, near, far, err));
+    PF_TRY(st_output_align(&w->output, 64, err));
+    PF_TRY(st_output_append(&w->output, w->nodes, layout->nodes * 8, err));
+    PF_TRY(st_output_align(&w->output, 64, err));
+    PF_TRY(st_output_append(&w->output, w->firsts, (layout->nodes + 1) * 4, err));
+    PF_TRY(st_output_align(&w->output, 64, err));
+    return st_output_flush(&w->output, err);
+}
+
+static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, pf_sha256 *ret_digest,
+                                  sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    sluice_status status;
+    uint8_t word[8];
+    PF_GOTO(status, done, pf_buffer_append(&bytes, &w->layout, sizeof w->layout, err));
+    PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
+    PF_GOTO(status, done, pf_buffer_append(&bytes, covers, w->layout.covers * sizeof *covers, err));
+    for (uint64_t i = 0; i < w->layout.fences; i++) {
+        st_set_u64(word, w->nodes[i * ST_ADJACENCY_STRETCH]);
+        PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
+    }
+    st_set_u64(word, bytes.length + ST_ADJACENCY_TAIL);
+    PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
+    PF_GOTO(status, done, pf_buffer_append(&bytes, st_adjacency_end_magic, 8, err));
+    *ret_digest = pf_sha256_of(bytes.data, bytes.length);
+    status = st_output_append(&w->output, bytes.data, bytes.length, err);
+done:
+    pf_buffer_free(&bytes);
+    return status;
+}
+
+sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
+                                 const st_adjacency_cover *covers, uint32_t cover_count, const st_run_source *near,
+                                 uint64_t count, const uint64_t *const *far, st_run_info *ret_info, sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+    writing w = {0};
+    st_run_info info = {.entries = count};
+    sluice_status status;
+
+    if (count > ST_ADJACENCY_EDGES_MAX || cover_count > ST_ADJACENCY_COVERS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "adjacency of %llu edges", (unsigned long long)count);
+    if (strlen(name) >= sizeof info.name)
+        return pf_fail(err, SLUICE_INTERNAL, "the name of an adjacency file is too long");
+    PF_TRY(st_sealed_path(table, "indexes", name, path, err));
+    uint64_t nodes = 0;
+    PF_TRY(count_nodes(near, &nodes, err));
+    w.layout = (st_adjacency_footer){.version = ST_ADJACENCY_VERSION,
+                                     .direction = (uint32_t)direction,
+                                     .covers = cover_count,
+                                     .table = table,
+                                     .edges = count,
+                                     .nodes = nodes,
+                                     .packing = choose_packing(covers, cover_count, far)};
+    st_adjacency_lay_out(&w.layout);
+    w.nodes = malloc(nodes * 8 + 8);
+    w.firsts = malloc((nodes + 1) * 4);
+    w.digests = malloc(ST_BLOCK_DIGEST * w.layout.blocks);
+    if (!w.nodes || !w.firsts || !w.digests) {
+        status = pf_fail_memory(err);
+        goto done;
+    }
+    PF_GOTO(status, done, st_output_create(volume, path, &w.output, err));
+    w.output.see = digest_blocks;
+    w.output.context = &w;
+    PF_GOTO(status, done, write_blocks(&w, near, far, err));
+    w.output.see = NULL;
+    PF_ASSERT(w.blocks == w.layout.blocks && st_output_offset(&w.output) == w.layout.end);
+    PF_GOTO(status, done, write_footer(&w, covers, &info.footer, err));
+    PF_GOTO(status, done, st_output_finish(&w.output, &info.bytes, err));
+    memcpy(info.name, name, strlen(name) + 1);
+    *ret_info = info;
+done:
+    st_output_abandon(&w.output);
+    free(w.nodes);
+    free(w.firsts);
+    free(w.digests);
+    return status;
+}
