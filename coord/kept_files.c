@@ -25,12 +25,7 @@ static void release(void *data)
 /* NULL without memory: then nothing is kept. */
 static kept_files *of(st_graph *graph)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_FILES);
-    if (!kept->data) {
-        kept->data = calloc(1, sizeof(kept_files));
-        kept->release = release;
-    }
-    return kept->data;
+    return st_graph_keep(graph, ST_KEPT_FILES, sizeof(kept_files), release);
 }
 
 sluice_status co_locks_open(st_graph *graph, const char *path, lk_lockfile **ret_lockfile, sluice_error *err)

@@ -54,12 +54,7 @@ static bool knows(const st_log_witness *witness, uint64_t incarnation, uint64_t 
 
 static pool_board *board_of(st_graph *graph)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_NEWS);
-    if (!kept->data) {
-        kept->data = calloc(1, sizeof(pool_board));
-        kept->release = free;
-    }
-    return kept->data;
+    return st_graph_keep(graph, ST_KEPT_NEWS, sizeof(pool_board), free);
 }
 
 sluice_status co_news_place(st_graph *graph, uint64_t incarnation, uint64_t ret_place[3], sluice_error *err)

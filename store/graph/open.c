@@ -205,6 +205,14 @@ st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind)
     return &graph->kept[kind];
 }
 
+void *st_graph_keep(st_graph *graph, st_kept_kind kind, size_t size, void (*release)(void *data))
+{
+    st_kept *kept = st_graph_kept(graph, kind);
+    if (!kept->data)
+        *kept = (st_kept){.data = calloc(1, size), .release = release};
+    return kept->data;
+}
+
 static sluice_status count_unknown(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     (void)err;

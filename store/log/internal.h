@@ -275,7 +275,7 @@ sluice_status st_segment_index_back(st_segment *segment, uint64_t number, sluice
 /* ---- the log ---- */
 
 #define ST_LOG_FOLDER_MAX 64u
-#define ST_LOG_OLD_OPEN   4u
+#define ST_LOG_OLD_OPEN   8u
 
 struct st_log {
     pf_volume *volume;

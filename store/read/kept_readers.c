@@ -16,82 +16,95 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define READERS       32u   /* tables of a handle, by their number */
-#define FRAGMENTS_MAX 4096u /* of all kept readers */
-#define ENTRIES_MAX   65536u
+#define FRAGMENTS_MAX 8192u                 /* of all kept readers */
+#define ENTRIES_MAX   (1u << 19)            /* hashes of rows that they have made */
 #define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that they keep open */
 #define WINDOW        256u                  /* how far off a fragment is sought in the other list */
 
+typedef struct budget {
+    uint64_t fragments, entries, mapped;
+} budget;
+
 typedef struct kept_reader {
-    st_table_reader *reader; /* NULL: none; its schema is nobody's any more */
+    uint64_t table;
+    st_table_reader *reader; /* its schema is nobody's any more */
     uint64_t incarnation;
     pf_sha256 schema_identity;
     st_list_ref *pages;
     uint32_t page_count;
     st_edit_place *edits;
     uint32_t edit_count;
-    uint64_t mapped; /* bytes */
+    budget takes;
 } kept_reader;
 
-static void forget(kept_reader *kept)
+typedef struct kept_readers {
+    kept_reader *items; /* the one that was kept last at the end */
+    uint32_t count, room;
+    budget taken; /* by all */
+} kept_readers;
+
+static void forget(kept_readers *all, kept_reader *kept)
 {
     st_table_reader_free(kept->reader);
     free(kept->pages);
     free(kept->edits);
-    *kept = (kept_reader){0};
+    all->taken.fragments -= kept->takes.fragments;
+    all->taken.entries -= kept->takes.entries;
+    all->taken.mapped -= kept->takes.mapped;
+    all->count--;
+    memmove(kept, kept + 1, (size_t)(all->items + all->count - kept) * sizeof(*kept));
 }
 
 static void release_readers(void *data)
 {
-    kept_reader *all = data;
-    for (uint32_t i = 0; i < READERS; i++)
-        forget(&all[i]);
+    kept_readers *all = data;
+    while (all->count > 0)
+        forget(all, &all->items[all->count - 1]);
+    free(all->items);
     free(all);
 }
 
-static kept_reader *place_of(st_graph *graph, uint64_t table)
+/* NULL: nothing is kept for this snapshot. */
+static kept_readers *all_of(const st_snapshot *snapshot)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_READERS);
-    if (!kept->data) {
-        kept->data = calloc(READERS, sizeof(kept_reader));
-        kept->release = release_readers;
-    }
-    return kept->data ? (kept_reader *)kept->data + table % READERS : NULL;
+    return snapshot->recast ? NULL
+                            : st_graph_keep(snapshot->graph, ST_KEPT_READERS, sizeof(kept_readers), release_readers);
+}
+
+static kept_reader *find(kept_readers *all, uint64_t table)
+{
+    for (uint32_t i = all ? all->count : 0; i-- > 0;)
+        if (all->items[i].table == table)
+            return &all->items[i];
+    return NULL;
 }
 
 /* ---- keeping ---- */
 
-typedef struct budget {
-    uint64_t fragments, mapped;
-} budget;
-
-/* What the other readers of the handle leave to the one in this place. */
-static budget left_for(const kept_reader *place, uint64_t table)
+/* Those that were used longest ago go. False: it is too large by itself. */
+static bool make_room(kept_readers *all, const st_table_reader *reader, budget *ret_takes)
 {
-    const kept_reader *all = place - table % READERS;
-    budget left = {FRAGMENTS_MAX, MAPPED_MAX};
-    for (const kept_reader *other = all; other < all + READERS; other++) {
-        if (other == place || !other->reader)
-            continue;
-        left.fragments -= other->reader->list.count < left.fragments ? other->reader->list.count : left.fragments;
-        left.mapped -= other->mapped;
-    }
-    return left;
-}
-
-static bool is_small(const st_table_reader *reader, budget left)
-{
-    uint64_t entries = 0;
-    if (reader->list.count > left.fragments)
+    kept_reader *before = find(all, reader->table);
+    *ret_takes = (budget){.fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries};
+    if (ret_takes->fragments > FRAGMENTS_MAX || ret_takes->entries > ENTRIES_MAX)
         return false;
-    for (uint32_t i = 0; i < reader->list.count; i++)
-        for (const st_opened_run *run = reader->opened[i].runs; run; run = run->next)
-            entries += run->rebuilt_count;
-    return entries <= ENTRIES_MAX;
+    if (before)
+        forget(all, before);
+    while (all->taken.fragments + ret_takes->fragments > FRAGMENTS_MAX ||
+           all->taken.entries + ret_takes->entries > ENTRIES_MAX)
+        forget(all, &all->items[0]);
+    if (all->count < all->room)
+        return true;
+    kept_reader *items = realloc(all->items, (2 * (size_t)all->room + 4) * sizeof(*items));
+    if (!items)
+        return false;
+    all->items = items;
+    all->room = 2 * all->room + 4;
+    return true;
 }
 
 /* Returns the bytes that stay mapped. */
-static uint64_t strip(st_table_reader *reader, budget left)
+static uint64_t strip(st_table_reader *reader, uint64_t most)
 {
     uint64_t mapped = 0;
     st_table_reader_free_initials(reader);
@@ -100,7 +113,7 @@ static uint64_t strip(st_table_reader *reader, budget left)
         if (!reader->opened[i].fragment || info->attached)
             continue;
         if (!reader->opened[i].stands_in && st_fragment_unpacked(reader->opened[i].fragment) == 0 &&
-            info->bytes <= left.mapped - mapped) {
+            info->bytes <= most - mapped) {
             mapped += info->bytes;
             continue;
         }
@@ -115,13 +128,11 @@ static uint64_t strip(st_table_reader *reader, budget left)
 void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
 {
     const st_view *view = snapshot->view;
-    const st_table_entry *entry = snapshot->recast ? NULL : st_view_table(view, reader->table);
-    kept_reader *kept = entry ? place_of(snapshot->graph, reader->table) : NULL;
-    budget left = {0};
-    kept_reader now = {.incarnation = view->incarnation, .schema_identity = view->schema_identity};
-    if (kept)
-        left = left_for(kept, reader->table);
-    if (kept && is_small(reader, left)) {
+    kept_readers *all = all_of(snapshot);
+    const st_table_entry *entry = all ? st_view_table(view, reader->table) : NULL;
+    kept_reader now = {
+        .table = reader->table, .incarnation = view->incarnation, .schema_identity = view->schema_identity};
+    if (entry && make_room(all, reader, &now.takes)) {
         now.pages = malloc(((size_t)entry->page_count + 1) * sizeof(*now.pages));
         now.edits = malloc(((size_t)entry->edit_count + 1) * sizeof(*now.edits));
     }
@@ -138,9 +149,11 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     now.page_count = entry->page_count;
     now.edit_count = entry->edit_count;
     now.reader = reader;
-    now.mapped = strip(reader, left);
-    forget(kept);
-    *kept = now;
+    now.takes.mapped = strip(reader, MAPPED_MAX - all->taken.mapped);
+    all->taken.fragments += now.takes.fragments;
+    all->taken.entries += now.takes.entries;
+    all->taken.mapped += now.takes.mapped;
+    all->items[all->count++] = now;
 }
 
 /* ---- using ---- */
@@ -204,8 +217,9 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
 {
     const st_view *view = snapshot->view;
     const st_table_entry *entry = st_view_table(view, table);
-    kept_reader *kept = entry && !snapshot->recast ? place_of(snapshot->graph, table) : NULL;
-    if (!kept || !kept->reader || kept->reader->table != table || kept->incarnation != view->incarnation ||
+    kept_readers *all = all_of(snapshot);
+    kept_reader *kept = find(all, table);
+    if (!entry || !kept || kept->incarnation != view->incarnation ||
         !pf_sha256_equal(&kept->schema_identity, &view->schema_identity))
         return NULL;
     if (!extend(snapshot->graph, kept, entry)) {
@@ -214,7 +228,7 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
     }
     st_table_reader *reader = kept->reader;
     kept->reader = NULL;
-    forget(kept);
+    forget(all, kept);
     reader->schema = view->schema;
     reader->type = type;
     return reader;
@@ -222,19 +236,22 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
 
 static bool same_fragment(const st_edit_add *a, const st_edit_add *b)
 {
-    return a->fragment.attached == b->fragment.attached && strcmp(a->fragment.name, b->fragment.name) == 0 &&
+    return a->low == b->low && a->fragment.attached == b->fragment.attached &&
+           strcmp(a->fragment.name, b->fragment.name) == 0 &&
            (!a->fragment.attached || pf_id_equal(&a->commit, &b->commit)) && a->fragment.rows == b->fragment.rows;
 }
 
 void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
 {
-    kept_reader *kept = snapshot->recast ? NULL : place_of(snapshot->graph, reader->table);
+    kept_readers *all = all_of(snapshot);
+    kept_reader *kept = find(all, reader->table);
     st_table_reader *old = kept ? kept->reader : NULL;
-    if (!old || old->table != reader->table ||
-        !pf_sha256_equal(&kept->schema_identity, &snapshot->view->schema_identity))
+    if (!old || !pf_sha256_equal(&kept->schema_identity, &snapshot->view->schema_identity))
         return;
     uint32_t at = 0;
     for (uint32_t i = 0; i < reader->list.count && at < old->list.count; i++) {
+        if (reader->list.fragments[i].key_known) /* nothing need be opened of it */
+            continue;
         uint32_t k = at, end = old->list.count - at > WINDOW ? at + WINDOW : old->list.count;
         while (k < end && !same_fragment(&reader->list.fragments[i], &old->list.fragments[k]))
             k++;
@@ -242,7 +259,9 @@ void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
             continue;
         reader->opened[i] = old->opened[k];
         old->opened[k] = (st_opened){0};
+        for (const st_opened_run *run = reader->opened[i].runs; run; run = run->next)
+            reader->entries += run->rebuilt_count;
         at = k + 1;
     }
-    forget(kept);
+    forget(all, kept);
 }

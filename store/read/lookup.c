@@ -6,7 +6,7 @@
  * on the values themselves, unless equal hashes prove equal keys.
  */
 #include "platform/check.h"
-#include "store/read/reader.h"
+#include "store/read/attached_index.h"
 #include <string.h>
 
 typedef struct probe {
@@ -132,11 +132,10 @@ sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint3
     if (st_key_has_null(columns, count, row))
         return SLUICE_OK;
     probe probe_ = probe_of(reader, use, unique, columns, count, row, each, context);
-    for (uint32_t i = 0; i < reader->list.count && !probe_.stop; i++) {
-        const st_edit_add *add = &reader->list.fragments[i];
-        if (use != ST_RUN_KEY || !add->key_known || add->key_hash == probe_.hash)
-            PF_TRY(look_in(&probe_, i, err));
-    }
+    st_candidates candidates = {0};
+    PF_TRY(st_candidates_open(reader, use, unique, probe_.hash, &candidates, err));
+    for (uint32_t i = 0; !probe_.stop && st_candidates_next(&candidates, &i);)
+        PF_TRY(look_in(&probe_, i, err));
     return SLUICE_OK;
 }
 

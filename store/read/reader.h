@@ -35,15 +35,19 @@ typedef struct st_opened { /* one fragment of the table */
     bool stands_in;    /* it is a copy */
 } st_opened;
 
+typedef struct st_attached_index st_attached_index; /* attached_index.h */
+
 struct st_table_reader {
     st_graph *graph;
     uint64_t unpacked; /* the sum of what is opened */
+    uint64_t entries;  /* and of what is rebuilt */
     const st_schema *schema;
     const st_type_def *type;
     uint64_t table;
     st_table_list list;
     unsigned probed;              /* for which uses it was asked: 1 << st_run_use */
     st_opened *opened;            /* per fragment of the list */
+    st_attached_index *attached;  /* one for each use that was probed */
     st_column_builder **initials; /* per property, once a fragment lacked it */
 };
 

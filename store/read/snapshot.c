@@ -50,12 +50,7 @@ static void release_pins(void *data)
 /* NULL without memory: then nothing is kept. */
 static kept_pins *pins_of(st_graph *graph)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_PINS);
-    if (!kept->data) {
-        kept->data = calloc(1, sizeof(kept_pins));
-        kept->release = release_pins;
-    }
-    return kept->data;
+    return st_graph_keep(graph, ST_KEPT_PINS, sizeof(kept_pins), release_pins);
 }
 
 /* Taking the lock tells whether a kept file is still the one of that name. */

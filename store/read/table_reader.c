@@ -6,7 +6,7 @@
  * an error, since nothing is answered from it.
  */
 #include "platform/check.h"
-#include "store/read/reader.h"
+#include "store/read/attached_index.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +87,7 @@ void st_table_reader_free(st_table_reader *reader)
         }
     }
     free(reader->opened);
+    st_attached_indexes_free(reader);
     st_table_reader_free_initials(reader);
     st_table_list_free(&reader->list);
     free(reader);
@@ -296,8 +297,10 @@ static sluice_status rebuild(st_table_reader *reader, uint32_t i, st_opened_run 
     }
     if (status == SLUICE_OK)
         status = st_run_sort(opened->rebuilt, opened->rebuilt_count, err);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK) {
+        reader->entries += opened->rebuilt_count;
         return SLUICE_OK;
+    }
     free(opened->rebuilt);
     opened->rebuilt = NULL;
     opened->rebuilt_count = 0;

@@ -71,6 +71,7 @@ sluice_status st_entries_adopt(st_entries *entries, const st_schema *schema, slu
         entry->live = type != NULL;
         if (!entry->live || strcmp(entry->name, type->name) == 0)
             continue;
+        PF_TRY(st_table_entry_own(entry, err));
         char *name = strdup(type->name);
         if (!name)
             return pf_fail_memory(err);
@@ -128,6 +129,7 @@ sluice_status st_entries_apply(st_entries *entries, const st_schema *schema, con
         PF_TRY(insert_entry(entries, type, &at, err));
     }
     st_table_entry *entry = &entries->items[at];
+    PF_TRY(st_table_entry_own(entry, err));
     PF_TRY(add_totals(entry, edit, err));
     st_edit_place *places = realloc(entry->edits, ((size_t)entry->edit_count + 1) * sizeof(*places));
     if (!places)

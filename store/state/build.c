@@ -223,7 +223,9 @@ static sluice_status make_pages(generation_build *build, uint32_t first, uint32_
     while (first < end) {
         st_state_page page = {.incarnation = build->generation.incarnation, .generation = build->generation.number};
         build->scratch.length = 0;
-        PF_TRY(st_state_page_encode(build->entries.items + first, end - first, &build->scratch, &page.entries, err));
+        PF_TRY(st_state_page_encode(build->entries.items + first, end - first,
+                                    st_state_page_size(build->entries.items, build->entries.count), &build->scratch,
+                                    &page.entries, err));
         page.digest = pf_sha256_of(build->scratch.data, build->scratch.length);
         PF_TRY(attach_scratch(build, &page.attachment, err));
         PF_TRY(put_page(build, &page, err));
@@ -316,7 +318,7 @@ static sluice_status start(generation_build *build, uint32_t deltas, sluice_erro
     if (!generation->commits || !build->entries.items)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < head->table_count; i++) {
-        PF_TRY(st_table_entry_copy(&head->tables[i], &build->entries.items[i], err));
+        PF_TRY(st_table_entry_share(&head->tables[i], &build->entries.items[i], err));
         build->entries.count++;
     }
     return st_skips_next(head->generation, &head->digest, head->skips, head->skip_count, &generation->skips,

@@ -83,9 +83,10 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 
 /* ---- by place ---- */
 
-#define KEPT_RECORDS 160u            /* of a handle: more than edits stand unfolded behind a list */
-#define KEPT_NEWEST  16u             /* folded or not: writes that began before them are judged by them */
-#define KEPT_BYTES   ((size_t)65536) /* of one record at most */
+#define KEPT_RECORDS 2048u /* generations of a handle: about as many as have unfolded edits among some dozen tables */
+#define KEPT_NEWEST  16u   /* folded or not: writes that began before them are judged by them */
+#define KEPT_BYTES   ((size_t)65536)    /* of one record at most, */
+#define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
 
 static void free_parts(st_edit_record *read)
 {
@@ -113,27 +114,70 @@ void st_record_forget(st_edit_record *read)
 }
 
 typedef struct kept_records {
-    st_edit_record records[KEPT_RECORDS + 1]; /* the last one: what was built and is not published */
+    st_edit_record *ring[KEPT_RECORDS];
+    size_t bytes;         /* of these */
+    st_edit_record built; /* and not published */
     uint64_t witnessed;
 } kept_records;
+
+static size_t bytes_of(const st_edit_record *read)
+{
+    return read->within ? read->within->bytes.capacity : read->record.manifest_length + read->record.attachments_length;
+}
+
+static void drop(kept_records *kept, uint64_t at)
+{
+    st_edit_record *read = kept->ring[at % KEPT_RECORDS];
+    if (!read)
+        return;
+    kept->bytes -= bytes_of(read);
+    st_record_forget(read);
+    free(read);
+    kept->ring[at % KEPT_RECORDS] = NULL;
+}
 
 static void release_kept(void *data)
 {
     kept_records *kept = data;
-    for (uint32_t i = 0; i <= KEPT_RECORDS; i++)
-        st_record_forget(&kept->records[i]);
+    for (uint32_t i = 0; i < KEPT_RECORDS; i++)
+        drop(kept, i);
+    st_record_forget(&kept->built);
     free(kept);
 }
 
 /* NULL without memory. */
-static st_edit_record *kept_of(st_graph *graph)
+static kept_records *kept_of(st_graph *graph)
 {
-    st_kept *all = st_graph_kept(graph, ST_KEPT_RECORDS);
-    if (!all->data) {
-        all->data = calloc(1, sizeof(kept_records));
-        all->release = release_kept;
-    }
-    return all->data ? ((kept_records *)all->data)->records : NULL;
+    return st_graph_keep(graph, ST_KEPT_RECORDS, sizeof(kept_records), release_kept);
+}
+
+static bool is_it(const st_edit_record *read, uint64_t incarnation, uint64_t number)
+{
+    return read && read->number == number && read->incarnation == incarnation;
+}
+
+static st_edit_record *find_kept(st_graph *graph, uint64_t incarnation, uint64_t number)
+{
+    kept_records *kept = kept_of(graph);
+    st_edit_record *read = kept ? kept->ring[(incarnation + number) % KEPT_RECORDS] : NULL;
+    return is_it(read, incarnation, number) ? read : NULL;
+}
+
+/* Moves a generation into the ring, where the oldest follow it and make room; one that is large stays where it is. */
+static st_edit_record *keep(st_graph *graph, st_edit_record *read)
+{
+    kept_records *kept = kept_of(graph);
+    uint64_t at = read->incarnation + read->number;
+    st_edit_record *place = kept && (read->within || bytes_of(read) <= KEPT_BYTES) ? malloc(sizeof(*place)) : NULL;
+    if (!place)
+        return read;
+    drop(kept, at);
+    for (uint32_t i = 1; i < KEPT_RECORDS && kept->bytes + bytes_of(read) > KEPT_TOTAL; i++)
+        drop(kept, at + i);
+    *place = *read;
+    *read = (st_edit_record){0};
+    kept->bytes += bytes_of(place);
+    return kept->ring[at % KEPT_RECORDS] = place;
 }
 
 uint64_t st_records_witnessed(st_graph *graph)
@@ -142,33 +186,17 @@ uint64_t st_records_witnessed(st_graph *graph)
     return kept ? kept->witnessed : 0;
 }
 
-/* Takes over a generation that the handle has published or heard of, after kept_of. */
-static void witness(st_graph *graph, st_edit_record *read)
+/* Takes over a generation that the handle has published or heard of. False: without memory. */
+static bool witness(st_graph *graph, st_edit_record *read)
 {
-    kept_records *kept = st_graph_kept(graph, ST_KEPT_RECORDS)->data;
-    st_edit_record *place = &kept->records[(read->incarnation + read->number) % KEPT_RECORDS];
-    st_record_forget(place);
-    *place = *read;
-    *read = (st_edit_record){0};
+    st_edit_record *place = keep(graph, read);
+    if (place == read)
+        return false;
     place->record.kind = ST_RECORD_GENERATION;
     place->record.number = place->number;
-    kept->witnessed++;
+    kept_of(graph)->witnessed++;
     st_receipts_note(graph, &place->generation, &place->record.own);
-}
-
-/* Where the handle keeps a generation, if it is small. */
-static sluice_status place_of(st_graph *graph, const st_edit_place *place, st_edit_record **ret_kept, sluice_error *err)
-{
-    st_edit_record *all = kept_of(graph);
-    if (!all)
-        return pf_fail_memory(err);
-    *ret_kept = all + (place->incarnation + place->generation) % KEPT_RECORDS;
-    return SLUICE_OK;
-}
-
-static bool is_it(const st_edit_record *read, const st_edit_place *place)
-{
-    return read->number == place->generation && read->incarnation == place->incarnation;
+    return true;
 }
 
 /* The oldest generation from `from` on that has an edit which is not folded, or is one of the newest. */
@@ -187,33 +215,17 @@ static uint64_t oldest_of_use(const st_view *head, uint64_t from)
 
 void st_records_trim(st_graph *graph, const st_view *head)
 {
-    st_edit_record *all = kept_of(graph);
-    if (!all || head->generation <= KEPT_NEWEST)
+    if (head->generation <= KEPT_NEWEST)
         return;
     uint64_t from = head->generation > KEPT_RECORDS ? head->generation - KEPT_RECORDS : 1;
-    st_edit_place place = {.incarnation = head->incarnation, .generation = oldest_of_use(head, from)};
-    while (place.generation-- > from) { /* down to where the last call has ended */
-        st_edit_record *kept = &all[(place.incarnation + place.generation) % KEPT_RECORDS];
-        if (!is_it(kept, &place))
-            break;
-        st_record_forget(kept);
-    }
+    /* Down to where the last call has ended. */
+    for (uint64_t number = oldest_of_use(head, from); number-- > from && find_kept(graph, head->incarnation, number);)
+        drop(kept_of(graph), head->incarnation + number);
 }
 
 void st_edit_reader_close(st_edit_reader *reader)
 {
     st_record_forget(&reader->own);
-}
-
-/* Moves what was read to where it is kept, when it is small. */
-static st_edit_record *keep(st_edit_record *read, st_edit_record *kept)
-{
-    if (read->record.manifest_length + read->record.attachments_length > KEPT_BYTES)
-        return read;
-    st_record_forget(kept);
-    *kept = *read;
-    *read = (st_edit_record){0};
-    return kept;
 }
 
 /* ---- parts ---- */
@@ -287,10 +299,10 @@ static sluice_status write_built(const st_generation *generation, st_delta *cons
 
 void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas)
 {
-    st_edit_record *all = kept_of(graph);
-    if (!all)
+    kept_records *kept = kept_of(graph);
+    if (!kept)
         return;
-    st_edit_record *built = &all[KEPT_RECORDS];
+    st_edit_record *built = &kept->built;
     st_record_forget(built);
     st_shared_bytes *shared = st_shared_bytes_new();
     if (shared && write_built(generation, deltas, &shared->bytes, NULL) == SLUICE_OK &&
@@ -305,8 +317,8 @@ void st_record_built(st_graph *graph, const st_generation *generation, st_delta 
 /* The built one, if it is this. */
 static st_edit_record *find_built(st_graph *graph, uint64_t incarnation, uint64_t number)
 {
-    st_edit_record *all = kept_of(graph), *built = all ? &all[KEPT_RECORDS] : NULL;
-    return built && number > 0 && built->number == number && built->incarnation == incarnation ? built : NULL;
+    kept_records *kept = kept_of(graph);
+    return kept && number > 0 && is_it(&kept->built, incarnation, number) ? &kept->built : NULL;
 }
 
 st_edit_record *st_record_encoded(st_graph *graph, uint64_t incarnation, uint64_t number, const pf_sha256 *digest)
@@ -319,11 +331,12 @@ st_edit_record *st_record_encoded(st_graph *graph, uint64_t incarnation, uint64_
 
 void st_record_published(st_graph *graph, uint64_t incarnation, uint64_t number)
 {
-    st_edit_record *all = kept_of(graph), *built = find_built(graph, incarnation, number);
-    if (built)
-        witness(graph, built);
-    if (all)
-        st_record_forget(&all[KEPT_RECORDS]);
+    kept_records *kept = kept_of(graph);
+    if (!kept)
+        return;
+    if (find_built(graph, incarnation, number))
+        (void)witness(graph, &kept->built);
+    st_record_forget(&kept->built);
 }
 
 void st_record_wire(st_wire *wire, st_edit_record *record)
@@ -343,35 +356,24 @@ void st_record_wire(st_wire *wire, st_edit_record *record)
 
 bool st_record_keep(st_graph *graph, st_edit_record *read, const pf_sha256 *digest)
 {
-    if (!kept_of(graph))
-        return false;
     read->record.own = *digest;
-    witness(graph, read);
-    return true;
+    return witness(graph, read);
 }
 
 const st_generation *st_record_kept(st_graph *graph, st_log *log, uint64_t number)
 {
-    const st_edit_record *all = kept_of(graph);
-    const pf_sha256 *digest = st_log_active_digest(log, number);
-    if (!all || !digest)
-        return NULL;
-    const st_edit_record *kept = &all[(st_log_incarnation(log) + number) % KEPT_RECORDS];
-    if (kept->number != number || kept->incarnation != st_log_incarnation(log) ||
-        !pf_sha256_equal(digest, &kept->record.own))
-        return NULL;
-    return &kept->generation;
+    const st_edit_record *kept = find_kept(graph, st_log_incarnation(log), number);
+    const pf_sha256 *digest = kept ? st_log_active_digest(log, number) : NULL;
+    return digest && pf_sha256_equal(digest, &kept->record.own) ? &kept->generation : NULL;
 }
 
 sluice_status st_record_fetch(st_graph *graph, st_log *log, uint64_t number, st_edit_record *own,
                               const st_edit_record **ret_read, sluice_error *err)
 {
-    st_edit_place place = {.incarnation = st_log_incarnation(log), .generation = number};
     const pf_sha256 *digest = st_log_active_digest(log, number);
-    st_edit_record *kept = NULL;
+    const st_edit_record *kept = find_kept(graph, st_log_incarnation(log), number);
     *ret_read = NULL;
-    PF_TRY(place_of(graph, &place, &kept, err));
-    if (digest && is_it(kept, &place) && kept->record.manifest && pf_sha256_equal(digest, &kept->record.own)) {
+    if (digest && kept && kept->record.manifest && pf_sha256_equal(digest, &kept->record.own)) {
         *ret_read = kept;
         return SLUICE_OK; /* of one that was built here the manifest is not kept, nor where it stands */
     }
@@ -379,10 +381,15 @@ sluice_status st_record_fetch(st_graph *graph, st_log *log, uint64_t number, st_
     if (!st_log_take_followed(log, number, &own->record))
         PF_TRY(st_log_read(log, number, &own->record, err));
     PF_TRY(st_manifest_decode(&own->record, &own->generation, &own->attachments, err));
-    own->incarnation = place.incarnation;
+    own->incarnation = st_log_incarnation(log);
     own->number = number;
-    *ret_read = digest ? keep(own, kept) : own;
+    *ret_read = digest ? keep(graph, own) : own;
     return SLUICE_OK;
+}
+
+static st_edit_record *take_news(st_graph *graph, st_log *log, uint64_t number)
+{
+    return st_news_take(graph, log, number) ? find_kept(graph, st_log_incarnation(log), number) : NULL;
 }
 
 /* What a whole record says never changes: a kept one is as good as read again. *ret_read is good until the next call.
@@ -391,14 +398,14 @@ static sluice_status open_place(st_edit_reader *reader, const st_edit_place *pla
                                 sluice_error *err)
 {
     st_log *log = NULL;
-    st_edit_record *kept = NULL;
-    PF_TRY(place_of(reader->graph, place, &kept, err));
-    *ret_read = is_it(kept, place) ? kept : &reader->own;
-    if (is_it(*ret_read, place))
+    const st_edit_record *kept = find_kept(reader->graph, place->incarnation, place->generation);
+    *ret_read = kept ? kept : &reader->own;
+    if (is_it(*ret_read, place->incarnation, place->generation))
         return SLUICE_OK;
     st_record_forget(&reader->own);
     PF_TRY(st_graph_log(reader->graph, place->incarnation, &log, err));
-    if (st_news_take(reader->graph, log, place->generation)) {
+    kept = take_news(reader->graph, log, place->generation);
+    if (kept) {
         *ret_read = kept;
         return SLUICE_OK;
     }
@@ -407,7 +414,7 @@ static sluice_status open_place(st_edit_reader *reader, const st_edit_place *pla
     PF_TRY(st_manifest_decode(&reader->own.record, &reader->own.generation, &reader->own.attachments, err));
     reader->own.incarnation = place->incarnation;
     reader->own.number = place->generation;
-    *ret_read = keep(&reader->own, kept);
+    *ret_read = keep(reader->graph, &reader->own);
     return SLUICE_OK;
 }
 
@@ -570,16 +577,16 @@ static sluice_status read_judged(st_log *log, uint64_t number, st_edit_record *r
 
 sluice_status st_judged_open(st_graph *graph, st_log *log, uint64_t number, st_judged *ret_judged, sluice_error *err)
 {
-    st_edit_place place = {.incarnation = st_log_incarnation(log), .generation = number};
-    st_edit_record *read = NULL;
+    st_edit_record *read = find_kept(graph, st_log_incarnation(log), number);
     *ret_judged = (st_judged){0};
-    PF_TRY(place_of(graph, &place, &read, err));
-    if (!is_it(read, &place) && !st_news_take(graph, log, number)) {
+    if (!read)
+        read = take_news(graph, log, number);
+    if (!read) {
         ret_judged->own_ = calloc(1, sizeof(*ret_judged->own_));
         if (!ret_judged->own_)
             return pf_fail_memory(err);
         PF_TRY(read_judged(log, number, ret_judged->own_, err));
-        read = ret_judged->own_->record.collected ? ret_judged->own_ : keep(ret_judged->own_, read);
+        read = ret_judged->own_->record.collected ? ret_judged->own_ : keep(graph, ret_judged->own_);
     }
     ret_judged->read_ = read;
     ret_judged->collected = read->record.collected;

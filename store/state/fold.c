@@ -65,6 +65,7 @@ bool st_fold_applies(const st_fold *fold, const st_table_entry *entry)
 sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_error *err)
 {
     PF_ASSERT(st_fold_applies(fold, entry));
+    PF_TRY(st_table_entry_own(entry, err));
     st_list_ref *pages = copy_items(fold->pages, fold->page_count, sizeof(*pages));
     uint64_t bytes = 0;
     if (!pages)
@@ -96,11 +97,21 @@ typedef struct fold_bounds {
     uint32_t generations, edits, must;
 } fold_bounds;
 
+static const fold_bounds usual = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
+
 static fold_bounds bounds_of(st_graph *graph)
 {
     if (st_records_witnessed(graph) >= ST_STREAM)
         return (fold_bounds){ST_STREAM_FOLD_AT, ST_STREAM_FOLD_EDITS, ST_STREAM_FOLD_MUST};
-    return (fold_bounds){ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
+    return usual;
+}
+
+static bool is_bulky(const st_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        if (edit->adds[i].fragment.rows > ST_STREAM_ROWS)
+            return true;
+    return false;
 }
 
 static bool is_due(fold_bounds bounds, const st_view *view, const st_delta *delta, uint32_t i)
@@ -109,8 +120,11 @@ static bool is_due(fold_bounds bounds, const st_view *view, const st_delta *delt
     for (uint32_t k = 0; k < delta->fold_count && entry; k++)
         if (delta->folds[k].table == entry->id)
             return false;
-    return entry && !delta->edits[i].edit.replace &&
-           (entry->edit_count >= bounds.edits || count_generations(entry) >= bounds.generations);
+    if (!entry || delta->edits[i].edit.replace || entry->edit_count < ST_FOLD_AT)
+        return false;
+    if (view->generation - entry->edits[0].generation > ST_STREAM_AGE || is_bulky(&delta->edits[i].edit))
+        bounds = usual;
+    return entry->edit_count >= bounds.edits || count_generations(entry) >= bounds.generations;
 }
 
 /* Whoever has the folder folds, and beyond a bound everybody does. */

@@ -24,12 +24,7 @@ static void release_heads(void *data)
 /* NULL without memory: then nothing is kept. */
 static kept_heads *of(st_graph *graph)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_HEADS);
-    if (!kept->data) {
-        kept->data = calloc(1, sizeof(kept_heads));
-        kept->release = release_heads;
-    }
-    return kept->data;
+    return st_graph_keep(graph, ST_KEPT_HEADS, sizeof(kept_heads), release_heads);
 }
 
 st_view *st_head_kept(st_graph *graph, st_log *log)
@@ -53,14 +48,20 @@ void st_head_keep(st_graph *graph, st_view *view)
     view->shares++;
     st_view_free(*place);
     *place = view;
+    st_records_trim(graph, view);
+}
+
+const st_view *st_head_last(st_graph *graph, uint64_t incarnation)
+{
+    const kept_heads *kept = of(graph);
+    const st_view *view = kept ? kept->heads[incarnation % HEADS] : NULL;
+    return view && view->incarnation == incarnation ? view : NULL;
 }
 
 st_schema *st_head_schema(st_graph *graph, uint64_t incarnation, const pf_sha256 *identity)
 {
-    const kept_heads *kept = of(graph);
-    const st_view *view = kept ? kept->heads[incarnation % HEADS] : NULL;
-    bool same = view && view->incarnation == incarnation && pf_sha256_equal(&view->schema_identity, identity);
-    return same ? st_schema_share(view->schema) : NULL;
+    const st_view *view = st_head_last(graph, incarnation);
+    return view && pf_sha256_equal(&view->schema_identity, identity) ? st_schema_share(view->schema) : NULL;
 }
 
 void st_head_built(st_graph *graph, st_view *view)

@@ -16,4 +16,7 @@ st_schema *st_head_schema(st_graph *graph, uint64_t incarnation, const pf_sha256
 /* What st_generation_build has built, which is the head once it is published; takes it over. */
 void st_head_built(st_graph *graph, st_view *view);
 
+/* The state of the branch that was kept last, the newest or not; NULL: none. Good until another is kept. */
+const st_view *st_head_last(st_graph *graph, uint64_t incarnation);
+
 #endif

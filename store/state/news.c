@@ -43,7 +43,6 @@ static void take_view(st_graph *graph, st_log *log, st_wire *from, const pf_sha2
     st_wire_view(from, view);
     if (st_wire_end(from, NULL) == SLUICE_OK && view->incarnation == st_log_incarnation(log) &&
         pf_sha256_equal(&view->digest, digest)) {
-        st_records_trim(graph, view);
         view->schema = st_head_schema(graph, view->incarnation, &view->schema_identity);
         if (view->schema || st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, NULL) == SLUICE_OK)
             st_head_keep(graph, view);

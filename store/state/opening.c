@@ -160,7 +160,7 @@ static sluice_status repeat_pages(opening_build *build, const st_view *view, slu
         uint32_t taken = 0;
         PF_ASSERT(first + page->entries <= view->table_count);
         build->page.length = 0;
-        PF_TRY(st_state_page_encode(view->tables + first, page->entries, &build->page, &taken, err));
+        PF_TRY(st_state_page_encode(view->tables + first, page->entries, ST_STATE_PAGE_MAX, &build->page, &taken, err));
         pf_sha256 digest = pf_sha256_of(build->page.data, build->page.length);
         if (taken != page->entries || !pf_sha256_equal(&digest, &page->digest))
             return pf_fail(err, SLUICE_INTERNAL, "a state page changed in memory");
@@ -176,7 +176,8 @@ static sluice_status make_pages(opening_build *build, const st_view *view, sluic
     for (uint32_t first = 0; first < view->table_count;) {
         uint32_t taken = 0;
         build->page.length = 0;
-        PF_TRY(st_state_page_encode(view->tables + first, view->table_count - first, &build->page, &taken, err));
+        PF_TRY(st_state_page_encode(view->tables + first, view->table_count - first, ST_STATE_PAGE_MAX, &build->page,
+                                    &taken, err));
         st_state_page page = {.incarnation = build->opening.incarnation,
                               .generation = build->opening.number,
                               .attachment = build->attachments.count,

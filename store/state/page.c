@@ -13,30 +13,53 @@ static sluice_status damaged(const char *what, sluice_error *err)
 
 void st_table_entry_free(st_table_entry *entry)
 {
-    free(entry->name);
-    free(entry->pages);
-    free(entry->edits);
+    if (!entry->owners || --*entry->owners == 0) {
+        free(entry->name);
+        free(entry->pages);
+        free(entry->edits);
+        free(entry->owners);
+    }
     *entry = (st_table_entry){0};
 }
 
+/* With room for one more. */
 static void *copy_items(const void *items, size_t count, size_t size)
 {
-    void *copy = calloc(count ? count : 1, size);
+    void *copy = malloc((count + 1) * size);
     if (copy && count > 0)
         memcpy(copy, items, count * size);
     return copy;
 }
 
-sluice_status st_table_entry_copy(const st_table_entry *from, st_table_entry *ret_to, sluice_error *err)
+sluice_status st_table_entry_share(st_table_entry *from, st_table_entry *ret_to, sluice_error *err)
 {
+    if (!from->owners) {
+        from->owners = malloc(sizeof(*from->owners));
+        if (!from->owners)
+            return pf_fail_memory(err);
+        *from->owners = 1;
+    }
+    ++*from->owners;
     *ret_to = *from;
-    ret_to->name = strdup(from->name);
-    ret_to->pages = copy_items(from->pages, from->page_count, sizeof(*from->pages));
-    ret_to->edits = copy_items(from->edits, from->edit_count, sizeof(*from->edits));
-    if (ret_to->name && ret_to->pages && ret_to->edits)
+    return SLUICE_OK;
+}
+
+sluice_status st_table_entry_own(st_table_entry *entry, sluice_error *err)
+{
+    st_table_entry own = *entry;
+    if (!entry->owners || *entry->owners == 1)
         return SLUICE_OK;
-    st_table_entry_free(ret_to);
-    return pf_fail_memory(err);
+    own.owners = NULL;
+    own.name = strdup(entry->name);
+    own.pages = copy_items(entry->pages, entry->page_count, sizeof(*entry->pages));
+    own.edits = copy_items(entry->edits, entry->edit_count, sizeof(*entry->edits));
+    if (!own.name || !own.pages || !own.edits) {
+        st_table_entry_free(&own);
+        return pf_fail_memory(err);
+    }
+    st_table_entry_free(entry);
+    *entry = own;
+    return SLUICE_OK;
 }
 
 bool st_list_refs_equal(const st_list_ref *a, const st_list_ref *b, uint32_t count)
@@ -145,20 +168,33 @@ static sluice_status encode_entry(const st_table_entry *entry, pf_buffer *buffer
 static const char page_head[] = "{\"format\":\"sluice-state/1\",\"entries\":[";
 static const char page_tail[] = "]}\n";
 
-sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count, pf_buffer *buffer,
+/* A commit writes one page and a reference to each: together they are least when both are equal. */
+size_t st_state_page_size(const st_table_entry *entries, uint32_t count)
+{
+    enum { ENTRY = 110, LIST_PAGE = 220, EDIT = 42, REFERENCE = 150 }; /* bytes, about */
+    size_t all = 0, size = ST_STATE_PAGE_MIN;
+
+    for (uint32_t i = 0; i < count; i++)
+        all += ENTRY + (size_t)entries[i].page_count * LIST_PAGE + (size_t)entries[i].edit_count * EDIT;
+    while (size < ST_STATE_PAGE_MAX && size * size < all * REFERENCE)
+        size *= 2;
+    return size;
+}
+
+sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count, size_t most, pf_buffer *buffer,
                                    uint32_t *ret_taken, sluice_error *err)
 {
     size_t start = buffer->length;
     uint32_t taken = 0;
     PF_ASSERT(count > 0);
     PF_TRY(pf_buffer_append_text(buffer, page_head, err));
-    for (; taken < count; taken++) {
+    for (; taken < count && (taken == 0 || buffer->length - start < most); taken++) {
         size_t before = buffer->length;
         bool spans = false;
         if (taken > 0)
             PF_TRY(pf_buffer_append_text(buffer, ",", err));
         PF_TRY(encode_entry(&entries[taken], buffer, &spans, err));
-        if (taken > 0 && buffer->length - start + sizeof(page_tail) - 1 > ST_STATE_PAGE_MAX) {
+        if (taken > 0 && buffer->length - start + sizeof(page_tail) - 1 > most) {
             buffer->length = before;
             break;
         }
@@ -294,7 +330,7 @@ static sluice_status write_document(const void *value, pf_buffer *buffer, sluice
 {
     const page *from = value;
     uint32_t taken = 0, count = *from->count - from->first;
-    PF_TRY(st_state_page_encode(*from->entries + from->first, count, buffer, &taken, err));
+    PF_TRY(st_state_page_encode(*from->entries + from->first, count, ST_STATE_PAGE_MAX, buffer, &taken, err));
     return taken == count ? SLUICE_OK : damaged("it is too long", err);
 }
 

@@ -7,18 +7,23 @@
 
 #include "store/state/manifest.h"
 
+#define ST_STATE_PAGE_MIN 2048u
 #define ST_STATE_PAGE_MAX 16384u
 #define ST_SPANS_FROM     8u   /* edits of an entry from which it is written with spans */
 #define ST_SPAN_MAX       256u /* edits in one span: bounds what a hostile page makes of its bytes */
 
-/* Encodes entries [0, *ret_taken) of `count`: as many as fit, at least one. */
-sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count, pf_buffer *buffer,
+/* How many bytes the pages of a generation with these entries should have at most. */
+size_t st_state_page_size(const st_table_entry *entries, uint32_t count);
+/* Encodes entries [0, *ret_taken) of `count`: as many as fit into `most` bytes, at least one. */
+sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count, size_t most, pf_buffer *buffer,
                                    uint32_t *ret_taken, sluice_error *err);
 /* Appends the entries of a page to *entries (realloc'd). Ids must ascend, also across pages. */
 sluice_status st_state_page_decode(const void *bytes, size_t length, st_table_entry **entries, uint32_t *count,
                                    sluice_error *err);
 void st_table_entry_free(st_table_entry *entry); /* its insides */
-sluice_status st_table_entry_copy(const st_table_entry *from, st_table_entry *ret_to, sluice_error *err);
+/* A copy that shares its insides; who changes these of either makes them its own first. */
+sluice_status st_table_entry_share(st_table_entry *from, st_table_entry *ret_to, sluice_error *err);
+sluice_status st_table_entry_own(st_table_entry *entry, sluice_error *err);
 /* References to pages of folded lists: in entries, and in list pages above level 0. */
 void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs, uint32_t count);
 sluice_status st_list_refs_read(const cJSON *object, const char *name, st_list_ref **ret_refs, uint32_t *ret_count,

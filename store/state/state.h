@@ -195,7 +195,8 @@ typedef struct st_table_entry {
     uint32_t page_count;
     st_edit_place *edits; /* after the folded list, in publication order */
     uint32_t edit_count;
-    bool spans; /* edits that follow each other are written as one */
+    bool spans;       /* edits that follow each other are written as one */
+    uint32_t *owners; /* of name, pages and edits, which views share while they are the same; NULL: one */
 } st_table_entry;
 
 typedef struct st_state_page { /* a page of table entries: where its bytes are */
@@ -297,6 +298,10 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b);
 #define ST_STREAM_FOLD_AT    128u
 #define ST_STREAM_FOLD_EDITS 384u
 #define ST_STREAM_FOLD_MUST  768u
+/* But not for a table whose oldest edit is so many generations back, so that its edits lie in few segments when many
+ * tables are written; nor for a write of more rows than these, beside which a fold is little. */
+#define ST_STREAM_AGE  512u
+#define ST_STREAM_ROWS 256u
 
 /* The edits that stand behind a table's folded list, put into its pages (staged under tables/<id>/lists/). It rides
  * along with a write: applied in G if these pages and edits still lead the entry, else dropped. No part of the delta.

@@ -61,9 +61,10 @@ typedef struct page_source {
     st_log *log;
     const st_edit_record *read; /* NULL: none */
     st_edit_record own;         /* it is here, or kept with the graph */
-    uint64_t state; /* the generation whose state is read: its pages lie in records of its segment, in that one's
-                     * opening record, or in older records */
-    bool behind;    /* its record is gone: the segment that continues it */
+    uint64_t state;       /* the generation whose state is read: its pages lie in records of its segment, in that one's
+                           * opening record, or in older records */
+    bool behind;          /* its record is gone: the segment that continues it */
+    const st_view *known; /* an earlier state whose pages need not be read again; NULL: none */
     bool has_opening;
     st_record opening_record;
     st_opening opening;
@@ -132,12 +133,38 @@ static sluice_status find_in_opening(page_source *source, st_state_page *page, c
     return not_retained(page->generation, err);
 }
 
+static sluice_status take_known_page(const st_view *known, st_state_page *page, st_entries *entries, bool *ret_taken,
+                                     sluice_error *err)
+{
+    uint32_t p = 0, first = 0;
+    while (p < known->page_count && !same_address(&known->pages[p], page))
+        first += known->pages[p++].entries;
+    *ret_taken = p < known->page_count && known->pages[p].entries == page->entries &&
+                 pf_sha256_equal(&known->pages[p].digest, &page->digest) &&
+                 (entries->count == 0 || entries->items[entries->count - 1].id < known->tables[first].id);
+    if (!*ret_taken)
+        return SLUICE_OK;
+    st_table_entry *items = realloc(entries->items, ((size_t)entries->count + page->entries) * sizeof(*items));
+    if (!items)
+        return pf_fail_memory(err);
+    entries->items = items;
+    for (uint32_t i = 0; i < page->entries; i++, entries->count++)
+        PF_TRY(st_table_entry_share(&known->tables[first + i], &items[entries->count], err));
+    page->segment = known->pages[p].segment;
+    return SLUICE_OK;
+}
+
 static sluice_status read_page(page_source *source, st_state_page *page, bool opening_first, st_entries *entries,
                                sluice_error *err)
 {
     const void *bytes = NULL;
     size_t length = 0;
     uint32_t before = entries->count;
+    bool known = false;
+    if (source->known && !opening_first)
+        PF_TRY(take_known_page(source->known, page, entries, &known, err));
+    if (known)
+        return SLUICE_OK;
     sluice_error probe = {.code = SLUICE_NOT_FOUND};
     if (!opening_first && source_open(source, page->incarnation, page->generation, &probe) == SLUICE_OK) {
         page->segment = source->read->record.segment;
@@ -328,6 +355,7 @@ sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view *
         *ret_view = st_head_kept(graph, log);
     if (*ret_view)
         return SLUICE_OK;
+    source.known = st_head_last(graph, st_log_incarnation(log));
     PF_TRY(new_view(&view, err));
     PF_GOTO(status, done, load_state(&source, view, st_log_end(log).number, err));
     PF_GOTO(status, done, st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, err));

@@ -184,6 +184,8 @@ void st_wire_view(st_wire *wire, st_view *view)
     ST_WIRE_ARRAY(wire, view->tables, view->table_count);
     for (uint32_t i = 0; i < view->table_count; i++) {
         st_table_entry *entry = &view->tables[i];
+        if (!wire->into)
+            entry->owners = NULL;
         entry->name = wire_text(wire, entry->name);
         ST_WIRE_ARRAY(wire, entry->pages, entry->page_count);
         ST_WIRE_ARRAY(wire, entry->edits, entry->edit_count);

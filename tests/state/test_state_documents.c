@@ -326,7 +326,7 @@ static sluice_status recode_page(const void *bytes, size_t length, pf_buffer *re
     uint32_t count = 0, taken = 0;
     sluice_status status = st_state_page_decode(bytes, length, &entries, &count, err);
     if (status == SLUICE_OK)
-        status = st_state_page_encode(entries, count, ret_again, &taken, err);
+        status = st_state_page_encode(entries, count, ST_STATE_PAGE_MAX, ret_again, &taken, err);
     for (uint32_t i = 0; i < count; i++)
         st_table_entry_free(&entries[i]);
     free(entries);
@@ -379,7 +379,7 @@ static void a_state_page_ends_at_its_bound_and_holds_at_least_one_entry(void **s
         entries[i] = (st_table_entry){.id = 64 + i, .name = name, .live = true};
     for (uint32_t first = 0; first < 300; first += taken, pages++) {
         page.length = 0;
-        ASSERT_OK(st_state_page_encode(entries + first, 300 - first, &page, &taken, &err));
+        ASSERT_OK(st_state_page_encode(entries + first, 300 - first, ST_STATE_PAGE_MAX, &page, &taken, &err));
         assert_true(taken > 0 && page.length <= ST_STATE_PAGE_MAX);
         st_table_entry *again = NULL;
         uint32_t count = 0;
@@ -395,7 +395,7 @@ static void a_state_page_ends_at_its_bound_and_holds_at_least_one_entry(void **s
     entries[0].edits = places;
     entries[0].edit_count = 300;
     page.length = 0;
-    ASSERT_OK(st_state_page_encode(entries, 300, &page, &taken, &err));
+    ASSERT_OK(st_state_page_encode(entries, 300, ST_STATE_PAGE_MAX, &page, &taken, &err));
     assert_int_equal(taken, 1);
     assert_true(page.length > ST_STATE_PAGE_MAX);
     pf_buffer_free(&page);

@@ -1,0 +1,146 @@
+/*
+ * The index of attached fragments (attached_index.h): linear probing, at most half full. Fragments are put in in their
+ * order, also when the table grows, so those of one hash are met in that order.
+ */
+#include "store/read/attached_index.h"
+#include "platform/check.h"
+#include <stdlib.h>
+
+#define FIRST_SLOTS 256u
+
+typedef struct slot {
+    uint32_t tag;    /* the high word of a hash */
+    uint32_t behind; /* its fragment plus one; 0: free */
+} slot;
+
+struct st_attached_index {
+    st_run_use use;
+    uint32_t unique;
+    uint32_t known;   /* fragments of the list that it has */
+    uint64_t rows;    /* of the attached ones among them */
+    pf_buffer staged; /* the numbers of the others */
+    slot *slots;
+    uint32_t slot_count; /* a power of two */
+    st_attached_index *next;
+};
+
+void st_attached_indexes_free(st_table_reader *reader)
+{
+    while (reader->attached) {
+        st_attached_index *index = reader->attached;
+        reader->attached = index->next;
+        pf_buffer_free(&index->staged);
+        free(index->slots);
+        free(index);
+    }
+}
+
+static void put(st_attached_index *index, uint64_t hash, uint32_t fragment)
+{
+    uint32_t at = (uint32_t)hash & (index->slot_count - 1);
+    while (index->slots[at].behind != 0)
+        at = (at + 1) & (index->slot_count - 1);
+    index->slots[at] = (slot){.tag = (uint32_t)(hash >> 32), .behind = fragment + 1};
+}
+
+static sluice_status add_fragment(st_attached_index *index, st_table_reader *reader, uint32_t fragment,
+                                  sluice_error *err)
+{
+    const st_edit_add *add = &reader->list.fragments[fragment];
+    const st_run_entry *entries = NULL;
+    uint64_t count = 0;
+
+    if (!add->fragment.attached)
+        return pf_buffer_append(&index->staged, &fragment, sizeof fragment, err);
+    if (index->use == ST_RUN_KEY && add->key_known)
+        put(index, add->key_hash, fragment);
+    else
+        PF_TRY(st_table_reader_entries(reader, fragment, index->use, index->unique, &entries, &count, err));
+    for (uint64_t i = 0; i < count; i++)
+        if (i == 0 || entries[i].hash != entries[i - 1].hash)
+            put(index, entries[i].hash, fragment);
+    index->rows += add->fragment.rows;
+    return SLUICE_OK;
+}
+
+/* Begins anew, with room for so many rows and some more. */
+static sluice_status empty(st_attached_index *index, uint64_t rows, sluice_error *err)
+{
+    uint32_t count = FIRST_SLOTS;
+
+    if (rows > UINT32_MAX / 8)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "too many rows lie in records");
+    while (count < 3 * rows)
+        count *= 2;
+    slot *slots = calloc(count, sizeof *slots);
+    if (!slots)
+        return pf_fail_memory(err);
+    free(index->slots);
+    index->slots = slots;
+    index->slot_count = count;
+    index->known = 0;
+    index->rows = index->staged.length = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status follow(st_attached_index *index, st_table_reader *reader, sluice_error *err)
+{
+    uint64_t rows = index->rows;
+
+    for (uint32_t i = index->known; i < reader->list.count; i++)
+        if (reader->list.fragments[i].fragment.attached &&
+            !pf_add_u64(rows, reader->list.fragments[i].fragment.rows, &rows))
+            rows = UINT64_MAX;
+    if (rows > index->slot_count / 2)
+        PF_TRY(empty(index, rows, err));
+    for (; index->known < reader->list.count; index->known++)
+        PF_TRY(add_fragment(index, reader, index->known, err));
+    return SLUICE_OK;
+}
+
+sluice_status st_candidates_open(st_table_reader *reader, st_run_use use, uint32_t unique, uint64_t hash,
+                                 st_candidates *ret_candidates, sluice_error *err)
+{
+    st_attached_index *index = reader->attached;
+
+    while (index && (index->use != use || index->unique != unique))
+        index = index->next;
+    if (!index) {
+        index = malloc(sizeof *index);
+        if (!index)
+            return pf_fail_memory(err);
+        *index = (st_attached_index){.use = use, .unique = unique, .next = reader->attached};
+        reader->attached = index;
+    }
+    *ret_candidates = (st_candidates){.index = index, .tag = (uint32_t)(hash >> 32), .slot = (uint32_t)hash};
+    return index->known < reader->list.count ? follow(index, reader, err) : SLUICE_OK;
+}
+
+/* UINT32_MAX: none. What stands on the way to a slot was put in before it, so none of this hash is passed over. */
+static uint32_t next_attached(st_candidates *candidates)
+{
+    const st_attached_index *index = candidates->index;
+
+    for (; index->slots; candidates->slot++) {
+        slot at = index->slots[candidates->slot & (index->slot_count - 1)];
+        if (at.behind == 0)
+            break;
+        if (at.tag == candidates->tag && at.behind > candidates->least)
+            return at.behind - 1;
+    }
+    return UINT32_MAX;
+}
+
+bool st_candidates_next(st_candidates *candidates, uint32_t *ret_fragment)
+{
+    const pf_buffer *list = &candidates->index->staged;
+    const uint32_t *staged = (const void *)list->data;
+
+    *ret_fragment = next_attached(candidates);
+    if (candidates->staged < list->length / sizeof *staged && staged[candidates->staged] < *ret_fragment)
+        *ret_fragment = staged[candidates->staged++];
+    if (*ret_fragment == UINT32_MAX)
+        return false;
+    candidates->least = *ret_fragment + 1;
+    return true;
+}
