@@ -11,6 +11,7 @@
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
+#include "store/state/workspace.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -152,42 +153,43 @@ static void bind_times(const co_append *append, int64_t last_us)
 static sluice_status build_and_append(co_append *append, const st_view *head, st_delta *const *deltas,
                                       sluice_error *err)
 {
-    pf_buffer manifest = {0}, attachments = {0};
+    st_workspace *space = st_workspace_of(append->graph);
+    if (!space)
+        return pf_fail_memory(err);
+    pf_buffer *manifest = &space->manifest, *attachments = &space->attachments;
     pf_sha256 digest;
     sluice_status status;
     opening_context context = {append->graph, append->log, head};
     st_opening_source opening = {.context = &context, .encode = encode_opening, .encoded = note_encoded};
-    PF_GOTO(status, done,
-            st_generation_build(append->graph, head, deltas, append->count, append->row_block, &manifest, &attachments,
-                                err));
+    PF_GOTO(
+        status, done,
+        st_generation_build(append->graph, head, deltas, append->count, append->row_block, manifest, attachments, err));
     PF_GOTO(status, done, check_digests(append, err));
     append->generation = head->generation + 1;
     bind_times(append, head->head_time_us);
     append->tried = true;
     status = append->settled
-                 ? st_log_append_settled(append->log, &manifest, &attachments, &opening, &append->outcome, &digest, err)
-                 : st_log_append(append->log, &manifest, &attachments, &opening, &append->outcome, &digest, err);
+                 ? st_log_append_settled(append->log, manifest, attachments, &opening, &append->outcome, &digest, err)
+                 : st_log_append(append->log, manifest, attachments, &opening, &append->outcome, &digest, err);
     if (status == SLUICE_OK)
         st_head_published(append->graph, append->log, &digest);
 done:
-    pf_buffer_free(&manifest);
-    pf_buffer_free(&attachments);
+    pf_buffer_reuse(manifest);
+    pf_buffer_reuse(attachments);
     return status;
 }
 
 static sluice_status append_under_reclaim(co_append *append, const st_view *head, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
-    st_delta **deltas = malloc(((size_t)append->count + 1) * sizeof(*deltas));
-    if (!deltas)
-        return pf_fail_memory(err);
+    st_delta *deltas[CO_GROUP_MAX];
+    PF_ALWAYS(append->count > 0 && append->count <= CO_GROUP_MAX);
     for (uint32_t i = 0; i < append->count; i++)
         deltas[i] = append->parts[i].delta;
     if (!append->row_block)
         status = st_generation_needs_block(head, deltas, append->count, &append->needs_block, err);
     if (status == SLUICE_OK && !append->needs_block)
         status = build_and_append(append, head, deltas, err);
-    free(deltas);
     return status;
 }
 

@@ -11,6 +11,8 @@
 #include "locks/oslock.h"
 #include "store/state/state.h"
 
+#define CO_GROUP_MAX 256u /* writes of one generation */
+
 typedef struct co_append_part { /* one of the writes that become the generation */
     st_delta *delta;            /* its slots are bound */
     const pf_sha256 *digest;    /* what the delta's digest must still be */

@@ -13,7 +13,7 @@ static void check_value(mut_job *job, const mut_object *object, uint32_t column)
 {
     const mut_type *type = object->type;
     const char *name = type->specs[column].name;
-    wk_fault fault = {0};
+    wk_fault fault; /* filled by the check that fails */
     st_column view;
     if (column < type->ends) /* looked at when it was read */
         return;

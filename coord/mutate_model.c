@@ -335,7 +335,7 @@ sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_
     mut_type *type = record->type;
     uint64_t before = st_builder_length(type->keys[0]);
     pf_buffer bytes = {0};
-    sluice_error error = {0};
+    sluice_error error; /* filled by whoever fails */
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *columns[ST_RUN_COLUMNS_MAX];
 

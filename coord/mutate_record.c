@@ -282,7 +282,7 @@ sluice_status mut_record_next(mut_job *job, size_t *at, uint64_t *line, st_tree 
     const char *text = NULL, *problem = NULL;
     size_t length = 0;
     uint64_t within = 0;
-    sluice_error parse_error = {0};
+    sluice_error parse_error; /* filled by whoever fails */
 
     *ret_tree = NULL;
     *ret_record = (mut_record){0};

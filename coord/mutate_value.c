@@ -65,8 +65,8 @@ static sluice_status add_scalar(mut_job *job, const st_column_spec *spec, const 
 {
     const char *text = node->kind == ST_NODE_BOOL ? (node->boolean ? "true" : "false") : node->text;
     size_t length = node->kind == ST_NODE_BOOL ? strlen(text) : node->length;
-    sluice_error error = {0};
-    wk_fault fault = {0};
+    sluice_error error; /* both are filled by whoever fails: clearing them would cost more than the value */
+    wk_fault fault;
     bool fits = node->kind == ST_NODE_STRING || (node->kind == ST_NODE_NUMBER && takes_numbers(spec->type)) ||
                 (node->kind == ST_NODE_BOOL && spec->type == ST_BOOL);
 

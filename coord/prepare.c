@@ -96,15 +96,11 @@ static sluice_status look_for_twin(co_run *run, uint64_t seen, sluice_error *err
     return finding == CO_REPEATED ? co_run_answer_found(run, &found, run->request.operation_given, err) : SLUICE_OK;
 }
 
-sluice_status co_run_look_up(co_run *run, sluice_error *err)
+/* Up to the end that the handle knows: arbitration sees the rest. */
+static sluice_status look_for_receipt(co_run *run, sluice_error *err)
 {
-    if (run->request.creates)
-        return co_new_look_up(run, err);
-    if (run->looked_up) /* expiry is judged at the first look only: what came since stands in the log */
-        return look_for_twin(run, run->claim.seen, err);
     st_receipt receipt = {0};
     bool found = false;
-    PF_TRY(st_log_refresh(run->log, err));
     uint64_t end = st_log_end(run->log).number;
     if (!PF_SABOTAGE(receipts_not_looked_up))
         PF_TRY(st_receipt_find(run->write.graph, run->log, &run->request.operation, &found, &receipt, err));
@@ -122,6 +118,16 @@ sluice_status co_run_look_up(co_run *run, sluice_error *err)
         return status;
     }
     return SLUICE_OK;
+}
+
+sluice_status co_run_look_up(co_run *run, sluice_error *err)
+{
+    if (run->request.creates)
+        return co_new_look_up(run, err);
+    if (run->looked_up) /* expiry is judged at the first look only: what came since stands in the log */
+        return look_for_twin(run, run->claim.seen, err);
+    PF_TRY(st_log_refresh(run->log, err));
+    return look_for_receipt(run, err);
 }
 
 /* For an id of this command's own making, which nobody else can have used before: only a predecessor of this conductor,
@@ -446,7 +452,7 @@ static sluice_status run_payload(co_run *run, sluice_error *err)
     else if (!run->looked_up && !run->request.operation_given)
         PF_TRY(look_for_predecessor(run, err));
     else if (!run->looked_up && co_run_request_known(run))
-        PF_TRY(co_run_look_up(run, err));
+        PF_TRY(look_for_receipt(run, err)); /* the pin has just looked at the log */
     if (run->done || (run->has_payload && pf_sha256_equal(&run->payload_schema, &view->schema_identity)))
         return SLUICE_OK;
     PF_TRY(co_run_check(run, err));

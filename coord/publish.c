@@ -17,6 +17,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,10 +44,11 @@ static void fail_member(co_member *member, sluice_status status, const sluice_er
 }
 
 typedef struct candidates { /* the members that hold so far, in order */
-    co_append_part *parts;
-    co_member **members;
+    co_append_part parts[CO_GROUP_MAX];
+    co_member *members[CO_GROUP_MAX];
     uint32_t count;
 } candidates;
+_Static_assert(SHM_WORKERS_MAX <= CO_GROUP_MAX, "each worker of a pool may be in a group");
 
 static void drop_candidate(candidates *group, uint32_t at)
 {
@@ -135,25 +137,16 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
 
 sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count, bool *ret_block, sluice_error *err)
 {
-    candidates group = {0};
-    sluice_status status;
+    candidates group;
+    group.count = 0;
     *ret_block = false;
-    group.parts = calloc((size_t)count + 1, sizeof *group.parts);
-    group.members = calloc((size_t)count + 1, sizeof *group.members);
-    if (!group.parts || !group.members) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    PF_GOTO(status, done, check_identity(run, err));
-    PF_GOTO(status, done, co_make_reliable(run->write.graph, run->log, err));
+    PF_TRY(check_identity(run, err));
+    PF_TRY(co_make_reliable(run->write.graph, run->log, err));
     for (uint32_t i = 0; i < count; i++)
         if (members[i].answer.status == SLUICE_OK)
             judge_member(&members[i], &group);
     append_group(run, &group, ret_block);
-done:
-    free(group.parts);
-    free(group.members);
-    return status;
+    return SLUICE_OK;
 }
 
 /* What the append's outcome says about the commit (DESIGN 10): committed is false only when the chain surely lacks it.
@@ -210,6 +203,25 @@ sluice_status co_publish_take_answer(co_run *run, const co_answer *answer, co_ne
     return answer->status;
 }
 
+/* Stage D goes on while the write waits: what others publish meanwhile is read and judged outside of the lock. A
+ * failure or a conflict ends that, and is met again under it. */
+static bool judge_meanwhile(void *context)
+{
+    co_run *run = context;
+    co_finding finding;
+    co_found found;
+    return st_log_refresh(run->log, NULL) == SLUICE_OK &&
+           co_arbitrate(&run->claim, 0, &finding, &found, NULL) == SLUICE_OK && finding == CO_HOLDS;
+}
+
+sluice_status co_publish_lock(co_run *run, sluice_error *err)
+{
+    lk_while_waiting(run->locks, judge_meanwhile, run);
+    sluice_status status = lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err);
+    lk_while_waiting(run->locks, NULL, NULL);
+    return status;
+}
+
 /* *ret_block: nothing was decided. */
 static sluice_status publish_once(co_run *run, co_next *ret_next, bool *ret_block, sluice_error *err)
 {
@@ -222,7 +234,7 @@ static sluice_status publish_once(co_run *run, co_next *ret_next, bool *ret_bloc
 sluice_status co_publish_alone(co_run *run, co_next *ret_next, sluice_error *err)
 {
     for (bool block = true; block;) {
-        PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
+        PF_TRY(co_publish_lock(run, err));
         sluice_status status = publish_once(run, ret_next, &block, err);
         lk_release(run->locks, LK_BYTE_PUBLISH);
         PF_TRY(status);
@@ -236,6 +248,7 @@ sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err
 {
     const wk_executor *executor = run->write.executor;
     PF_TRY(st_delta_render(&run->write.delta, err));
+    PF_TRY(st_workspace_prepare(run->write.graph, run->log, &run->write.delta, err));
     for (;;) {
         bool in_line = false;
         *ret_next = CO_GO_ON;

@@ -33,18 +33,21 @@ typedef struct co_member {
     /* of one that came through the region: */
     co_read_set reads;
     st_delta decoded;
+    st_shared_bytes *within; /* not NULL: both lie in these, but for the folds */
 } co_member;
 
 /* Under the branch's publish lock: arbitrates each member, also against those before it, and appends one generation of
  * those that hold. Afterwards each is answered, or `again`. A failure is the publisher's own: then no member is
  * answered and nothing was appended. *ret_block: a block of row ids is needed first. */
 sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count, bool *ret_block, sluice_error *err);
-/* Is the branch still the one that the write was prepared for, and the graph's folder the graph's? */
+/* Takes the publish lock; the run's verdict advances while it waits. */
+sluice_status co_publish_lock(co_run *run, sluice_error *err);
+/* Makes an answer the run's own. */
 sluice_status co_publish_take_answer(co_run *run, const co_answer *answer, co_next *ret_next, sluice_error *err);
 
 /* ---- publish_offer.c ---- */
 
-/* Fills the slice with this run's write. *ret_offer.length 0: it does not fit. */
+/* Fills the slice with this run's write, whose delta is rendered. *ret_offer.length 0: it does not fit. */
 sluice_status co_offer_put(co_run *run, const shm_publisher *me, shm_offer *ret_offer, sluice_error *err);
 /* The member that was offered so; its insides are freed by co_member_free, also after a failure. */
 sluice_status co_offer_get(co_run *run, const uint8_t *bytes, size_t length, co_member *ret_member, sluice_error *err);

@@ -22,23 +22,23 @@
 #define LOOK_AGAIN_MS 5
 
 typedef struct group { /* what a leader has taken */
-    uint32_t *slots;
-    co_member *members;
+    uint32_t slots[SHM_WORKERS_MAX];
+    co_member *members; /* room for all workers */
     uint32_t count;
 } group;
 
 static void group_free(group *taken)
 {
-    for (uint32_t i = 0; taken->members && i < taken->count; i++)
+    for (uint32_t i = 0; i < taken->count; i++)
         co_member_free(&taken->members[i]);
     free(taken->members);
-    free(taken->slots);
 }
 
 static void open_member(co_run *run, const shm_publisher *me, uint32_t slot, co_member *member)
 {
     const uint8_t *bytes;
     size_t length;
+    *member = (co_member){0};
     if (slot == me->token.slot) { /* at hand */
         member->claim = run->claim;
         member->delta = &run->write.delta;
@@ -52,14 +52,7 @@ static void open_member(co_run *run, const shm_publisher *me, uint32_t slot, co_
 
 static sluice_status take_group(co_run *run, const shm_publisher *me, group *ret_taken, sluice_error *err)
 {
-    uint32_t room = me->region->config.workers;
-    ret_taken->slots = calloc(room, sizeof *ret_taken->slots);
-    if (!ret_taken->slots)
-        return pf_fail_memory(err);
     PF_TRY(shm_publish_take(me, ret_taken->slots, &ret_taken->count, err));
-    ret_taken->members = calloc((size_t)ret_taken->count + 1, sizeof *ret_taken->members);
-    if (!ret_taken->members)
-        return pf_fail_memory(err);
     for (uint32_t i = 0; i < ret_taken->count; i++)
         open_member(run, me, ret_taken->slots[i], &ret_taken->members[i]);
     return PF_FAILPOINT(PUBLISH_AFTER_TAKE, err);
@@ -100,20 +93,16 @@ typedef struct place {
 } place;
 
 /* Under the publish lock. */
-static sluice_status decide_group(place *at, bool *ret_block, sluice_error *err)
+static sluice_status decide_group(place *at, group *taken, bool *ret_block, sluice_error *err)
 {
-    group taken = {0};
-    sluice_status status;
-    PF_GOTO(status, done, PF_FAILPOINT(PUBLISH_AFTER_LOCK, err));
-    PF_GOTO(status, done, take_group(at->run, at->me, &taken, err));
-    PF_GOTO(status, done, co_publish_members(at->run, taken.members, taken.count, ret_block, err));
-    at->doubtful = true;
-    PF_GOTO(status, done, PF_FAILPOINT(PUBLISH_BEFORE_DECIDE, err));
     bool all = false;
-    status = tell(at->me, &taken, &all, err);
+    PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_LOCK, err));
+    PF_TRY(take_group(at->run, at->me, taken, err));
+    PF_TRY(co_publish_members(at->run, taken->members, taken->count, ret_block, err));
+    at->doubtful = true;
+    PF_TRY(PF_FAILPOINT(PUBLISH_BEFORE_DECIDE, err));
+    sluice_status status = tell(at->me, taken, &all, err);
     at->doubtful = status != SLUICE_OK || !all;
-done:
-    group_free(&taken);
     return status;
 }
 
@@ -121,9 +110,15 @@ static sluice_status lead(place *at, sluice_error *err)
 {
     co_run *run = at->run;
     bool block = false;
-    PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
-    sluice_status status = decide_group(at, &block, err);
-    lk_release(run->locks, LK_BYTE_PUBLISH);
+    group taken = {.members = malloc(at->me->region->config.workers * sizeof(co_member))};
+    if (!taken.members)
+        return pf_fail_memory(err);
+    sluice_status status = co_publish_lock(run, err);
+    if (status == SLUICE_OK) {
+        status = decide_group(at, &taken, &block, err);
+        lk_release(run->locks, LK_BYTE_PUBLISH);
+    }
+    group_free(&taken);
     PF_TRY(status);
     return block ? st_control_take_row_block(run->write.graph, co_run_deadline(run), &run->row_block, err) : SLUICE_OK;
 }

@@ -108,6 +108,7 @@ static void wire_plan(st_wire *wire, co_read_set *reads, st_delta *delta)
 static sluice_status put_plan(co_run *run, pf_buffer *buffer, sluice_error *err)
 {
     st_wire to = st_wire_writer(buffer);
+    PF_ALWAYS(run->write.delta.rendering.length > 0); /* the leader uses it where it lies */
     wire_plan(&to, &run->write.reads, &run->write.delta);
     return st_wire_end(&to, err);
 }
@@ -129,6 +130,7 @@ static sluice_status put(co_run *run, size_t room, pf_buffer *buffer, sluice_err
         head.plan_digest = intent->plan_digest;
         head.plan_length = intent->plan_length;
     }
+    PF_TRY(pf_buffer_reserve(buffer, room, err));
     PF_TRY(pf_buffer_append(buffer, &head, sizeof head, err));
     PF_TRY(head.file[0] == '\0' ? put_plan(run, buffer, err) : put_contents(&run->write.delta, buffer, err));
     return buffer->length <= room ? put_folds(&run->write.delta, room, buffer, err) : SLUICE_OK;
@@ -247,7 +249,11 @@ static sluice_status get_plan(const co_run *run, const offer_head *head, cursor 
 {
     pf_buffer side = {0};
     if (head->file[0] == '\0') {
-        st_wire wire = st_wire_reader(from->at, from->left);
+        member->within = st_shared_bytes_new();
+        if (!member->within)
+            return pf_fail_memory(err);
+        PF_TRY(pf_buffer_append(&member->within->bytes, from->at, from->left, err));
+        st_wire wire = st_wire_reader_in_place(member->within);
         wire_plan(&wire, &member->reads, &member->decoded);
         *from = (cursor){wire.at, (size_t)(wire.end - wire.at)};
         return st_wire_end(&wire, err);
@@ -283,6 +289,11 @@ sluice_status co_offer_get(co_run *run, const uint8_t *bytes, size_t length, co_
 
 void co_member_free(co_member *member)
 {
+    if (member->within) {
+        member->reads = (co_read_set){0};
+        member->decoded = (st_delta){.folds = member->decoded.folds, .fold_count = member->decoded.fold_count};
+        st_shared_bytes_release(member->within);
+    }
     co_read_set_free(&member->reads);
     st_delta_free(&member->decoded);
 }

@@ -89,8 +89,10 @@ sluice_status co_stage_revalidate(co_run *run, co_next *ret_next, sluice_error *
     *ret_next = CO_GO_ON;
     if (run->request.creates) /* the place that it begins at is captured: nothing can have changed */
         return PF_FAILPOINT(REVALIDATE_AFTER, err);
-    PF_TRY(check_branch(run, err));
-    /* Who arms nothing has no effect before G, which judges a record that is not acknowledged yet. */
+    /* Who arms nothing has no effect before G, which judges a record that is not acknowledged yet; and main is never
+     * deleted. */
+    if (run->write.arms || run->incarnation != ST_MAIN_INCARNATION)
+        PF_TRY(check_branch(run, err));
     PF_TRY(run->write.arms ? st_log_refresh(run->log, err) : st_log_catch_up(run->log, err));
     PF_TRY(co_arbitrate(&run->claim, 0, &run->finding, &run->found, err));
     PF_TRY(co_run_judge(run, ret_next, err));

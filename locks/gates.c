@@ -18,6 +18,7 @@ struct lk_gates {
     const lk_gate_hooks *hooks; /* NULL: no region */
     uint32_t count;
     uint32_t held;     /* keys[0 .. held-1] are ours */
+    bool orphaned;     /* one of them was */
     bool nobody_waits; /* at a turnstile, when the first was taken */
     int64_t taken;     /* all of them, by pf_tally_clock; 0: not yet */
     lk_gate_key keys[];
@@ -119,14 +120,14 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
     }
     pf_tally_since(PF_SERIES_GATE_WAIT, clock);
     gates->taken = pf_tally_clock();
-    *ret_orphaned = orphaned;
+    *ret_orphaned = gates->orphaned = orphaned;
     *ret_gates = gates;
     return SLUICE_OK;
 }
 
 void lk_gates_settle(lk_gates *gates)
 {
-    for (uint32_t i = 0; gates->hooks && i < gates->held; i++)
+    for (uint32_t i = 0; gates->hooks && gates->orphaned && i < gates->held; i++)
         gates->hooks->settle(gates->hooks->context, &gates->keys[i]);
 }
 

@@ -268,6 +268,11 @@ sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, 
     return pf_lock_is_free(lockfile->file, first, count, ret_free, err);
 }
 
+void lk_while_waiting(lk_lockfile *lockfile, pf_waiting_fn *work, void *context)
+{
+    pf_lock_while_waiting(lockfile->file, work, context);
+}
+
 void lk_will_wait(const lk_lockfile *lockfile, uint64_t byte)
 {
     order_wait(lockfile, byte);

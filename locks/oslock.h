@@ -44,6 +44,8 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
 sluice_status lk_nobody_waits(lk_lockfile *lockfile, bool *ret_nobody, sluice_error *err);
 sluice_status lk_take_of_set(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
                              pf_deadline deadline, sluice_error *err);
+/* As pf_lock_while_waiting, for the takes that follow. */
+void lk_while_waiting(lk_lockfile *lockfile, pf_waiting_fn *work, void *context);
 void lk_release(lk_lockfile *lockfile, uint64_t byte);
 /* Could all of these be taken alone now? What this handle holds itself counts as free. Takes nothing. */
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err);

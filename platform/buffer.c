@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define FIRST_CAPACITY 256u
+#define REUSED_MAX     ((size_t)256 << 10)
 
 sluice_status pf_buffer_reserve(pf_buffer *buffer, size_t more, sluice_error *err)
 {
@@ -76,4 +77,11 @@ void pf_buffer_free(pf_buffer *buffer)
 {
     free(buffer->data);
     *buffer = (pf_buffer){0};
+}
+
+void pf_buffer_reuse(pf_buffer *buffer)
+{
+    if (buffer->capacity > REUSED_MAX)
+        pf_buffer_free(buffer);
+    buffer->length = 0;
 }

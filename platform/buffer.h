@@ -23,5 +23,7 @@ sluice_status pf_buffer_append_format(pf_buffer *buffer, sluice_error *err, cons
 /* Appends zero bytes until length is a multiple of `boundary` (a power of two). */
 sluice_status pf_buffer_align(pf_buffer *buffer, size_t boundary, sluice_error *err);
 void pf_buffer_free(pf_buffer *buffer);
+/* Empties one that is used again and again: it keeps its memory, unless that has grown large. */
+void pf_buffer_reuse(pf_buffer *buffer);
 
 #endif

@@ -145,6 +145,9 @@ void pf_unmap(pf_map *map); /* safe on a zeroed one */
  * is checked after the handle's first lock and after each exclusive one (FENCED when it was replaced). */
 sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode, pf_deadline deadline,
                       sluice_error *err);
+/* What pf_lock of this handle does after each pause, until it returns false or NULL is given. It takes no lock. */
+typedef bool pf_waiting_fn(void *context);
+void pf_lock_while_waiting(pf_file *file, pf_waiting_fn *work, void *context);
 sluice_status pf_unlock(pf_file *file, uint64_t start, uint64_t length, sluice_error *err);
 /* Would an exclusive lock succeed now? Takes nothing. (A lock held by this very handle does not count as busy.) */
 sluice_status pf_lock_is_free(pf_file *file, uint64_t start, uint64_t length, bool *ret_free, sluice_error *err);

@@ -78,6 +78,8 @@ struct pf_file { /* first member of each implementation's own */
     bool abandoned;    /* a sync of it failed: never written, never synced again */
     pf_held_lock *held;
     size_t held_count, held_capacity;
+    pf_waiting_fn *while_waiting;
+    void *waiting_context;
 };
 
 /* Fills the shared part (copies the path). */

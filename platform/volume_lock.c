@@ -81,7 +81,15 @@ static sluice_status take(pf_file *file, uint64_t start, uint64_t length, pf_loc
             return SLUICE_OK;
         if (pf_deadline_passed(deadline) || !ops->lock_wait(file, attempt, deadline))
             return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a lock is held by a live process");
+        if (file->while_waiting && !file->while_waiting(file->waiting_context))
+            file->while_waiting = NULL;
     }
+}
+
+void pf_lock_while_waiting(pf_file *file, pf_waiting_fn *work, void *context)
+{
+    file->while_waiting = work;
+    file->waiting_context = context;
 }
 
 sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode, pf_deadline deadline,

@@ -44,13 +44,17 @@ sluice_status pf_posix_lock_try(pf_file *file, uint64_t start, uint64_t length, 
     return SLUICE_OK;
 }
 
-/* Pauses grow slowly: a publish lock is free again after one flush, and who sleeps through many is overtaken by all. */
-#define TRIES_PER_PAUSE 8u
+/* A publish lock is free again after one flush, so pauses begin short. Then they are alike for all, or who has waited
+ * longest would try least; only a wait of half a second is taken for a long one. */
+#define TRIES_PER_PAUSE 4u
+#define STEADY_PAUSE    4u /* of pf_backoff: 0.8 ms */
+#define STEADY_TRIES    512u
 
 bool pf_posix_lock_wait(pf_file *file, unsigned attempt, pf_deadline deadline)
 {
+    unsigned pause = attempt / TRIES_PER_PAUSE;
     (void)file;
-    pf_backoff(attempt / TRIES_PER_PAUSE, deadline);
+    pf_backoff(attempt < STEADY_TRIES && pause > STEADY_PAUSE ? STEADY_PAUSE : pause, deadline);
     return true;
 }
 

@@ -115,19 +115,23 @@ static uint64_t any_zero(uint64_t eight)
     return (eight - EACH(1)) & ~eight & EACH(0x80);
 }
 
-static bool all_plain(const uint8_t *bytes)
+/* The high bit of the first of eight bytes that is not plain, and perhaps of some behind it; 0: all are. */
+static uint64_t not_plain(const uint8_t *bytes)
 {
     uint64_t eight;
     memcpy(&eight, bytes, sizeof(eight));
     uint64_t below_space = (eight - EACH(0x20)) & ~eight & EACH(0x80);
-    return (below_space | (eight & EACH(0x80)) | any_zero(eight ^ EACH('"')) | any_zero(eight ^ EACH('\\'))) == 0;
+    return below_space | (eight & EACH(0x80)) | any_zero(eight ^ EACH('"')) | any_zero(eight ^ EACH('\\'));
 }
 
 size_t st_plain_length(const uint8_t *bytes, size_t length)
 {
     size_t at = 0;
-    while (length - at >= sizeof(uint64_t) && all_plain(bytes + at))
-        at += sizeof(uint64_t);
+    for (; length - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
+        uint64_t found = not_plain(bytes + at);
+        if (found != 0)
+            return at + (size_t)__builtin_ctzll(found) / 8;
+    }
     while (at < length && bytes[at] >= 0x20 && bytes[at] < 0x80 && bytes[at] != '"' && bytes[at] != '\\')
         at++;
     return at;

@@ -170,6 +170,18 @@ sluice_status st_graph_is_collected(st_graph *graph, uint64_t incarnation, uint6
     return SLUICE_OK;
 }
 
+sluice_status st_graph_was_collected(st_graph *graph, uint64_t incarnation, uint64_t generation, bool *ret_collected,
+                                     sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_control_log(graph, &log, err));
+    PF_TRY(st_log_catch_up(log, err));
+    if (graph->now_at != st_log_end(log).number)
+        PF_TRY(control_now(graph, err));
+    *ret_collected = st_boundary_dropped(st_control_find_boundary(&graph->now, incarnation), generation);
+    return SLUICE_OK;
+}
+
 sluice_status st_graph_is_voided(st_graph *graph, const pf_id *epoch, bool *ret_voided, sluice_error *err)
 {
     PF_TRY(control_now(graph, err));

@@ -85,6 +85,7 @@ typedef enum st_kept_kind {
     ST_KEPT_NEWS,       /* store/state/news.h; coord/news.c */
     ST_KEPT_RECEIPTS,   /* store/state/receipt.c */
     ST_KEPT_OPERATIONS, /* store/state/receipt.c */
+    ST_KEPT_WORKSPACE,  /* store/state/workspace.h */
     ST_KEPT_KINDS
 } st_kept_kind;
 st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind);
@@ -218,6 +219,10 @@ bool st_boundary_dropped(const st_boundary *boundary, uint64_t generation);
 /* The same by what control/ says now. */
 sluice_status st_graph_is_collected(st_graph *graph, uint64_t incarnation, uint64_t generation, bool *ret_collected,
                                     sluice_error *err);
+/* The same for a writer, by what control/ has acknowledged: one small read, and no ground for reading the generation.
+ */
+sluice_status st_graph_was_collected(st_graph *graph, uint64_t incarnation, uint64_t generation, bool *ret_collected,
+                                     sluice_error *err);
 /* NOT_FOUND that says so. */
 sluice_status st_fail_collected(uint64_t incarnation, uint64_t generation, sluice_error *err);
 /* Changes it: takes control's publish lock, heals and settles its log when it must, re-reads, lets `change` edit the

@@ -299,33 +299,39 @@ static sluice_status prepare(st_log *log, const pf_buffer *manifest, const pf_bu
     return PF_FAILPOINT(PUBLISH_BEFORE_APPEND, err);
 }
 
+sluice_status st_log_reserve(st_log *log, size_t bytes, sluice_error *err)
+{
+    PF_TRY(st_segment_reserve(&log->active, err));
+    return pf_buffer_reserve(&log->record, bytes, err);
+}
+
 sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                                     const st_opening_source *opening, st_append_outcome *ret_outcome,
                                     pf_sha256 *ret_digest, sluice_error *err)
 {
-    pf_buffer bytes = {0};
+    pf_buffer *bytes = &log->record;
     sluice_status status;
 
     PF_ASSERT(log->access == PF_WRITE);
     *ret_outcome = ST_APPEND_NOT;
-    status = prepare(log, manifest, attachments, opening, &bytes, ret_digest, err);
+    status = prepare(log, manifest, attachments, opening, bytes, ret_digest, err);
     if (status != SLUICE_OK) {
         say_outcome(ST_APPEND_NOT, err);
         goto done;
     }
-    status = write_record(log, &bytes, err);
+    status = write_record(log, bytes, err);
     if (status != SLUICE_OK) {
-        *ret_outcome = outcome_by_reading(log, &bytes);
+        *ret_outcome = outcome_by_reading(log, bytes);
         say_outcome(*ret_outcome, err);
         if (*ret_outcome != ST_APPEND_NOT)
-            st_log_mark_suspect(log, &bytes);
+            st_log_mark_suspect(log, bytes);
         else
             note_failure(log, status);
         if (*ret_outcome == ST_APPEND_VISIBLE)
-            (void)note_written(log, &bytes, NULL);
+            (void)note_written(log, bytes, NULL);
         goto done;
     }
-    PF_GOTO(status, done, note_written(log, &bytes, err));
+    PF_GOTO(status, done, note_written(log, bytes, err));
     *ret_outcome = ST_APPEND_ACKNOWLEDGED;
     /* The flush returned: whatever becomes of the mark, the record is durable. A mark that could not be written would
      * hide later damage, so the log is then made suspect, which ends with a new mark. */
@@ -335,7 +341,7 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
     if (marked != SLUICE_OK)
         st_log_mark_suspect(log, NULL);
 done:
-    pf_buffer_free(&bytes);
+    pf_buffer_reuse(bytes);
     return status;
 }
 

@@ -290,6 +290,7 @@ struct st_log {
     const st_log_witness *witness;
     bool cut; /* opened as of `until`: neither CURRENT nor the mark is read */
     st_log_cut until;
+    pf_buffer record; /* that is being appended */
     st_segment active;
     st_segment old[ST_LOG_OLD_OPEN]; /* indexes of earlier segments, by last use */
 };

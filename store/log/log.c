@@ -105,6 +105,23 @@ void st_log_adopt(st_log *log, st_segment *segment)
     *segment = (st_segment){0};
 }
 
+/* A writer that others overtook at the end of a segment will want its last records: they are followed, so that it need
+ * not be indexed anew. Where that fails it is. */
+static void finish_index(st_log *log, const st_segment *next)
+{
+    st_segment *last = &log->active;
+    if (log->access != PF_WRITE || last->number == 0 || next->number != last->number + 1 || next->repeats ||
+        next->base <= st_segment_end_number(last))
+        return;
+    last->witness = log->witness;
+    last->capped = true;
+    last->cap = next->base;
+    sluice_status status = st_segment_follow(last, NULL);
+    last->witness = NULL;
+    if (status != SLUICE_OK || !pf_sha256_equal(st_segment_end_digest(last), &next->base_digest))
+        st_segment_close(last);
+}
+
 static sluice_status look(st_log *log, sluice_error *err)
 {
     if (log->cut) {
@@ -130,6 +147,7 @@ static sluice_status look(st_log *log, sluice_error *err)
             st_segment_close(&next);
             return log_corrupt(log, "the new segment does not continue the old one", err);
         }
+        finish_index(log, &next);
         st_log_adopt(log, &next);
     }
     if (st_segment_end_number(&log->active) < log->mark.number)
@@ -217,6 +235,7 @@ void st_log_close(st_log *log)
     st_segment_close(&log->active);
     for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++)
         st_segment_close(&log->old[i]);
+    pf_buffer_free(&log->record);
     free(log);
 }
 
@@ -233,11 +252,14 @@ uint64_t st_log_incarnation(const st_log *log)
     return log->incarnation;
 }
 
-const pf_sha256 *st_log_active_digest(st_log *log, uint64_t number)
+const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number)
 {
     if (st_segment_index_back(&log->active, number, NULL) != SLUICE_OK)
         return NULL;
     const st_entry *entry = st_segment_find(&log->active, number);
+    for (size_t i = 0; !entry && i < ST_LOG_OLD_OPEN; i++)
+        if (log->old[i].number + 1 == log->active.number && !log->old[i].collected)
+            entry = st_segment_find(&log->old[i], number);
     return entry ? &entry->own : NULL;
 }
 

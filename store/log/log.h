@@ -97,8 +97,9 @@ sluice_status st_log_read_opening_manifest(st_log *log, st_record *ret_record, s
  * NOT_FOUND. */
 sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, st_record *ret_record,
                                      sluice_error *err);
-/* The digest of a generation of the active segment, as last refreshed; NULL: it is none of these. */
-const pf_sha256 *st_log_active_digest(st_log *log, uint64_t number);
+/* The digest of a generation of the active segment, as last refreshed, or of the one before where that is open; NULL:
+ * it is none of these. */
+const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number);
 /* The first generation number that can still be read. */
 uint64_t st_log_first(const st_log *log);
 
@@ -147,6 +148,9 @@ sluice_status st_log_copy(st_log *log, pf_volume *to, const char *folder, const 
 /* Puts a log back to a cut of its own: what stands behind becomes zeros, CURRENT and mark are made anew; synced. May be
  * begun again any number of times. */
 sluice_status st_log_put_back(pf_volume *volume, const char *folder, const st_log_cut *cut, sluice_error *err);
+
+/* Memory for appending a record of so many bytes, taken before the lock. */
+sluice_status st_log_reserve(st_log *log, size_t bytes, sluice_error *err);
 
 /* ---- below: only under this log's publish lock ---- */
 

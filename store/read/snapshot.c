@@ -139,8 +139,8 @@ static sluice_status open_pinned_first(st_snapshot *snapshot, st_log *log, bool 
     PF_TRY(st_log_refresh(log, err));
     uint64_t behind = st_log_end(log).number - snapshot->pinned.generation;
     if (!late && behind > 0 && behind <= PIN_BEHIND) /* collection waits for a pin on what is gone to go */
-        PF_TRY(st_graph_is_collected(snapshot->graph, snapshot->pinned.incarnation, snapshot->pinned.generation, &late,
-                                     err));
+        PF_TRY(st_graph_was_collected(snapshot->graph, snapshot->pinned.incarnation, snapshot->pinned.generation, &late,
+                                      err));
     *ret_done = !late && behind <= PIN_BEHIND;
     if (*ret_done)
         return st_view_load(snapshot->graph, log, false, &snapshot->view, err);

@@ -14,61 +14,69 @@
 #include "store/state/fold.h"
 #include "store/state/head.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
 
 typedef struct generation_build {
     const st_view *head; /* NULL: the first generation */
     st_generation generation;
-    st_attachments attachments;
+    st_workspace *space;
     pf_buffer *bytes;
-    pf_buffer scratch;
     struct st_rendering rest; /* of the delta that is being added: the lines that are not attached yet */
     st_entries entries;
     st_schema *new_schema; /* NULL: the head's */
-    uint64_t *changed;     /* table ids whose entry is another now, in any order, with repetitions */
-    uint32_t changed_count, changed_capacity;
     uint32_t page_capacity;
 } generation_build;
 
 static void build_free(generation_build *build)
 {
     st_generation_free(&build->generation);
-    st_attachments_free(&build->attachments);
-    pf_buffer_free(&build->scratch);
+    build->space->listed.count = 0;
+    pf_buffer_reuse(&build->space->changed);
+    pf_buffer_reuse(&build->space->texts);
+    pf_buffer_reuse(&build->space->scratch);
     st_entries_free(&build->entries);
     st_schema_free(build->new_schema);
-    free(build->changed);
 }
 
 static sluice_status note_changed(generation_build *build, uint64_t table, sluice_error *err)
 {
-    if (build->changed_count == build->changed_capacity) {
-        uint32_t capacity = build->changed_capacity ? build->changed_capacity * 2 : 16;
-        uint64_t *changed = realloc(build->changed, capacity * sizeof(*changed));
-        if (!changed)
-            return pf_fail_memory(err);
-        build->changed = changed;
-        build->changed_capacity = capacity;
-    }
-    build->changed[build->changed_count++] = table;
-    return SLUICE_OK;
+    return pf_buffer_append(&build->space->changed, &table, sizeof(table), err);
 }
 
 static sluice_status attach_scratch(generation_build *build, uint32_t *ret_number, sluice_error *err)
 {
-    return st_attach(&build->attachments, build->bytes, build->scratch.data, build->scratch.length, ret_number, err);
+    return st_attach(&build->space->listed, build->bytes, build->space->scratch.data, build->space->scratch.length,
+                     ret_number, err);
+}
+
+static sluice_status next_line(generation_build *build, const char **ret_line, size_t *ret_length, sluice_error *err)
+{
+    const char *end = memchr(build->rest.lines, '\n', build->rest.length);
+    if (!end)
+        return pf_fail(err, SLUICE_INTERNAL, "a delta changed after it was rendered");
+    *ret_line = build->rest.lines;
+    *ret_length = (size_t)(end - *ret_line) + 1;
+    build->rest.lines += *ret_length;
+    build->rest.length -= *ret_length;
+    return SLUICE_OK;
 }
 
 static sluice_status attach_line(generation_build *build, uint32_t *ret_number, sluice_error *err)
 {
-    const char *line = build->rest.lines, *end = memchr(line, '\n', build->rest.length);
-    if (!end)
-        return pf_fail(err, SLUICE_INTERNAL, "a delta changed after it was rendered");
-    size_t length = (size_t)(end - line) + 1;
-    build->rest.lines += length;
-    build->rest.length -= length;
-    return st_attach(&build->attachments, build->bytes, line, length, ret_number, err);
+    const char *line = NULL;
+    size_t length = 0;
+    PF_TRY(next_line(build, &line, &length, err));
+    return st_attach(&build->space->listed, build->bytes, line, length, ret_number, err);
+}
+
+static sluice_status note_commit_text(generation_build *build, sluice_error *err)
+{
+    st_commit_text text;
+    for (unsigned i = 0; i < 2; i++)
+        PF_TRY(next_line(build, &text.lines[i], &text.lengths[i], err));
+    return pf_buffer_append(&build->space->texts, &text, sizeof(text), err);
 }
 
 /* An attached edit, and right behind it its attached fragments, in its order. */
@@ -82,7 +90,8 @@ static sluice_status attach_edit(generation_build *build, const st_edit *edit, u
             continue;
         if (!fragment->content)
             return pf_fail(err, SLUICE_INTERNAL, "an attached fragment without its bytes");
-        PF_TRY(st_attach(&build->attachments, build->bytes, fragment->content, (size_t)fragment->bytes, &number, err));
+        PF_TRY(
+            st_attach(&build->space->listed, build->bytes, fragment->content, (size_t)fragment->bytes, &number, err));
     }
     return SLUICE_OK;
 }
@@ -124,10 +133,10 @@ static sluice_status copy_commit(const st_delta *delta, st_commit *ret, sluice_e
     ret->message = NULL;
     ret->edit_count = 0;
     ret->edits = calloc((size_t)delta->edit_count + 1, sizeof(*ret->edits));
-    ret->merged = calloc((size_t)delta->commit.merged_count + 1, sizeof(*ret->merged));
-    if (!ret->edits || !ret->merged)
+    ret->merged = ret->merged_count > 0 ? calloc(ret->merged_count, sizeof(*ret->merged)) : NULL;
+    if (!ret->edits || (ret->merged_count > 0 && !ret->merged))
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < delta->commit.merged_count; i++)
+    for (uint32_t i = 0; i < ret->merged_count; i++)
         ret->merged[i] = delta->commit.merged[i];
     if (!delta->commit.message)
         return SLUICE_OK;
@@ -151,6 +160,7 @@ static sluice_status add_commit(generation_build *build, st_delta *delta, sluice
     if (delta->rendering.length == 0)
         PF_TRY(st_delta_render(delta, err));
     build->rest = delta->rendering;
+    PF_TRY(note_commit_text(build, err));
     commit->delta = delta->rendering.digest;
     commit->parents[0] = generation->head;
     commit->time_us = commit->minted_us > generation->head_time_us ? commit->minted_us : generation->head_time_us;
@@ -222,11 +232,11 @@ static sluice_status make_pages(generation_build *build, uint32_t first, uint32_
 {
     while (first < end) {
         st_state_page page = {.incarnation = build->generation.incarnation, .generation = build->generation.number};
-        build->scratch.length = 0;
+        build->space->scratch.length = 0;
         PF_TRY(st_state_page_encode(build->entries.items + first, end - first,
-                                    st_state_page_size(build->entries.items, build->entries.count), &build->scratch,
-                                    &page.entries, err));
-        page.digest = pf_sha256_of(build->scratch.data, build->scratch.length);
+                                    st_state_page_size(build->entries.items, build->entries.count),
+                                    &build->space->scratch, &page.entries, err));
+        page.digest = pf_sha256_of(build->space->scratch.data, build->space->scratch.length);
         PF_TRY(attach_scratch(build, &page.attachment, err));
         PF_TRY(put_page(build, &page, err));
         first += page.entries;
@@ -236,8 +246,9 @@ static sluice_status make_pages(generation_build *build, uint32_t first, uint32_
 
 static bool any_changed(const generation_build *build, uint64_t low, uint64_t high)
 {
-    for (uint32_t i = 0; i < build->changed_count; i++)
-        if (build->changed[i] >= low && build->changed[i] <= high)
+    const uint64_t *changed = (const void *)build->space->changed.data;
+    for (size_t i = 0; i < build->space->changed.length / sizeof(*changed); i++)
+        if (changed[i] >= low && changed[i] <= high)
             return true;
     return false;
 }
@@ -298,7 +309,8 @@ static void keep_built(generation_build *build, st_graph *graph, st_delta *const
     generation->skips = NULL;
     generation->skip_count = 0;
     st_head_built(graph, view);
-    st_record_built(graph, generation, deltas);
+    build->space->scratch.length = 0;
+    st_record_built(graph, generation, deltas, &build->space->scratch);
 }
 
 static sluice_status start(generation_build *build, uint32_t deltas, sluice_error *err)
@@ -361,10 +373,12 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
                                   uint64_t new_row_block, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                   sluice_error *err)
 {
-    generation_build build = {.head = head, .bytes = ret_attachments};
+    generation_build build = {.head = head, .space = st_workspace_of(graph), .bytes = ret_attachments};
     st_edit_reader reader = {.graph = graph};
     st_log *log = NULL;
     sluice_status status;
+    if (!build.space)
+        return pf_fail_memory(err);
     PF_GOTO(status, done, st_graph_log(graph, head->incarnation, &log, err));
     PF_GOTO(status, done, start(&build, count, err));
     PF_GOTO(status, done, choose_block(&build, deltas, count, new_row_block, err));
@@ -374,7 +388,9 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
     for (uint32_t i = 0; i < count; i++)
         PF_GOTO(status, done, apply_folds(&build, &reader, deltas, deltas[i], err));
     PF_GOTO(status, done, place_pages(&build, st_log_end(log).segment, err));
-    PF_GOTO(status, done, st_manifest_encode(&build.generation, &build.attachments, ret_manifest, err));
+    PF_GOTO(status, done,
+            st_manifest_encode(&build.generation, (const void *)build.space->texts.data, &build.space->listed,
+                               ret_manifest, err));
     keep_built(&build, graph, deltas);
 done:
     st_edit_reader_close(&reader);
@@ -398,7 +414,7 @@ static sluice_status first_commit(generation_build *build, const pf_id *id, slui
     commit->minted_us = commit->time_us = pf_wall_us();
     memcpy(commit->kind, "init", 5);
     memcpy(commit->actor, "cli", 4);
-    PF_TRY(st_changes_encode(&nothing.changes, &edits, &build->scratch, err));
+    PF_TRY(st_changes_encode(&nothing.changes, &edits, &build->space->scratch, err));
     PF_TRY(attach_scratch(build, &commit->changes_attachment, err));
     generation->head = *id;
     generation->head_time_us = commit->time_us;
@@ -409,7 +425,9 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
                                         const pf_id *commit, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                         sluice_error *err)
 {
-    generation_build build = {.bytes = ret_attachments,
+    st_workspace space = {0};
+    generation_build build = {.space = &space,
+                              .bytes = ret_attachments,
                               .generation = {.incarnation = ST_MAIN_INCARNATION,
                                              .number = 1,
                                              .schema_identity = *schema_identity,
@@ -419,8 +437,9 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
     PF_GOTO(status, done, first_commit(&build, commit, err));
     PF_GOTO(status, done, st_entries_make(&build.entries, schema, err));
     PF_GOTO(status, done, make_pages(&build, 0, build.entries.count, err));
-    PF_GOTO(status, done, st_manifest_encode(&build.generation, &build.attachments, ret_manifest, err));
+    PF_GOTO(status, done, st_manifest_encode(&build.generation, NULL, &space.listed, ret_manifest, err));
 done:
     build_free(&build);
+    st_workspace_free(&space);
     return status;
 }

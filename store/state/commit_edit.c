@@ -177,6 +177,8 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
     *place = *read;
     *read = (st_edit_record){0};
     kept->bytes += bytes_of(place);
+    if (st_graph_access(graph) == PF_WRITE)
+        st_receipts_note(graph, &place->generation, &place->record.own);
     return kept->ring[at % KEPT_RECORDS] = place;
 }
 
@@ -195,7 +197,6 @@ static bool witness(st_graph *graph, st_edit_record *read)
     place->record.kind = ST_RECORD_GENERATION;
     place->record.number = place->number;
     kept_of(graph)->witnessed++;
-    st_receipts_note(graph, &place->generation, &place->record.own);
     return true;
 }
 
@@ -297,7 +298,7 @@ static sluice_status write_built(const st_generation *generation, st_delta *cons
     return status;
 }
 
-void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas)
+void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas, pf_buffer *scratch)
 {
     kept_records *kept = kept_of(graph);
     if (!kept)
@@ -305,8 +306,8 @@ void st_record_built(st_graph *graph, const st_generation *generation, st_delta 
     st_edit_record *built = &kept->built;
     st_record_forget(built);
     st_shared_bytes *shared = st_shared_bytes_new();
-    if (shared && write_built(generation, deltas, &shared->bytes, NULL) == SLUICE_OK &&
-        shared->bytes.length <= KEPT_BYTES) {
+    if (shared && write_built(generation, deltas, scratch, NULL) == SLUICE_OK && scratch->length <= KEPT_BYTES &&
+        pf_buffer_append(&shared->bytes, scratch->data, scratch->length, NULL) == SLUICE_OK) {
         st_wire from = st_wire_reader_in_place(shared);
         st_record_wire(&from, built);
         PF_ALWAYS(from.status == SLUICE_OK);
@@ -363,14 +364,14 @@ bool st_record_keep(st_graph *graph, st_edit_record *read, const pf_sha256 *dige
 const st_generation *st_record_kept(st_graph *graph, st_log *log, uint64_t number)
 {
     const st_edit_record *kept = find_kept(graph, st_log_incarnation(log), number);
-    const pf_sha256 *digest = kept ? st_log_active_digest(log, number) : NULL;
+    const pf_sha256 *digest = kept ? st_log_recent_digest(log, number) : NULL;
     return digest && pf_sha256_equal(digest, &kept->record.own) ? &kept->generation : NULL;
 }
 
 sluice_status st_record_fetch(st_graph *graph, st_log *log, uint64_t number, st_edit_record *own,
                               const st_edit_record **ret_read, sluice_error *err)
 {
-    const pf_sha256 *digest = st_log_active_digest(log, number);
+    const pf_sha256 *digest = st_log_recent_digest(log, number);
     const st_edit_record *kept = find_kept(graph, st_log_incarnation(log), number);
     *ret_read = NULL;
     if (digest && kept && kept->record.manifest && pf_sha256_equal(digest, &kept->record.own)) {

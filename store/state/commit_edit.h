@@ -41,7 +41,7 @@ void st_edit_reader_close(st_edit_reader *reader);
 
 /* A generation that was built of these deltas for the end of a log: kept as if read, once it is published, when it is
  * small. */
-void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas);
+void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas, pf_buffer *scratch);
 /* The one that was built last, whose record has this digest; NULL: it is not kept. */
 st_edit_record *st_record_encoded(st_graph *graph, uint64_t incarnation, uint64_t number, const pf_sha256 *digest);
 /* It stands in its log now (number 0: it does not). */

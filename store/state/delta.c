@@ -6,6 +6,7 @@
 #include "platform/clock.h"
 #include "store/state/build.h"
 #include "store/state/fold.h"
+#include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -125,7 +126,10 @@ sluice_status st_delta_render(st_delta *delta, sluice_error *err)
 
     PF_GOTO(status, failed, st_delta_encode(delta, &text, err));
     pf_sha256 digest = pf_sha256_of(text.data, text.length);
+    st_commit commit = delta->commit;
+    commit.delta = digest;
     text.length = 0;
+    PF_GOTO(status, failed, st_commit_render(&commit, &text, err));
     for (uint32_t i = 0; i < delta->edit_count; i++)
         if (!delta->edits[i].staged)
             PF_GOTO(status, failed, st_edit_encode(&delta->edits[i].edit, &text, err));

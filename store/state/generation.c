@@ -66,9 +66,8 @@ static void write_commit_edit(st_json *json, const st_commit_edit *edit)
     st_json_object_end(json);
 }
 
-static void write_commit(st_json *json, const st_commit *commit)
+static void write_before_slots(st_json *json, const st_commit *commit)
 {
-    st_json_object(json);
     st_put_id(json, "id", &commit->id);
     st_put_id(json, "operation", &commit->operation);
     st_put_sha256(json, "request", &commit->request);
@@ -81,8 +80,10 @@ static void write_commit(st_json *json, const st_commit *commit)
     else
         st_json_null(json);
     st_put_time(json, "minted", commit->minted_us);
-    st_put_time(json, "time", commit->time_us);
-    st_put_id(json, "parent", &commit->parents[0]);
+}
+
+static void write_behind_slots(st_json *json, const st_commit *commit)
+{
     st_put_id(json, "merged", &commit->parents[1]);
     st_merged_write(json, commit);
     st_put_id(json, "epoch", &commit->epoch);
@@ -91,6 +92,32 @@ static void write_commit(st_json *json, const st_commit *commit)
     st_put_u64(json, "deleted", commit->deleted);
     if (commit->rejected > 0)
         st_put_u64(json, "rejected", commit->rejected);
+}
+
+sluice_status st_commit_render(const st_commit *commit, pf_buffer *lines, sluice_error *err)
+{
+    st_json json;
+    st_json_begin(&json, lines);
+    write_before_slots(&json, commit);
+    PF_TRY(st_json_end(&json, true, err));
+    st_json_begin(&json, lines);
+    write_behind_slots(&json, commit);
+    return st_json_end(&json, true, err);
+}
+
+static void write_commit(st_json *json, const st_commit *commit, const st_commit_text *text)
+{
+    st_json_object(json);
+    if (text)
+        st_json_raw(json, text->lines[0], text->lengths[0] - 1);
+    else
+        write_before_slots(json, commit);
+    st_put_time(json, "time", commit->time_us);
+    st_put_id(json, "parent", &commit->parents[0]);
+    if (text)
+        st_json_raw(json, text->lines[1], text->lengths[1] - 1);
+    else
+        write_behind_slots(json, commit);
     st_json_name(json, "edits");
     st_json_array(json);
     for (uint32_t i = 0; i < commit->edit_count; i++)
@@ -100,8 +127,8 @@ static void write_commit(st_json *json, const st_commit *commit)
     st_json_object_end(json);
 }
 
-sluice_status st_manifest_encode(const st_generation *generation, const st_attachments *attachments, pf_buffer *buffer,
-                                 sluice_error *err)
+sluice_status st_manifest_encode(const st_generation *generation, const st_commit_text *texts,
+                                 const st_attachments *attachments, pf_buffer *buffer, sluice_error *err)
 {
     st_json json;
     st_json_begin(&json, buffer);
@@ -117,7 +144,7 @@ sluice_status st_manifest_encode(const st_generation *generation, const st_attac
     st_json_name(&json, "commits");
     st_json_array(&json);
     for (uint32_t i = 0; i < generation->commit_count; i++)
-        write_commit(&json, &generation->commits[i]);
+        write_commit(&json, &generation->commits[i], texts ? &texts[i] : NULL);
     st_json_array_end(&json);
     st_pages_write(&json, generation->pages, NULL, generation->page_count);
     st_skips_write(&json, generation->skips, generation->skip_count);
@@ -253,8 +280,8 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
 
 static sluice_status write_document(const void *value, pf_buffer *buffer, sluice_error *err)
 {
-    return st_manifest_encode(((const manifest_parts *)value)->generation, ((const manifest_parts *)value)->attachments,
-                              buffer, err);
+    return st_manifest_encode(((const manifest_parts *)value)->generation, NULL,
+                              ((const manifest_parts *)value)->attachments, buffer, err);
 }
 
 sluice_status st_manifest_decode(const st_record *record, st_generation *ret_generation,
@@ -291,7 +318,7 @@ sluice_status st_generation_compact(void *context, const st_record *record, pf_b
     generation.skip_count = 0;
     for (uint32_t i = 0; i < generation.commit_count; i++)
         generation.commits[i].changes_attachment = 0;
-    sluice_status status = st_manifest_encode(&generation, &none, ret_manifest, err);
+    sluice_status status = st_manifest_encode(&generation, NULL, &none, ret_manifest, err);
     st_generation_free(&generation);
     return status;
 }

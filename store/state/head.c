@@ -58,10 +58,13 @@ const st_view *st_head_last(st_graph *graph, uint64_t incarnation)
     return view && view->incarnation == incarnation ? view : NULL;
 }
 
-st_schema *st_head_schema(st_graph *graph, uint64_t incarnation, const pf_sha256 *identity)
+sluice_status st_head_find_schema(st_graph *graph, st_view *view, sluice_error *err)
 {
-    const st_view *view = st_head_last(graph, incarnation);
-    return view && pf_sha256_equal(&view->schema_identity, identity) ? st_schema_share(view->schema) : NULL;
+    const st_view *last = st_head_last(graph, view->incarnation);
+    if (!last || !pf_sha256_equal(&last->schema_identity, &view->schema_identity))
+        return st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, err);
+    view->schema = st_schema_share(last->schema);
+    return SLUICE_OK;
 }
 
 void st_head_built(st_graph *graph, st_view *view)

@@ -11,8 +11,8 @@
 /* The kept view of the log's end, shared; NULL: none. */
 st_view *st_head_kept(st_graph *graph, st_log *log);
 void st_head_keep(st_graph *graph, st_view *view); /* shares it */
-/* The schema of the kept head, shared, if it is the one of this identity; NULL: it is not. */
-st_schema *st_head_schema(st_graph *graph, uint64_t incarnation, const pf_sha256 *identity);
+/* Gives a view its schema: that of the state kept last, where it is the same. */
+sluice_status st_head_find_schema(st_graph *graph, st_view *view, sluice_error *err);
 /* What st_generation_build has built, which is the head once it is published; takes it over. */
 void st_head_built(st_graph *graph, st_view *view);
 

@@ -34,8 +34,16 @@ void st_attachments_free(st_attachments *list);
 
 /* ---- generations ---- */
 
-sluice_status st_manifest_encode(const st_generation *generation, const st_attachments *attachments, pf_buffer *buffer,
-                                 sluice_error *err);
+/* Appends the members of a commit that no slot is in, as two lines: those before its time and parent, and those behind.
+ */
+sluice_status st_commit_render(const st_commit *commit, pf_buffer *lines, sluice_error *err);
+typedef struct st_commit_text {
+    const char *lines[2];
+    size_t lengths[2]; /* with the line feed */
+} st_commit_text;
+/* `texts`: one for each commit; NULL: none is rendered. */
+sluice_status st_manifest_encode(const st_generation *generation, const st_commit_text *texts,
+                                 const st_attachments *attachments, pf_buffer *buffer, sluice_error *err);
 /* With the attachments; st_generation_decode is this without them. */
 sluice_status st_manifest_decode(const st_record *record, st_generation *ret_generation,
                                  st_attachments *ret_attachments, sluice_error *err);

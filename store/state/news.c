@@ -4,6 +4,7 @@
 #include "store/state/news.h"
 #include "store/state/head.h"
 #include "store/state/wire.h"
+#include "store/state/workspace.h"
 #include <stdlib.h>
 
 static st_news_board *board_of(st_graph *graph)
@@ -14,16 +15,16 @@ static st_news_board *board_of(st_graph *graph)
 void st_news_post(st_graph *graph, st_edit_record *record, st_view *view)
 {
     st_news_board *board = board_of(graph);
-    pf_buffer news = {0};
-    if (!board || !record)
+    st_workspace *space = st_workspace_of(graph);
+    if (!board || !record || !space)
         return;
-    st_wire to = st_wire_writer(&news);
+    st_wire to = st_wire_writer(&space->scratch);
     st_record_wire(&to, record);
     st_wire_value(&to, view, sizeof(*view));
     st_wire_view(&to, view);
     if (st_wire_end(&to, NULL) == SLUICE_OK)
-        board->post(board, view->incarnation, view->generation, &view->digest, &news);
-    pf_buffer_free(&news);
+        board->post(board, view->incarnation, view->generation, &view->digest, &space->scratch);
+    pf_buffer_reuse(&space->scratch);
 }
 
 void st_news_acknowledge(st_graph *graph, const st_view *view)
@@ -43,8 +44,7 @@ static void take_view(st_graph *graph, st_log *log, st_wire *from, const pf_sha2
     st_wire_view(from, view);
     if (st_wire_end(from, NULL) == SLUICE_OK && view->incarnation == st_log_incarnation(log) &&
         pf_sha256_equal(&view->digest, digest)) {
-        view->schema = st_head_schema(graph, view->incarnation, &view->schema_identity);
-        if (view->schema || st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, NULL) == SLUICE_OK)
+        if (st_head_find_schema(graph, view, NULL) == SLUICE_OK)
             st_head_keep(graph, view);
     }
     st_view_free(view);
@@ -53,7 +53,7 @@ static void take_view(st_graph *graph, st_log *log, st_wire *from, const pf_sha2
 bool st_news_take(st_graph *graph, st_log *log, uint64_t number)
 {
     st_news_board *board = board_of(graph);
-    const pf_sha256 *digest = board ? st_log_active_digest(log, number) : NULL;
+    const pf_sha256 *digest = board ? st_log_recent_digest(log, number) : NULL;
     uint64_t incarnation = st_log_incarnation(log);
     st_edit_record read = {0};
     bool taken = false;

@@ -4,6 +4,7 @@
  * Nearly every operation is a new one, and a filter that the handle keeps up with the log says so without reading.
  */
 #include "platform/check.h"
+#include "platform/clock.h"
 #include "store/state/commit_edit.h"
 #include "store/state/manifest.h"
 #include "store/state/news.h"
@@ -65,12 +66,8 @@ static void release_noted(void *data)
 
 static noted_receipts *place_of(st_graph *graph, uint64_t incarnation, uint64_t number)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_RECEIPTS);
-    if (!kept->data) {
-        kept->data = calloc(NOTED, sizeof(noted_receipts));
-        kept->release = release_noted;
-    }
-    return kept->data ? (noted_receipts *)kept->data + (incarnation + number) % NOTED : NULL;
+    noted_receipts *all = st_graph_keep(graph, ST_KEPT_RECEIPTS, NOTED * sizeof(noted_receipts), release_noted);
+    return all ? all + (incarnation + number) % NOTED : NULL;
 }
 
 void st_receipts_note(st_graph *graph, const st_generation *generation, const pf_sha256 *digest)
@@ -90,7 +87,7 @@ void st_receipts_note(st_graph *graph, const st_generation *generation, const pf
 /* NULL: not at hand. */
 static const noted_receipts *find_noted(st_graph *graph, st_log *log, uint64_t number)
 {
-    const pf_sha256 *digest = st_log_active_digest(log, number);
+    const pf_sha256 *digest = st_log_recent_digest(log, number);
     const noted_receipts *place = digest ? place_of(graph, st_log_incarnation(log), number) : NULL;
     bool is_it = place && place->items && place->number == number && place->incarnation == st_log_incarnation(log) &&
                  pf_sha256_equal(&place->digest, digest);
@@ -140,18 +137,20 @@ sluice_status st_receipts_collect(st_graph *graph, st_log *log, uint64_t from, u
 
 /* ---- operations that have none ---- */
 
-#define FILTER_BITS                                                                                                    \
-    (1u << 19) /* with four of them for each of 12,000 operations, one new one in 15,000 is looked up                  \
-                */
+#define FILTER_BITS   (1u << 20) /* with four for each of 22,000 operations, one new one in 24,000 is looked up */
 #define FILTER_PROBES 4u
 #define FILTERS       4u /* logs of a handle */
 
-/* A Bloom filter over the operations that a look-up would find: of one segment's table and of its generations. */
+/* A Bloom filter over the operations that a look-up would find: of one segment's table and of the generations behind
+ * it. It goes on into later segments, whose tables hold no others, while all of these generations must still have their
+ * receipts. */
 typedef struct operation_filter {
     uint64_t incarnation, segment; /* segment 0: of none */
     uint64_t base, number;         /* it has generations (base, number], */
     pf_sha256 digest;              /* the last of them with this digest */
     int64_t floor_us;              /* of the table */
+    int64_t base_us;               /* the time of `base` */
+    uint64_t added;                /* operations since */
     uint8_t bits[FILTER_BITS / 8];
 } operation_filter;
 
@@ -162,6 +161,7 @@ static uint32_t bit_of(pf_xxh128 hash, uint32_t probe)
 
 static void filter_add(operation_filter *filter, const pf_id *operation)
 {
+    filter->added++;
     pf_xxh128 hash = pf_xxh128_of(operation->bytes, sizeof(operation->bytes));
     for (uint32_t i = 0; i < FILTER_PROBES; i++)
         filter->bits[bit_of(hash, i) / 8] |= (uint8_t)(1u << bit_of(hash, i) % 8);
@@ -189,6 +189,8 @@ static sluice_status filter_begin(operation_filter *filter, st_log *log, sluice_
     filter->floor_us = table.floor_us;
     for (uint32_t i = 0; i < table.count; i++)
         filter_add(filter, &table.items[i].operation);
+    filter->base_us = opening.head_time_us;
+    filter->added = 0;
     st_opening_free(&opening);
     st_receipts_free(&table);
     return SLUICE_OK;
@@ -236,12 +238,28 @@ static sluice_status filter_add_next(operation_filter *filter, st_graph *graph, 
 
 static bool filter_is_of(const operation_filter *filter, st_log *log)
 {
-    if (filter->incarnation != st_log_incarnation(log) || filter->segment != st_log_end(log).segment)
+    if (filter->incarnation != st_log_incarnation(log))
         return false;
     if (filter->number == filter->base)
-        return true;
-    const pf_sha256 *digest = st_log_active_digest(log, filter->number);
+        return filter->segment == st_log_end(log).segment;
+    const pf_sha256 *digest = st_log_recent_digest(log, filter->number);
     return digest && pf_sha256_equal(digest, &filter->digest);
+}
+
+static sluice_status filter_follow(operation_filter *filter, st_graph *graph, st_log *log, sluice_error *err)
+{
+    while (filter->number < st_log_end(log).number)
+        PF_TRY(filter_add_next(filter, graph, log, err));
+    return SLUICE_OK;
+}
+
+/* Does it say of this operation's expiry what the newest table would, whose floor may have risen up to `base_us`? */
+static bool filter_knows_floor(const operation_filter *filter, const st_log *log, const pf_id *operation)
+{
+    return filter->segment == st_log_end(log).segment ||
+           (filter->added <= ST_RECEIPTS_MAX && filter->base_us > pf_wall_us() - ST_RECEIPTS_AGE_US &&
+            !filter_may_have(filter, operation) &&
+            (!pf_id_has_time(operation) || pf_id_time_ms(operation) > filter->base_us / 1000));
 }
 
 static void release_filters(void *data)
@@ -253,25 +271,26 @@ static void release_filters(void *data)
 }
 
 /* The handle's filter of this log, up to its end. */
-static sluice_status filter_of(st_graph *graph, st_log *log, const operation_filter **ret_filter, sluice_error *err)
+static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operation,
+                               const operation_filter **ret_filter, sluice_error *err)
 {
-    st_kept *kept = st_graph_kept(graph, ST_KEPT_OPERATIONS);
+    operation_filter **all =
+        st_graph_keep(graph, ST_KEPT_OPERATIONS, FILTERS * sizeof(operation_filter *), release_filters);
 
-    if (!kept->data) {
-        kept->data = calloc(FILTERS, sizeof(operation_filter *));
-        kept->release = release_filters;
-    }
-    if (!kept->data)
+    if (!all)
         return pf_fail_memory(err);
-    operation_filter **filter = (operation_filter **)kept->data + st_log_incarnation(log) % FILTERS;
+    operation_filter **filter = all + st_log_incarnation(log) % FILTERS;
     if (!*filter)
         *filter = calloc(1, sizeof(**filter));
     if (!*filter)
         return pf_fail_memory(err);
-    if (!filter_is_of(*filter, log))
+    bool good = filter_is_of(*filter, log);
+    if (good)
+        PF_TRY(filter_follow(*filter, graph, log, err));
+    if (!good || !filter_knows_floor(*filter, log, operation)) {
         PF_TRY(filter_begin(*filter, log, err));
-    while ((*filter)->number < st_log_end(log).number)
-        PF_TRY(filter_add_next(*filter, graph, log, err));
+        PF_TRY(filter_follow(*filter, graph, log, err));
+    }
     *ret_filter = *filter;
     return SLUICE_OK;
 }
@@ -332,7 +351,7 @@ sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operati
     *ret_receipt = (st_receipt){0};
     if (pf_id_is_nil(operation))
         return SLUICE_OK;
-    PF_TRY(filter_of(graph, log, &filter, err));
+    PF_TRY(filter_of(graph, log, operation, &filter, err));
     PF_ALWAYS(filter);
     if (filter_may_have(filter, operation))
         PF_TRY(look_up(log, operation, ret_found, ret_receipt, err));

@@ -429,7 +429,7 @@ typedef struct st_delta {
     uint32_t folded;      /* how many of them its generation took: set when that is built */
     struct st_rendering { /* by st_delta_render */
         pf_sha256 digest; /* as it was then */
-        char *lines;      /* the attached edits in order, then the change set */
+        char *lines;      /* two of the commit, the attached edits in order, then the change set */
         size_t length;    /* 0: it is not rendered */
     } rendering;
 } st_delta;

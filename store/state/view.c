@@ -358,7 +358,7 @@ sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view *
     source.known = st_head_last(graph, st_log_incarnation(log));
     PF_TRY(new_view(&view, err));
     PF_GOTO(status, done, load_state(&source, view, st_log_end(log).number, err));
-    PF_GOTO(status, done, st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, err));
+    PF_GOTO(status, done, st_head_find_schema(graph, view, err));
     if (!st_graph_has_substitute(graph))
         st_head_keep(graph, view);
     *ret_view = view;

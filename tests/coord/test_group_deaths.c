@@ -53,6 +53,7 @@ static void stand_in_line(void *context)
                             .request = run->request.request,
                             .verdict = st_snapshot_view(run->write.base)->generation,
                             .seen = st_snapshot_view(run->write.base)->generation};
+    ASSERT_OK(st_delta_render(&run->write.delta, &err));
     ASSERT_OK(co_offer_put(run, &member->me, &offer, &err));
     assert_true(offer.length > 0);
     ASSERT_OK(shm_publish_enter(&member->me, &offer, &ticket, &err));

@@ -141,9 +141,108 @@ static void a_handle_whose_last_generation_was_collected_stands_in_no_collection
     assert_int_equal(late.status, SLUICE_OK);
 }
 
+static void rows_and_ends_are_found_in_any_of_many_records(void **state)
+{
+    enum { WRITES = ST_FOLD_AT - 4, ROWS = 30 };
+    stream *at = *state;
+    sluice_error err = {0};
+    char text[TEXT];
+    for (unsigned i = 0; i < WRITES; i++) {
+        pf_buffer lines = {0};
+        for (unsigned key = i * ROWS; key < (i + 1) * ROWS; key++)
+            ASSERT_OK(pf_buffer_append_format(&lines, &err,
+                                              "{\"op\":\"insert\",\"node\":\"P\",\"key\":%u,\"set\":{\"u\":\"%u\"}}\n"
+                                              "{\"op\":\"insert\",\"edge\":\"E\",\"from\":%u,\"to\":0}\n",
+                                              key, key, key));
+        ASSERT_OK(pf_buffer_append(&lines, "", 1, &err));
+        assert_int_equal(mutate_text(at->graphs[i % 2], (const char *)lines.data).inserted, 2 * ROWS);
+        pf_buffer_free(&lines);
+    }
+    for (unsigned key = 0; key < WRITES * ROWS; key++) {
+        mutate_try taken = {.text = text};
+        (void)snprintf(text, TEXT, "{\"op\":\"insert\",\"node\":\"P\",\"key\":%d,\"set\":{\"u\":\"%u\"}}\n",
+                       key % 2 ? -1 : (int)key, key);
+        mutate_run(at->graphs[0], &taken);
+        assert_int_equal(taken.status, key % 2 ? SLUICE_CONSTRAINT_UNIQUE : SLUICE_KEY_CONFLICT);
+    }
+    assert_int_equal(
+        mutate_text(at->graphs[0], "{\"op\":\"delete\",\"node\":\"P\",\"key\":0,\"detach\":true}\n").deleted,
+        1 + WRITES * ROWS);
+}
+
+/* ---- waiting for the publish lock ---- */
+
+typedef struct overtaking {
+    stream *at;
+    pf_file *locks; /* whose turnstile keeps the first handle waiting */
+    unsigned pauses, first_key;
+} overtaking;
+
+static void no_call(void *context, pf_volume *volume, bool changes, const char *doing, const char *path)
+{
+    (void)context, (void)volume, (void)changes, (void)doing, (void)path;
+}
+
+static void no_release(void *context)
+{
+    (void)context;
+}
+
+static void close_turnstile(void *context)
+{
+    const overtaking *other = context;
+    assert_int_equal(pf_lock(other->locks, LK_TURNSTILE + LK_BYTE_PUBLISH, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL),
+                     SLUICE_OK);
+}
+
+/* In the first pause the other handle commits ten times; the second is the last. */
+static bool overtake(void *context, pf_deadline deadline)
+{
+    overtaking *other = context;
+    char text[TEXT];
+    (void)deadline;
+    assert_int_equal(pf_unlock(other->locks, LK_TURNSTILE + LK_BYTE_PUBLISH, 1, NULL), SLUICE_OK);
+    pf_volume_counters_reset(st_graph_volume(other->at->graphs[0]));
+    if (other->pauses++ > 0)
+        return true;
+    for (unsigned i = 0; i < 10; i++) {
+        (void)snprintf(text, TEXT, "{\"op\":\"insert\",\"node\":\"P\",\"key\":%u}\n", other->first_key + i);
+        assert_true(mutate_text(other->at->graphs[1], text).receipt.committed);
+    }
+    close_turnstile(other);
+    return true;
+}
+
+static void what_comes_while_a_write_waits_is_judged_outside_of_the_lock(void **state)
+{
+    sluice_error err = {0};
+    overtaking other = {.at = *state};
+    const pf_sim_turns turns = {&other, no_call, overtake, no_release};
+    const pf_counters *made = pf_volume_counters(st_graph_volume(other.at->graphs[0]));
+    mutate_try apart = {.text = "{\"op\":\"insert\",\"node\":\"P\",\"key\":100}\n",
+                        .after_plan = close_turnstile,
+                        .context = &other},
+               same = apart;
+    ASSERT_OK(pf_open(st_graph_volume(other.at->graphs[1]), "branches/1/locks", PF_WRITE, &other.locks, &err));
+    pf_sim_set_turns(other.at->disk, &turns);
+    mutate_run(other.at->graphs[0], &apart);
+    assert_true(apart.status == SLUICE_OK && other.pauses == 2);
+    assert_in_range(made->reads, 1, 20); /* each of the ten records takes three */
+
+    same.text = "{\"op\":\"insert\",\"node\":\"P\",\"key\":15}\n";
+    other.pauses = 0;
+    other.first_key = 10;
+    mutate_run(other.at->graphs[0], &same);
+    assert_true(same.status == SLUICE_KEY_CONFLICT && other.pauses == 2);
+    pf_sim_set_turns(other.at->disk, NULL);
+    ASSERT_OK(pf_close(other.locks, &err));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(rows_and_ends_are_found_in_any_of_many_records, begin, end),
+        cmocka_unit_test_setup_teardown(what_comes_while_a_write_waits_is_judged_outside_of_the_lock, begin, end),
         cmocka_unit_test_setup_teardown(a_handle_whose_last_generation_was_collected_stands_in_no_collections_way,
                                         begin, end),
         cmocka_unit_test_setup_teardown(two_handles_in_turns_read_what_a_fresh_one_reads, begin, end),

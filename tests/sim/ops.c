@@ -172,6 +172,7 @@ static sluice_status do_load(sim_run *run, sim_actor_state *actor, const sim_op 
                                .operation = operation,
                                .branch = sim_branch_name(op->branch),
                                .memory = 64u << 20,
+                               .index = op->salt % 5 == 4,
                                .max_errors = UINT64_MAX};
     for (uint32_t i = 0; i < options.input_count; i++) {
         char type = op->kind == SIM_OP_UPSERT ? 'U' : types[i];

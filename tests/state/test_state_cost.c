@@ -159,6 +159,7 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
     pf_id first = {{0}}, before_all = pf_id_new();
     st_receipt receipt;
     bool found = false;
+    unsigned tables_read = 0;
     graph_fixture_make(&fixture, 18);
     for (unsigned i = 0; i < 420; i++) { /* a segment more than ST_RECEIPTS_MAX */
         st_delta members[GROUP], *deltas[GROUP];
@@ -175,9 +176,16 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
             ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &first, &found, &receipt, &err));
             assert_true(found && receipt.index == 3);
         }
+        /* The filter goes on through the segments: it begins once more, when it has as many as a table. */
+        pf_id next = {{0x44, (uint8_t)i, (uint8_t)(i >> 8)}};
+        pf_volume_counters_reset(st_graph_volume(fixture.graph));
+        ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &next, &found, &receipt, &err));
+        assert_false(found);
+        tables_read += pf_volume_counters(st_graph_volume(fixture.graph))->bytes_read > 200000;
         for (unsigned k = 0; k < GROUP; k++)
             st_delta_free(&members[k]);
     }
+    assert_int_equal(tables_read, 1);
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &first, &found, &receipt, &err));
     assert_false(found);
     assert_true(receipt.expired);

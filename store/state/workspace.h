@@ -1,0 +1,24 @@
+/*
+ * The memory in which a handle builds its generations. It is made before the publish lock is taken and stays, so that
+ * under the lock only that is allocated which outlives the commit: the next state, and the generation as it is kept.
+ * Whoever uses a part leaves it empty.
+ */
+#ifndef STORE_STATE_WORKSPACE_H
+#define STORE_STATE_WORKSPACE_H
+
+#include "store/state/manifest.h"
+
+typedef struct st_workspace {
+    pf_buffer manifest, attachments; /* of the record */
+    st_attachments listed;           /* where these stand */
+    pf_buffer changed;               /* ids of the tables whose entry is another now */
+    pf_buffer texts;                 /* an st_commit_text for each commit */
+    pf_buffer scratch;               /* a state page; news */
+} st_workspace;
+
+st_workspace *st_workspace_of(st_graph *graph); /* NULL without memory */
+/* Makes room for a generation of this rendered delta, here and in the log. */
+sluice_status st_workspace_prepare(st_graph *graph, st_log *log, const st_delta *delta, sluice_error *err);
+void st_workspace_free(st_workspace *space); /* its insides */
+
+#endif
