@@ -1,6 +1,7 @@
 /*
  * What each kind of small commit takes from one handle, on a graph that has rows: an insert, the same under an
- * operation id, an update of any row, an edge between any two, a delete with its edges.
+ * operation id, an update of any row, an edge between any two, a delete with its edges, a hundred inserts, an insert
+ * into one of fifty types in turn.
  *
  *   bench_kinds NEW_GRAPH ROWS COMMITS [KIND]
  *
@@ -13,9 +14,10 @@
 #include <time.h>
 
 #define FILL_BATCH 50000u
+#define TYPES      50u
 
-typedef enum kind { INSERT, OPERATION, UPDATE, EDGE, DELETE, KINDS } kind;
-static const char *const names[KINDS] = {"insert", "op-id", "update", "edge", "delete"};
+typedef enum kind { INSERT, OPERATION, UPDATE, EDGE, DELETE, HUNDRED, ROUND, KINDS } kind;
+static const char *const names[KINDS] = {"insert", "op-id", "update", "edge", "delete", "100-rows", "50-types"};
 
 static double now_us(void)
 {
@@ -51,6 +53,13 @@ static void add(sluice_batch *batch, kind what, uint64_t i, uint64_t rows)
 {
     if (what == INSERT || what == OPERATION) {
         add_insert(batch, rows + 2 * i + (what == OPERATION));
+    } else if (what == HUNDRED) {
+        add_insert(batch, 3 * rows + i);
+    } else if (what == ROUND) {
+        char type[8];
+        (void)snprintf(type, sizeof type, "T%u", (unsigned)(i % TYPES));
+        sluice_batch_begin(batch, SLUICE_INSERT, SLUICE_NODE, type);
+        sluice_batch_int64(batch, SLUICE_SET, "id", (int64_t)i);
     } else if (what == EDGE) {
         sluice_batch_begin(batch, SLUICE_INSERT, SLUICE_EDGE, "E");
         sluice_batch_int64(batch, SLUICE_FROM, NULL, scattered(i, rows));
@@ -87,18 +96,31 @@ static double commit_each(sluice_graph *graph, sluice_batch *batch, kind what, u
     for (uint64_t i = 0; i < count; i++) {
         (void)snprintf(operation, sizeof operation, "00000000-0000-4000-8000-%012llx", (unsigned long long)i);
         sluice_batch_clear(batch);
-        add(batch, what, i, rows);
-        check(sluice_batch_end(batch, &err), &err);
+        for (uint64_t each = what == HUNDRED ? 100 : 1, k = 0; k < each; k++) {
+            add(batch, what, i * each + k, rows);
+            check(sluice_batch_end(batch, &err), &err);
+        }
         check(sluice_commit(graph, batch, &options, NULL, &err), &err);
     }
     return (now_us() - start) / (double)count;
 }
 
+static sluice_graph *create(const char *path)
+{
+    char schema[8192] = "{\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\",\"properties\":{}}},"
+                        "\"nodes\":{\"P\":{\"key\":\"id\",\"unique\":[[\"email\"]],"
+                        "\"properties\":{\"id\":\"int64\",\"email\":\"string\",\"n\":\"int64?\"}}";
+    sluice_error err = {0};
+    sluice_graph *graph = NULL;
+    for (unsigned i = 0; i < TYPES; i++)
+        (void)snprintf(schema + strlen(schema), sizeof schema - strlen(schema),
+                       ",\"T%u\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}%s", i, i + 1 < TYPES ? "" : "}}");
+    check(sluice_create(path, schema, strlen(schema), SLUICE_OPTIMISTIC, &graph, &err), &err);
+    return graph;
+}
+
 int main(int argc, char **argv)
 {
-    static const char schema[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"unique\":[[\"email\"]],"
-                                 "\"properties\":{\"id\":\"int64\",\"email\":\"string\",\"n\":\"int64?\"}}},"
-                                 "\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\",\"properties\":{}}}}";
     uint64_t rows = argc > 3 ? strtoull(argv[2], NULL, 10) : 0, count = argc > 3 ? strtoull(argv[3], NULL, 10) : 0;
     sluice_error err = {0};
     sluice_graph *graph = NULL;
@@ -107,7 +129,7 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: bench_kinds NEW_GRAPH ROWS COMMITS [KIND], with no more commits than rows\n");
         return 2;
     }
-    check(sluice_create(argv[1], schema, sizeof schema - 1, SLUICE_OPTIMISTIC, &graph, &err), &err);
+    graph = create(argv[1]);
     check(sluice_batch_new(&batch, &err), &err);
     fill(graph, batch, rows);
     for (kind what = INSERT; what < KINDS; what++)

@@ -24,13 +24,13 @@ class Bar:
 def of_load(case, *peers):
     def load(subject, measure="wall"):
         return ("load", case, subject, measure)
-    work = "load of %s, 2 workers" % case
+    work = "load --index of %s, 2 workers" % case
     for peer, said, limit in peers:
-        yield Bar("load and index of %s, 2 workers" % case, said, load("sluice", "with index"), load(peer), limit)
-    yield Bar(work + ", --memory 256M", "without it", load("sluice --memory 256M"), load("sluice"), 2)
-    yield Bar("peak memory of the load of %s, --memory 256M" % case, "", load("sluice --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
-    yield Bar("bytes on disk after %s" % case, "kuzu", load("sluice", "disk"), load("kuzu", "disk"), 1)
-    yield Bar("bytes on disk after %s, --compress" % case, "duckdb, primary key", load("sluice --compress", "disk"), load("duckdb", "disk"), 1)
+        yield Bar(work, said, load("sluice --index"), load(peer), limit)
+    yield Bar(work + ", --memory 256M", "without it", load("sluice --index --memory 256M"), load("sluice --index"), 2)
+    yield Bar("peak memory of the load of %s, --memory 256M" % case, "", load("sluice --index --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
+    yield Bar("bytes on disk after %s" % case, "kuzu", load("sluice --index", "disk"), load("kuzu", "disk"), 1)
+    yield Bar("bytes on disk after %s, --compress" % case, "duckdb, primary key", load("sluice --index --compress", "disk"), load("duckdb", "disk"), 1)
 
 
 def of_pool(writers):
@@ -52,7 +52,7 @@ def all_bars(sizes, depth, commits, fragments):
     bars = list(of_load(small, kuzu, ("duckdb", "duckdb, primary key, ends unchecked", 1), (*bare, 1.5)))
     for large in sizes[1:]:
         bars += of_load(large, kuzu, (*bare, 1.4))
-        bars.append(Bar("peak memory of the load of %s" % large, "", ("load", large, "sluice", "anonymous memory"), None, 1228.8, unit=" MiB"))
+        bars.append(Bar("peak memory of the load of %s" % large, "", ("load", large, "sluice --index", "anonymous memory"), None, 1228.8, unit=" MiB"))
     one = ("commits", "1 writer", "sluice", "commits")
     bars += [Bar("one writer, small synced commits, library", "bare flush loop", ("commits", "1 writer", "sluice", "commits beside flushes"),
                  ("commits", "1 writer", "sluice", "bare flushes"), 0.85, least=True),

@@ -14,9 +14,7 @@ NAMES = {"sluice": "sluice pool", "bare": "bare group loop"}
 def run(bench):
     for writers in bench.sizes.writers:
         case = "%d writer%s" % (writers, "s" if writers > 1 else "")
-        subjects = {}
-        if writers == 1:
-            subjects["sluice"] = lambda number: library(bench, number)
+        subjects = {"sluice": lambda number, case=case, writers=writers: library(bench, case, writers, number)}
         subjects["sluice pool"] = lambda number, case=case, writers=writers: pool(bench, case, writers, number)
         subjects["sluice serve"] = lambda number, case=case, writers=writers: hosted(bench, case, writers, number)
         for peer in bench.of("commits"):
@@ -49,10 +47,12 @@ def hosted(bench, case, writers, number):
     bench.results.add_printed("commits", case, "sluice serve", number, ran)
 
 
-def library(bench, number):
+def library(bench, case, writers, number):
     bench.remove("commits", "flushes")
-    ran = bench.run(bench.built("peer_sluice"), "commits", bench.path("commits"), 1, bench.sizes.seconds)
-    bench.results.add_printed("commits", "1 writer", "sluice", number, ran)
+    ran = bench.run(bench.built("peer_sluice"), "commits", bench.path("commits"), writers, bench.sizes.seconds)
+    bench.results.add_printed("commits", case, "sluice", number, ran)
+    if writers > 1:
+        return
     # In turns of a hundred with bare flushes of as many bytes, in one process: both meet the same disk.
     said = bench.run(bench.built("bench_commits"), bench.path("flushes"), max(100, int(1000 * bench.sizes.seconds))).output.decode()
     for measure, name in (("bare flushes", "flushes"), ("commits beside flushes", "commits")):

@@ -12,5 +12,5 @@ def run(bench):
         found = LINE.search(bench.run(bench.built("bench_gate"), bench.path("gates"), 1).output.decode())
         bench.results.add("gates", "1 process", "sluice", "enter + leave", "ns", number, float(found.group(1)))
         bench.results.add("gates", "2 processes", "sluice", "death to next commit", "ms", number, float(found.group(2)))
-    bench.in_turns("gates", "processes", {"sluice": once})
+    bench.in_turns("gates", "processes", {"sluice": once}, runs=10 * bench.runs)  # each is short: five would see one moment of the machine
     bench.remove("gates")

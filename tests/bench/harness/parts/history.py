@@ -14,7 +14,9 @@ def run(bench):
     bench.in_turns("history", deep, subjects, runs=1 if sizes.depth > 10000 else min(bench.runs, 3))
     if sizes.depth >= FEW:
         bench.in_turns("history", "%d commits" % FEW, {"sluice": lambda number: sluice(bench, FEW, number)})
-    bench.remove("history")
+    bench.in_turns("history", "opening", {depth: lambda number, depth=depth: opening(bench, depth, number) for depth in {FEW, sizes.depth} if depth <= sizes.depth},
+                   runs=10 * bench.runs)
+    bench.remove("history", "history %d" % FEW, "history %d" % sizes.depth)
     # Both depths in turns, commit by commit: the machine is not the same a minute later.
     said = bench.run(bench.built("bench_commits"), bench.path("history"), FEW * bench.runs, sizes.depth).output.decode()
     for number, line in enumerate(said.splitlines()):
@@ -24,12 +26,15 @@ def run(bench):
 
 
 def sluice(bench, depth, number):
-    case, graph = "%d commits" % depth, bench.path("history")
-    bench.remove("history")
+    case, graph = "%d commits" % depth, bench.path("history %d" % depth)
+    bench.remove("history %d" % depth)
     ran = bench.run(bench.built("peer_sluice"), "history", graph, depth)
     bench.results.add_printed("history", case, "sluice", number, ran)
-    opened = bench.run(bench.built("peer_sluice"), "snapshots", graph, min(1000, depth))
-    bench.results.add_printed("history", case, "sluice", number, opened)
+
+
+def opening(bench, depth, number):
+    opened = bench.run(bench.built("peer_sluice"), "snapshots", bench.path("history %d" % depth), min(1000, depth))
+    bench.results.add_printed("history", "%d commits" % depth, "sluice", number, opened)
 
 
 def of_peer(bench, case, depth, peer, number):

@@ -19,7 +19,6 @@ def run(bench):
                 if index:
                     indexed = bench.run(bench.program, "index", bench.path(database), "--workers", "2")
                     bench.results.add("load", case, name, "then index", "s", number, indexed.wall)
-                    bench.results.add("load", case, name, "with index", "s", number, ran.wall + indexed.wall)
             return once
 
         def bare(number):
@@ -37,11 +36,12 @@ def run(bench):
                     bench.results.add("load", case, peer.name, what, unit, number, value)
             return once
 
-        subjects = {"sluice": sluice("sluice", [], "sluice " + case, index=True),
-                    "sluice --compress": sluice("sluice --compress", ["--compress"], "compressed"),
-                    "sluice --memory 256M": sluice("sluice --memory 256M", ["--memory", "256M"], "bounded")}
+        subjects = {"sluice": sluice("sluice", [], "plain", index=True),
+                    "sluice --index": sluice("sluice --index", ["--index"], "sluice " + case)}
+        for words in ("--compress", "--index --compress", "--index --memory 256M"):
+            subjects["sluice " + words] = sluice("sluice " + words, words.split(), "other")
         # Of the large graph only those that a bar is about: the others take minutes each.
         subjects.update((peer.name, of(peer)) for peer in bench.of("load") if not large or peer.name in ("duckdb", "kuzu"))
         subjects["bare loader"] = bare
         bench.in_turns("load", case, subjects, slow=SLOW)
-        bench.remove("bare", "compressed", "bounded")
+        bench.remove("bare", "plain", "other")
