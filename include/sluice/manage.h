@@ -163,8 +163,9 @@ typedef struct sluice_load_options {
     bool compress;       /* zstd in what is stored; scans then copy */
     bool index;          /* the edges get their adjacency in the same commit, as by `sluice index` */
     uint64_t memory;     /* bytes; 0: half of what there is */
-                         /* How files are read, as by the flags of `sluice load`; 0 and NULL: as without the flag. */
-    const char *format;  /* "csv", "jsonl.gz" ... */
+
+    /* How files are read, as by the flags of `sluice load`; 0 and NULL: as without the flag. */
+    const char *format; /* "csv", "jsonl.gz" ... */
     char delimiter, quote, escape;
     const char *null_token; /* an unquoted field with this text is null, too */
     bool no_header;         /* files have no heading ... */

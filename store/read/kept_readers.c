@@ -7,9 +7,9 @@
  * add and delete; else the list is read anew, and what stands in both keeps what was opened. An answer is the same with
  * none.
  *
- * What is kept is bounded: fragments that are unpacked in memory are closed, as are those beyond MAPPED_MAX, and a
- * reader of very many fragments, or of many hashed rows, is not kept. A kept run or fragment stays mapped when
- * collection removes its file.
+ * What is kept is bounded: fragments that are unpacked in memory are closed, as are those beyond MAPPED_MAX, and
+ * readers go by their last use when all have too many fragments, hashes or bytes of records. A kept run or fragment
+ * stays mapped when collection removes its file.
  */
 #include "store/read/reader.h"
 #include "store/state/page.h"
@@ -18,11 +18,12 @@
 
 #define FRAGMENTS_MAX 8192u                 /* of all kept readers */
 #define ENTRIES_MAX   (1u << 19)            /* hashes of rows that they have made */
+#define ATTACHED_MAX  (UINT64_C(16) << 20)  /* bytes of the rows of records in their lists */
 #define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that they keep open */
 #define WINDOW        256u                  /* how far off a fragment is sought in the other list */
 
 typedef struct budget {
-    uint64_t fragments, entries, mapped;
+    uint64_t fragments, entries, attached, mapped;
 } budget;
 
 typedef struct kept_reader {
@@ -50,6 +51,7 @@ static void forget(kept_readers *all, kept_reader *kept)
     free(kept->edits);
     all->taken.fragments -= kept->takes.fragments;
     all->taken.entries -= kept->takes.entries;
+    all->taken.attached -= kept->takes.attached;
     all->taken.mapped -= kept->takes.mapped;
     all->count--;
     memmove(kept, kept + 1, (size_t)(all->items + all->count - kept) * sizeof(*kept));
@@ -81,17 +83,25 @@ static kept_reader *find(kept_readers *all, uint64_t table)
 
 /* ---- keeping ---- */
 
+static bool fits(budget taken, const budget *more)
+{
+    return taken.fragments + more->fragments <= FRAGMENTS_MAX && taken.entries + more->entries <= ENTRIES_MAX &&
+           taken.attached + more->attached <= ATTACHED_MAX;
+}
+
 /* Those that were used longest ago go. False: it is too large by itself. */
 static bool make_room(kept_readers *all, const st_table_reader *reader, budget *ret_takes)
 {
     kept_reader *before = find(all, reader->table);
     *ret_takes = (budget){.fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries};
-    if (ret_takes->fragments > FRAGMENTS_MAX || ret_takes->entries > ENTRIES_MAX)
+    for (uint32_t i = 0; i < reader->list.count; i++)
+        if (reader->list.fragments[i].fragment.attached)
+            ret_takes->attached += reader->list.fragments[i].fragment.bytes;
+    if (!fits((budget){0}, ret_takes))
         return false;
     if (before)
         forget(all, before);
-    while (all->taken.fragments + ret_takes->fragments > FRAGMENTS_MAX ||
-           all->taken.entries + ret_takes->entries > ENTRIES_MAX)
+    while (!fits(all->taken, ret_takes))
         forget(all, &all->items[0]);
     if (all->count < all->room)
         return true;
@@ -152,6 +162,7 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     now.takes.mapped = strip(reader, MAPPED_MAX - all->taken.mapped);
     all->taken.fragments += now.takes.fragments;
     all->taken.entries += now.takes.entries;
+    all->taken.attached += now.takes.attached;
     all->taken.mapped += now.takes.mapped;
     all->items[all->count++] = now;
 }

@@ -3,8 +3,9 @@
  *
  *   bench_gate FOLDER RUNS
  *
- * Prints a line per run: nanoseconds of entering and leaving a gate of the region, and milliseconds from kill -9 of a
- * process that holds a table's gate alone until the answer of a writer of that table who waits for it.
+ * Prints a line per run: nanoseconds of entering and leaving a gate of the region, microseconds from one process's
+ * leaving it until another has it that slept there, and milliseconds from kill -9 of a process that holds a table's
+ * gate alone until the answer of a writer of that table who waits for it.
  */
 #include "coord/mutate.h"
 #include "tests/support/child.h"
@@ -17,10 +18,14 @@
 #include <unistd.h>
 
 #define ROUNDS 1000000u
+#define TURNS  100u /* of each of two processes */
 
 typedef struct shared_state {
     unsigned held, waits, go;
     int64_t killed_ns, done_ns, pair_ns;
+    int64_t left_ns, handing_ns; /* under the gate, as the next two */
+    pid_t last;
+    unsigned handed;
 } shared_state;
 
 typedef struct job {
@@ -87,6 +92,32 @@ static int write_next(void *context, wk_executor *executor)
     return 0;
 }
 
+static int take_turns(void *context, wk_executor *executor)
+{
+    const job *me = context;
+    shared_state *shared = me->shared;
+    lk_gate_key key = {
+        .kind = LK_GATE_TABLE, .incarnation = ST_MAIN_INCARNATION, .table = me->table, .exclusive = true};
+    pf_id operation = pf_id_new(), orphan;
+    pid_t own = getpid();
+    bool orphaned = false;
+    for (uint32_t i = 0; i < TURNS; i++) {
+        int64_t asked_ns = now_ns();
+        if (executor->gates->enter(executor->gates->context, &key, &operation, pf_deadline_in_ms(60000), &orphaned,
+                                   &orphan, NULL) != SLUICE_OK)
+            return 1;
+        if (shared->last != own && shared->left_ns > asked_ns) {
+            shared->handing_ns += now_ns() - shared->left_ns;
+            shared->handed++;
+        }
+        (void)usleep(200); /* by then the other sleeps at the gate */
+        shared->last = own;
+        shared->left_ns = now_ns();
+        executor->gates->leave(executor->gates->context, &key);
+    }
+    return 0;
+}
+
 static void run(const char *folder, shared_state *shared)
 {
     static const char schema_text[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}}}";
@@ -103,6 +134,13 @@ static void run(const char *folder, shared_state *shared)
     ASSERT_OK(st_graph_init_on(volume, schema, ST_MODE_OPTIMISTIC, &id, &err));
     pf_volume_close(volume);
     job one = {shared, path, st_schema_find(schema, "P")->table};
+    while (shared->handed == 0) {
+        crew_make(&all, 2, 32768);
+        crew_start(&all, 0, take_turns, &one, NULL);
+        crew_start(&all, 1, take_turns, &one, NULL);
+        crew_end_all(&all);
+        crew_free(&all);
+    }
     crew_make(&all, 2, 32768);
     crew_start(&all, 0, hold, &one, NULL);
     crew_start(&all, 1, write_next, &one, NULL);
@@ -112,8 +150,8 @@ static void run(const char *folder, shared_state *shared)
     crew_kill(&all, 0);
     crew_end_all(&all);
     crew_free(&all);
-    printf("gate enter + leave %lld ns  death to next commit %.2f ms\n", (long long)shared->pair_ns,
-           (double)(shared->done_ns - shared->killed_ns) / 1e6);
+    printf("gate enter + leave %lld ns  death to next commit %.2f ms  hand-over %.1f us\n", (long long)shared->pair_ns,
+           (double)(shared->done_ns - shared->killed_ns) / 1e6, (double)shared->handing_ns / 1e3 / shared->handed);
     (void)fflush(stdout);
     st_schema_free(schema);
 }

@@ -56,8 +56,9 @@ static int make_graph(void **state)
     free(fixture->path);
     fixture->path = test_path(fixture->folder, "many");
     for (unsigned i = 0; i < TYPES; i++)
-        ASSERT_OK(pf_buffer_append_format(&schema, &err, "%s\"T%u\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}",
-                                          i ? "," : "{\"nodes\":{", i));
+        ASSERT_OK(pf_buffer_append_format(
+            &schema, &err, "%s\"T%u\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"s\":\"string?\"}}",
+            i ? "," : "{\"nodes\":{", i));
     ASSERT_OK(pf_buffer_append_text(&schema, "}}", &err));
     ASSERT_OK(sluice_create(fixture->path, (const char *)schema.data, schema.length, SLUICE_OPTIMISTIC, &fixture->graph,
                             &err));
@@ -99,7 +100,7 @@ static void commits_that_go_round_the_types_read_no_history_and_write_little(voi
     print_message("a commit reads %llu bytes and writes %llu\n", (unsigned long long)made->bytes_read / COMMITS,
                   (unsigned long long)made->bytes_written / COMMITS);
     assert_in_range(made->reads, 1, 11 * COMMITS);
-    assert_in_range(made->bytes_written, 1, COMMITS * UINT64_C(28672)); /* the zeros of segments are half of it */
+    assert_in_range(made->bytes_written, 1, COMMITS * UINT64_C(32768)); /* the zeros of segments are half of it */
 }
 
 static void two_handles_in_turns_see_every_type_as_a_fresh_one_does(void **state)
@@ -136,6 +137,20 @@ static void generations_whose_edits_are_folded_are_not_kept(void **state)
     assert_in_range(in_use - before, 1, 2u << 20);
 }
 
+static void large_rows_that_lie_in_records_are_kept_up_to_a_bound(void **state)
+{
+    lib_fixture *fixture = *state;
+    static char line[30000];
+    size_t before = in_use;
+    for (unsigned i = 0; i < 31 * TYPES; i++) { /* forty megabytes, of which none is folded */
+        (void)snprintf(line, sizeof line,
+                       "{\"op\":\"insert\",\"node\":\"T%u\",\"key\":%u,\"set\":{\"s\":\"%028000d\"}}\n", i % TYPES, i,
+                       0);
+        assert_true(lib_commit(fixture->graph, line).acknowledged);
+    }
+    assert_in_range(in_use - before, 1, 34u << 20);
+}
+
 #define IN_GRAPH(name) cmocka_unit_test_setup_teardown(name, make_graph, lib_fixture_free)
 
 int main(void)
@@ -145,6 +160,7 @@ int main(void)
         IN_GRAPH(commits_that_go_round_the_types_read_no_history_and_write_little),
         IN_GRAPH(two_handles_in_turns_see_every_type_as_a_fresh_one_does),
         IN_GRAPH(generations_whose_edits_are_folded_are_not_kept),
+        IN_GRAPH(large_rows_that_lie_in_records_are_kept_up_to_a_bound),
     };
     if (sluice_set_allocator(&(sluice_allocator){NULL, allocate, reallocate, release}, NULL) != SLUICE_OK)
         return 1;
