@@ -96,7 +96,8 @@ static bool make_room(kept_readers *all, const st_table_reader *reader, budget *
     *ret_takes = (budget){.fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries};
     for (uint32_t i = 0; i < reader->list.count; i++)
         if (reader->list.fragments[i].fragment.attached)
-            ret_takes->attached += reader->list.fragments[i].fragment.bytes;
+            /* an open one has a copy */
+            ret_takes->attached += reader->list.fragments[i].fragment.bytes * (reader->opened[i].fragment ? 2u : 1u);
     if (!fits((budget){0}, ret_takes))
         return false;
     if (before)
