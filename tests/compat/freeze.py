@@ -1,0 +1,309 @@
+#!/usr/bin/env python3
+"""Records a release, or a new format version, in releases/NAME (see recording.py). Needs strace.
+
+    SLUICE=BUILD/sluice SLUICE_BUILD_DIR=BUILD SLUICE_SOURCE_DIR=SOURCE PYTHONPATH=tests \\
+        build/venv/bin/python tests/compat/freeze.py NAME
+
+Recordings contain their own commands, so this script may grow with the product without affecting older ones.
+"""
+
+import copy
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tarfile
+
+from compat import interfaces
+from compat.recording import RELEASES, Session, shape
+
+VALUES = {
+    "bool": True,
+    "int32": -(2**31),
+    "int64": -(2**63),
+    "uint64": 2**64 - 1,
+    "float32": 1.5,
+    "float64": -1e-300,
+    "string": 'é "漢"\n',
+    "bytes": "AP8=",
+    "date": "1969-12-31",
+    "timestamp": "2020-02-29T12:00:00.000001Z",
+}
+SCHEMA = {
+    "nodes": {
+        "P": {
+            "key": "id",
+            "properties": {"id": "int64", "name": "string?", "age": "int32?", "old": "string?"},
+            "unique": [["name"]],
+            "checks": {"age": {"min": 0, "max": 150}},
+        },
+        "V": {"key": ["a", "b"], "properties": {"a": "string", "b": "int32", **{t: t + "?" for t in VALUES}}},
+    },
+    "edges": {
+        "E": {"from": "P", "to": "P", "properties": {"w": "float32?"}, "key": []},
+        "M": {"from": "P", "to": "P", "properties": {}},
+    },
+}
+ID = "00000000-0000-7000-8000-000000000000"
+SAMPLES = {"": "", "UUID": ID, "COMMIT": ID, "SIZE": "64M", "DURATION": "30d", "F": "csv", "C": ";"}
+LOAD = "load G P=p.csv E=e.csv M=m.csv V=v.jsonl --index -m first --op-id 00000000-0000-7000-8000-000000000001"
+MUTATE = "mutate G edit.jsonl --op-id 00000000-0000-7000-8000-000000000002"
+MERGE = "merge G merged --delete-source --op-id 00000000-0000-7000-8000-000000000003"
+HISTORY = f"""{LOAD}
+checkpoint create G first
+load G P=packed.csv --compress
+load G P=upsert.csv --mode upsert
+branch create G merged
+mutate G ours.jsonl --branch merged
+{MUTATE}
+{MERGE}
+optimize G E --compress
+index G
+mutate G new.jsonl
+revert G --to 6
+schema apply G second.json --allow-data-loss
+branch create G side
+mutate G theirs.jsonl --branch side
+mutate G last.jsonl"""
+
+# "=" records the output's values, "~" its shape. Each group starts from the stored graphs.
+READS = """~ verify {0}
+= count {0}
+= scan {0} P
+= scan {0} V
+= scan {0} E
+= scan {0} M
+= scan {0} P --branch side --where id<9 --columns id,age
+= scan {0} P --at first --order-by key --limit 9
+= get {0} P 1 41
+= neighbors {0} P 1 --edge E --depth 2 --direction both
+= log {0} --all
+= checkpoint list {0}
+= schema show {0}
+= changes {0} --since {{cursor}}
+"""
+GROUPS = {
+    "graph": READS.format("G")
+    + f"""= diff G first side --keys
+= diff G 2 3
+~ show G first
+~ describe G
+~ describe G V
+~ branch list G
+~ status G
+~ version
+~ export G exported --format jsonl
+~ salvage G P --into salvaged
+= count salvaged
+~ init fresh --schema schema.json --mode single
+~ {LOAD}
+~ {MUTATE}
+~ {MERGE}
+~ {MUTATE.replace("edit", "new")}
+~ load G P=packed.csv
+~ mutate G duplicate.jsonl
+~ scan G Absent
+~ mutate G new.jsonl
+~ load G P=more.csv
+~ merge G side
+~ merge G side --on-conflict theirs
+~ schema plan G third.json
+~ schema apply G third.json
+~ branch create G later --from first
+~ revert G --to first --branch side
+~ branch delete G later
+~ checkpoint create G second
+~ checkpoint delete G first
+~ optimize G
+~ index G
+~ backup G backup
+~ verify backup
+= count backup
+~ gc G --keep 1
+~ verify G
+= scan G P --columns id,label,age,city
+= neighbors G P 1 --edge E""",
+    "backup": READS.format("backup") + "~ mutate backup new.jsonl\n= count backup\n~ verify backup",
+    "collected": "~ verify collected\n= log collected\n= scan collected P\n~ load collected P=more.csv\n= count collected",
+}
+RECOVERY = """= count {0}
+~ status {0}
+~ recover {0} --probe
+~ recover {0}
+~ log {0} --audit
+~ mutate {0} new.jsonl
+= scan {0} P --columns id
+~ verify {0}"""
+
+
+def update(key, age):
+    return {"op": "update", "node": "P", "key": key, "set": {"age": age}}
+
+
+def dump(value, depth):
+    """JSON with one line for each value at `depth`."""
+    if depth == 0 or not isinstance(value, dict):
+        return json.dumps(value)
+    return "{\n" + ",\n".join(f"{json.dumps(key)}: {dump(item, depth - 1)}" for key, item in value.items()) + "\n}"
+
+
+class Freezer(Session):
+    def write_inputs(self):
+        self.write("p.csv", "id,name,age,old\n" + "".join(f"{i},n{i},{i if i % 3 else ''},x\n" for i in range(20)))
+        self.write("packed.csv", "id,age\n" + "".join(f"{i},7\n" for i in range(40, 70)))
+        self.write("upsert.csv", "id,name,age\n2,two,22\n30,thirty,30\n")
+        self.write("more.csv", "id\n200\n201\n")
+        self.write("e.csv", "from,to,w\n" + "".join(f"{i % 5},{(i + 1) % 20},{i / 4}\n" for i in range(20)))
+        self.write("m.csv", "from,to\n1,2\n1,2\n3,3\n")
+        records = {
+            "v": [{"a": "full", "b": 1, **VALUES}, {"a": "null", "b": 2}],
+            "edit": [update(1, 11), {"op": "delete", "node": "P", "key": 6, "detach": True}],
+            "ours": [update(3, 33)],
+            "theirs": [update(4, 44), update(5, 55)],
+            "last": [
+                update(4, 45),
+                {"op": "insert", "node": "V", "set": {"a": "logged", "b": 3, **VALUES}},
+                {"op": "insert", "edge": "E", "from": 1, "to": 41, "set": {"w": 1}},
+                {"op": "delete", "node": "P", "key": 42},
+            ],
+            "new": [{"op": "insert", "node": "P", "set": {"id": 100}}],
+            "duplicate": [{"op": "insert", "node": "P", "set": {"id": 101, "label": "n7"}}],
+        }
+        for name, lines in records.items():
+            self.write(name + ".jsonl", "".join(json.dumps(line) + "\n" for line in lines))
+        schema = copy.deepcopy(SCHEMA)
+        schema["nodes"]["P"].update(
+            unique=[["label"]],
+            properties={
+                "id": "int64",
+                "label": {"type": "string?", "renamed_from": "name"},
+                "age": "int64?",
+                "city": {"type": "string", "default": "unknown"},
+            },
+        )
+        self.write("second.json", schema)
+        schema["nodes"]["P"]["properties"].update(label="string?", extra="bool?")
+        self.write("third.json", schema)
+
+    def kill_loads(self):
+        """Kills an embedded load at each write in turn; keeps one graph for each way that recovery can go."""
+        program = "import sluice; sluice.Graph.open('killed', write=True).load({'P': 'more.csv'})"
+        environment = {
+            **os.environ,
+            "PYTHONPATH": str(interfaces.SOURCE / "python"),
+            "SLUICE_LIBRARY": interfaces.LIBRARY,
+        }
+        kept = {}
+        for call in range(1, 100):
+            shutil.copytree(self.path("hosted"), self.path("killed"))
+            status = subprocess.run(
+                [
+                    "strace",
+                    "-o",
+                    os.devnull,
+                    "-e",
+                    f"inject=pwrite64:signal=KILL:when={call}",
+                    sys.executable,
+                    "-c",
+                    program,
+                ],
+                cwd=self.folder,
+                env=environment,
+                check=False,
+            ).returncode
+            self.assertIn(status, (0, -signal.SIGKILL))
+            probe = self.run_program("recover", "killed", "--probe", "--json").out
+            outcome = re.search(r'"classification": ?"([^"]+)"', probe)
+            if outcome and outcome[1] not in kept:
+                kept[outcome[1]] = f"pending-{len(kept) + 1}"
+                shutil.copytree(self.path("killed"), self.path(kept[outcome[1]]))
+            shutil.rmtree(self.path("killed"))
+            if status == 0:
+                break
+        self.assertTrue(kept, "no kill left an intent")
+        return kept.values()
+
+    def kill_host(self):
+        """Leaves a job in the ledger: its input is a pipe that never ends."""
+        self.configure("hosted")
+        self.serve()
+        connection, pipe = self.connect(), os.pipe()
+        reply = connection.ask(
+            "submit",
+            graph="hosted",
+            command="load",
+            words=["hosted", "P=slow.csv"],
+            inputs=["slow.csv"],
+            descriptors=pipe[:1],
+            wait=False,
+        )
+        self.write("job", reply["result"]["job"])
+        self.end(signal.SIGKILL, -signal.SIGKILL)
+        connection.close()
+        for name in ("c.json", "log"):
+            os.remove(self.path(name))
+
+    def flags(self):
+        """For each command, every flag in its help, with a value where it takes one."""
+        found = {}
+        for command in re.findall(r"^  ([a-z]+)  ", self.done("help").out, re.MULTILINE):
+            arguments = []
+            for short, flag, values in re.findall(
+                r"^  (?:(-\w), )?(-[-\w]+)(?: (\S+))?", self.done("help", command).out, re.MULTILINE
+            ):
+                if flag != "--help":
+                    value = values.split("|")[0] if values.islower() else SAMPLES.get(values, "1")
+                    arguments += [f"{name} {value}".strip() for name in (short, flag) if name]
+            found[command] = arguments
+        return found
+
+    def freeze(self, release):
+        self.write_inputs()
+        self.init(SCHEMA)
+        self.init(SCHEMA, "hosted")
+        for command in HISTORY.split("\n"):
+            self.done(*command.split())
+        cursor = next(line["cursor"] for line in self.done("changes", "G", "--since", "3").lines if "cursor" in line)
+        self.done("backup", "G", "backup")
+        shutil.copytree(self.path("G"), self.path("collected"))
+        for age in range(70):  # enough small commits to be compacted
+            self.done("mutate", "collected", self.write("small.jsonl", update(age % 5, age)))
+        self.done("gc", "collected", "--keep", "2")
+        groups = {**GROUPS, **{name: RECOVERY.format(name) for name in self.kill_loads()}}
+        self.kill_host()
+        release.mkdir(parents=True)
+        with tarfile.open(release / "graphs.tar.xz", "w:xz") as archive:
+            for name in sorted(os.listdir(self.folder)):
+                archive.add(self.path(name), name)
+        host = self.observe_host()
+        host["replies"] = shape(host["replies"])
+        (release / "host.json").write_text(dump(host, 2) + "\n")
+        interface = {
+            "c": interfaces.c_interface(),
+            "python": interfaces.python_interface(self.path("python")),
+            "flags": self.flags(),
+        }
+        (release / "interface.json").write_text(dump(interface, 3) + "\n")
+        with open(release / "commands.jsonl", "w") as file:
+            for group, script in groups.items():
+                self.setUp()
+                self.unpack(release)
+                for line in script.format(cursor=cursor).split("\n"):
+                    result = self.observe(line[2:])
+                    step = {"group": group, "command": line[2:], "result": result if line[0] == "=" else shape(result)}
+                    print(json.dumps(step, separators=(",", ":")), file=file)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    Freezer.setUpClass()
+    freezer = Freezer()
+    freezer.setUp()
+    try:
+        freezer.freeze(RELEASES / sys.argv[1])
+    finally:
+        freezer.doCleanups()

@@ -1,0 +1,187 @@
+"""What the compatibility tests and freeze.py share: observing a build, and comparing it with a recording.
+
+Each directory in releases/ was written by freeze.py with one released build and never changes:
+    graphs.tar.xz    graphs, a backup and input files
+    commands.jsonl   commands run on them, with exit status and output
+    host.json        socket replies, HTTP routes and metrics
+    interface.json   C declarations, symbols, flags and Python signatures
+
+A recording is a lower bound: an object may gain keys, but may not lose or change one.
+"""
+
+import http.client
+import json
+import pathlib
+import re
+import socket
+import tarfile
+
+from serve.serving import ServeTest
+
+RELEASES = pathlib.Path(__file__).resolve().parent / "releases"
+TYPES = {"<string>": (str,), "<number>": (int, float), "<boolean>": (bool,), "<array>": (list,)}
+# Values that stay the same from run to run, even in output that also has new ids, times and sizes.
+STABLE = {
+    "code",
+    "committed",
+    "acknowledged",
+    "retryable",
+    "action",
+    "repeated",
+    "inserted",
+    "updated",
+    "deleted",
+    "skipped",
+    "outcome",
+    "problems",
+    "exit",
+    "jsonrpc",
+    "dry_run",
+}
+LOCAL = {"journal", "sanitizers", "jemalloc"}  # even their types depend on the machine or the build
+
+
+def releases():
+    found = sorted(RELEASES.iterdir())
+    assert found, "no recorded release"
+    return found
+
+
+def shape(value):
+    """Replaces values by their types, except the STABLE ones. An array becomes the shapes that must occur in it."""
+    if isinstance(value, dict):
+        value = {key: None if key in LOCAL else item for key, item in value.items()}
+        return {
+            key: item if key in STABLE and not isinstance(item, dict) else shape(item) for key, item in value.items()
+        }
+    if isinstance(value, list):
+        shapes = {json.dumps(shape(item)) for item in value if isinstance(item, dict)}
+        return {"<contains>": [json.loads(text) for text in sorted(shapes)]} if shapes else "<array>"
+    return next((name for name, types in TYPES.items() if type(value) in types), "<any>")
+
+
+def differences(recorded, actual, path=""):
+    """Yields a line for everything in `recorded` that `actual` lacks or contradicts."""
+    if isinstance(recorded, dict) and "<contains>" in recorded and isinstance(actual, list):
+        for wanted in recorded["<contains>"]:
+            yield from min(
+                (list(differences(wanted, item, path + "[]")) for item in actual),
+                key=len,
+                default=[f"{path}: is empty"],
+            )
+    elif isinstance(recorded, dict) and isinstance(actual, dict):
+        for key, wanted in recorded.items():
+            if key in actual:
+                yield from differences(wanted, actual[key], f"{path}.{key}")
+            else:
+                yield f"{path}.{key}: is missing"
+    elif isinstance(recorded, list) and isinstance(actual, list) and len(recorded) == len(actual):
+        for index, (wanted, item) in enumerate(zip(recorded, actual)):
+            yield from differences(wanted, item, f"{path}[{index}]")
+    elif isinstance(recorded, str) and recorded in TYPES:
+        if type(actual) not in TYPES[recorded]:
+            yield f"{path}: was a {recorded}, is {actual!r}"
+    elif recorded != "<any>" and (recorded != actual or isinstance(recorded, bool) != isinstance(actual, bool)):
+        yield f"{path}: was {recorded!r}, is {actual!r}"
+
+
+class Session(ServeTest):
+    leaks = False  # the tests of each command check for leaks
+
+    def unpack(self, release):
+        with tarfile.open(release / "graphs.tar.xz") as archive:
+            archive.extractall(self.folder)
+
+    def observe(self, command):
+        result = self.run_program(*command.split(), "--json")
+        output = [result.document] if command.startswith("schema show") else result.lines
+        if command.startswith(("scan", "neighbors", "diff")):  # their order is unspecified
+            output.sort(key=json.dumps)
+        return {"exit": result.code, "output": output}
+
+    def get(self, route):
+        connection = http.client.HTTPConnection("localhost")
+        connection.sock = socket.socket(socket.AF_UNIX)
+        try:
+            connection.sock.connect(self.http_path)
+            connection.request("GET", route)
+            reply = connection.getresponse()
+            return f"{reply.status} {reply.headers.get_content_type()}", reply.read().decode()
+        finally:
+            connection.close()
+
+    def observe_host(self):
+        """Hosts the graph whose supervisor was killed during a job, with every released configuration key."""
+        maintenance = {
+            "every_seconds": 3600,
+            "gc": {"bytes": "64M", "keep": 1000, "older_than": "30d"},
+            "optimize": {"fragments": 64, "edits": 48, "dead_bytes": "256M", "branches": ["main"]},
+        }
+        graph = {
+            "path": "hosted",
+            "name": "hosted",
+            "mode": "queued",
+            "weight": 2,
+            "max_jobs": 4,
+            "queue": 8,
+            "quota": "1G",
+            "deadline_seconds": 600,
+        }
+        self.configure(
+            {**graph, "memory": "1G", "uids": [0], "readers": [1], "maintenance": maintenance},
+            socket_mode="0600",
+            http_names=True,
+            log="json",
+            connections=64,
+            requests_per_second=1000,
+        )
+        self.done("serve", "--config", "c.json", "--check")
+        self.configure(graph, http=self.http_path)
+        self.serve()
+        connection = self.connect()
+        self.addCleanup(connection.close)
+        job = self.read("job")
+        replies = {"watch": connection.ask("watch", job=job)}
+        for name in ("submit", "submit a duplicate"):
+            replies[name] = connection.ask(
+                "submit",
+                graph="hosted",
+                command="mutate",
+                words=["hosted"],
+                wait=True,
+                stream=False,
+                workers=1,
+                start_within_ms=300000,
+                text=self.read("new.jsonl"),
+            )
+        with open(self.path("more.csv")) as file:
+            replies["submit a file"] = connection.ask(
+                "submit",
+                graph="hosted",
+                command="load",
+                words=["hosted", "P=more.csv"],
+                inputs=["more.csv"],
+                descriptors=[file.fileno()],
+            )
+        replies["list"] = connection.ask("list", graph="hosted")
+        replies["status"] = connection.ask("status")
+        replies["cancel"] = connection.ask("cancel", job=job)
+        replies["unknown graph"] = connection.ask("list", graph="absent")
+        replies["unknown method"] = connection.ask("absent")
+        for command in (["jobs"], ["top"], ["cancel", job]):
+            result = self.say(self.start(*command, "--socket", self.socket_path, "--json"))
+            replies["sluice " + command[0]] = {"exit": result.code, "output": result.lines}
+        routes = {
+            route: self.get(route)[0]
+            for route in ("/", "/graph/1", "/healthz", "/metrics", "/style.css", "/refresh.js", "/icon.svg")
+        }
+        text = self.get("/metrics")[1]
+        metrics = {name: {"type": kind} for name, kind in re.findall(r"^# TYPE (\S+) (\S+)", text, re.MULTILINE)}
+        for name, labels in re.findall(r"^(\w+?)(?:_count)?\{(.*)\}", text, re.MULTILINE):
+            if name in metrics:
+                metrics[name].update(("label " + label, True) for label in re.findall(r'(\w+)="', labels))
+        self.end()
+        ledger = [
+            [entry["command"], entry["state"]] for entry in replies["list"]["result"]["jobs"] if entry["job"] == job
+        ]
+        return {"replies": replies, "ledger": ledger, "routes": routes, "metrics": metrics, "keys": self.keys("hosted")}

@@ -1,0 +1,46 @@
+#!/usr/bin/env python3
+"""Graphs written by each release open, verify, read the same and take writes, with the released output."""
+
+import itertools
+import json
+
+from compat.recording import Session, differences, releases, shape
+from support.program import main
+
+
+class Stored(Session):
+    def test_commands_give_the_recorded_results(self):
+        for release in releases():
+            steps = map(json.loads, (release / "commands.jsonl").read_text().splitlines())
+            for _, group in itertools.groupby(steps, lambda step: step["group"]):
+                self.setUp()
+                self.unpack(release)
+                for step in group:
+                    with self.subTest(release=release.name, command=step["command"]):
+                        self.assertEqual(list(differences(step["result"], self.observe(step["command"]))), [])
+
+    def test_the_host_reads_the_ledger_and_gives_the_recorded_replies(self):
+        for release in releases():
+            self.setUp()
+            self.unpack(release)
+            recorded = json.loads((release / "host.json").read_text())
+            self.assertEqual(list(differences(recorded, self.observe_host(), release.name)), [])
+
+    def test_additions_pass_and_removals_and_changes_fail(self):
+        old = {"code": "IO", "rows": [{"n": 1}]}
+        for recorded in (old, shape(old)):
+            self.assertFalse(list(differences(recorded, {"code": "IO", "rows": [{"n": 1, "m": 2}], "new": 1})))
+            for change in (
+                {"code": "USAGE"},
+                {"rows": []},
+                {"rows": [{}]},
+                {"rows": [{"n": "1"}]},
+                {"rows": [{"n": True}]},
+            ):
+                self.assertTrue(list(differences(recorded, {**old, **change})), change)
+        for rows in ([{"n": 2}], [{"n": 1}, {"n": 1}]):
+            self.assertTrue(list(differences(old, {**old, "rows": rows})))
+
+
+if __name__ == "__main__":
+    main()
