@@ -18,18 +18,6 @@ include(cmake/warnings.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/modules.cmake)
 include(GNUInstallDirs)
-
-# Downward only: each module may use what is named here and nothing above it.
-sluice_module(platform         DEPENDS sluice_external)
-sluice_module(locks            DEPENDS sluice_platform)
-sluice_module(shm              DEPENDS sluice_locks)
-sluice_module(store            DEPENDS sluice_locks sluice_platform SUBFOLDERS format log graph schema arrow fragment state read)
-sluice_module(adapters         DEPENDS sluice_store sluice_shm)
-sluice_module(worker           DEPENDS sluice_store sluice_shm SUBFOLDERS ingest maintain)
-sluice_module(coord            DEPENDS sluice_adapters sluice_worker SUBFOLDERS host)
-sluice_module(lib              DEPENDS sluice_coord)
-sluice_program(sluice cli      DEPENDS sluice_coord)
-
 include(cmake/install.cmake)
 include(cmake/package.cmake)
 

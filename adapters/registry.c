@@ -2,7 +2,7 @@
  * The closed list of adapters (OW-043, OW-097): who is not in it cannot write, and an intent of an unknown kind is
  * quarantined, never guessed at. A new writer kind adds its line here and its truth table in a file of its own.
  */
-#include "adapters/adapter.h"
+#include "coord/adapter.h"
 #include <string.h>
 
 static const ad_adapter *const list[] = {&ad_load,   &ad_mutate,   &ad_merge, &ad_schema,

@@ -4,9 +4,9 @@
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/progress.h"
-#include "coord/host/serve.h"
 #include "coord/objects.h"
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
+#include "host/serve.h"
 #include "store/read/verify.h"
 #include <stdio.h>
 #include <string.h>

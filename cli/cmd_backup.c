@@ -3,7 +3,7 @@
  */
 #include "cli/output.h"
 #include "cli/progress.h"
-#include "coord/backup.h"
+#include "coord/control/backup.h"
 #include "platform/clock.h"
 
 static bool show(void *context, const co_backup_report *so_far)

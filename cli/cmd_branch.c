@@ -1,10 +1,10 @@
 /*
- * branch create, list, delete (coord/branch.h does the work).
+ * branch create, list, delete (coord/branch/branch.h does the work).
  */
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
-#include "coord/branch.h"
+#include "coord/branch/branch.h"
 #include "store/state/lineage.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /*
- * checkpoint create, list, delete (coord/checkpoint.h does the work).
+ * checkpoint create, list, delete (coord/control/checkpoint.h does the work).
  */
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
-#include "coord/checkpoint.h"
+#include "coord/control/checkpoint.h"
 #include <string.h>
 
 enum { CHECKPOINT_BRANCH, CHECKPOINT_AT, CHECKPOINT_DRY_RUN, CHECKPOINT_OP_ID, CHECKPOINT_OPTIONS };

@@ -7,7 +7,7 @@
 #include "cli/error.h"
 #include "cli/progress.h"
 #include "cli/rows.h"
-#include "coord/host/serve.h"
+#include "host/serve.h"
 #include <stdlib.h>
 
 enum { EXPORT_FORMAT, EXPORT_FORCE, EXPORT_BRANCH, EXPORT_AT, EXPORT_OPTIONS };

@@ -3,8 +3,8 @@
  */
 #include "cli/output.h"
 #include "cli/plot.h"
-#include "coord/audit.h"
-#include "coord/lanes.h"
+#include "coord/recovery/audit.h"
+#include "ops/lanes.h"
 #include "store/read/snapshot.h"
 #include "store/state/ancestry.h"
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "cli/error.h"
 #include "cli/inputs.h"
 #include "cli/output.h"
-#include "coord/infer.h"
+#include "ops/infer/infer.h"
 #include <string.h>
 
 enum {

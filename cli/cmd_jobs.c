@@ -3,7 +3,7 @@
  */
 #include "cli/hosted.h"
 #include "cli/output.h"
-#include "coord/host/call.h"
+#include "host/call.h"
 #include "platform/local_socket.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /*
- * load: files into a graph, as one commit, by a pool of worker processes (coord/load.h does the work).
+ * load: files into a graph, as one commit, by a pool of worker processes (adapters/load/load.h does the work).
  */
 #include "cli/error.h"
 #include "cli/inputs.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "cli/receipt.h"
-#include "coord/host/serve.h"
-#include "coord/infer.h"
+#include "host/serve.h"
+#include "ops/infer/infer.h"
 #include "platform/watch.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /*
- * optimize and index: maintenance of tables beside readers and writers (coord/maintain.h does the work).
+ * optimize and index: maintenance of tables beside readers and writers (adapters/maintain/maintain.h does the work).
  */
+#include "adapters/maintain/maintain.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "cli/receipt.h"
-#include "coord/host/serve.h"
-#include "coord/maintain.h"
+#include "host/serve.h"
 #include "platform/watch.h"
 #include <stdio.h>
 

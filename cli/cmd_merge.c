@@ -1,10 +1,10 @@
 /*
- * merge: one branch into another, as one commit (coord/merge.h does the work).
+ * merge: one branch into another, as one commit (adapters/merge/merge.h does the work).
  */
+#include "adapters/merge/merge.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
-#include "coord/merge.h"
 #include "platform/check.h"
 #include <string.h>
 

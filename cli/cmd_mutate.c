@@ -1,12 +1,12 @@
 /*
  * mutate: single objects, inserted, changed, deleted and asserted by a file of JSON Lines, as one commit
- * (coord/mutate.h does the work).
+ * (adapters/mutate/mutate.h does the work).
  */
+#include "adapters/mutate/mutate.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
-#include "coord/host/serve.h"
-#include "coord/mutate.h"
+#include "host/serve.h"
 
 enum { MUTATE_BRANCH, MUTATE_DRY_RUN, MUTATE_OP_ID, MUTATE_IF_HEAD, MUTATE_MESSAGE, MUTATE_OPTIONS };
 static const cli_option mutate_options[MUTATE_OPTIONS] = {

@@ -1,9 +1,9 @@
 /*
- * revert: an older state becomes the branch's state again (coord/revert.h does the work).
+ * revert: an older state becomes the branch's state again (adapters/revert/revert.h does the work).
  */
+#include "adapters/revert/revert.h"
 #include "cli/error.h"
 #include "cli/receipt.h"
-#include "coord/revert.h"
 
 enum { REVERT_TO, REVERT_BRANCH, REVERT_DRY_RUN, REVERT_OP_ID, REVERT_IF_HEAD, REVERT_MESSAGE, REVERT_OPTIONS };
 static const cli_option revert_options[REVERT_OPTIONS] = {

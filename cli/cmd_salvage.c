@@ -2,7 +2,7 @@
  * salvage: one table of a damaged graph, made anew in a graph of its own.
  */
 #include "cli/output.h"
-#include "coord/salvage.h"
+#include "ops/salvage.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /*
  * schema show, plan, apply: the schema of a branch, what a schema file would change in it, and changing it.
  */
+#include "adapters/schema/schema_change.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
-#include "coord/schema_change.h"
 #include <string.h>
 
 enum {

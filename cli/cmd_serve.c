@@ -1,5 +1,5 @@
 /*
- * serve: hosts several graphs until it is told to end (coord/host/serve.h does the work).
+ * serve: hosts several graphs until it is told to end (host/serve.h does the work).
  */
 #include "cli/error.h"
 #include "cli/hosted.h"

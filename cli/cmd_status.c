@@ -4,7 +4,7 @@
  */
 #include "cli/error.h"
 #include "cli/output.h"
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "locks/oslock.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,12 +6,12 @@
  * itself while they are few: then a small mutation is one message there and one back.
  */
 #include "cli/hosted.h"
+#include "adapters/mutate/mutate.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/words.h"
-#include "coord/fate.h"
-#include "coord/host/call.h"
-#include "coord/mutate.h"
+#include "coord/recovery/fate.h"
+#include "host/call.h"
 #include "platform/local_socket.h"
 #include "platform/terminal.h"
 #include <stdio.h>

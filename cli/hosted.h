@@ -7,8 +7,8 @@
 #define CLI_HOSTED_H
 
 #include "cli/command.h"
-#include "coord/host/call.h"
-#include "coord/host/serve.h"
+#include "host/call.h"
+#include "host/serve.h"
 #include "store/format/json.h"
 
 /* The supervisor that may be asked: SLUICE_SOCKET, else the hint in the graph's folder (*ret_hinted). Malloc'd; NULL:

@@ -4,8 +4,8 @@
 #ifndef CLI_INPUTS_H
 #define CLI_INPUTS_H
 
+#include "adapters/load/load.h"
 #include "cli/command.h"
-#include "coord/load.h"
 
 /* A row of a command's table of options; `first` is the index of the first of them. */
 #define CLI_INPUT_OPTIONS                                                                                              \

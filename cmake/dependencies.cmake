@@ -14,7 +14,7 @@ find_package(roaring REQUIRED CONFIG) # the one that Debian ships without a pkg-
 add_library(sluice_external INTERFACE)
 target_link_libraries(sluice_external INTERFACE PkgConfig::CJSON PkgConfig::UUID PkgConfig::XXHASH PkgConfig::CRYPTO
   PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::LZ4 PkgConfig::PCRE2 roaring::roaring m ${CMAKE_DL_LIBS})
-target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS}) # loaded when needed: coord/host/http.c
+target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS}) # loaded when needed: host/http.c
 # The allocator is the program's: a library never chooses one for the process that it is in.
 add_library(sluice_allocator INTERFACE)
 if(SLUICE_JEMALLOC AND NOT SLUICE_SANITIZE)

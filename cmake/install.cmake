@@ -4,7 +4,7 @@ set(public_objects $<TARGET_OBJECTS:sluice_lib> $<FILTER:$<TARGET_OBJECTS:sluice
 
 set(map ${PROJECT_SOURCE_DIR}/cmake/sluice.map)
 add_library(sluice_shared SHARED ${public_objects})
-target_link_libraries(sluice_shared PRIVATE sluice_coord sluice_options)
+target_link_libraries(sluice_shared PRIVATE sluice_ops sluice_options)
 target_link_options(sluice_shared PRIVATE -Wl,--version-script=${map} -Wl,-Bsymbolic -Wl,--as-needed -Wl,-z,defs)
 if(SLUICE_SANITIZE)
   target_link_options(sluice_shared PRIVATE -Wl,-z,undefs) # the sanitizers' own functions are the program's
@@ -16,8 +16,10 @@ target_include_directories(sluice_shared INTERFACE $<BUILD_INTERFACE:${PROJECT_S
 
 # One object of everything that the library needs, in which all names but the public ones are local.
 set(modules)
-foreach(module coord worker adapters store shm locks platform)
-  list(APPEND modules $<TARGET_FILE:sluice_${module}>)
+foreach(module ${sluice_modules})
+  if(NOT module MATCHES "^(lib|host|cli)$")
+    list(APPEND modules $<TARGET_FILE:sluice_${module}>)
+  endif()
 endforeach()
 set(static ${PROJECT_BINARY_DIR}/static)
 add_custom_command(OUTPUT ${static}/libsluice.a
@@ -26,8 +28,7 @@ add_custom_command(OUTPUT ${static}/libsluice.a
   COMMAND ${CMAKE_LINKER} -r -o ${static}/sluice.o ${public_objects} --start-group ${modules} --end-group
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=sluice_* ${static}/sluice.o
   COMMAND ${CMAKE_AR} rcs ${static}/libsluice.a ${static}/sluice.o
-  DEPENDS sluice_lib sluice_coord sluice_worker sluice_adapters sluice_store sluice_shm sluice_locks sluice_platform
-    ${public_objects} COMMAND_EXPAND_LISTS VERBATIM)
+  DEPENDS sluice_lib ${modules} ${public_objects} COMMAND_EXPAND_LISTS VERBATIM)
 add_custom_target(sluice_static ALL DEPENDS ${static}/libsluice.a)
 
 file(RELATIVE_PATH to_prefix /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)

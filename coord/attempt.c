@@ -10,7 +10,7 @@
  * maker's; the lock file goes last before the folder, so that a removal cut short is found again.
  */
 #include "coord/objects.h"
-#include "coord/recovery.h"
+#include "coord/recovery/recovery.h"
 #include "coord/roots.h"
 #include "coord/write.h"
 #include "platform/check.h"

@@ -4,7 +4,7 @@
 #ifndef COORD_EVENTS_H
 #define COORD_EVENTS_H
 
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "coord/write.h"
 
 void co_event_commit(st_graph *graph, const char *kind, const co_receipt *receipt, int64_t since_ns);

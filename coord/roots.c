@@ -8,7 +8,7 @@
  * either has its pin by now or will not be let in.
  */
 #include "coord/roots.h"
-#include "coord/recovery.h"
+#include "coord/recovery/recovery.h"
 #include "coord/write.h"
 #include "platform/check.h"
 #include "store/state/ancestry.h"

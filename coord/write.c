@@ -6,13 +6,13 @@
  * what is known about the commit; `committed` is false until stage G's append was tried, and unknown only when the log
  * could not be read again, or when an armed intent is left to recovery.
  */
-#include "coord/append.h"
 #include "coord/epoch.h"
 #include "coord/events.h"
 #include "coord/kept_files.h"
 #include "coord/news.h"
-#include "coord/recovery.h"
-#include "coord/run.h"
+#include "coord/recovery/recovery.h"
+#include "coord/stages/append.h"
+#include "coord/stages/run.h"
 #include "locks/line.h"
 #include "platform/check.h"
 #include "platform/clock.h"

@@ -9,8 +9,8 @@
 #ifndef COORD_WRITE_H
 #define COORD_WRITE_H
 
-#include "adapters/adapter.h"
-#include "coord/read_set.h"
+#include "coord/adapter.h"
+#include "coord/read_set/read_set.h"
 #include "store/read/snapshot.h"
 #include "worker/task.h"
 
@@ -59,7 +59,7 @@ sluice_status co_fail_other_request(sluice_error *err);
 typedef struct co_request {
     const char *branch;   /* name */
     bool creates;         /* makes the branch, with this commit as its first; it must not be there */
-    const char *from;     /* creates: where it begins (coord/branch.h); NULL: main's head */
+    const char *from;     /* creates: where it begins (coord/branch/branch.h); NULL: main's head */
     pf_id operation;      /* minted by the command when the user gave none; never nil */
     bool operation_given; /* by --op-id: looked up before staging */
     pf_sha256 request;    /* digest of the content; may be set by the payload half (co_write_set_request) */

@@ -1,9 +1,9 @@
 /*
  * Copies of graphs: backup and salvage, the jobs of the command, in this process.
  */
-#include "coord/backup.h"
-#include "coord/salvage.h"
+#include "coord/control/backup.h"
 #include "lib/handle.h"
+#include "ops/salvage.h"
 #include "platform/event.h"
 #include <string.h>
 

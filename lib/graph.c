@@ -1,7 +1,7 @@
 /*
  * Graphs and their branches: making, opening, closing, listing.
  */
-#include "coord/branch.h"
+#include "coord/branch/branch.h"
 #include "lib/handle.h"
 #include "store/state/lineage.h"
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * Loads: the job of `sluice load`, in this thread. Streams are spooled first, as Arrow IPC in a temporary file: a load
  * reads its inputs more than once.
  */
-#include "coord/load.h"
+#include "adapters/load/load.h"
 #include "lib/batch.h"
 #include "worker/ingest/arrow_spool.h"
 #include <stdio.h>

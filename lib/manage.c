@@ -1,11 +1,11 @@
 /*
  * Merging, checkpoints, schemas, reverts and collection: the jobs of the command, in this thread.
  */
-#include "coord/checkpoint.h"
-#include "coord/merge.h"
-#include "coord/recover.h"
-#include "coord/revert.h"
-#include "coord/schema_change.h"
+#include "adapters/merge/merge.h"
+#include "adapters/revert/revert.h"
+#include "adapters/schema/schema_change.h"
+#include "coord/control/checkpoint.h"
+#include "coord/recovery/recover.h"
 #include "lib/batch.h"
 
 static const sluice_write_options no_options;

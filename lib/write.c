@@ -1,7 +1,7 @@
 /*
  * Commits: batches go through the same job as `sluice mutate`, in this thread.
  */
-#include "coord/mutate.h"
+#include "adapters/mutate/mutate.h"
 #include "lib/batch.h"
 
 bool lib_is_cancelled(void *context)

@@ -1,5 +1,5 @@
 /*
- * Tallies: what happened, counted over many processes, for those who look on (coord/host/metrics.c shows them).
+ * Tallies: what happened, counted over many processes, for those who look on (host/metrics.c shows them).
  *
  * A tally is a word in memory that the processes of a graph share from before their forks: whoever sees the event adds
  * to it, by one instruction, so a killed process has counted what it did and nothing else. Tallies only grow, are no
@@ -31,7 +31,7 @@ typedef enum pf_tally {
     PF_TALLY_BYTES_READ,      /* by calls; not through mappings */
     PF_TALLY_BYTES_WRITTEN,   /* by calls */
     PF_TALLY_RECOVER_RETIRE,  /* intents of dead writers, by what was done about them */
-    PF_TALLY_RECOVER_PUBLISH, /* in the order of coord/recover.c */
+    PF_TALLY_RECOVER_PUBLISH, /* in the order of coord/recovery/recover.c */
     PF_TALLY_RECOVER_DISCARD,
     PF_TALLY_RECOVER_UNDO,
     PF_TALLY_RECOVER_QUARANTINE,

@@ -5,7 +5,7 @@
  * ids, digests and fixed words, never from a caller's text; "" or "." is the root itself. No link is followed anywhere,
  * and the tree below the root is one mount. Two implementations stand behind the same calls: posix (volume_posix.c)
  * real files; files 0600 and folders 0700 whatever the umask; sim   (volume_sim.c)    an in-memory file system that
- * knows what has been synced (platform/sim.h), for tests.
+ * knows what has been synced (tests/simdisk/sim.h), for tests.
  *
  * Durability rules that callers live by:
  *   - written bytes are durable when pf_file_sync of that file returned; a new, renamed or removed name is durable when

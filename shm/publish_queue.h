@@ -1,6 +1,6 @@
 /*
  * The publish queue of a pool: writers of one branch stand in line, and one of them publishes for all that are ready
- * (DESIGN 4 "Group publishing"; coord/publish_group.c drives it).
+ * (DESIGN 4 "Group publishing"; coord/stages/publish_group.c drives it).
  *
  * One entry per worker, since a worker has one write at a time; so the queue is never full, and an entry that is not
  * free is its worker's former life's. What a worker wants published lies in its slice of the arena; a write that does

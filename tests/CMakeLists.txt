@@ -9,15 +9,20 @@
 # Scripts get SLUICE (the program), SLUICE_SOURCE_DIR and SLUICE_BUILD_DIR in their environment. Exit status 77: skipped.
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
-# Some two hundred programs of the same libraries: gold links each in half the time.
-find_program(gold ld.gold)
-if(gold AND NOT SLUICE_FUZZ)
-  add_link_options(-fuse-ld=gold)
+# Many programs link the same libraries: mold does that several times as fast.
+find_program(mold ld.mold)
+if(mold AND NOT SLUICE_FUZZ)
+  add_link_options(-fuse-ld=mold)
 endif()
+
+file(GLOB simdisk CONFIGURE_DEPENDS simdisk/*.c)
+add_library(sluice_simdisk STATIC ${simdisk})
+target_link_libraries(sluice_simdisk PUBLIC sluice_platform PRIVATE sluice_options)
+target_compile_options(sluice_simdisk PRIVATE ${allocation_port})
 
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 add_library(sluice_test_support STATIC ${support})
-target_link_libraries(sluice_test_support PUBLIC sluice_cli sluice_lib sluice_coord sluice_options PkgConfig::CMOCKA)
+target_link_libraries(sluice_test_support PUBLIC sluice_cli sluice_simdisk sluice_options PkgConfig::CMOCKA)
 target_compile_definitions(sluice_test_support PUBLIC TEST_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
 set(python python3)
@@ -48,7 +53,7 @@ foreach(area_dir ${areas})
     continue()
   endif()
   get_filename_component(area ${area_dir} NAME)
-  if(area MATCHES "^(support|fuzz|bench)$")
+  if(area MATCHES "^(support|simdisk|fuzz|bench)$")
     continue()
   endif()
   # These look at the sources, documents and the model alone: one build is enough.
@@ -92,7 +97,7 @@ target_link_libraries(sluice_test_sim PUBLIC sluice_test_coord)
 
 # The embedded process of the history tests.
 add_executable(history_actor history/actor/actor.c)
-target_link_libraries(history_actor PRIVATE sluice_lib sluice_coord sluice_options)
+target_link_libraries(history_actor PRIVATE sluice_lib sluice_options)
 
 if(NOT SLUICE_SANITIZE)
   add_subdirectory(sabotage)

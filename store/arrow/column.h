@@ -11,7 +11,7 @@
 #include "platform/buffer.h"
 #include "platform/check.h"
 #include "platform/fail.h"
-#include "store/schema/type.h"
+#include "store/arrow/type.h"
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>

@@ -22,7 +22,7 @@
  * | cardinality looser / tighter        | metadata / the rows are checked                                  |
  * | another key, other ends, other kind | refused, but for a type without rows: then metadata              |
  *
- * This module compares schemas only; who has the rows (coord/schema_change.c) decides what depends on them.
+ * This module compares schemas only; who has the rows (adapters/schema/schema_change.c) decides what depends on them.
  */
 #ifndef STORE_SCHEMA_EVOLVE_H
 #define STORE_SCHEMA_EVOLVE_H

@@ -7,7 +7,7 @@
  * leaving it until another has it that slept there, and milliseconds from kill -9 of a process that holds a table's
  * gate alone until the answer of a writer of that table who waits for it.
  */
-#include "coord/mutate.h"
+#include "adapters/mutate/mutate.h"
 #include "tests/support/child.h"
 #include "tests/support/crew.h"
 #include "tests/support/test.h"

@@ -8,7 +8,7 @@
  * behind a mutex of the region (the bound of any group commit). Prints a line per run: commits a second, the least and
  * the most that one process made, milliseconds of the median and of 99 in 100, and commits per record or flush.
  */
-#include "coord/mutate.h"
+#include "adapters/mutate/mutate.h"
 #include "tests/support/child.h"
 #include "tests/support/crew.h"
 #include "tests/support/test.h"

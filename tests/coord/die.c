@@ -1,7 +1,7 @@
 /* The checks after a death (die.h). */
 #include "die.h"
-#include "coord/intent.h"
-#include "coord/recover.h"
+#include "coord/intent/intent.h"
+#include "coord/recovery/recover.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
 #include <string.h>

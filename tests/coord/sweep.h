@@ -5,7 +5,7 @@
 #ifndef TESTS_COORD_SWEEP_H
 #define TESTS_COORD_SWEEP_H
 
-#include "coord/maintain.h"
+#include "adapters/maintain/maintain.h"
 #include "toy.h"
 
 typedef enum sweep_kind { SWEEP_DELETE, SWEEP_UPDATE, SWEEP_REPLACE } sweep_kind;

@@ -4,10 +4,10 @@
  * backup copies stays until it has ended: the copy is the graph before or after that, whole, and only then it goes
  * (DESIGN 9).
  */
-#include "coord/backup.h"
-#include "coord/branch.h"
-#include "coord/checkpoint.h"
-#include "coord/recover.h"
+#include "coord/branch/branch.h"
+#include "coord/control/backup.h"
+#include "coord/control/checkpoint.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "sweep.h"
 #include "tests/support/test.h"

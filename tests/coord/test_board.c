@@ -1,7 +1,7 @@
 /*
- * The board of the intents file (coord/board.h): what a handle may pass over, and what it must look at.
+ * The board of the intents file (coord/intent/board.h): what a handle may pass over, and what it must look at.
  */
-#include "coord/board.h"
+#include "coord/intent/board.h"
 #include "tests/support/test.h"
 #include "toy.h"
 #include <stdio.h>

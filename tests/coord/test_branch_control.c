@@ -5,8 +5,8 @@
  * After any death, recovery and again: the branch is there, whole, or not at all; the same request again ends as if it
  * had been made once; nothing is left over.
  */
-#include "coord/branch.h"
-#include "coord/recover.h"
+#include "coord/branch/branch.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdio.h>

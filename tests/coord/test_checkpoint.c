@@ -2,7 +2,7 @@
  * Making and deleting a checkpoint that die at any call are whole or not there; a name that is there leads to its
  * commit.
  */
-#include "coord/checkpoint.h"
+#include "coord/control/checkpoint.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <string.h>

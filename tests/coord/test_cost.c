@@ -2,7 +2,7 @@
  * What a write costs, counted at the volume port: a commit is one flush of the log, whatever the history (LESSONS 12,
  * U-03). An authority-first writer whose edit is attached and who stages nothing is the machine alone.
  */
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "tests/support/test.h"
 #include "toy.h"
 #include <stdlib.h>

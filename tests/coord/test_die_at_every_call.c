@@ -7,7 +7,7 @@
  * recovers, and again, and writes, and collects. The answer is exactly the old or the new rows; what was acknowledged
  * is there; what was confirmed is rolled forward under its own commit id.
  */
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /*
  * Visible effects: each kind in each state that recovery may find it in, applied and taken back (OW-031, OW-096; the
- * table of adapters/effects.h row by row). What is somebody else's is never touched.
+ * table of coord/effects.h row by row). What is somebody else's is never touched.
  */
-#include "adapters/effects.h"
+#include "coord/effects.h"
 #include "tests/support/test.h"
 #include "toy.h"
 #include <stdio.h>

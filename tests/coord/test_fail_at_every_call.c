@@ -3,7 +3,7 @@
  * and after recovery, and the next write works (OW-074, OD-051, OD-052; L-004, L-008, L-017, L-018; F-10; R102, R104,
  * R108, R114).
  */
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <errno.h>

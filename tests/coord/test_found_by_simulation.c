@@ -2,8 +2,8 @@
  * Faults that simulated histories led to, each by itself: somebody else comes in between two calls of an operation, at
  * every one of them in turn; and a branch whose first commit was healed.
  */
-#include "coord/branch.h"
-#include "coord/recover.h"
+#include "coord/branch/branch.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "store/state/lineage.h"
 #include "tests/support/test.h"

@@ -4,10 +4,10 @@
  * same bytes again, and recovery settles each of them in a graph that it does not belong to (OW-013, OW-014, OW-016).
  * TEST_GOLDEN_WRITE=1 writes the .txt files.
  */
-#include "coord/audit.h"
-#include "coord/intent.h"
-#include "coord/plan.h"
-#include "coord/recover.h"
+#include "coord/intent/intent.h"
+#include "coord/recovery/audit.h"
+#include "coord/recovery/recover.h"
+#include "coord/stages/plan.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdio.h>

@@ -8,8 +8,8 @@
  * all of them in one line, in the order given, and prints a JSON document for each. Behind each "--" follow those of
  * another pool, with a line of its own; all lines are let go at once.
  */
-#include "coord/mutate.h"
-#include "coord/recover.h"
+#include "adapters/mutate/mutate.h"
+#include "coord/recovery/recover.h"
 #include "platform/user_file.h"
 #include "tests/support/child.h"
 #include "tests/support/crew.h"

@@ -5,7 +5,7 @@
  * When the leader alone dies, the next writer settles what it had taken: each member is answered, each commit is in the
  * chain once. When the power goes, the three are there together or not at all, and what was answered is there.
  */
-#include "coord/publish.h"
+#include "coord/stages/publish.h"
 #include "die.h"
 #include "tests/support/aftermath.h"
 #include "tests/support/crew.h"

@@ -1,8 +1,8 @@
 /*
- * Intent slots on real files: what a frame says, which frame rules, who may take a slot (coord/intent.h, LESSONS L-005,
+ * Intent slots on real files: what a frame says, which frame rules, who may take a slot (coord/intent/intent.h, LESSONS L-005,
  * I-1).
  */
-#include "coord/intent.h"
+#include "coord/intent/intent.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"

@@ -1,5 +1,5 @@
 /* The columns of a drawn history: a line stays in its column, merges and forks are where they belong. */
-#include "coord/lanes.h"
+#include "ops/lanes.h"
 #include "tests/support/test.h"
 
 static co_lane_row next(co_lanes *lanes, uint8_t commit, uint8_t first, uint8_t second)

@@ -3,7 +3,7 @@
  * gates, everything goes back to A with no gate held, it is finished first, and my plan sees what it did (OW-045,
  * L-032).
  */
-#include "coord/intent.h"
+#include "coord/intent/intent.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdlib.h>

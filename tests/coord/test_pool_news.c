@@ -1,6 +1,6 @@
 /* News of a pool: who follows takes what a publisher told of its generation, and reads the log where nothing whole was
  * told; the outcome is the same. */
-#include "coord/mutate.h"
+#include "adapters/mutate/mutate.h"
 #include "shm/news.h"
 #include "tests/support/crew.h"
 #include "tests/support/folder.h"

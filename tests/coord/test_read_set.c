@@ -2,7 +2,7 @@
  * Arbitration by key: which reads meet which writes, on lists of hashes and on runs, and that a collision is confirmed
  * on the key itself (LESSONS K-01, K-02, K-04; OW-029).
  */
-#include "coord/read_set.h"
+#include "coord/read_set/read_set.h"
 #include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>

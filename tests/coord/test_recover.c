@@ -2,11 +2,11 @@
  * The rows of recovery (DESIGN 8), each made by hand: what is found, what is done, what is audited, and what it must
  * not touch.
  */
-#include "coord/audit.h"
-#include "coord/intent.h"
-#include "coord/plan.h"
-#include "coord/quarantine.h"
-#include "coord/recover.h"
+#include "coord/intent/intent.h"
+#include "coord/recovery/audit.h"
+#include "coord/recovery/quarantine.h"
+#include "coord/recovery/recover.h"
+#include "coord/stages/plan.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdio.h>

@@ -2,9 +2,9 @@
  * Letting go of history: what is kept reads as before, what went says so, and a collection that dies at any call leaves
  * everything that is kept; two at once, and one whose claim was taken over.
  */
-#include "coord/branch.h"
-#include "coord/checkpoint.h"
-#include "coord/recover.h"
+#include "coord/branch/branch.h"
+#include "coord/control/checkpoint.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "locks/claim.h"
 #include "platform/digest.h"

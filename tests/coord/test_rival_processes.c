@@ -2,7 +2,7 @@
  * Real processes on a real disk, at once: the same key, disjoint keys, one operation id, two tables, kills at random
  * (K-03, W-10, OW-044, OD-048). Each waits for a start signal, so that they really meet.
  */
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"

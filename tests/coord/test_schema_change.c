@@ -2,7 +2,7 @@
  * A change of the schema that dies at any of its calls is there as a whole or not at all; what was confirmed is rolled
  * forward; the schema and the state that one sees always belong together.
  */
-#include "coord/schema_change.h"
+#include "adapters/schema/schema_change.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdlib.h>

@@ -30,17 +30,17 @@ def callers(function):
 
 class Source(unittest.TestCase):
     def test_one_function_publishes_and_two_call_it(self):
-        self.assertEqual(callers("st_log_append_settled"), {"coord/append.c", "store/log/append.c"})
-        self.assertEqual(callers("st_log_append"), {"coord/append.c", "store/graph/control.c", "store/graph/init.c"})
-        self.assertEqual(callers("st_generation_build"), {"coord/append.c"})
-        self.assertEqual(callers("co_append_deltas"), {"coord/publish.c", "coord/publish_new.c", "coord/resolve.c"})
+        self.assertEqual(callers("st_log_append_settled"), {"coord/stages/append.c", "store/log/append.c"})
+        self.assertEqual(callers("st_log_append"), {"coord/stages/append.c", "store/graph/control.c", "store/state/init.c"})
+        self.assertEqual(callers("st_generation_build"), {"coord/stages/append.c"})
+        self.assertEqual(callers("co_append_deltas"), {"coord/stages/publish.c", "coord/stages/publish_new.c", "coord/recovery/resolve.c"})
 
     def test_only_finalize_and_recovery_retire_an_intent(self):
-        self.assertEqual(callers("co_slot_retire"), {"coord/finalize.c", "coord/quarantine.c", "coord/resolve.c"})
+        self.assertEqual(callers("co_slot_retire"), {"coord/stages/finalize.c", "coord/recovery/quarantine.c", "coord/recovery/resolve.c"})
 
     def test_each_job_writes_through_the_one_machine(self):
-        jobs = {"load_job", "maintain_job", "merge", "mutate", "revert", "schema_change"}
-        self.assertEqual(callers("co_write_run"), {"coord/%s.c" % job for job in jobs})
+        jobs = {"load/load_job", "maintain/maintain_job", "merge/merge", "mutate/mutate", "revert/revert", "schema/schema_change"}
+        self.assertEqual(callers("co_write_run"), {"adapters/%s.c" % job for job in jobs})
 
     def test_every_adapter_has_its_truth_table_and_its_line_in_the_registry(self):
         with open(os.path.join(ROOT, "adapters/registry.c"), encoding="utf-8") as file:

@@ -3,10 +3,10 @@
  * places where a power loss would take back what an answer or a later step relied on. Each was found by planting the
  * defect that it shows (tests/sabotage), which nothing else saw.
  */
-#include "coord/audit.h"
-#include "coord/branch.h"
-#include "coord/intent.h"
-#include "coord/recover.h"
+#include "coord/branch/branch.h"
+#include "coord/intent/intent.h"
+#include "coord/recovery/audit.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "sweep.h"
 #include "tests/support/test.h"

@@ -3,8 +3,8 @@
  * fencing, write modes. Two processes are two actors of one simulated disk; a race is made by a hook between a write's
  * pin and its plan.
  */
-#include "coord/intent.h"
-#include "coord/recover.h"
+#include "coord/intent/intent.h"
+#include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdlib.h>

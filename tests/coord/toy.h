@@ -7,7 +7,7 @@
 #define TESTS_COORD_TOY_H
 
 #include "coord/write.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 
 #define TOY_KEYS 64u
 

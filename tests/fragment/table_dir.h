@@ -5,7 +5,7 @@
 #define TESTS_FRAGMENT_TABLE_DIR_H
 
 #include "platform/buffer.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 #define TABLE 70u

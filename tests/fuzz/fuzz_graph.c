@@ -3,10 +3,10 @@
  * quarantine/, the copy that a backup began from. Opening and what reads it works, or is refused. The first byte picks
  * the file; of claims the checks are made right.
  */
-#include "coord/audit.h"
-#include "coord/board.h"
-#include "coord/quarantine.h"
-#include "coord/recover.h"
+#include "coord/intent/board.h"
+#include "coord/recovery/audit.h"
+#include "coord/recovery/quarantine.h"
+#include "coord/recovery/recover.h"
 #include "locks/claim.h"
 #include "store/graph/internal.h"
 #include "support.h"

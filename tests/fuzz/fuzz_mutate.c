@@ -1,9 +1,9 @@
 /*
  * A file of mutations of any bytes, planned on a small graph as a dry run: it is planned, or refused for a reason.
  */
-#include "coord/mutate.h"
-#include "platform/sim.h"
+#include "adapters/mutate/mutate.h"
 #include "support.h"
+#include "tests/simdisk/sim.h"
 
 static const char text_of_schema[] =
     "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"a\":\"int32?\",\"u\":\"string?\",\"d\":"

@@ -2,7 +2,7 @@
  * The control socket and the configuration of a supervisor: any bytes are refused or answered, one document a line;
  * jobs that come to be wait, since nothing is started here.
  */
-#include "coord/host/host.h"
+#include "host/host.h"
 
 #include <stdlib.h>
 #include <string.h>

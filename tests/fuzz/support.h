@@ -5,7 +5,7 @@
 #define TESTS_FUZZ_SUPPORT_H
 
 #include "platform/digest.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 #include "worker/ingest/rows.h"
 
 #include <stddef.h>

@@ -4,8 +4,8 @@
 #ifndef TESTS_GRAPH_SMALL_GRAPH_H
 #define TESTS_GRAPH_SMALL_GRAPH_H
 
-#include "platform/sim.h"
 #include "store/graph/graph.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 st_schema *small_schema(void);

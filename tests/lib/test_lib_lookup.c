@@ -2,7 +2,7 @@
  * Many look-ups (sluice/lookup.h): what they answer is what sluice_get and a scan say, with adjacency and without, of
  * keys of every form, beside deletions and later commits.
  */
-#include "coord/maintain.h"
+#include "adapters/maintain/maintain.h"
 #include "lib/handle.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"

@@ -5,8 +5,8 @@
 #ifndef TESTS_LOAD_LOAD_FIXTURE_H
 #define TESTS_LOAD_LOAD_FIXTURE_H
 
-#include "coord/load.h"
-#include "platform/sim.h"
+#include "adapters/load/load.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 typedef struct load_fixture {

@@ -4,9 +4,9 @@
  * size (M-08); a merge of one row and the difference that it makes follow from what they touch. SLUICE_LONG=1: five
  * million edges.
  */
-#include "coord/branch.h"
-#include "coord/merge.h"
-#include "coord/mutate.h"
+#include "adapters/merge/merge.h"
+#include "adapters/mutate/mutate.h"
+#include "coord/branch/branch.h"
 #include "load_fixture.h"
 #include "store/read/diff.h"
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Ends that are looked for at a glance (worker/ingest/ends.h) or by name (names.h): none is taken for there that is not."""
+"""Ends that are looked for at a glance (worker/load/ends.h) or by name (names.h): none is taken for there that is not."""
 
 import json
 

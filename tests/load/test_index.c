@@ -2,7 +2,7 @@
  * Adjacency of loaded edges: what a step costs when everything is covered, and that verify tells an index which is
  * whole but says something else than the edges (LESSONS table "cost", N-03).
  */
-#include "coord/maintain.h"
+#include "adapters/maintain/maintain.h"
 #include "load_fixture.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/key.h"

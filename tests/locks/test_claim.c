@@ -3,7 +3,7 @@
  * disk, with a death and a power loss at every call.
  */
 #include "locks/claim.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 #define SLOTS 64u

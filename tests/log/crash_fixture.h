@@ -8,7 +8,7 @@
 #define TESTS_LOG_CRASH_FIXTURE_H
 
 #include "log_fixture.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 
 #define HISTORY_MAX 64u
 

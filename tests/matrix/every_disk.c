@@ -1,7 +1,7 @@
 /* Every disk after every end (every_disk.h). */
 #include "every_disk.h"
 
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include "store/state/lineage.h"
 #include <errno.h>
 #include <inttypes.h>

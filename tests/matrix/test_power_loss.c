@@ -7,7 +7,7 @@
  * A sample of the windows, a loss and a successor in turn for each; all of them with SLUICE_LONG=1.
  */
 #include "acts.h"
-#include "coord/recover.h"
+#include "coord/recovery/recover.h"
 #include <stdlib.h>
 #include <string.h>
 

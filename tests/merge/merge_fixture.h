@@ -6,10 +6,10 @@
 #ifndef TESTS_MERGE_MERGE_FIXTURE_H
 #define TESTS_MERGE_MERGE_FIXTURE_H
 
-#include "coord/branch.h"
-#include "coord/merge.h"
-#include "coord/mutate.h"
-#include "platform/sim.h"
+#include "adapters/merge/merge.h"
+#include "adapters/mutate/mutate.h"
+#include "coord/branch/branch.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 typedef struct merge_fixture {

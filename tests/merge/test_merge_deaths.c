@@ -3,9 +3,9 @@
  * nothing, and is never merged twice; a source that was to go is gone with it, or goes by recovery, or stays because it
  * moved on.
  */
-#include "coord/recover.h"
+#include "adapters/schema/schema_change.h"
+#include "coord/recovery/recover.h"
 #include "coord/roots.h"
-#include "coord/schema_change.h"
 #include "merge_fixture.h"
 #include <errno.h>
 #include <stdlib.h>

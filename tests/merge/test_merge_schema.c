@@ -2,8 +2,8 @@
  * Merging branches that changed the schema (S-02, S-03, LESSONS 4): what comes of each pair of changes, that the merged
  * rows keep the merged rules, and which rows and parts are told when they do not.
  */
-#include "coord/recover.h"
-#include "coord/schema_change.h"
+#include "adapters/schema/schema_change.h"
+#include "coord/recovery/recover.h"
 #include "merge_fixture.h"
 #include <stdio.h>
 #include <stdlib.h>

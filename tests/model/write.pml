@@ -9,15 +9,15 @@
  * power away (what was not synced is there or not, a torn record or frame is the one before).
  *
  *   step of the model                         code
- *   barrier, recover                          coord/prepare.c, recover.c, resolve.c; slot locks: coord/intent.c
- *   plan                                      coord/prepare.c (base, look-up of the operation), arbitrate.c
- *   arm, apply, confirm                       coord/arm.c, intent.c, adapters/effects.c
- *   settle, append                            coord/append.c, store/log/append.c, mark.c
- *   publish                                   coord/publish.c
- *   give up, retire                           coord/finalize.c
- *   delete                                    coord/branch_delete.c
- *   collect                                   coord/gc.c
- *   fenced                                    platform/volume.h pf_volume_set_fence, coord/append.c check_epoch
+ *   barrier, recover                          coord/stages/prepare.c, recover.c, resolve.c; slot locks: coord/intent/intent.c
+ *   plan                                      coord/stages/prepare.c (base, look-up of the operation), arbitrate.c
+ *   arm, apply, confirm                       coord/stages/arm.c, intent.c, coord/effects.c
+ *   settle, append                            coord/stages/append.c, store/log/append.c, mark.c
+ *   publish                                   coord/stages/publish.c
+ *   give up, retire                           coord/stages/finalize.c
+ *   delete                                    coord/branch/branch_delete.c
+ *   collect                                   coord/control/gc.c
+ *   fenced                                    platform/volume.h pf_volume_set_fence, coord/stages/append.c check_epoch
  *
  * There are no gates here: they order, and prove nothing (tests/coord/test_no_gates.sh). A slot is used by one attempt,
  * and its number is the attempt's commit id. The look at the fence and the call behind it are one step.
@@ -199,7 +199,7 @@ inline retire(me, c)
     d_step { DURABLE(me); phase_synced[c] = FREE }
 }
 
-/* One intent, if its owner is dead: the rows of coord/resolve.c. */
+/* One intent, if its owner is dead: the rows of coord/recovery/resolve.c. */
 inline recover(me, s)
 {
     if

@@ -1,6 +1,6 @@
 /* Mutations on the simulated disk (mutate_fixture.h). */
 #include "mutate_fixture.h"
-#include "coord/mutate_job.h"
+#include "adapters/common/mutate_job.h"
 #include <stdlib.h>
 #include <string.h>
 

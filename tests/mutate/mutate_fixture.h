@@ -7,8 +7,8 @@
 #ifndef TESTS_MUTATE_MUTATE_FIXTURE_H
 #define TESTS_MUTATE_MUTATE_FIXTURE_H
 
-#include "coord/mutate.h"
-#include "platform/sim.h"
+#include "adapters/mutate/mutate.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 pf_sim_disk *mutate_disk(uint64_t seed);

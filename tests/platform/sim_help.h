@@ -5,7 +5,7 @@
 #ifndef TESTS_PLATFORM_SIM_HELP_H
 #define TESTS_PLATFORM_SIM_HELP_H
 
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 
 #define SIM_SEEDS 64u
 

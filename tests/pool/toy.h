@@ -8,7 +8,7 @@
 #ifndef TESTS_POOL_TOY_H
 #define TESTS_POOL_TOY_H
 
-#include "coord/pool.h"
+#include "coord/pool/pool.h"
 #include <stdatomic.h>
 #include <sys/types.h>
 

@@ -1,7 +1,7 @@
 # Programs of the tests with planted defects in them (platform/sabotage.h): the files that have one are compiled a second time, in front
 # of the libraries that they come from; which defect acts is chosen at run time.
 set(sabotaged)
-foreach(module platform locks shm store adapters worker coord)
+foreach(module ${sluice_modules})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${module}/*.c)
   foreach(source ${sources})
     file(STRINGS ${source} planted REGEX "PF_SABOTAGE\\(" LIMIT_COUNT 1)

@@ -2,8 +2,8 @@
  * Accepted schemas on disk: stored once, whole or not at all, found again by whoever stores the same, checked when
  * read.
  */
-#include "platform/sim.h"
 #include "store/schema/schema.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "fiber.h"
 
 #include "platform/check.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>

@@ -1,8 +1,8 @@
 /* The invariants (invariants.h): those that are seen while actors move, and what recovery has to account for. */
 #include "invariants.h"
 
-#include "adapters/adapter.h"
-#include "coord/audit.h"
+#include "coord/adapter.h"
+#include "coord/recovery/audit.h"
 #include "ledger.h"
 #include "oracle.h"
 #include "platform/check.h"

@@ -60,7 +60,7 @@ static uint32_t print_rows(const sim_counts *counts)
 
 /* ---- conflicts ---- */
 
-/* The members of a read set: those that each has, then the kinds of coord/read_set.h. */
+/* The members of a read set: those that each has, then the kinds of coord/read_set/read_set.h. */
 static const char *const members[SIM_CONFLICTS] = {"branch", "schema", "head"};
 #define GAP(kind) [SIM_CONFLICTS_OF_ALL + (kind)]
 static const char by_pairs[] =

@@ -1,8 +1,8 @@
 /* The oracle (oracle.h). */
 #include "oracle.h"
 
-#include "coord/mutate.h"
-#include "coord/recover.h"
+#include "adapters/mutate/mutate.h"
+#include "coord/recovery/recover.h"
 #include "invariants.h"
 #include "platform/check.h"
 #include "store/state/lineage.h"

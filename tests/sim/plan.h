@@ -7,7 +7,7 @@
 
 #include "fiber.h"
 #include "platform/failpoint.h"
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 
 #define SIM_ACTORS_MAX 6u
 #define SIM_OPS_MAX    40u

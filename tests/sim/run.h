@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_RUN_H
 #define TESTS_SIM_RUN_H
 
-#include "coord/read_set.h"
+#include "coord/read_set/read_set.h"
 #include "model.h"
 #include "plan.h"
 #include "platform/buffer.h"

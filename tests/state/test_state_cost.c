@@ -2,8 +2,8 @@
  * The cost of a commit and of opening does not grow with the number of small commits (G-09): counted at 1,000, 5,000
  * and 10,000 commits into one table, each with one fragment, folding along the way.
  */
-#include "platform/sim.h"
 #include "store/state/lineage.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/graph_fixture.h"
 #include <stdio.h>
 #include <stdlib.h>

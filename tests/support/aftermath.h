@@ -11,7 +11,7 @@
 #ifndef TESTS_SUPPORT_AFTERMATH_H
 #define TESTS_SUPPORT_AFTERMATH_H
 
-#include "platform/sim.h"
+#include "tests/simdisk/sim.h"
 
 /* ---- what a process leaves behind ---- */
 

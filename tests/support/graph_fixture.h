@@ -9,8 +9,8 @@
 #define TESTS_SUPPORT_GRAPH_FIXTURE_H
 
 #include "locks/oslock.h"
-#include "platform/sim.h"
 #include "store/state/state.h"
+#include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 
 #define PERSON 64u

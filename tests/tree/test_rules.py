@@ -196,7 +196,7 @@ def every_failpoint_is_used():
 RULES = {
     only_platform_asks_the_machine: ("store/x.c", "int f(void)\n{\n    return fsync(3);\n}\n"),
     includes_go_downward: ("store/x.c", '#include "coord/write.h"\n'),
-    adapters_never_call_each_other: ("adapters/load.c", '#include "adapters/merge.h"\n'),
+    adapters_never_call_each_other: ("adapters/load/adapter.c", '#include "adapters/merge.h"\n'),
     no_banned_function: ("platform/x.c", "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n"),
     nothing_is_left_to_do: ("cli/x.c", "/* TO" + "DO: all */\n"),
     files_are_of_a_size_to_be_read: ("cli/x.c", "\n" * (LINES_MAX + 1)),

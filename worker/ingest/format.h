@@ -29,7 +29,7 @@ typedef struct wk_columns { /* of an input, under a schema */
     const st_schema *schema;
     const st_type_def *type;
     bool ignore_unknown;
-    bool partial;          /* columns may be missing: the rows are completed from the base (worker/ingest/complete.h) */
+    bool partial;          /* columns may be missing: the rows are completed from the base (worker/load/complete.h) */
     bool names_rows;       /* its rows have load-local names, */
     bool named[2];         /* its ends are load-local names, */
     const char *spaces[3]; /* of the rows, of the ends: put before the names (NULL: nothing) */

@@ -23,7 +23,7 @@ typedef enum wk_target_kind {
     WK_TARGET_NAMELESS /* must be empty */
 } wk_target_kind;
 
-/* What a column names, by a load-local name (worker/ingest/names.h); beside what it is. */
+/* What a column names, by a load-local name (worker/load/names.h); beside what it is. */
 typedef enum wk_naming { WK_NAMES_NOTHING, WK_NAMES_ROW, WK_NAMES_FROM, WK_NAMES_TO } wk_naming;
 
 typedef struct wk_target {

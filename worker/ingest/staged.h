@@ -8,7 +8,7 @@
 #include "store/format/json.h"
 #include "store/state/state.h"
 #include "worker/ingest/fault.h"
-#include "worker/ingest/spool.h"
+#include "worker/sink/spool.h"
 
 typedef struct wk_staged {
     uint64_t table;
@@ -26,7 +26,7 @@ typedef struct wk_staged {
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
     uint32_t *lines;          /* of each record, less first_line; while it is staged only, NULL: as its number says */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
-    /* Of rows that a plan made from those of the chunk (worker/ingest/complete.h): */
+    /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
     char
         order[WK_SPOOL_NAME]; /* the file that says which record each is, counted from first_record; "": as they come */

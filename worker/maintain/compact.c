@@ -3,7 +3,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/fragment/fragment_format.h"
-#include "worker/ingest/sink.h"
+#include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #define WORKER_MAINTAIN_COMPACT_H
 
 #include "store/read/snapshot.h"
-#include "worker/ingest/spool.h"
+#include "worker/sink/spool.h"
 
 typedef struct wk_compaction {
     pf_volume *volume;

@@ -3,7 +3,7 @@
 #include "platform/check.h"
 #include "store/state/codec.h" /* st_add_copy */
 #include "store/state/layout.h"
-#include "worker/ingest/sink.h"
+#include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

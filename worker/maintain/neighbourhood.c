@@ -4,7 +4,7 @@
 #include "platform/memory.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/key.h"
-#include "worker/ingest/sorter.h"
+#include "worker/sink/sorter.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

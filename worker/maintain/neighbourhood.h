@@ -7,7 +7,7 @@
 
 #include "store/fragment/adjacency.h"
 #include "store/state/state.h"
-#include "worker/ingest/spool.h"
+#include "worker/sink/spool.h"
 
 #define WK_EDGE_BYTES  40u /* that are set aside for an edge: twice what it takes when each has a node of its own */
 #define WK_COVER_EDGES (UINT64_C(4) << 20) /* of one file; fewer where there is less memory to make it */

@@ -1,0 +1,88 @@
+#include "worker/load/directory.h"
+
+#include "store/fragment/search.h"
+#include <stdlib.h>
+
+#define WRITTEN 16384u /* entries at a time */
+
+typedef struct entry {
+    uint64_t hash;
+    uint64_t row; /* wk_row_code */
+} entry;
+
+static sluice_status write_entries(wk_side *side, st_run_use use, wk_spool_file *file, sluice_error *err)
+{
+    entry *entries = malloc(WRITTEN * sizeof *entries);
+    wk_stream *stream = NULL;
+    wk_place place;
+    sluice_status status;
+
+    if (!entries)
+        return pf_fail_memory(err);
+    PF_GOTO(status, done, wk_stream_open(side, use, 0, (wk_range){0, UINT64_MAX}, &stream, err));
+    for (size_t count = WRITTEN; count == WRITTEN;) {
+        for (count = 0; count < WRITTEN && wk_stream_peek(stream, &entries[count].hash); count++) {
+            PF_GOTO(status, done, wk_stream_next(stream, &place, err));
+            entries[count].row = wk_row_code(place.fragment, place.position);
+        }
+        PF_GOTO(status, done, wk_spool_append(file, entries, count * sizeof *entries, err));
+    }
+done:
+    wk_stream_close(stream);
+    free(entries);
+    return status;
+}
+
+sluice_status wk_directory_make(const wk_spool *spool, const char *name, wk_side *side, st_run_use use,
+                                sluice_error *err)
+{
+    wk_spool_file file;
+    bool there = false;
+
+    PF_TRY(wk_spool_has(spool, name, &there, err));
+    if (there)
+        return SLUICE_OK;
+    PF_TRY(wk_spool_begin(spool, name, &file, err));
+    sluice_status status = write_entries(side, use, &file, err);
+    if (status == SLUICE_OK)
+        return wk_spool_end(&file, NULL, err);
+    wk_spool_abandon(&file);
+    return status;
+}
+
+sluice_status wk_directory_open(const wk_spool *spool, const char *name, wk_side *side, wk_directory *ret_directory,
+                                sluice_error *err)
+{
+    char path[WK_SPOOL_PATH];
+    pf_file *file = NULL;
+
+    *ret_directory = (wk_directory){.side = side};
+    wk_spool_path(spool, name, path);
+    PF_TRY(pf_open(spool->volume, path, PF_READ, &file, err));
+    sluice_status status = pf_map_file(file, &ret_directory->map, err);
+    (void)pf_close(file, NULL); /* only read */
+    return status;
+}
+
+void wk_directory_close(wk_directory *directory)
+{
+    pf_unmap(&directory->map);
+}
+
+sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_places *places, sluice_error *err)
+{
+    const entry *entries = (const entry *)(const void *)directory->map.data;
+    uint64_t count = directory->map.length / sizeof *entries, at = directory->at;
+
+    if (at > 0 && entries[at - 1].hash >= hash)
+        at = 0;
+    if (at < count && entries[at].hash < hash)
+        at = st_search_hash(directory->map.data, sizeof *entries, at, count, entries[at].hash, UINT64_MAX, hash);
+    for (directory->at = at; at < count && entries[at].hash == hash; at++) {
+        wk_place place = {directory->side, (uint32_t)(entries[at].row >> 32), (uint32_t)entries[at].row};
+        if (place.fragment >= wk_side_count(place.side))
+            return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+        PF_TRY(wk_places_add(places, &place, err));
+    }
+    return SLUICE_OK;
+}

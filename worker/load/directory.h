@@ -1,0 +1,29 @@
+/*
+ * Directories: all runs of a side merged into one sorted file of the attempt's folder.
+ *
+ * Where each task asks for hashes from all over the range, each would walk or probe all runs, and the time would grow
+ * with the product of both sizes. The conductor merges them once, before those tasks; they map the result.
+ */
+#ifndef WORKER_LOAD_DIRECTORY_H
+#define WORKER_LOAD_DIRECTORY_H
+
+#include "worker/load/stream.h"
+
+/* Of the living rows, 16 bytes each; does nothing when it is there. */
+sluice_status wk_directory_make(const wk_spool *spool, const char *name, wk_side *side, st_run_use use,
+                                sluice_error *err);
+
+typedef struct wk_directory {
+    wk_side *side;
+    pf_map map;
+    uint64_t at; /* the entry that the last search has ended at */
+} wk_directory;
+
+/* `side`: one like that which it was made of. */
+sluice_status wk_directory_open(const wk_spool *spool, const char *name, wk_side *side, wk_directory *ret_directory,
+                                sluice_error *err);
+void wk_directory_close(wk_directory *directory); /* safe on a zeroed one */
+/* Appends every entry with this hash, in the order of a stream. Quickest for hashes that ascend. */
+sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_places *places, sluice_error *err);
+
+#endif

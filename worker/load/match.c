@@ -1,0 +1,142 @@
+#include "worker/load/match.h"
+
+#include "worker/load/directory.h"
+#include "worker/load/group.h"
+#include "worker/load/plain.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define DIRECTORY_COST 3u /* in walks of all keys */
+
+typedef struct matching {
+    const wk_match *request;
+    uint64_t *places, count;
+    wk_side *load, *base;
+    st_table_reader *reader; /* of the base */
+    wk_run_plan *plans;
+    wk_stream *stream;
+    wk_lookup *lookup; /* NULL: there is a directory */
+    wk_directory directory;
+    wk_places found;
+    wk_group group;
+} matching;
+
+static void directory_name(const wk_match *request, char ret_name[WK_SPOOL_NAME])
+{
+    (void)snprintf(ret_name, WK_SPOOL_NAME, "keys-%u-%" PRIu64, request->plan, request->type->table);
+}
+
+sluice_status wk_match_prepare(const wk_match *request, const wk_catalogue *chunks, uint64_t slice, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+    wk_side *base = NULL;
+    uint64_t keys = 0, cost = 0;
+
+    PF_TRY(st_snapshot_count(request->base, request->type, &keys, err));
+    for (const wk_staged *chunk = chunks->items; chunk < chunks->items + chunks->count; chunk++) {
+        uint64_t rows = chunk->table == request->type->table ? chunk->add.fragment.rows : 0;
+        if (rows == 0)
+            continue;
+        if (!base)
+            PF_TRY(wk_side_of_base(request->base, request->type, &base, err));
+        uint64_t probes = rows * WK_PROBE_COST * wk_side_count(base);
+        cost += ((rows - 1) / slice + 1) * (probes < keys ? probes : keys);
+    }
+    directory_name(request, name);
+    sluice_status status =
+        cost > DIRECTORY_COST * keys ? wk_directory_make(request->spool, name, base, ST_RUN_KEY, err) : SLUICE_OK;
+    wk_side_close(base);
+    return status;
+}
+
+static sluice_status open_base_keys(matching *m, wk_range all, sluice_error *err)
+{
+    const wk_match *request = m->request;
+    char name[WK_SPOOL_NAME];
+    bool merged = false;
+
+    directory_name(request, name);
+    PF_TRY(wk_spool_has(request->spool, name, &merged, err));
+    return merged ? wk_directory_open(request->spool, name, m->base, &m->directory, err)
+                  : wk_lookup_open(m->base, ST_RUN_KEY, 0, all, request->high - request->low, &m->lookup, err);
+}
+
+static sluice_status find_in_base(matching *m, uint64_t hash, bool exact, sluice_error *err)
+{
+    for (uint32_t i = 0; !exact && i < m->found.count; i++) /* whose keys were compared for the hash before */
+        PF_TRY(wk_plain_relieve(m->request->spool, m->request->type, m->reader, m->found.items[i].fragment, err));
+    m->found.count = 0;
+    PF_TRY(m->lookup ? wk_lookup_find(m->lookup, hash, exact, &m->found, err)
+                     : wk_directory_find(&m->directory, hash, &m->found, err));
+    wk_group_clear(&m->group, exact);
+    for (uint32_t i = 0; i < m->found.count; i++)
+        PF_TRY(wk_group_add(&m->group, &m->found.items[i], &m->plans[0], err));
+    return SLUICE_OK;
+}
+
+static sluice_status match_hash(matching *m, uint64_t hash, bool exact, sluice_error *err)
+{
+    const wk_match *request = m->request;
+    uint64_t next;
+    bool sought = false;
+
+    while (wk_stream_peek(m->stream, &next) && next == hash) {
+        wk_place place;
+        uint32_t member;
+        PF_TRY(wk_stream_next(m->stream, &place, err));
+        if (place.position < request->low || place.position >= request->high)
+            continue;
+        if (!sought)
+            PF_TRY(find_in_base(m, hash, exact, err));
+        sought = true;
+        PF_TRY(wk_group_find(&m->group, &place, &m->plans[0], &member, err));
+        if (member == UINT32_MAX)
+            continue;
+        m->count++;
+        if (m->places)
+            m->places[place.position - request->low] =
+                wk_row_code(m->group.members.items[member].fragment, m->group.members.items[member].position);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status match(matching *m, wk_catalogue *alone, sluice_error *err)
+{
+    static const wk_range all = {0, UINT64_MAX};
+    const wk_match *request = m->request;
+    uint32_t plan_count = 0;
+    uint64_t hash;
+    bool exact = false;
+
+    PF_TRY(wk_side_of_load(request->spool->volume, request->type, alone, &m->load, err));
+    PF_TRY(wk_side_of_base(request->base, request->type, &m->base, err));
+    PF_TRY(st_table_reader_get(request->base, request->type->table, &m->reader, err));
+    PF_TRY(wk_run_plans(request->type, &m->plans, &plan_count, err));
+    PF_ASSERT(m->plans[0].use == ST_RUN_KEY);
+    PF_TRY(wk_run_is_exact(request->schema, request->type, &m->plans[0], &exact, err));
+    PF_TRY(wk_stream_open(m->load, ST_RUN_KEY, 0, all, &m->stream, err));
+    PF_TRY(open_base_keys(m, all, err));
+    while (wk_stream_peek(m->stream, &hash) && (m->places || m->count == 0))
+        PF_TRY(match_hash(m, hash, exact, err));
+    return SLUICE_OK;
+}
+
+sluice_status wk_match_rows(const wk_match *request, uint64_t *places, uint64_t *ret_count, sluice_error *err)
+{
+    st_row_set *dead = request->dead;
+    wk_catalogue alone = {.items = (wk_staged *)(uintptr_t)request->staged, .count = 1, .dead = &dead};
+    matching m = {.request = request, .places = places};
+    sluice_status status = match(&m, &alone, err);
+
+    *ret_count = m.count;
+    wk_group_free(&m.group);
+    wk_places_free(&m.found);
+    wk_lookup_close(m.lookup);
+    wk_directory_close(&m.directory);
+    wk_stream_close(m.stream);
+    wk_side_close(m.load);
+    wk_side_close(m.base);
+    free(m.plans);
+    return status;
+}

@@ -1,0 +1,29 @@
+/*
+ * Which rows of a chunk the base has, by their key (--mode upsert): where each of them stands there.
+ */
+#ifndef WORKER_LOAD_MATCH_H
+#define WORKER_LOAD_MATCH_H
+
+#include "worker/load/side.h"
+
+#define WK_MATCH_NONE UINT64_MAX /* a row that the base does not have */
+
+typedef struct wk_match {
+    const wk_spool *spool;
+    uint32_t plan; /* the number of the plan whose base it is */
+    const st_schema *schema;
+    const st_type_def *type;
+    st_snapshot *base;
+    const wk_staged *staged; /* of the chunk */
+    st_row_set *dead;        /* positions that are passed over; NULL: none */
+    uint64_t low, high;      /* the positions that are looked at */
+} wk_match;
+
+/* Before the chunks of a type are matched, `slice` rows at a time: merges the keys of the base into a directory, where
+ * that is less work than each slice's own search. Of the request only spool, plan, type and base count. */
+sluice_status wk_match_prepare(const wk_match *request, const wk_catalogue *chunks, uint64_t slice, sluice_error *err);
+/* Sets places[position - low] to the wk_row_code of each row that the base has, and leaves the others alone; *ret_count
+ * is how many there are. `places` NULL: one is enough to know. */
+sluice_status wk_match_rows(const wk_match *request, uint64_t *places, uint64_t *ret_count, sluice_error *err);
+
+#endif

@@ -1,0 +1,30 @@
+/*
+ * The texts of a key column at many rows at once. Entries of runs come in the order of their hashes, so each row is two
+ * misses of the processor's caches, its offset and its bytes: asked for together they overlap.
+ */
+#ifndef WORKER_LOAD_TEXTS_H
+#define WORKER_LOAD_TEXTS_H
+
+#include "worker/load/side.h"
+
+#define WK_TEXTS_AT_ONCE 64u
+
+typedef struct wk_span {
+    const uint8_t *bytes;
+    uint32_t length;
+} wk_span;
+
+typedef struct wk_texts {
+    wk_side *side;           /* nobody else reads its keys meanwhile */
+    const wk_run_plan *plan; /* of one column of strings or bytes */
+    /* Zeroed at first: */
+    uint32_t fragment;
+    pf_buffer batches; /* of that fragment, as far as they were needed; the owner frees it */
+    uint64_t rows;     /* in them */
+} wk_texts;
+
+/* Of at most WK_TEXTS_AT_ONCE entries of a fragment; valid until the next call. */
+sluice_status wk_texts_get(wk_texts *texts, uint32_t fragment, const st_run_entry *entries, uint32_t count,
+                           wk_span *ret_spans, sluice_error *err);
+
+#endif
