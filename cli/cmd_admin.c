@@ -1,9 +1,11 @@
 /*
  * verify, recover, gc: looking after a graph.
  */
+#include "adapters/registry.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/progress.h"
+#include "coord/control/gc.h"
 #include "coord/objects.h"
 #include "coord/recovery/recover.h"
 #include "host/serve.h"
@@ -203,7 +205,8 @@ static sluice_status run_recover(cli_run *run, sluice_error *err)
     recovering state = {.run = run};
     st_graph *graph = NULL;
     sluice_status status;
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[0], probe ? PF_READ : PF_WRITE, &graph, err));
+    PF_GOTO(status, done,
+            co_graph_open(run->arguments.operands[0], probe ? PF_READ : PF_WRITE, &ad_registry, &graph, err));
     if (!run->arguments.json) {
         PF_GOTO(status, done, cli_table_begin(run->out, 6, &state.table, err));
         for (unsigned i = 0; i < 6; i++)
@@ -353,7 +356,7 @@ static sluice_status run_gc(cli_run *run, sluice_error *err)
     options.context = &listing;
     cli_progress_begin(&listing.progress, run->arguments.json, run->hosted && run->hosted->terminal);
     if (!run->arguments.json) {
-        PF_GOTO(status, done, st_graph_open(run->arguments.operands[0], PF_WRITE, &graph, err));
+        PF_GOTO(status, done, co_graph_open(run->arguments.operands[0], PF_WRITE, &ad_registry, &graph, err));
         PF_GOTO(status, done, collect(run, graph, &options, &report, err));
         cli_progress_clear(&listing.progress);
         status = say_freed(run, &report, dry, err);
@@ -366,7 +369,7 @@ static sluice_status run_gc(cli_run *run, sluice_error *err)
         st_json_name(&document.json, "paths");
         st_json_array(&document.json);
     }
-    status = st_graph_open(run->arguments.operands[0], PF_WRITE, &graph, err);
+    status = co_graph_open(run->arguments.operands[0], PF_WRITE, &ad_registry, &graph, err);
     if (status == SLUICE_OK)
         status = collect(run, graph, &options, &report, err);
     if (status != SLUICE_OK) {

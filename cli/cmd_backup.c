@@ -1,6 +1,7 @@
 /*
  * backup: a consistent copy of a live graph.
  */
+#include "adapters/registry.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "coord/control/backup.h"
@@ -66,10 +67,10 @@ static sluice_status print_report(cli_run *run, const pf_id *graph, const co_bac
 /* For writing, so that what is copied is made durable first; from a place that cannot be written to, for reading. */
 static sluice_status open_source(const char *path, st_graph **ret_graph, sluice_error *err)
 {
-    sluice_status status = st_graph_open(path, PF_WRITE, ret_graph, err);
+    sluice_status status = co_graph_open(path, PF_WRITE, &ad_registry, ret_graph, err);
     if (status != SLUICE_PERMISSION && status != SLUICE_UNSUPPORTED_FILESYSTEM && status != SLUICE_IO)
         return status;
-    return st_graph_open(path, PF_READ, ret_graph, NULL) == SLUICE_OK ? SLUICE_OK : status;
+    return co_graph_open(path, PF_READ, &ad_registry, ret_graph, NULL) == SLUICE_OK ? SLUICE_OK : status;
 }
 
 static sluice_status run_backup(cli_run *run, sluice_error *err)

@@ -1,6 +1,7 @@
 /*
  * branch create, list, delete (coord/branch/branch.h does the work).
  */
+#include "adapters/registry.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
@@ -41,7 +42,7 @@ static sluice_status change(cli_run *run, bool creates, sluice_error *err)
     co_branch_receipt receipt;
     st_graph *graph = NULL;
     sluice_status status;
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[1], PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(run->arguments.operands[1], PF_WRITE, &ad_registry, &graph, err));
     status =
         creates ? co_branch_create(graph, &request, &receipt, err) : co_branch_delete(graph, &request, &receipt, err);
     if (status == SLUICE_OK) {

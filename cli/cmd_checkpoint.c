@@ -1,6 +1,7 @@
 /*
  * checkpoint create, list, delete (coord/control/checkpoint.h does the work).
  */
+#include "adapters/registry.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
@@ -42,7 +43,7 @@ static sluice_status change(cli_run *run, bool creates, sluice_error *err)
     if (!creates && (request.branch || request.at))
         return usage(err, "--branch and --at are for creating", "delete GRAPH NAME");
     request.name = run->arguments.operands[2];
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[1], PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(run->arguments.operands[1], PF_WRITE, &ad_registry, &graph, err));
     status = creates ? co_checkpoint_create(graph, &request, &receipt, err)
                      : co_checkpoint_delete(graph, &request, &receipt, err);
     if (status == SLUICE_OK) {

@@ -5,6 +5,7 @@
 #include "cli/inputs.h"
 #include "cli/output.h"
 #include "ops/infer/infer.h"
+#include "store/state/init.h"
 #include <string.h>
 
 enum {

@@ -2,6 +2,7 @@
  * merge: one branch into another, as one commit (adapters/merge/merge.h does the work).
  */
 #include "adapters/merge/merge.h"
+#include "adapters/registry.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/receipt.h"
@@ -184,7 +185,7 @@ static sluice_status run_merge(cli_run *run, sluice_error *err)
     wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
     sluice_status status;
     PF_TRY(cli_bound_memory(run, MERGE_MEMORY, err));
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[0], PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(run->arguments.operands[0], PF_WRITE, &ad_registry, &graph, err));
     status = blame_memory(co_merge(graph, &options, &executor, &result, err), err);
     if (status == SLUICE_MERGE_CONFLICT) {
         sluice_status printed = print_conflicts(run, &result, err);

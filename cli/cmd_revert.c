@@ -1,6 +1,7 @@
 /*
  * revert: an older state becomes the branch's state again (adapters/revert/revert.h does the work).
  */
+#include "adapters/registry.h"
 #include "adapters/revert/revert.h"
 #include "cli/error.h"
 #include "cli/receipt.h"
@@ -62,7 +63,7 @@ static sluice_status run_revert(cli_run *run, sluice_error *err)
         pf_hint(err, "give --to a commit or generation; `sluice log GRAPH` lists them");
         return SLUICE_USAGE;
     }
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[0], PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(run->arguments.operands[0], PF_WRITE, &ad_registry, &graph, err));
     status = co_revert(graph, &request, &receipt, err);
     if (status == SLUICE_OK) {
         cli_receipt_stands(run, &receipt);

@@ -1,6 +1,7 @@
 /*
  * schema show, plan, apply: the schema of a branch, what a schema file would change in it, and changing it.
  */
+#include "adapters/registry.h"
 #include "adapters/schema/schema_change.h"
 #include "cli/error.h"
 #include "cli/output.h"
@@ -169,7 +170,7 @@ static sluice_status run_apply(cli_run *run, const pf_buffer *file, sluice_error
     st_graph *graph = NULL;
     co_receipt receipt = {0};
     sluice_status status;
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[1], PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(run->arguments.operands[1], PF_WRITE, &ad_registry, &graph, err));
     status = co_schema_apply(graph, &request, &receipt, err);
     if (status == SLUICE_OK) {
         cli_receipt_stands(run, &receipt);

@@ -2,6 +2,7 @@
  * status: what a graph holds, who holds it, and what waits to be settled. Reads only; what it shows may be over when it
  * is printed.
  */
+#include "adapters/registry.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "coord/recovery/recover.h"
@@ -231,7 +232,7 @@ static void drop_gone(graph_status *status)
 
 static sluice_status gather(cli_run *run, graph_status *status, sluice_error *err)
 {
-    PF_TRY(st_graph_open(run->arguments.operands[0], PF_READ, &status->graph, err));
+    PF_TRY(co_graph_open(run->arguments.operands[0], PF_READ, &ad_registry, &status->graph, err));
     PF_TRY(st_ref_list(status->graph, add_branch, status, err));
     for (uint32_t i = 0; i < status->branch_count; i++)
         PF_TRY(gather_or_mark(status, i, err));

@@ -7,6 +7,7 @@
  */
 #include "cli/hosted.h"
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/words.h"
@@ -314,7 +315,7 @@ static co_host_fate find_fate(co_host_task *task, pf_id *ret_commit)
     const cli_value *operation = value_named(&run, "op-id");
     if (!operation || command->effect != CLI_WRITES) {
         found = CO_FATE_NOTHING; /* it makes no commit */
-    } else if (st_graph_open(task->graph_path, PF_WRITE, &graph, NULL) == SLUICE_OK &&
+    } else if (co_graph_open(task->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK &&
                co_find_fate(graph, branch && branch->given ? branch->text : "main",
                             operation->given ? &operation->id : &task->operation, &fate, NULL) == SLUICE_OK) {
         found = fate.committed ? CO_FATE_COMMITTED : CO_FATE_NOTHING;

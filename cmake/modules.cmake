@@ -17,7 +17,6 @@ foreach(layer ${layers})
   list(APPEND sluice_modules ${layer})
   list(TRANSFORM layer PREPEND sluice_ OUTPUT_VARIABLE below)
 endforeach()
-target_link_libraries(sluice_coord PUBLIC sluice_adapters) # recovery looks adapters up in the registry
 
 target_link_libraries(sluice_cli PUBLIC sluice_allocator)
 add_executable(sluice cli/main.c)

@@ -1,6 +1,9 @@
 /*
- * The adapter of a writer kind: what the state machine (coord/write.h) must know about it. The registry (registry.c) is
- * the closed list; each adapter's truth table stands in its file's header, and its tests follow it row by row.
+ * The interface between the state machine (coord/write.h) and the kinds of write (adapters/).
+ *
+ * A graph handle carries a registry, the closed list of adapters. Only a registered adapter may write, and recovery
+ * quarantines an intent whose kind is not registered. Adapters neither acquire gates nor append to the log. Recovery
+ * uses the intent and `effects` alone, never `payload` or `plan`.
  */
 #ifndef COORD_ADAPTER_H
 #define COORD_ADAPTER_H
@@ -23,28 +26,47 @@ typedef struct ad_effect {
 
 typedef enum ad_class { AD_NONE, AD_PARTIAL, AD_COMPLETE, AD_FOREIGN } ad_class;
 
-typedef struct ad_adapter {
-    const char *kind; /* "load"; stands in commits and intents */
-    uint32_t version; /* of the recovery strategy; a newer one in an intent is refused */
-    bool arms;        /* writes an intent before G */
-    bool replays;     /* may restart its plan after a conflict */
-    unsigned retry_budget;
-    /* The three below are NULL for a kind whose effects are all inert. Applies effects in order (stage F); a target
-     * that is not in its expected pre-state fails it, with the effects before it applied. */
+typedef struct co_effect_ops {
+    /* Applies effects in order (stage F). A target that is not in its expected state fails it, with the effects before
+     * it applied. */
     sluice_status (*apply)(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err);
     /* How the effects of an intent stand now. */
     sluice_status (*classify)(st_graph *graph, const ad_effect *effects, uint32_t count, ad_class *ret_class,
                               sluice_error *err);
     /* Takes back effects newest first, each by compare, then remove; idempotent. */
     sluice_status (*undo)(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err);
-} ad_adapter;
+} co_effect_ops;
 
-extern const ad_adapter ad_schema, ad_revert, ad_load;
-extern const ad_adapter ad_merge;
-extern const ad_adapter ad_optimize;
-extern const ad_adapter ad_index;
-extern const ad_adapter ad_mutate;
-const ad_adapter *ad_find(const char *kind); /* NULL: unknown, so the intent is quarantined */
-const ad_adapter *const *ad_all(uint32_t *ret_count);
+struct co_write;
+typedef sluice_status co_step_fn(void *context, struct co_write *write, sluice_error *err);
+
+typedef struct co_adapter {
+    const char *kind; /* stored in commits and intents */
+    uint32_t version; /* of the recovery strategy; a newer one in an intent is refused */
+    bool arms;        /* writes an intent before G */
+    bool replays;     /* may restart its plan after a conflict */
+    unsigned retry_budget;
+    co_step_fn *payload;          /* stages files; runs again only after a schema change; may be NULL */
+    co_step_fn *plan;             /* read set, delta, gates and effects; runs again, on a new base, after a conflict */
+    const co_effect_ops *effects; /* NULL if the adapter only stages files */
+} co_adapter;
+
+typedef struct co_registry {
+    const co_adapter *const *adapters;
+    uint32_t count;
+} co_registry;
+
+const co_adapter *co_registry_find(const co_registry *registry, const char *kind); /* NULL: unknown */
+
+/* st_graph_open and st_graph_open_on for a handle that writes or recovers. The registry must outlive the handle. */
+sluice_status co_graph_open(const char *path, pf_access access, const co_registry *registry, st_graph **ret_graph,
+                            sluice_error *err);
+sluice_status co_graph_open_on(pf_volume *volume, pf_access access, const co_registry *registry, st_graph **ret_graph,
+                               sluice_error *err);
+void co_graph_set_registry(st_graph *graph, const co_registry *registry);
+/* INTERNAL if the handle has none: that is the caller's bug, and never a reason to quarantine an intent. */
+sluice_status co_graph_registry(st_graph *graph, const co_registry **ret_registry, sluice_error *err);
+/* INTERNAL unless this very adapter is in the handle's registry. */
+sluice_status co_adapter_check(st_graph *graph, const co_adapter *adapter, sluice_error *err);
 
 #endif

@@ -121,7 +121,7 @@ static sluice_status apply_one(st_graph *graph, const ad_effect *effect, sluice_
     return pf_fail(err, SLUICE_CORRUPT, "an effect of unknown kind %d", (int)effect->kind);
 }
 
-sluice_status ad_effects_apply(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err)
+static sluice_status apply_all(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err)
 {
     for (uint32_t i = 0; i < count; i++) {
         state now;
@@ -133,7 +133,7 @@ sluice_status ad_effects_apply(st_graph *graph, const ad_effect *effects, uint32
     return SLUICE_OK;
 }
 
-sluice_status ad_effects_classify(st_graph *graph, const ad_effect *effects, uint32_t count, ad_class *ret_class,
+static sluice_status classify_all(st_graph *graph, const ad_effect *effects, uint32_t count, ad_class *ret_class,
                                   sluice_error *err)
 {
     uint32_t done = 0, foreign = 0;
@@ -147,7 +147,7 @@ sluice_status ad_effects_classify(st_graph *graph, const ad_effect *effects, uin
     return SLUICE_OK;
 }
 
-sluice_status ad_effects_undo(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err)
+static sluice_status undo_all(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err)
 {
     for (uint32_t i = count; i-- > 0;) {
         state now;
@@ -170,3 +170,5 @@ sluice_status ad_effects_undo(st_graph *graph, const ad_effect *effects, uint32_
     }
     return SLUICE_OK;
 }
+
+const co_effect_ops co_effects = {.apply = apply_all, .classify = classify_all, .undo = undo_all};

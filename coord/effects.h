@@ -2,12 +2,11 @@
  * The effects that are visible by themselves, for the adapters that have them (OW-030, OW-031, OW-096; LESSONS section
  * 2).
  *
- * | effect        | none                           | done                | somebody else's     | undo |
- * |---------------|--------------------------------|---------------------|---------------------|-------------------------------|
- * | create ref    | name absent                    | holds my incarnation | holds another      | remove, iff it is
- * still mine  | | remove ref    | holds the captured incarnation | absent              | another incarnation | none:
- * completed forward       | | move to trash | source name present            | only the trash name | neither, or both
- * | move back, iff source is free |
+ * | effect        | not done                 | done                | foreign             | undo                      |
+ * |---------------|--------------------------|---------------------|---------------------|---------------------------|
+ * | create ref    | name absent              | this incarnation    | another incarnation | remove, if still this one |
+ * | remove ref    | the captured incarnation | absent              | another incarnation | none: completed forward   |
+ * | move to trash | source name present      | only the trash name | neither, or both    | move back, if name is free|
  *
  * A follow-up (a merged branch that is to go) has no part before the commit: it is completed after it, forward only.
  *
@@ -19,9 +18,6 @@
 
 #include "coord/adapter.h"
 
-sluice_status ad_effects_apply(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err);
-sluice_status ad_effects_classify(st_graph *graph, const ad_effect *effects, uint32_t count, ad_class *ret_class,
-                                  sluice_error *err);
-sluice_status ad_effects_undo(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err);
+extern const co_effect_ops co_effects;
 
 #endif

@@ -88,13 +88,13 @@ void co_event_recovered(st_graph *graph, const co_recovered *line)
     pf_note_send(&event);
 }
 
-void co_event_collected(st_graph *graph, const co_gc_report *report)
+void co_event_collected(st_graph *graph, uint64_t files, uint64_t bytes, uint64_t generations)
 {
     pf_note event;
     if (!begin(&event, graph, SLUICE_LEVEL_INFO, "collected", "what nobody needs was removed"))
         return;
-    pf_note_number(&event, "files", report->files);
-    pf_note_number(&event, "bytes", report->bytes);
-    pf_note_number(&event, "generations", report->generations);
+    pf_note_number(&event, "files", files);
+    pf_note_number(&event, "bytes", bytes);
+    pf_note_number(&event, "generations", generations);
     pf_note_send(&event);
 }

@@ -15,6 +15,6 @@ void co_event_restart(st_graph *graph, const co_request *request, unsigned resta
 void co_event_failure(st_graph *graph, const co_request *request, const char *kind, sluice_status status,
                       sluice_phase phase, sluice_truth committed);
 void co_event_recovered(st_graph *graph, const co_recovered *line);
-void co_event_collected(st_graph *graph, const co_gc_report *report);
+void co_event_collected(st_graph *graph, uint64_t files, uint64_t bytes, uint64_t generations);
 
 #endif

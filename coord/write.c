@@ -263,13 +263,13 @@ static sluice_status keep_ends(co_run *run, sluice_error *err)
 /* The budget of a restart, and the typed end of it. */
 static sluice_status count_restart(co_run *run, sluice_error *err)
 {
-    const ad_adapter *adapter = run->writer->adapter;
+    const co_adapter *adapter = run->adapter;
     bool met = run->finding == CO_MET;
     if (met && co_read_kind_ends(run->found.kind))
         return co_run_fail_ends(&run->found, err);
     if (!pf_id_is_nil(&run->request.if_head) && run->finding == CO_MOVED)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch has another head than the write is conditional on");
-    if (!adapter->replays || run->writer->once)
+    if (!adapter->replays || run->request.once)
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
     if (run->restarts >= adapter->retry_budget) {
@@ -422,11 +422,12 @@ static void release_all(co_run *run)
 }
 
 sluice_status co_write_run(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
-                           const co_writer *writer, co_receipt *ret_receipt, sluice_error *err)
+                           const co_adapter *adapter, void *context, co_receipt *ret_receipt, sluice_error *err)
 {
-    co_run run = {.request = *request, .writer = writer, .volume = st_graph_volume(graph)};
+    co_run run = {.request = *request, .adapter = adapter, .context = context, .volume = st_graph_volume(graph)};
     int64_t began = pf_monotonic_ns();
     PF_ASSERT(!pf_id_is_nil(&request->operation));
+    PF_TRY(co_adapter_check(graph, adapter, err));
     run.write = (co_write){.graph = graph, .request = &run.request, .executor = executor, .attempt = attempt};
     if (!run.request.branch)
         run.request.branch = "main";
@@ -448,7 +449,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         co_stage_finalize(&run);
         *ret_receipt = run.receipt;
         if (run.receipt.committed)
-            co_event_commit(graph, writer->adapter->kind, &run.receipt, began);
+            co_event_commit(graph, adapter->kind, &run.receipt, began);
     } else {
         if (status != SLUICE_FENCED && run.committed == SLUICE_FALSE && executor->allowed &&
             !executor->allowed(executor->context)) { /* whatever failed, failed because of that */
@@ -457,7 +458,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         }
         fill_envelope(&run, status, err);
         pf_tally_failure(status);
-        co_event_failure(graph, &run.request, writer->adapter->kind, status, run.phase, run.committed);
+        co_event_failure(graph, &run.request, adapter->kind, status, run.phase, run.committed);
     }
     co_run_enter(&run, SLUICE_PHASE_NONE);
     if (run.write.attempt && (run.armed || run.committed == SLUICE_UNKNOWN))

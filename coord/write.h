@@ -1,7 +1,7 @@
 /*
  * The write protocol: one state machine, stages A to H, for every graph-visible write (DESIGN 4, docs/protocol.md).
  *
- * The caller (a job's conductor) gives a co_writer: the payload half (parse, encode, stage; depends on the base only
+ * The caller (a job's conductor) gives a co_adapter: the payload half (parse, encode, stage; depends on the base only
  * through its types' schema and survives restarts) and the plan half (constraint probes, delta, read set; made again
  * after every conflict, against a fresh base). The machine does everything else: recovery barrier, pin, gates,
  * revalidation, intent, publish, finalize, retries with a budget, receipts.
@@ -66,6 +66,7 @@ typedef struct co_request {
     const char *actor;    /* for the commit; NULL: "cli" */
     const char *message;  /* NULL: none */
     pf_id if_head;        /* nil: unconditional */
+    bool once;            /* a conflict ends it even if the adapter replays (overwrite) */
     bool dry_run;         /* plans and changes nothing: the receipt has the counts and no commit */
     int64_t wait_ms;      /* bound of every wait for gates and the publish lock; 0: CO_WAIT_MS */
     const uint64_t
@@ -114,21 +115,12 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err);
  * SLUICE_OK to go on; *ret_done true when the operation was found done (the machine answers its receipt). */
 sluice_status co_write_set_request(co_write *write, const pf_sha256 *request, bool *ret_done, sluice_error *err);
 
-typedef struct co_writer {
-    const ad_adapter *adapter;
-    void *context;
-    /* Called once, and again only when the schema changed under it. NULL: none. */
-    sluice_status (*payload)(void *context, co_write *write, sluice_error *err);
-    /* Called for each plan, with write->base and write->plan_number new. */
-    sluice_status (*plan)(void *context, co_write *write, sluice_error *err);
-    bool once; /* a conflict ends it, also where the adapter replays: the user decides anew (overwrite) */
-} co_writer;
-
-/* Runs A to H. On failure err carries phase, committed, acknowledged, operation and commit id. The executor's fence
+/* Runs A to H for a registered adapter, whose steps receive `context`.
+ * On failure err carries phase, committed, acknowledged, operation and commit id. The executor's fence
  * check (when it has one) is installed in the graph's volume and stays there: it must live as long as the graph's
  * handle. */
 sluice_status co_write_run(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
-                           const co_writer *writer, co_receipt *ret_receipt, sluice_error *err);
+                           const co_adapter *adapter, void *context, co_receipt *ret_receipt, sluice_error *err);
 /* A job failed with `err` before its write began: under its operation id, when that was given, somebody may have
  * written before. Where that is so, or cannot be told, err says that it is not known whether the operation is
  * committed. Of the request: operation, operation_given, branch, creates. */

@@ -4,6 +4,7 @@
  * The runner belongs to one graph for its whole life. One that stays opens it before the first order and keeps it open;
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
+#include "adapters/registry.h"
 #include "host/host.h"
 #include "platform/allowance.h"
 #include "platform/check.h"
@@ -103,7 +104,7 @@ static bool is_allowed(void *context)
 static void open_graph(work_state *worker)
 {
     if (!worker->place->stays || worker->graph ||
-        st_graph_open(worker->place->graph_path, PF_WRITE, &worker->graph, NULL) != SLUICE_OK)
+        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &worker->graph, NULL) != SLUICE_OK)
         return;
     worker->executor = (wk_executor){.context = worker,
                                      .workers = 1,
@@ -232,7 +233,8 @@ static bool confine(work_state *worker)
     st_graph *graph = NULL;
     if (!worker->place->stays && has_folder(worker))
         return true;
-    if (!worker->place->stays && st_graph_open(worker->place->graph_path, PF_WRITE, &graph, NULL) == SLUICE_OK)
+    if (!worker->place->stays &&
+        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
         st_graph_close(graph);
     return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;
 }

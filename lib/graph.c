@@ -1,8 +1,10 @@
 /*
  * Graphs and their branches: making, opening, closing, listing.
  */
+#include "adapters/registry.h"
 #include "coord/branch/branch.h"
 #include "lib/handle.h"
+#include "store/state/init.h"
 #include "store/state/lineage.h"
 #include <stdlib.h>
 #include <string.h>
@@ -17,9 +19,9 @@ sluice_status sluice_open(const char *path, sluice_access access, sluice_graph *
     if (!graph)
         return pf_fail_memory(err);
     graph->path = strdup(path);
-    sluice_status status = graph->path
-                               ? st_graph_open(path, access == SLUICE_WRITE ? PF_WRITE : PF_READ, &graph->graph, err)
-                               : pf_fail_memory(err);
+    sluice_status status =
+        graph->path ? co_graph_open(path, access == SLUICE_WRITE ? PF_WRITE : PF_READ, &ad_registry, &graph->graph, err)
+                    : pf_fail_memory(err);
     if (status != SLUICE_OK) {
         free(graph->path);
         free(graph);

@@ -5,7 +5,7 @@
 #include "adapters/revert/revert.h"
 #include "adapters/schema/schema_change.h"
 #include "coord/control/checkpoint.h"
-#include "coord/recovery/recover.h"
+#include "coord/control/gc.h"
 #include "lib/batch.h"
 
 static const sluice_write_options no_options;

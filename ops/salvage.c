@@ -4,9 +4,11 @@
  * graph, and nothing is in it that its rules do not allow.
  */
 #include "ops/salvage.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/arrow/ipc.h"
 #include "store/format/json.h"
+#include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -176,7 +178,7 @@ static void on_reject(void *context, const char *file, uint64_t line, const char
 static sluice_status load_here(const co_load_options *options, co_load_result *ret_result, sluice_error *err)
 {
     st_graph *graph = NULL;
-    PF_TRY(st_graph_open(options->graph_path, PF_WRITE, &graph, err));
+    PF_TRY(co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
     pf_volume_leave_to_parent(st_graph_volume(graph));
     sluice_status status = co_load_inline(graph, options, ret_result, err);
     st_graph_close(graph);

@@ -16,7 +16,7 @@
 #ifndef ADAPTERS_COMMON_MUTATE_JOB_H
 #define ADAPTERS_COMMON_MUTATE_JOB_H
 
-#include "adapters/mutate/mutate.h"
+#include "coord/write.h"
 #include "store/format/tree.h"
 #include "store/fragment/key.h"
 #include "store/state/layout.h"
@@ -82,9 +82,6 @@ struct mut_type {
 typedef struct mut_job {
     /* the same for all plans */
     st_graph *graph;
-    const co_mutate_options *options;
-    const char *text;
-    size_t length;
     uint32_t records;
     /* of one plan */
     co_write *write;
@@ -113,13 +110,6 @@ static inline bool mut_failed(const mut_job *job)
 {
     return job->fault.present;
 }
-
-/* ---- mutate_record.c ---- */
-
-/* The next record of the text: false in *ret_any at the end. The tree is the caller's. What is wrong with it is a
- * fault. */
-sluice_status mut_record_next(mut_job *job, size_t *at, uint64_t *line, st_tree **ret_tree, mut_record *ret_record,
-                              bool *ret_any, sluice_error *err);
 
 /* ---- mutate_value.c ---- */
 
@@ -164,9 +154,8 @@ sluice_status mut_of_end(mut_job *job, mut_type *node, const st_column *column, 
 void mut_end_view(const mut_type *node, st_column *members, st_column *ret_column);
 void mut_key_views(const mut_type *type, st_column *storage, const st_column **ret_key);
 
-/* ---- mutate_apply.c, mutate_edges.c, mutate_check.c ---- */
+/* ---- mutate_edges.c, mutate_check.c ---- */
 
-sluice_status mut_apply(mut_job *job, sluice_error *err);
 /* An edge that is being inserted: finds its ends, and joins them. */
 sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err);
 /* Deletes the edges of a node. */
@@ -185,10 +174,5 @@ sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *un
 sluice_status mut_add_sets(mut_job *job, sluice_error *err);
 sluice_status mut_add_gates(mut_job *job, sluice_error *err);
 sluice_status mut_add_edits(mut_job *job, sluice_error *err);
-
-/* The plan half, for tests that put something between it and the gates. */
-sluice_status mut_plan(void *context, co_write *write, sluice_error *err);
-sluice_status mut_request_digest(const co_mutate_options *options, const char *text, size_t length,
-                                 pf_sha256 *ret_digest, sluice_error *err);
 
 #endif

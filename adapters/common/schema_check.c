@@ -1,8 +1,8 @@
 /*
- * Rows under a schema that does not stand yet (adapters/schema/schema_change.h): nulls, checks, unique tuples, cardinality. The
+ * Rows under a schema that does not stand yet (adapters/common/schema_check.h): nulls, checks, unique tuples, cardinality. The
  * first row found ends it, named by its key; or, with a watch, all are told.
  */
-#include "adapters/schema/schema_change.h"
+#include "adapters/common/schema_check.h"
 #include "platform/check.h"
 #include "store/read/key_pass.h"
 #include "worker/ingest/check.h"

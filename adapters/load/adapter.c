@@ -16,15 +16,17 @@
  * | confirmed | not                          | met by others | undo, discard; the winners are untouched               |
  * | any       | branch incarnation gone      | -             | undo, discard                                          |
  */
+#include "adapters/load/load_job.h"
+#include "adapters/registry.h"
 #include "coord/effects.h"
 
-const ad_adapter ad_load = {
+const co_adapter ad_load = {
     .kind = "load",
     .version = 1,
     .arms = true,
     .replays = true,
     .retry_budget = 16,
-    .apply = ad_effects_apply,
-    .classify = ad_effects_classify,
-    .undo = ad_effects_undo,
+    .payload = load_payload_make,
+    .plan = load_plan_make,
+    .effects = &co_effects,
 };

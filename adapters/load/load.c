@@ -3,6 +3,7 @@
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
 #include "adapters/load/load_job.h"
+#include "adapters/registry.h"
 #include "coord/pool/memory.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -406,7 +407,7 @@ sluice_status co_load(const co_load_options *options, co_load_result *ret_result
     sluice_status status;
 
     PF_GOTO(status, done, load_spec_open(options, &spec, err));
-    PF_GOTO(status, done, st_graph_open(options->graph_path, PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
     status = run_load(graph, &spec, run_pool, ret_result, err);
 done:
     st_graph_close(graph);

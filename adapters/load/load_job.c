@@ -6,6 +6,7 @@
  * own commit, if it went through, by the operation id; its intent, if it was armed, by recovery at the barrier.
  */
 #include "adapters/load/load_job.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <inttypes.h>
@@ -41,7 +42,8 @@ static sluice_status open_job(const void *spec, wk_executor *executor, void **re
     job->executor = executor;
     job->graph = job->spec->graph;
     if (job->graph == NULL) {
-        PF_GOTO(status, failed, st_graph_open(job->spec->options->graph_path, PF_WRITE, &job->graph, err));
+        PF_GOTO(status, failed,
+                co_graph_open(job->spec->options->graph_path, PF_WRITE, &ad_registry, &job->graph, err));
         job->own_graph = true;
     }
     PF_GOTO(status, failed, co_attempt_join(job->graph, &job->spec->attempt, &job->attempt, err));
@@ -89,7 +91,7 @@ static sluice_status run_task(void *context, uint32_t phase, uint32_t index, slu
 
 /* ---- the payload half ---- */
 
-static sluice_status make_payload(void *context, co_write *write, sluice_error *err)
+sluice_status load_payload_make(void *context, co_write *write, sluice_error *err)
 {
     load_job *job = context;
     wk_executor *executor = write->executor;
@@ -184,10 +186,8 @@ static sluice_status list_again(load_job *job, const co_receipt *receipt, sluice
 
 static sluice_status conduct(void *context, wk_executor *executor, void *result, sluice_error *err)
 {
-    static const co_writer template = {.adapter = &ad_load, .payload = make_payload, .plan = load_plan_make};
     load_job *job = context;
     load_answer *answer = result;
-    co_writer writer = template;
     bool first = false;
     sluice_status status;
     co_request request = {.branch = job->spec->branch,
@@ -201,15 +201,15 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
 
     if (tables == NULL)
         return pf_fail_memory(err);
-    writer.context = job;
-    writer.once = job->spec->options->mode == CO_LOAD_OVERWRITE;
+    request.once = job->spec->options->mode == CO_LOAD_OVERWRITE;
     job->executor = executor;
     PF_GOTO(status, done, find_tables(job, tables, &request.table_count, err));
     request.tables = tables;
     PF_GOTO(status, done, wk_spool_put(&job->spool, CONDUCTED_NAME, "", 0, &first, err));
     request.operation_given = !pf_id_is_nil(&job->spec->options->operation);
     job->attempt.litter = !first; /* a conductor that died may have staged a plan */
-    PF_GOTO(status, done, co_write_run(job->graph, &request, &job->attempt, executor, &writer, &answer->receipt, err));
+    PF_GOTO(status, done,
+            co_write_run(job->graph, &request, &job->attempt, executor, &ad_load, job, &answer->receipt, err));
     if (job->spec->options->skip_bad_rows && answer->receipt.repeated)
         PF_GOTO(status, done, list_again(job, &answer->receipt, err));
     /* What this very job has done before its conductor died is no repetition to the user. */

@@ -369,4 +369,6 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
 /* load_plan.c: the plan half */
 sluice_status load_plan_make(void *context, co_write *write, sluice_error *err);
 
+co_step_fn load_payload_make; /* of the adapter */
+
 #endif

@@ -15,12 +15,15 @@
  * | confirmed | not                       | one is gone          | discard; the winner is untouched            |
  * | any       | branch incarnation gone   | -                    | discard                                     |
  */
-#include "coord/adapter.h"
+#include "adapters/maintain/maintain_job.h"
+#include "adapters/registry.h"
 
-const ad_adapter ad_index = {
+const co_adapter ad_index = {
     .kind = "index",
     .version = 1,
     .arms = true,
     .replays = true,
     .retry_budget = 16,
+    .payload = maintain_payload,
+    .plan = maintain_plan,
 };

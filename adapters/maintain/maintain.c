@@ -3,6 +3,7 @@
  * pool or here; then its attempt is ended, and the tables just before and just after the commit are looked at.
  */
 #include "adapters/maintain/maintain_job.h"
+#include "adapters/registry.h"
 #include "coord/pool/memory.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -238,7 +239,7 @@ sluice_status co_maintain(const co_maintain_options *options, co_maintain_result
     st_graph *graph = NULL;
     sluice_status status;
     PF_TRY(make_spec(options, &spec, err));
-    PF_GOTO(status, done, st_graph_open(options->graph_path, PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
     status = run_spec(graph, &spec, run_pool, ret_result, err);
 done:
     st_graph_close(graph);

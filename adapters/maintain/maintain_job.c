@@ -3,6 +3,7 @@
  * choice to the receipt (adapters/maintain/maintain_job.h).
  */
 #include "adapters/maintain/maintain_job.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <inttypes.h>
@@ -36,7 +37,8 @@ static sluice_status open_job(const void *spec, wk_executor *executor, void **re
     job->executor = executor;
     job->graph = job->spec->graph;
     if (!job->graph) {
-        PF_GOTO(status, failed, st_graph_open(job->spec->options->graph_path, PF_WRITE, &job->graph, err));
+        PF_GOTO(status, failed,
+                co_graph_open(job->spec->options->graph_path, PF_WRITE, &ad_registry, &job->graph, err));
         job->own_graph = true;
     }
     PF_GOTO(status, failed, co_attempt_join(job->graph, &job->spec->attempt, &job->attempt, err));
@@ -192,7 +194,7 @@ static sluice_status sync_folders(const maintain_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status make_payload(void *context, co_write *write, sluice_error *err)
+sluice_status maintain_payload(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
     wk_executor *executor = write->executor;
@@ -321,7 +323,7 @@ static sluice_status add_gates(co_write *write, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
+sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
     for (uint32_t first = 0, end; first < job->work.item_count; first = end) {
@@ -346,12 +348,9 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
 
 static sluice_status conduct(void *context, wk_executor *executor, void *result, sluice_error *err)
 {
-    static const co_writer optimize = {.adapter = &ad_optimize, .payload = make_payload, .plan = make_plan};
-    static const co_writer index = {.adapter = &ad_index, .payload = make_payload, .plan = make_plan};
     maintain_job *job = context;
     const co_maintain_options *options = job->spec->options;
     maintain_answer *answer = result;
-    co_writer writer = options->kind == CO_OPTIMIZE ? optimize : index;
     st_snapshot *snapshot = NULL;
     bool first = false;
     co_request request = {.branch = job->spec->branch,
@@ -360,7 +359,6 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
                           .request = job->spec->request,
                           .message = options->message,
                           .if_head = options->if_head};
-    writer.context = job;
     job->executor = executor;
     PF_TRY(st_snapshot_open(job->graph, job->spec->branch, NULL, &snapshot, err));
     job->incarnation = st_snapshot_view(snapshot)->incarnation;
@@ -374,7 +372,9 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
     request.table_count = job->table_count;
     PF_GOTO(status, done, wk_spool_put(&job->spool, CONDUCTED_NAME, "", 0, &first, err));
     job->attempt.litter = !first; /* a conductor that died may have staged a plan */
-    PF_GOTO(status, done, co_write_run(job->graph, &request, &job->attempt, executor, &writer, &answer->receipt, err));
+    PF_GOTO(status, done,
+            co_write_run(job->graph, &request, &job->attempt, executor,
+                         options->kind == CO_OPTIMIZE ? &ad_optimize : &ad_index, job, &answer->receipt, err));
     /* What this very job has done before its conductor died is no repetition to the user. */
     if (answer->receipt.repeated && !first && !request.operation_given)
         answer->receipt.repeated = false;

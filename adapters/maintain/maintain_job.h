@@ -113,4 +113,6 @@ sluice_status index_task(maintain_job *job, uint32_t item, sluice_error *err);
 sluice_status index_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                          sluice_error *err);
 
+co_step_fn maintain_payload, maintain_plan; /* of the adapter */
+
 #endif

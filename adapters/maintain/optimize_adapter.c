@@ -16,12 +16,15 @@
  * | confirmed | not                       | one is gone          | discard; the winner is untouched            |
  * | any       | branch incarnation gone   | -                    | discard                                     |
  */
-#include "coord/adapter.h"
+#include "adapters/maintain/maintain_job.h"
+#include "adapters/registry.h"
 
-const ad_adapter ad_optimize = {
+const co_adapter ad_optimize = {
     .kind = "optimize",
     .version = 1,
     .arms = true,
     .replays = true,
     .retry_budget = 16,
+    .payload = maintain_payload,
+    .plan = maintain_plan,
 };

@@ -18,15 +18,16 @@
  * | confirmed | not                       | met by others | discard; the winners and the source are untouched      |
  * | any       | branch incarnation gone   | -             | discard                                                |
  */
+#include "adapters/merge/merge_job.h"
+#include "adapters/registry.h"
 #include "coord/effects.h"
 
-const ad_adapter ad_merge = {
+const co_adapter ad_merge = {
     .kind = "merge",
     .version = 1,
     .arms = false,
     .replays = true,
     .retry_budget = 16,
-    .apply = ad_effects_apply,
-    .classify = ad_effects_classify,
-    .undo = ad_effects_undo,
+    .plan = mrg_plan,
+    .effects = &co_effects,
 };

@@ -7,6 +7,7 @@
  * of this.
  */
 #include "adapters/merge/merge_job.h"
+#include "adapters/registry.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
@@ -231,7 +232,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     return status == SLUICE_OK ? plan_rows(job, write, err) : status;
 }
 
-static sluice_status plan(void *context, co_write *write, sluice_error *err)
+sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
 {
     mrg_job *job = context;
     st_history target = {0};
@@ -345,7 +346,6 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
                        co_merge_result *ret_result, sluice_error *err)
 {
     mrg_job job = {.options = options, .result = ret_result, .mut = {.graph = graph}};
-    const co_writer writer = {.adapter = &ad_merge, .context = &job, .plan = plan};
     co_request request = {.branch = options->into,
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),
@@ -358,7 +358,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         request.operation = pf_id_new();
     PF_TRY(check_options(options, err));
     PF_TRY(digest_request(options, &request.request, err));
-    status = co_write_run(graph, &request, NULL, executor, &writer, &ret_result->receipt, err);
+    status = co_write_run(graph, &request, NULL, executor, &ad_merge, &job, &ret_result->receipt, err);
     if (status == SLUICE_OK && (ret_result->receipt.committed || options->dry_run)) {
         mrg_conflicts_drop(ret_result);
         ret_result->inserted = ret_result->receipt.inserted;

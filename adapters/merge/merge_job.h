@@ -101,4 +101,6 @@ void mrg_conflicts_drop(co_merge_result *result);
 /* For faults of the model. */
 void mrg_on_fault(void *context, uint32_t record, sluice_status code, const char *text);
 
+co_step_fn mrg_plan; /* of the adapter */
+
 #endif

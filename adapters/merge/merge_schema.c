@@ -7,8 +7,8 @@
  * the source demands more of them than the target did. What one side dropped stays dropped unless the other has changed
  * it since: the schema of it, or, of a type, any row.
  */
+#include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_job.h"
-#include "adapters/schema/schema_change.h"
 #include "platform/check.h"
 #include "store/read/reader.h"
 #include "store/schema/merge.h"

@@ -16,12 +16,14 @@
  * | confirmed | not                       | met by others | discard; the winners are untouched                     |
  * | any       | branch incarnation gone   | -             | discard                                                |
  */
-#include "coord/adapter.h"
+#include "adapters/mutate/mutate_input.h"
+#include "adapters/registry.h"
 
-const ad_adapter ad_mutate = {
+const co_adapter ad_mutate = {
     .kind = "mutate",
     .version = 1,
     .arms = false,
     .replays = true,
     .retry_budget = 16,
+    .plan = mut_plan,
 };

@@ -1,7 +1,8 @@
 /*
  * The job of a mutation: one process, one plan at a time (adapters/mutate/mutate.h).
  */
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_input.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
 #include "platform/user_file.h"
 #include "platform/watch.h"
@@ -35,24 +36,26 @@ done:
     return status;
 }
 
-static sluice_status judge(const mut_job *job, sluice_error *err)
+static sluice_status judge(const mut_input *input, sluice_error *err)
 {
-    return mut_failed(job) ? wk_fault_fail(&job->fault, display_name(job->options), err) : SLUICE_OK;
+    const mut_job *job = &input->job;
+    return mut_failed(job) ? wk_fault_fail(&job->fault, display_name(input->options), err) : SLUICE_OK;
 }
 
 sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
 {
-    mut_job *job = context;
+    mut_input *input = context;
+    mut_job *job = &input->job;
     st_commit *commit = &write->delta.commit;
     mut_model_free(job);
     job->write = write;
     job->graph = write->graph;
     job->schema = st_snapshot_view(write->base)->schema;
     PF_TRY(mut_model_make(job, err));
-    PF_TRY(mut_apply(job, err));
-    PF_TRY(judge(job, err));
+    PF_TRY(mut_apply(input, err));
+    PF_TRY(judge(input, err));
     PF_TRY(mut_check(job, err));
-    PF_TRY(judge(job, err));
+    PF_TRY(judge(input, err));
     commit->inserted = job->inserted;
     commit->updated = job->updated;
     commit->deleted = job->deleted;
@@ -68,7 +71,7 @@ sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
 sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, wk_executor *executor, const char *text,
                              size_t length, co_mutate_result *ret_result, sluice_error *err)
 {
-    mut_job job = {.graph = graph, .options = options, .text = text, .length = length};
+    mut_input input = {.job.graph = graph, .options = options, .text = text, .length = length};
     co_request request = {.branch = options->branch ? options->branch : "main",
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),
@@ -76,22 +79,21 @@ sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, 
                           .message = options->message,
                           .if_head = options->if_head,
                           .dry_run = options->dry_run};
-    const co_writer writer = {.adapter = &ad_mutate, .context = &job, .plan = mut_plan};
     co_receipt receipt = {0};
     *ret_result = (co_mutate_result){0};
     if (!request.operation_given)
         request.operation = pf_id_new();
     PF_TRY(mut_request_digest(options, text, length, &request.request, err));
-    sluice_status status = co_write_run(graph, &request, NULL, executor, &writer, &receipt, err);
+    sluice_status status = co_write_run(graph, &request, NULL, executor, &ad_mutate, &input, &receipt, err);
     if (status == SLUICE_OK) {
         bool own = !receipt.committed; /* the receipt has the counts of what was committed */
         *ret_result = (co_mutate_result){.receipt = receipt,
-                                         .inserted = own ? job.inserted : receipt.inserted,
-                                         .updated = own ? job.updated : receipt.updated,
-                                         .deleted = own ? job.deleted : receipt.deleted,
-                                         .skipped = job.skipped};
+                                         .inserted = own ? input.job.inserted : receipt.inserted,
+                                         .updated = own ? input.job.updated : receipt.updated,
+                                         .deleted = own ? input.job.deleted : receipt.deleted,
+                                         .skipped = input.job.skipped};
     }
-    mut_model_free(&job);
+    mut_model_free(&input.job);
     return status;
 }
 
@@ -114,7 +116,7 @@ static sluice_status run_here(const co_mutate_options *options, const char *text
     bool interrupted = false;
     sluice_status status;
     pf_hold_interrupts(); /* reading could be interrupted; from here on an interrupt is asked for between steps */
-    PF_GOTO(status, done, st_graph_open(options->graph_path, PF_WRITE, &graph, err));
+    PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
     PF_GOTO(status, done, pf_watch_open(&watch, err));
     void *context[2] = {watch, &interrupted};
     wk_executor executor = {.context = context, .workers = 1, .epoch = pf_id_new(), .cancelled = is_interrupted};

@@ -5,7 +5,7 @@
  * assertion that does not hold) is the record's fault and ends the file. What is a matter of the net effect is left to
  * the checks behind.
  */
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_input.h"
 #include "platform/check.h"
 
 #define KEY_ROOM 160
@@ -186,14 +186,15 @@ static sluice_status apply(mut_job *job, const mut_record *record, sluice_error 
     return pf_fail(err, SLUICE_INTERNAL, "an op that nobody knows");
 }
 
-sluice_status mut_apply(mut_job *job, sluice_error *err)
+sluice_status mut_apply(mut_input *input, sluice_error *err)
 {
+    mut_job *job = &input->job;
     size_t at = 0;
     uint64_t line = 0;
     for (bool any = true; any && !mut_failed(job);) {
         st_tree *tree = NULL;
         mut_record record;
-        sluice_status status = mut_record_next(job, &at, &line, &tree, &record, &any, err);
+        sluice_status status = mut_record_next(input, &at, &line, &tree, &record, &any, err);
         if (status == SLUICE_OK && any && !mut_failed(job))
             status = apply(job, &record, err);
         st_tree_free(tree);

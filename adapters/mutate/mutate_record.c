@@ -1,7 +1,7 @@
 /*
  * One line of a mutation file: a strict JSON object with the members that its "op" takes.
  */
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_input.h"
 #include "platform/check.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
@@ -258,11 +258,11 @@ static sluice_status note_line(mut_job *job, uint64_t line, sluice_error *err)
 }
 
 /* The next line that is not blank. */
-static bool next_line(const mut_job *job, size_t *at, uint64_t *line, const char **ret_text, size_t *ret_length)
+static bool next_line(const mut_input *input, size_t *at, uint64_t *line, const char **ret_text, size_t *ret_length)
 {
-    while (*at < job->length) {
-        const char *text = job->text + *at, *end = memchr(text, '\n', job->length - *at);
-        size_t length = end ? (size_t)(end - text) : job->length - *at, used = 0;
+    while (*at < input->length) {
+        const char *text = input->text + *at, *end = memchr(text, '\n', input->length - *at);
+        size_t length = end ? (size_t)(end - text) : input->length - *at, used = 0;
         *at += length + (end != NULL);
         ++*line;
         while (used < length && strchr(" \t\r", text[used]) != NULL && text[used] != '\0')
@@ -276,9 +276,10 @@ static bool next_line(const mut_job *job, size_t *at, uint64_t *line, const char
     return false;
 }
 
-sluice_status mut_record_next(mut_job *job, size_t *at, uint64_t *line, st_tree **ret_tree, mut_record *ret_record,
+sluice_status mut_record_next(mut_input *input, size_t *at, uint64_t *line, st_tree **ret_tree, mut_record *ret_record,
                               bool *ret_any, sluice_error *err)
 {
+    mut_job *job = &input->job;
     const char *text = NULL, *problem = NULL;
     size_t length = 0;
     uint64_t within = 0;
@@ -286,7 +287,7 @@ sluice_status mut_record_next(mut_job *job, size_t *at, uint64_t *line, st_tree 
 
     *ret_tree = NULL;
     *ret_record = (mut_record){0};
-    *ret_any = next_line(job, at, line, &text, &length);
+    *ret_any = next_line(input, at, line, &text, &length);
     if (!*ret_any)
         return SLUICE_OK;
     PF_TRY(note_line(job, *line, err));

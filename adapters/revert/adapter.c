@@ -15,12 +15,14 @@
  * | confirmed | not                          | another       | discard; what came meanwhile is untouched              |
  * | any       | branch incarnation gone      | -             | discard                                                |
  */
-#include "coord/adapter.h"
+#include "adapters/registry.h"
+#include "adapters/revert/revert.h"
 
-const ad_adapter ad_revert = {
+const co_adapter ad_revert = {
     .kind = "revert",
     .version = 1,
     .arms = true,
     .replays = true,
     .retry_budget = 16,
+    .plan = revert_plan,
 };

@@ -6,6 +6,7 @@
  * can break: ends, unique values and counts held there. That is so only if nothing else moves, so the head is read.
  */
 #include "adapters/revert/revert.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/read/diff.h"
 #include <stdio.h>
@@ -78,7 +79,7 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     return st_delta_add_edit(st_graph_volume(write->graph), &write->delta, &edit, stem, err);
 }
 
-static sluice_status plan(void *context, co_write *write, sluice_error *err)
+sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
 {
     revert_job *job = context;
     if (!job->target)
@@ -116,7 +117,6 @@ static sluice_status digest_request(const co_revert_request *request, pf_sha256 
 sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_receipt *ret_receipt, sluice_error *err)
 {
     revert_job job = {.request = request};
-    const co_writer writer = {.adapter = &ad_revert, .context = &job, .plan = plan};
     wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
     co_request write = {.branch = request->branch,
                         .operation = request->operation,
@@ -134,7 +134,7 @@ sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_re
             *err = error;
         return status;
     }
-    status = co_write_run(graph, &write, &attempt, &executor, &writer, ret_receipt, err);
+    status = co_write_run(graph, &write, &attempt, &executor, &ad_revert, &job, ret_receipt, err);
     st_snapshot_close(job.target);
     (void)co_attempt_finish(graph, &attempt, NULL); /* what it cannot remove is gc's */
     return status;

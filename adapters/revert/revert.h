@@ -23,4 +23,6 @@ typedef struct co_revert_request {
  */
 sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_receipt *ret_receipt, sluice_error *err);
 
+co_step_fn revert_plan; /* of the adapter */
+
 #endif

@@ -16,12 +16,14 @@
  * | confirmed | not                          | met by others | discard: rows that were checked, or the schema, moved  |
  * | any       | branch incarnation gone      | -             | discard                                                |
  */
-#include "coord/adapter.h"
+#include "adapters/registry.h"
+#include "adapters/schema/schema_change.h"
 
-const ad_adapter ad_schema = {
+const co_adapter ad_schema = {
     .kind = "schema",
     .version = 1,
     .arms = true,
     .replays = true,
     .retry_budget = 16,
+    .plan = schema_change_plan,
 };

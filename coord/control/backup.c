@@ -18,10 +18,11 @@
  * at once, but only while backup.before stands: nothing else hides the steps of that, should it be cut short too.
  */
 #include "coord/control/backup_job.h"
-#include "coord/recovery/recover.h"
+#include "coord/control/gc.h"
 #include "coord/roots.h"
 #include "platform/check.h"
 #include "platform/user_file.h"
+#include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -351,11 +352,13 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
 }
 
 /* 7. A backup is whole without it. */
-static void collect(const char *destination, co_backup_report *report)
+static void collect(st_graph *source, const char *destination, co_backup_report *report)
 {
     st_graph *graph = NULL;
     co_gc_report gone = {0};
-    if (st_graph_open(destination, PF_WRITE, &graph, NULL) != SLUICE_OK)
+    const co_registry *registry;
+    if (co_graph_registry(source, &registry, NULL) != SLUICE_OK ||
+        co_graph_open(destination, PF_WRITE, registry, &graph, NULL) != SLUICE_OK)
         return;
     pf_volume_leave_to_parent(st_graph_volume(graph));
     if (co_gc(graph, false, &gone, NULL) == SLUICE_OK)
@@ -373,6 +376,6 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
     pf_volume_leave_to_parent(volume);
     PF_TRY(co_backup_on(graph, volume, progress, context, ret_report, err));
     if (!ret_report->first)
-        collect(destination, ret_report);
+        collect(graph, destination, ret_report);
     return SLUICE_OK;
 }

@@ -9,6 +9,7 @@
 #ifndef COORD_CONTROL_GC_JOB_H
 #define COORD_CONTROL_GC_JOB_H
 
+#include "coord/control/gc.h"
 #include "coord/control/retention.h"
 #include "coord/objects.h"
 #include "coord/recovery/recovery.h"

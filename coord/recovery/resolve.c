@@ -88,10 +88,12 @@ static sluice_status roll_forward(const co_resolution *how, st_log *log, const c
 static sluice_status effects_stand(const co_resolution *how, const co_intent *intent, bool *ret_stand,
                                    sluice_error *err)
 {
-    const ad_adapter *adapter = ad_find(intent->kind);
+    const co_registry *registry;
+    PF_TRY(co_graph_registry(how->graph, &registry, err));
+    const co_adapter *adapter = co_registry_find(registry, intent->kind);
     ad_class class = AD_COMPLETE;
-    if (intent->effect_count && adapter->classify)
-        PF_TRY(adapter->classify(how->graph, intent->effects, intent->effect_count, &class, err));
+    if (intent->effect_count && adapter->effects)
+        PF_TRY(adapter->effects->classify(how->graph, intent->effects, intent->effect_count, &class, err));
     *ret_stand = class == AD_COMPLETE || PF_SABOTAGE(undone_effects_believed);
     return SLUICE_OK;
 }
@@ -246,11 +248,13 @@ static sluice_status follow_up(const co_resolution *how, const co_intent *intent
 sluice_status co_resolve(const co_resolution *how, co_slot *slot, const co_intent *intent, co_recovered *line,
                          sluice_error *err)
 {
-    const ad_adapter *adapter = ad_find(intent->kind);
+    const co_registry *registry;
+    PF_TRY(co_graph_registry(how->graph, &registry, err));
+    const co_adapter *adapter = co_registry_find(registry, intent->kind);
     co_verdict verdict = CO_V_UNREADABLE;
     co_outcome outcome = CO_OUTCOME_DISCARDED;
     say(line, "unknown", "none", "pending");
-    bool understood = adapter && intent->version <= adapter->version && (intent->effect_count == 0 || adapter->undo);
+    bool understood = adapter && intent->version <= adapter->version && (intent->effect_count == 0 || adapter->effects);
     if (understood && co_intent_made_ref(intent))
         PF_TRY(co_judge_new(how, intent, &verdict, err));
     else if (understood)
@@ -281,7 +285,7 @@ sluice_status co_resolve(const co_resolution *how, co_slot *slot, const co_inten
         return pf_fail(err, SLUICE_INTERNAL, "an intent was not decided");
     }
     if (outcome == CO_OUTCOME_DISCARDED && intent->effect_count && !PF_SABOTAGE(effects_not_undone))
-        PF_TRY(adapter->undo(how->graph, intent->effects, intent->effect_count, err));
+        PF_TRY(adapter->effects->undo(how->graph, intent->effects, intent->effect_count, err));
     if (outcome == CO_OUTCOME_COMMITTED)
         PF_TRY(follow_up(how, intent, err));
     PF_TRY(audit_and_retire(how, slot, intent, line, outcome, err));

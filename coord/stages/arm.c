@@ -19,7 +19,7 @@ static sluice_status make_intent(co_run *run, sluice_error *err)
     const st_view *view = st_snapshot_view(run->write.base);
     const st_commit *commit = &run->write.delta.commit;
     co_intent *intent = &run->intent;
-    *intent = (co_intent){.version = run->writer->adapter->version,
+    *intent = (co_intent){.version = run->adapter->version,
                           .epoch = run->write.executor->epoch,
                           .base_generation = view->generation,
                           .base_digest = view->digest,
@@ -27,7 +27,7 @@ static sluice_status make_intent(co_run *run, sluice_error *err)
                           .request = commit->request,
                           .delta = run->digest,
                           .plan_number = run->write.plan_number};
-    (void)snprintf(intent->kind, sizeof intent->kind, "%s", run->writer->adapter->kind);
+    (void)snprintf(intent->kind, sizeof intent->kind, "%s", run->adapter->kind);
     (void)snprintf(intent->branch, sizeof intent->branch, "%s", run->request.branch);
     co_scope *scope = &intent->scope;
     scope->incarnation = run->made ? run->made : run->incarnation;
@@ -107,12 +107,12 @@ done:
 
 static sluice_status apply(co_run *run, sluice_error *err)
 {
-    const ad_adapter *adapter = run->writer->adapter;
+    const co_adapter *adapter = run->adapter;
     ad_class class = AD_NONE;
     co_run_enter(run, SLUICE_PHASE_EFFECTS);
     run->applied = true;
-    PF_TRY(adapter->apply(run->write.graph, run->intent.effects, run->intent.effect_count, err));
-    PF_TRY(adapter->classify(run->write.graph, run->intent.effects, run->intent.effect_count, &class, err));
+    PF_TRY(adapter->effects->apply(run->write.graph, run->intent.effects, run->intent.effect_count, err));
+    PF_TRY(adapter->effects->classify(run->write.graph, run->intent.effects, run->intent.effect_count, &class, err));
     if (class != AD_COMPLETE)
         return pf_fail(err, SLUICE_WRITE_CONFLICT, "the effects are not what was declared");
     return co_slot_write(&run->slot, &run->intent, CO_PHASE_CONFIRMED, err);
@@ -120,12 +120,12 @@ static sluice_status apply(co_run *run, sluice_error *err)
 
 sluice_status co_stage_arm(co_run *run, sluice_error *err)
 {
-    const ad_adapter *adapter = run->writer->adapter;
+    const co_adapter *adapter = run->adapter;
     if (run->request.creates)
         PF_TRY(co_new_mint(run, err));
     if (run->write.effect_count > CO_EFFECTS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a write has at most %u visible effects", CO_EFFECTS_MAX);
-    if (run->write.effect_count && (!adapter->apply || !adapter->classify || !adapter->undo))
+    if (run->write.effect_count && !adapter->effects)
         return pf_fail(err, SLUICE_INTERNAL, "a writer of kind %s has no visible effects", adapter->kind);
     if (!run->write.arms &&
         run->write.effect_count == 0) /* authority-first: the append is the first durable effect (OW-069) */

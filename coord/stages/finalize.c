@@ -46,11 +46,11 @@ void co_stage_finalize(co_run *run)
 
 sluice_status co_run_give_up(co_run *run, sluice_error *err)
 {
-    const ad_adapter *adapter = run->writer->adapter;
+    const co_adapter *adapter = run->adapter;
     sluice_error cause = {0};
     sluice_status status = SLUICE_OK;
     if (run->applied)
-        status = adapter->undo(run->write.graph, run->intent.effects, run->intent.effect_count, &cause);
+        status = adapter->effects->undo(run->write.graph, run->intent.effects, run->intent.effect_count, &cause);
     if (status == SLUICE_OK) {
         status = retire(run, &cause);
         if (!run->armed) /* retired; what failed behind it changes nothing */

@@ -262,11 +262,11 @@ static sluice_status start_plan(co_run *run, sluice_error *err)
     commit->request = run->request.request;
     commit->minted_us = pf_wall_us();
     commit->epoch = run->write.executor->epoch;
-    (void)snprintf(commit->kind, sizeof commit->kind, "%s", run->writer->adapter->kind);
+    (void)snprintf(commit->kind, sizeof commit->kind, "%s", run->adapter->kind);
     (void)snprintf(commit->actor, sizeof commit->actor, "%s", actor);
     if (run->request.message && !(commit->message = strdup(run->request.message)))
         return pf_fail_memory(err);
-    run->write.arms = run->writer->adapter->arms;
+    run->write.arms = run->adapter->arms;
     run->write.lineage = false;
     run->write.delta.schema_identity = view->schema_identity;
     run->write.reads.incarnation = view->incarnation;
@@ -456,8 +456,8 @@ static sluice_status run_payload(co_run *run, sluice_error *err)
     if (run->done || (run->has_payload && pf_sha256_equal(&run->payload_schema, &view->schema_identity)))
         return SLUICE_OK;
     PF_TRY(co_run_check(run, err));
-    if (run->writer->payload)
-        PF_TRY(run->writer->payload(run->writer->context, &run->write, err));
+    if (run->adapter->payload)
+        PF_TRY(run->adapter->payload(run->context, &run->write, err));
     run->has_payload = true;
     run->payload_schema = view->schema_identity;
     if (!run->looked_up)
@@ -495,7 +495,7 @@ sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err
     PF_TRY(judge_left(run, err));
     PF_TRY(co_run_check(run, err));
     PF_TRY(start_plan(run, err));
-    sluice_status status = run->writer->plan(run->writer->context, &run->write, err);
+    sluice_status status = run->adapter->plan(run->context, &run->write, err);
     if (status == SLUICE_KEY_CONFLICT)
         hint_at_twin(run, err);
     PF_TRY(status);

@@ -181,7 +181,7 @@ static sluice_status give_to_twin(co_run *run, sluice_error *err)
 static sluice_status publish_locked(co_run *run, sluice_error *err)
 {
     st_graph *graph = run->write.graph;
-    const ad_adapter *adapter = run->writer->adapter;
+    const co_adapter *adapter = run->adapter;
     const st_commit *commit = &run->write.delta.commit;
     const st_view *view = st_snapshot_view(run->write.base);
     PF_TRY(co_new_look_up(run, err));
@@ -205,7 +205,7 @@ static sluice_status publish_locked(co_run *run, sluice_error *err)
     co_run_enter(run, SLUICE_PHASE_EFFECTS);
     run->applied = true;
     sluice_error local = {0};
-    sluice_status status = adapter->apply(graph, run->intent.effects, run->intent.effect_count, &local);
+    sluice_status status = adapter->effects->apply(graph, run->intent.effects, run->intent.effect_count, &local);
     if (status != SLUICE_OK) {
         run->committed = local.committed; /* the name may be there without its barrier */
         if (err)

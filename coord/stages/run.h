@@ -20,7 +20,8 @@ typedef enum co_next { CO_GO_ON, CO_AGAIN, CO_AGAIN_AFTER_CONFLICT, CO_DONE } co
 typedef struct co_run {
     co_write write;     /* first: stages are given the one, and find the other */
     co_request request; /* a copy: the payload half may set its digest */
-    const co_writer *writer;
+    const co_adapter *adapter;
+    void *context; /* of the adapter's steps */
     pf_volume *volume;
     uint64_t incarnation; /* of the branch that is written, or of the one that a new branch begins at */
     co_source source;     /* of a write that makes its branch (publish_new.c) */

@@ -33,16 +33,6 @@ typedef enum st_write_mode { ST_MODE_OPTIMISTIC, ST_MODE_SINGLE, ST_MODE_QUEUED 
 
 typedef struct st_graph st_graph;
 
-/* Makes a graph at `path` with branch main at generation 1 (kind "init", an empty state under this schema; ids are
- * assigned into `schema`). Preflight first. Resumable: a second init of a half-made container finishes it; a finished
- * graph is ALREADY_EXISTS. Its one commit point is the exclusive creation of FORMAT. */
-sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
-                            sluice_error *err);
-/* The same on an open, empty volume (tests on the sim volume). */
-sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
-                               sluice_error *err);
-/* The folder for a graph that is copied to `path`: opened, or made; preflight as for init, and nothing else. */
-sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice_error *err);
 /* Opens. PF_WRITE syncs the graph's own name and runs preflight (classify always, probe once per boot and mount);
  * PF_READ classifies and writes nothing. NOT_FOUND: no such folder; UNSUPPORTED_FORMAT: another version or no graph. */
 sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_graph, sluice_error *err);
@@ -70,6 +60,8 @@ st_write_mode st_graph_mode(const st_graph *graph);
 sluice_status st_graph_mode_of(pf_volume *volume, st_write_mode *ret_mode, sluice_error *err);
 pf_access st_graph_access(const st_graph *graph);
 const pf_filesystem *st_graph_filesystem(const st_graph *graph);
+/* The coordinator's adapter registry, opaque to this layer; NULL at first. */
+const void **st_graph_writers(st_graph *graph);
 /* What others have read and keep with the handle: NULL at first; released on closing, the last kind first. */
 typedef struct st_kept {
     void *data;

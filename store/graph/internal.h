@@ -1,8 +1,7 @@
 /*
- * What the files of store/graph share. Nobody outside includes this.
+ * What the files of store/graph share. Outside it, only store/state/init.c includes this.
  *
  * layout.c   which folders and files a graph has; making them; FORMAT and graph.json
- * init.c     making a graph
  * open.c     opening one
  * branch.c   a branch's folder and log; branch_name.c what it may be called
  * refs.c     branch names
@@ -55,6 +54,7 @@ struct st_graph {
     const st_cut *cut; /* the graph is seen as of this; NULL: as it is */
     st_cut *owned_cut; /* the same, when this handle read it */
     bool borrowed;     /* the volume is another handle's */
+    const void *writers;
     st_kept kept[ST_KEPT_KINDS];
     bool damaged;      /* st_graph_open_damaged */
     uint64_t seen;     /* ... the newest generation of which a damaged log has a trace; 0: none was opened as damaged */

@@ -200,6 +200,11 @@ const pf_filesystem *st_graph_filesystem(const st_graph *graph)
     return &graph->filesystem;
 }
 
+const void **st_graph_writers(st_graph *graph)
+{
+    return &graph->writers;
+}
+
 st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind)
 {
     return &graph->kept[kind];

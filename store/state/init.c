@@ -6,6 +6,7 @@
  * FORMAT.new is a graph in the making: whoever runs init again takes the lock, clears what is made once, and makes it
  * afresh. A folder that holds anything and neither of the two names is somebody else's: refused, nothing is touched.
  */
+#include "store/state/init.h"
 #include "store/graph/internal.h"
 
 #include "platform/check.h"

@@ -8,6 +8,8 @@
  * gate alone until the answer of a writer of that table who waits for it.
  */
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
+#include "store/state/init.h"
 #include "tests/support/child.h"
 #include "tests/support/crew.h"
 #include "tests/support/test.h"
@@ -61,7 +63,7 @@ static int hold(void *context, wk_executor *executor)
     }
     me->shared->pair_ns = (now_ns() - start) / ROUNDS;
     key.exclusive = true;
-    if (st_graph_open(me->path, PF_WRITE, &graph, &err) != SLUICE_OK ||
+    if (co_graph_open(me->path, PF_WRITE, &ad_registry, &graph, &err) != SLUICE_OK ||
         lk_lockfile_open(st_graph_volume(graph), "branches/1/locks", &locks, &err) != SLUICE_OK ||
         lk_gates_take(locks, executor->gates, &key, 1, &operation, pf_deadline_in_ms(1000), &gates, &orphaned, &err) !=
             SLUICE_OK)
@@ -79,7 +81,7 @@ static int write_next(void *context, wk_executor *executor)
     co_mutate_result result;
     const co_mutate_options options = {.path = "bench"};
     static const char text[] = "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":1}}\n";
-    if (st_graph_open(me->path, PF_WRITE, &graph, &err) != SLUICE_OK)
+    if (co_graph_open(me->path, PF_WRITE, &ad_registry, &graph, &err) != SLUICE_OK)
         return 1;
     test_wait_for(&me->shared->held, 1);
     __atomic_store_n(&me->shared->waits, 1, __ATOMIC_SEQ_CST);

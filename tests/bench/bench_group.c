@@ -9,6 +9,8 @@
  * the most that one process made, milliseconds of the median and of 99 in 100, and commits per record or flush.
  */
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
+#include "store/state/init.h"
 #include "tests/support/child.h"
 #include "tests/support/crew.h"
 #include "tests/support/test.h"
@@ -73,7 +75,7 @@ static int write_mutations(void *context, wk_executor *executor)
     sluice_error err = {0};
     st_graph *graph = NULL;
     const co_mutate_options options = {.path = "bench"};
-    if (st_graph_open(me->path, PF_WRITE, &graph, &err) != SLUICE_OK)
+    if (co_graph_open(me->path, PF_WRITE, &ad_registry, &graph, &err) != SLUICE_OK)
         return 1;
     start_line(me);
     for (unsigned long long i = 0; !__atomic_load_n(&me->shared->stop, __ATOMIC_RELAXED); i++) {

@@ -1,6 +1,8 @@
 /* Writers for tests of maintenance (sweep.h). */
 #include "sweep.h"
+#include "adapters/registry.h"
 #include "store/read/reader.h"
+#include "tests/support/adapter.h"
 #include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -150,13 +152,13 @@ sluice_status sweep_write(st_graph *graph, const char *type, sweep_kind kind, co
     sweep_writer sweep = {.type_name = type, .kind = kind, .keys = keys, .count = count};
     wk_executor executor = toy_executor();
     co_request request = {.branch = "main", .operation = pf_id_new()};
-    co_writer writer = {.adapter = &ad_load, .context = &sweep, .plan = plan};
+    co_adapter adapter = test_adapter(&ad_load, NULL, plan);
     co_attempt attempt = {0};
     co_receipt receipt = {0};
     assert_true(count <= SWEEP_ROWS);
     request.request = pf_sha256_of(&request.operation, sizeof request.operation);
     PF_TRY(co_attempt_make(graph, &attempt, err));
-    sluice_status status = co_write_run(graph, &request, &attempt, &executor, &writer, &receipt, err);
+    sluice_status status = test_write_run(graph, &request, &attempt, &executor, &adapter, &sweep, &receipt, err);
     (void)co_attempt_finish(graph, &attempt, NULL);
     return status;
 }

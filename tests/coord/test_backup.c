@@ -5,6 +5,7 @@
  * or the state after, of all branches and checkpoints at once, to readers and to writers alike; and the folder can be
  * written to, and backed up into again when nobody did.
  */
+#include "adapters/registry.h"
 #include "coord/branch/branch.h"
 #include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
@@ -121,7 +122,7 @@ static sluice_status open_on(pf_sim_disk *disk, pf_access access, st_graph **ret
 {
     pf_volume *volume = NULL;
     assert_int_equal(pf_sim_actor(disk, "graph", &volume, err), SLUICE_OK);
-    return st_graph_open_on(volume, access, ret_graph, err);
+    return co_graph_open_on(volume, access, &ad_registry, ret_graph, err);
 }
 
 static sluice_status on_problem(void *context, const char *object, const char *type, const char *problem,
@@ -326,7 +327,7 @@ static void a_look_that_fails_lets_no_writer_into_half_a_backup(void **state)
         ASSERT_OK(pf_sim_disk_clone(half, k, &struck, &err));
         ASSERT_OK(pf_sim_actor(struck, "graph", &volume, &err));
         pf_sim_fail_look_at(volume, k, 5 /* EIO */, 1);
-        status = st_graph_open_on(volume, PF_WRITE, &graph, NULL);
+        status = co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL);
         if (status == SLUICE_OK) {
             pf_sim_fail_look_at(volume, 0, 0, 0);
             assert_int_equal(pf_stat_path(volume, "backup.before", &stat, NULL), SLUICE_NOT_FOUND);
@@ -359,7 +360,7 @@ static void putting_back_may_die_at_any_call(void **state)
             ASSERT_OK(pf_sim_disk_clone(half, k, &struck, &err));
             ASSERT_OK(pf_sim_actor(struck, "graph", &volume, &err));
             pf_sim_crash_at(volume, k, k / 4 % 2, deaths[d].fate, deaths[d].loss);
-            sluice_status status = st_graph_open_on(volume, PF_WRITE, &graph, &err);
+            sluice_status status = co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err);
             st_graph_close(graph);
             assert_true(same(see_whole(struck, PF_READ), early));
             assert_true(same(see_whole(struck, PF_WRITE), early));

@@ -7,7 +7,7 @@
 #include "coord/branch/branch.h"
 #include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
-#include "coord/recovery/recover.h"
+#include "coord/control/gc.h"
 #include "die.h"
 #include "sweep.h"
 #include "tests/support/test.h"

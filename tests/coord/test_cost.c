@@ -2,19 +2,20 @@
  * What a write costs, counted at the volume port: a commit is one flush of the log, whatever the history (LESSONS 12,
  * U-03). An authority-first writer whose edit is attached and who stages nothing is the machine alone.
  */
+#include "adapters/registry.h"
 #include "coord/recovery/recover.h"
 #include "tests/support/test.h"
 #include "toy.h"
 #include <stdlib.h>
 
-static ad_adapter authority_first = {.kind = "load", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
+static co_adapter authority_first = {.kind = "load", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
 
 typedef struct call_cost {
     uint64_t syncs, directory_syncs, creates, calls, bytes_read, bytes_written;
 } call_cost;
 
 /* A whole write through co_write_run, without an attempt: payload staged beforehand, once. */
-static call_cost measure(st_graph *graph, int64_t key, const ad_adapter *adapter)
+static call_cost measure(st_graph *graph, int64_t key, const co_adapter *adapter)
 {
     sluice_error err = {0};
     toy_writer toy = toy_of("A", key, 1);

@@ -7,6 +7,8 @@
  * recovers, and again, and writes, and collects. The answer is exactly the old or the new rows; what was acknowledged
  * is there; what was confirmed is rolled forward under its own commit id.
  */
+#include "adapters/registry.h"
+#include "coord/control/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"
@@ -20,12 +22,12 @@ static const int64_t new_keys[] = {10, 11, 12};
 
 typedef struct write_scene {
     const char *name;
-    const ad_adapter *adapter;
+    const co_adapter *adapter;
     bool attached;
     bool visible; /* has an effect that is visible by itself: cache/from becomes cache/to */
 } write_scene;
 
-static ad_adapter authority_first = {.kind = "load", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
+static co_adapter authority_first = {.kind = "load", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
 
 typedef struct death_strike {
     pf_sim_fate fate;

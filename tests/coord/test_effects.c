@@ -2,6 +2,7 @@
  * Visible effects: each kind in each state that recovery may find it in, applied and taken back (OW-031, OW-096; the
  * table of coord/effects.h row by row). What is somebody else's is never touched.
  */
+#include "adapters/registry.h"
 #include "coord/effects.h"
 #include "tests/support/test.h"
 #include "toy.h"
@@ -63,7 +64,7 @@ static ad_class classify(const ad_effect *effects, uint32_t count)
 {
     sluice_error err = {0};
     ad_class class = AD_NONE;
-    ASSERT_OK(ad_effects_classify(graph, effects, count, &class, &err));
+    ASSERT_OK(co_effects.classify(graph, effects, count, &class, &err));
     return class;
 }
 
@@ -74,16 +75,16 @@ static void a_created_ref_is_taken_back_only_while_it_is_mine(void **state)
     uint64_t holds = 0;
     ad_effect mine = create_ref(50), other = create_ref(51);
     assert_int_equal(classify(&mine, 1), AD_NONE);
-    ASSERT_OK(ad_effects_apply(graph, &mine, 1, &err));
-    ASSERT_OK(ad_effects_apply(graph, &mine, 1, &err)); /* idempotent */
+    ASSERT_OK(co_effects.apply(graph, &mine, 1, &err));
+    ASSERT_OK(co_effects.apply(graph, &mine, 1, &err)); /* idempotent */
     assert_int_equal(classify(&mine, 1), AD_COMPLETE);
     assert_int_equal(classify(&other, 1), AD_FOREIGN);
-    ASSERT_FAILS(SLUICE_WRITE_CONFLICT, ad_effects_apply(graph, &other, 1, &err));
-    ASSERT_OK(ad_effects_undo(graph, &other, 1, &err)); /* not its own: untouched */
+    ASSERT_FAILS(SLUICE_WRITE_CONFLICT, co_effects.apply(graph, &other, 1, &err));
+    ASSERT_OK(co_effects.undo(graph, &other, 1, &err)); /* not its own: untouched */
     ASSERT_OK(st_ref_read(graph, "b", &holds, &err));
     assert_int_equal(holds, 50);
-    ASSERT_OK(ad_effects_undo(graph, &mine, 1, &err));
-    ASSERT_OK(ad_effects_undo(graph, &mine, 1, &err));
+    ASSERT_OK(co_effects.undo(graph, &mine, 1, &err));
+    ASSERT_OK(co_effects.undo(graph, &mine, 1, &err));
     assert_int_equal(classify(&mine, 1), AD_NONE);
 }
 
@@ -96,10 +97,10 @@ static void a_removed_ref_is_not_made_again(void **state)
     ASSERT_OK(st_ref_create(graph, "b", 50, &err));
     assert_int_equal(classify(&effect, 1), AD_NONE);
     assert_int_equal(classify(&other, 1), AD_FOREIGN);
-    ASSERT_FAILS(SLUICE_WRITE_CONFLICT, ad_effects_apply(graph, &other, 1, &err));
-    ASSERT_OK(ad_effects_apply(graph, &effect, 1, &err));
+    ASSERT_FAILS(SLUICE_WRITE_CONFLICT, co_effects.apply(graph, &other, 1, &err));
+    ASSERT_OK(co_effects.apply(graph, &effect, 1, &err));
     assert_int_equal(classify(&effect, 1), AD_COMPLETE);
-    ASSERT_OK(ad_effects_undo(graph, &effect, 1, &err)); /* completed forward */
+    ASSERT_OK(co_effects.undo(graph, &effect, 1, &err)); /* completed forward */
     ASSERT_FAILS(SLUICE_NOT_FOUND, st_ref_read(graph, "b", &holds, &err));
 }
 
@@ -111,14 +112,14 @@ static void a_move_goes_back_only_to_a_free_name(void **state)
     assert_int_equal(classify(&effect, 1), AD_FOREIGN); /* neither */
     make_file("cache/a");
     assert_int_equal(classify(&effect, 1), AD_NONE);
-    ASSERT_OK(ad_effects_apply(graph, &effect, 1, &err));
+    ASSERT_OK(co_effects.apply(graph, &effect, 1, &err));
     assert_int_equal(classify(&effect, 1), AD_COMPLETE);
     make_file("cache/a"); /* somebody made the source again */
     assert_int_equal(classify(&effect, 1), AD_FOREIGN);
-    ASSERT_OK(ad_effects_undo(graph, &effect, 1, &err));
+    ASSERT_OK(co_effects.undo(graph, &effect, 1, &err));
     assert_true(is_there("cache/a") && is_there("trash/a"));
     ASSERT_OK(pf_remove(st_graph_volume(graph), "cache/a", &err));
-    ASSERT_OK(ad_effects_undo(graph, &effect, 1, &err));
+    ASSERT_OK(co_effects.undo(graph, &effect, 1, &err));
     assert_true(is_there("cache/a") && !is_there("trash/a"));
 }
 
@@ -130,11 +131,11 @@ static void a_prefix_is_partial_and_is_undone_newest_first(void **state)
     make_file("cache/a");
     make_file("cache/b");
     assert_int_equal(classify(effects, 3), AD_NONE);
-    ASSERT_OK(ad_effects_apply(graph, effects, 1, &err));
+    ASSERT_OK(co_effects.apply(graph, effects, 1, &err));
     assert_int_equal(classify(effects, 3), AD_PARTIAL);
-    ASSERT_OK(ad_effects_apply(graph, effects, 3, &err));
+    ASSERT_OK(co_effects.apply(graph, effects, 3, &err));
     assert_int_equal(classify(effects, 3), AD_COMPLETE);
-    ASSERT_OK(ad_effects_undo(graph, effects, 3, &err));
+    ASSERT_OK(co_effects.undo(graph, effects, 3, &err));
     assert_int_equal(classify(effects, 3), AD_NONE);
 }
 
@@ -146,18 +147,18 @@ static void an_effect_on_somebody_elses_target_stops_the_list_there(void **state
     make_file("cache/a");
     make_file("cache/b");
     ASSERT_OK(st_ref_create(graph, "b", 61, &err));
-    ASSERT_FAILS(SLUICE_WRITE_CONFLICT, ad_effects_apply(graph, effects, 3, &err));
+    ASSERT_FAILS(SLUICE_WRITE_CONFLICT, co_effects.apply(graph, effects, 3, &err));
     assert_true(is_there("trash/a"));
     assert_true(is_there("cache/b"));
-    ASSERT_OK(ad_effects_undo(graph, effects, 3, &err));
+    ASSERT_OK(co_effects.undo(graph, effects, 3, &err));
     assert_true(is_there("cache/a") && is_there("cache/b"));
 }
 
 static void the_registry_is_closed(void **state)
 {
     (void)state;
-    uint32_t count = 0;
-    const ad_adapter *const *all = ad_all(&count);
+    uint32_t count = ad_registry.count;
+    const co_adapter *const *all = ad_registry.adapters;
     static const char *const kinds[] = {"load", "mutate", "merge", "schema", "optimize", "index", "revert"};
     assert_true(count > 0 && count <= sizeof kinds / sizeof kinds[0]);
     for (uint32_t i = 0; i < count; i++) {
@@ -165,13 +166,13 @@ static void the_registry_is_closed(void **state)
         for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++)
             designed = designed || strcmp(all[i]->kind, kinds[k]) == 0;
         assert_true(designed);
-        assert_ptr_equal(ad_find(all[i]->kind), all[i]); /* and nobody has its name twice */
+        assert_ptr_equal(co_registry_find(&ad_registry, all[i]->kind), all[i]); /* and nobody has its name twice */
     }
-    assert_null(ad_find("loads"));
-    assert_null(ad_find(""));
+    assert_null(co_registry_find(&ad_registry, "loads"));
+    assert_null(co_registry_find(&ad_registry, ""));
     for (uint32_t i = 0; i < count; i++) {
         assert_true(all[i]->version > 0);
-        assert_true(!all[i]->apply == !all[i]->undo && !all[i]->apply == !all[i]->classify);
+        assert_non_null(all[i]->plan);
     }
 }
 

@@ -3,6 +3,7 @@
  * and after recovery, and the next write works (OW-074, OD-051, OD-052; L-004, L-008, L-017, L-018; F-10; R102, R104,
  * R108, R114).
  */
+#include "adapters/registry.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"
@@ -79,7 +80,7 @@ static void check_answer(pf_sim_disk *disk, sluice_status status, const sluice_e
     }
 }
 
-static void fail_one(pf_sim_disk *origin, const ad_adapter *adapter, const io_fault *fault, uint64_t k)
+static void fail_one(pf_sim_disk *origin, const co_adapter *adapter, const io_fault *fault, uint64_t k)
 {
     pf_sim_disk *disk = NULL;
     sluice_error err = {0};
@@ -117,7 +118,7 @@ static void fail_one(pf_sim_disk *origin, const ad_adapter *adapter, const io_fa
     pf_sim_disk_free(disk);
 }
 
-static uint64_t calls_of(pf_sim_disk *origin, const ad_adapter *adapter, bool looks)
+static uint64_t calls_of(pf_sim_disk *origin, const co_adapter *adapter, bool looks)
 {
     pf_sim_disk *disk = NULL;
     sluice_error err = {0};
@@ -137,7 +138,7 @@ static uint64_t calls_of(pf_sim_disk *origin, const ad_adapter *adapter, bool lo
     return calls;
 }
 
-static void fail_everywhere(const ad_adapter *adapter, const io_fault *fault, uint64_t step)
+static void fail_everywhere(const co_adapter *adapter, const io_fault *fault, uint64_t step)
 {
     pf_sim_disk *origin = prepare(17);
     uint64_t calls = calls_of(origin, adapter, fault->looks);
@@ -148,7 +149,7 @@ static void fail_everywhere(const ad_adapter *adapter, const io_fault *fault, ui
     pf_sim_world_remove();
 }
 
-static ad_adapter authority_first = {.kind = "load", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
+static co_adapter authority_first = {.kind = "load", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
 
 static void a_call_that_fails_once_is_answered_truthfully(void **state)
 {

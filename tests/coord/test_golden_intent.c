@@ -4,6 +4,7 @@
  * same bytes again, and recovery settles each of them in a graph that it does not belong to (OW-013, OW-014, OW-016).
  * TEST_GOLDEN_WRITE=1 writes the .txt files.
  */
+#include "adapters/registry.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/recover.h"
@@ -200,7 +201,7 @@ static void check_intent(const char *name, const char *kind)
     ASSERT_OK(co_slot_read(file, 0, &state, &intent, &scope_known, &err));
     assert_int_equal(state, CO_SLOT_INTENT);
     assert_string_equal(intent.kind, kind);
-    assert_non_null(ad_find(kind));
+    assert_non_null(co_registry_find(&ad_registry, kind));
     if (strcmp(name, kind) == 0)
         ASSERT_OK(co_plan_read(volume, &intent, &reads, &delta, &err));
     else /* it reads one branch and makes another: recovery looks at what it made */
@@ -232,8 +233,8 @@ static void check_intent(const char *name, const char *kind)
 static void an_intent_of_each_adapter_is_read_and_written_as_it_was(void **state)
 {
     (void)state;
-    uint32_t count = 0;
-    const ad_adapter *const *adapters = ad_all(&count);
+    uint32_t count = ad_registry.count;
+    const co_adapter *const *adapters = ad_registry.adapters;
     for (uint32_t i = 0; i < count; i++)
         check_intent(adapters[i]->kind, adapters[i]->kind);
 }

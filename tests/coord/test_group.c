@@ -9,6 +9,8 @@
  * another pool, with a line of its own; all lines are let go at once.
  */
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
+#include "coord/control/gc.h"
 #include "coord/recovery/recover.h"
 #include "platform/user_file.h"
 #include "tests/support/child.h"
@@ -25,7 +27,7 @@
 #define SEATS 8u
 #define SLICE 32768u
 
-static const ad_adapter authority_first = {
+static const co_adapter authority_first = {
     .kind = "mutate", .version = 1, .arms = false, .replays = true, .retry_budget = 30};
 
 typedef struct answer {
@@ -105,7 +107,7 @@ static sluice_status open_graph(const char *path, st_graph **ret_graph, sluice_e
 {
     pf_volume *volume = NULL;
     PF_TRY(pf_volume_open(path, PF_WRITE, &volume, err));
-    return st_graph_open_on(volume, PF_WRITE, ret_graph, err);
+    return co_graph_open_on(volume, PF_WRITE, &ad_registry, ret_graph, err);
 }
 
 static st_graph *opened(const group_state *group)

@@ -17,7 +17,7 @@
 #define LEADER  2u
 #define NEXT    3u
 
-static const ad_adapter authority_first = {
+static const co_adapter authority_first = {
     .kind = "mutate", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
 
 typedef struct waiting { /* a member whose process stands in line */

@@ -1,7 +1,9 @@
 /* News of a pool: who follows takes what a publisher told of its generation, and reads the log where nothing whole was
  * told; the outcome is the same. */
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
 #include "shm/news.h"
+#include "store/state/init.h"
 #include "tests/support/crew.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
@@ -20,7 +22,7 @@ typedef struct seat {
 static void sit(seat *at, crew *all, uint32_t number, const char *path)
 {
     sluice_error err = {0};
-    ASSERT_OK(st_graph_open(path, PF_WRITE, &at->graph, &err));
+    ASSERT_OK(co_graph_open(path, PF_WRITE, &ad_registry, &at->graph, &err));
     all->tokens[number] = shm_slot_assign(&all->region, number);
     at->publisher = (shm_publisher){&all->region, all->tokens[number]};
     at->executor = (wk_executor){.workers = 1, .publisher = &at->publisher, .epoch = all->region.header->epoch};

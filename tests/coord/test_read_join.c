@@ -5,6 +5,7 @@
  * The hashes in the runs are chosen by hand, so that different keys collide and equal keys can be anywhere.
  */
 #include "coord/read_set/read_set.h"
+#include "store/state/init.h"
 #include "tests/support/test.h"
 #include "toy.h"
 #include <stdio.h>

@@ -2,6 +2,8 @@
  * The rows of recovery (DESIGN 8), each made by hand: what is found, what is done, what is audited, and what it must
  * not touch.
  */
+#include "adapters/registry.h"
+#include "coord/control/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
@@ -250,6 +252,29 @@ static void a_staged_object_that_is_gone_discards_it(void **state)
     ASSERT_OK(pf_remove(volume, path, &err));
     expect_one(scene, &found, "invalid", "discard", CO_OUTCOME_DISCARDED);
     assert_true(toy_holds(scene->graph, "A", NULL, 0));
+}
+
+static void a_handle_without_a_registry_leaves_the_intent_alone(void **state)
+{
+    recover_scene *scene = *state;
+    sluice_error err = {0};
+    die_found found = die_armed(scene, toy_of("A", 1, 2), write_the_same, scene);
+    co_graph_set_registry(scene->graph, NULL);
+    assert_int_not_equal(co_recover(scene->graph, CO_RECOVER_FULL, 0, NULL, 0, NULL, NULL, &err), SLUICE_OK);
+    assert_non_null(strstr(err.text, "registry"));
+    co_graph_set_registry(scene->graph, &ad_registry);
+    expect_one(scene, &found, "invalid", "discard", CO_OUTCOME_DISCARDED);
+}
+
+static void an_unregistered_adapter_cannot_write(void **state)
+{
+    recover_scene *scene = *state;
+    sluice_error err = {0};
+    const co_adapter copy = ad_load;
+    const co_request request = {.operation = pf_id_new()};
+    wk_executor executor = toy_executor();
+    co_receipt receipt;
+    ASSERT_FAILS(SLUICE_INTERNAL, co_write_run(scene->graph, &request, NULL, &executor, &copy, NULL, &receipt, &err));
 }
 
 /* ---- row 1 ---- */
@@ -591,7 +616,7 @@ static void a_probe_changes_nothing(void **state)
     (void)die_armed(scene, toy_of("A", 1, 2), NULL, NULL);
     uint64_t digest = pf_sim_digest(scene->disk);
     ASSERT_OK(pf_sim_actor(scene->disk, "graph", &volume, &err));
-    ASSERT_OK(st_graph_open_on(volume, PF_READ, &graph, &err));
+    ASSERT_OK(co_graph_open_on(volume, PF_READ, &ad_registry, &graph, &err));
     uint64_t calls = pf_sim_calls(volume);
     ASSERT_OK(co_recover(graph, CO_RECOVER_PROBE, 0, NULL, 0, on_line, &lines, &err));
     assert_int_equal(lines.count, 1);
@@ -625,6 +650,8 @@ int main(void)
         TEST(a_disjoint_winner_is_kept_and_mine_comes_on_top),
         TEST(a_winner_on_the_same_key_discards_mine),
         TEST(a_staged_object_that_is_gone_discards_it),
+        TEST(a_handle_without_a_registry_leaves_the_intent_alone),
+        TEST(an_unregistered_adapter_cannot_write),
         TEST(a_published_write_is_audited_once_and_retired),
         TEST(recovery_killed_before_it_retires_audits_once),
         TEST(an_intent_of_a_branch_that_is_gone_is_discarded),

@@ -2,6 +2,8 @@
  * Real processes on a real disk, at once: the same key, disjoint keys, one operation id, two tables, kills at random
  * (K-03, W-10, OW-044, OD-048). Each waits for a start signal, so that they really meet.
  */
+#include "adapters/registry.h"
+#include "coord/control/gc.h"
 #include "coord/recovery/recover.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
@@ -64,7 +66,7 @@ static sluice_status open_graph(const contest_state *contest, st_graph **ret_gra
 {
     pf_volume *volume = NULL;
     PF_TRY(pf_volume_open(contest->path, PF_WRITE, &volume, err));
-    return st_graph_open_on(volume, PF_WRITE, ret_graph, err);
+    return co_graph_open_on(volume, PF_WRITE, &ad_registry, ret_graph, err);
 }
 
 static st_graph *opened(const contest_state *contest)

@@ -3,6 +3,8 @@
  * fencing, write modes. Two processes are two actors of one simulated disk; a race is made by a hook between a write's
  * pin and its plan.
  */
+#include "adapters/registry.h"
+#include "coord/control/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
@@ -303,7 +305,7 @@ static void a_writer_that_does_not_replay_is_refused_at_once(void **state)
 {
     race_scene *scene = *state;
     sluice_error err = {0};
-    ad_adapter strict = ad_load;
+    co_adapter strict = ad_load;
     toy_writer toy = racing(scene, 1, 1);
     strict.replays = false;
     toy.adapter = &strict;
@@ -504,7 +506,7 @@ static void with_all_slots_taken_an_arming_write_is_refused_before_any_effect(vo
     race_scene *scene = *state;
     sluice_error err = {0};
     co_slot slots[CO_SLOTS] = {{0}};
-    ad_adapter authority_first = ad_load;
+    co_adapter authority_first = ad_load;
     toy_writer toy = toy_of("A", 1, 1), small = toy_of("A", 2, 1);
     for (uint32_t i = 0; i < CO_SLOTS; i++)
         ASSERT_OK(co_slot_take(st_graph_volume(scene->other), &slots[i], &err));

@@ -1,6 +1,9 @@
 /* The toy writer (toy.h). */
 #include "toy.h"
+#include "adapters/registry.h"
 #include "store/fragment/key.h"
+#include "store/state/init.h"
+#include "tests/support/adapter.h"
 #include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +37,7 @@ st_graph *toy_open(pf_sim_disk *disk)
     pf_volume *volume = NULL;
     st_graph *graph = NULL;
     ASSERT_OK(pf_sim_actor(disk, "graph", &volume, &err));
-    ASSERT_OK(st_graph_open_on(volume, PF_WRITE, &graph, &err));
+    ASSERT_OK(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err));
     return graph;
 }
 
@@ -300,11 +303,10 @@ sluice_status toy_conduct(st_graph *graph, toy_writer *toy, const toy_options *o
                           .wait_ms = options->wait_ms};
     if (pf_sha256_equal(&request.request, &zero))
         request.request = pf_sha256_of(toy->keys, toy->count * sizeof toy->keys[0]);
-    co_writer writer = {
-        .adapter = toy->adapter ? toy->adapter : &ad_load, .context = toy, .payload = payload, .plan = plan};
+    co_adapter adapter = test_adapter(toy->adapter ? toy->adapter : &ad_load, payload, plan);
     *ret_receipt = (co_receipt){0};
-    return co_write_run(graph, &request, attempt, options->executor ? options->executor : &executor, &writer,
-                        ret_receipt, err);
+    return test_write_run(graph, &request, attempt, options->executor ? options->executor : &executor, &adapter, toy,
+                          ret_receipt, err);
 }
 
 sluice_status toy_write(st_graph *graph, toy_writer *toy, const toy_options *options, co_receipt *ret_receipt,

@@ -15,7 +15,7 @@ typedef struct toy_writer {
     const char *type; /* "A" or "B" */
     int64_t keys[TOY_KEYS];
     uint32_t count;
-    const ad_adapter *adapter; /* NULL: the one of loads */
+    const co_adapter *adapter; /* NULL: the one of loads */
     bool attached;             /* the edit goes into the record, nothing but fragment and run is staged */
     bool exclusive;            /* takes its table's gate alone */
     bool blind;                /* probes nothing: for counting the machine's own calls */

@@ -3,12 +3,14 @@
  * quarantine/, the copy that a backup began from. Opening and what reads it works, or is refused. The first byte picks
  * the file; of claims the checks are made right.
  */
+#include "adapters/registry.h"
 #include "coord/intent/board.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recover.h"
 #include "locks/claim.h"
 #include "store/graph/internal.h"
+#include "store/state/init.h"
 #include "support.h"
 
 #include <stdio.h>
@@ -147,7 +149,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         put(volume, "backup.before", SIZE_MAX, bytes, length);
         break;
     }
-    sluice_status status = st_graph_open_on(volume, PF_WRITE, &graph, NULL);
+    sluice_status status = co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL);
     fuzz_demand(is_answer(status));
     if (status == SLUICE_OK)
         look_at(graph);

@@ -2,6 +2,8 @@
  * A file of mutations of any bytes, planned on a small graph as a dry run: it is planned, or refused for a reason.
  */
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
+#include "store/state/init.h"
 #include "support.h"
 #include "tests/simdisk/sim.h"
 
@@ -38,7 +40,7 @@ static st_graph *graph_of_all(wk_executor *executor)
     pf_volume_close(volume);
     st_schema_free(schema);
     fuzz_demand(pf_sim_actor(disk, "g", &volume, NULL) == SLUICE_OK);
-    fuzz_demand(st_graph_open_on(volume, PF_WRITE, &graph, NULL) == SLUICE_OK);
+    fuzz_demand(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK);
     fuzz_demand(co_mutate_text(graph, &options, executor, text_of_base, sizeof text_of_base - 1, &result, NULL) ==
                 SLUICE_OK);
     return graph;

@@ -1,5 +1,6 @@
 /* See small_graph.h. */
 #include "small_graph.h"
+#include "store/state/init.h"
 
 #include "store/state/state.h"
 

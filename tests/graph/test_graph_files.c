@@ -2,6 +2,7 @@
  * Graphs on real files: modes, what opening costs and refuses, moved roots, two inits at once.
  */
 #include "small_graph.h"
+#include "store/state/init.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 

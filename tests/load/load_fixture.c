@@ -1,4 +1,6 @@
 #include "load_fixture.h"
+#include "adapters/registry.h"
+#include "store/state/init.h"
 
 #include "store/read/snapshot.h"
 #include "tests/support/folder.h"
@@ -13,7 +15,7 @@ st_graph *load_fixture_open(load_fixture *fixture)
     st_graph *graph;
 
     ASSERT_OK(pf_sim_actor(fixture->disk, "g", &volume, &err));
-    ASSERT_OK(st_graph_open_on(volume, PF_WRITE, &graph, &err));
+    ASSERT_OK(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err));
     return graph;
 }
 

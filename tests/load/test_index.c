@@ -3,9 +3,11 @@
  * whole but says something else than the edges (LESSONS table "cost", N-03).
  */
 #include "adapters/maintain/maintain.h"
+#include "adapters/registry.h"
 #include "load_fixture.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/key.h"
+#include "tests/support/adapter.h"
 #include "worker/maintain/neighbourhood.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -188,7 +190,7 @@ static void verify_tells_an_index_that_says_something_else(void **state)
         liar who = {&f, truthful};
         wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
         co_request request = {.branch = "main", .operation = pf_id_new()};
-        co_writer writer = {.adapter = &ad_index, .context = &who, .plan = plan};
+        co_adapter adapter = test_adapter(&ad_index, NULL, plan);
         co_attempt attempt = {0};
         co_receipt receipt = {0};
         uint64_t checked = 0;
@@ -198,7 +200,7 @@ static void verify_tells_an_index_that_says_something_else(void **state)
         assert_int_not_equal(load_fixture_load(&f, "K=k.csv"), 0);
         request.request = pf_sha256_of("x", 1);
         ASSERT_OK(co_attempt_make(f.graph, &attempt, &err));
-        ASSERT_OK(co_write_run(f.graph, &request, &attempt, &executor, &writer, &receipt, &err));
+        ASSERT_OK(test_write_run(f.graph, &request, &attempt, &executor, &adapter, &who, &receipt, &err));
         ASSERT_OK(co_attempt_finish(f.graph, &attempt, &err));
         assert_true(receipt.committed);
         ASSERT_OK(st_graph_verify(f.graph, false, note_problem, &problems, &checked, &err));

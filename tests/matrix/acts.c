@@ -1,5 +1,7 @@
 /* What is done to graphs in the recovery matrix (acts.h). */
 #include "acts.h"
+#include "coord/control/gc.h"
+#include "store/state/init.h"
 
 #include "adapters/maintain/maintain.h"
 #include "adapters/merge/merge.h"

@@ -1,7 +1,7 @@
 /* What a reader says of a graph of the recovery matrix (acts.h). */
 #include "acts.h"
+#include "coord/control/gc.h"
 
-#include "coord/recovery/recover.h"
 #include "store/read/snapshot.h"
 #include <stdio.h>
 #include <stdlib.h>

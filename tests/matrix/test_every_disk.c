@@ -2,6 +2,7 @@
  * Every write of the recovery matrix and every control operation, ended at every call, with every disk that this may
  * leave, up to a bound (every_disk.h; O-03, O-04; R112).
  */
+#include "adapters/registry.h"
 #include "every_disk.h"
 
 #include "store/state/lineage.h"
@@ -120,8 +121,8 @@ static void every_adapter_and_every_control_operation_is_an_act(void **state)
     static const char *const receipts[] = {"branch-create", "branch-delete", "checkpoint-create", "checkpoint-delete"},
                              *const others[] = {"init", "gc", "recover", "quarantine", "claim", "epoch-void", "backup"};
     kinds all = {.graph = NULL}, names = {.graph = NULL};
-    uint32_t count = 0;
-    const ad_adapter *const *adapters = ad_all(&count);
+    uint32_t count = ad_registry.count;
+    const co_adapter *const *adapters = ad_registry.adapters;
     load_fixture base;
     (void)state;
     matrix_base(&base);

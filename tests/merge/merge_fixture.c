@@ -1,5 +1,7 @@
 /* The fixture of merges (merge_fixture.h). */
 #include "merge_fixture.h"
+#include "adapters/registry.h"
+#include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +27,7 @@ st_graph *fixture_open(pf_sim_disk *disk)
     pf_volume *volume = NULL;
     st_graph *graph = NULL;
     ASSERT_OK(pf_sim_actor(disk, "graph", &volume, &err));
-    ASSERT_OK(st_graph_open_on(volume, PF_WRITE, &graph, &err));
+    ASSERT_OK(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err));
     return graph;
 }
 

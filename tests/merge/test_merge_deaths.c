@@ -4,6 +4,7 @@
  * moved on.
  */
 #include "adapters/schema/schema_change.h"
+#include "coord/control/gc.h"
 #include "coord/recovery/recover.h"
 #include "coord/roots.h"
 #include "merge_fixture.h"

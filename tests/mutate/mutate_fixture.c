@@ -1,6 +1,9 @@
 /* Mutations on the simulated disk (mutate_fixture.h). */
 #include "mutate_fixture.h"
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_input.h"
+#include "adapters/registry.h"
+#include "store/state/init.h"
+#include "tests/support/adapter.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,19 +37,19 @@ st_graph *mutate_open(pf_sim_disk *disk)
     pf_volume *volume = NULL;
     st_graph *graph = NULL;
     ASSERT_OK(pf_sim_actor(disk, "g", &volume, &err));
-    ASSERT_OK(st_graph_open_on(volume, PF_WRITE, &graph, &err));
+    ASSERT_OK(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err));
     return graph;
 }
 
 typedef struct hooked { /* the plan half, with the hook behind it */
-    mut_job job;
+    mut_input input;
     mutate_try *try_;
 } hooked;
 
 static sluice_status plan(void *context, co_write *write, sluice_error *err)
 {
     hooked *hook = context;
-    PF_TRY(mut_plan(&hook->job, write, err));
+    PF_TRY(mut_plan(&hook->input, write, err));
     hook->try_->plans++;
     if (hook->try_->after_plan)
         hook->try_->after_plan(hook->try_->context);
@@ -56,10 +59,10 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
 void mutate_run(st_graph *graph, mutate_try *try_)
 {
     co_mutate_options options = {.path = "m.jsonl"};
-    hooked hook = {.job = {.graph = graph, .options = &options, .text = try_->text, .length = strlen(try_->text)},
+    hooked hook = {.input = {.job.graph = graph, .options = &options, .text = try_->text, .length = strlen(try_->text)},
                    .try_ = try_};
     wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
-    const co_writer writer = {.adapter = &ad_mutate, .context = &hook, .plan = plan};
+    const co_adapter adapter = test_adapter(&ad_mutate, NULL, plan);
     co_request request = {.branch = "main", .operation = try_->operation};
     co_receipt receipt = {0};
     request.operation_given = !pf_id_is_nil(&try_->operation);
@@ -69,13 +72,13 @@ void mutate_run(st_graph *graph, mutate_try *try_)
     try_->error = (sluice_error){0};
     sluice_error err = {0};
     ASSERT_OK(mut_request_digest(&options, try_->text, strlen(try_->text), &request.request, &err));
-    try_->status = co_write_run(graph, &request, NULL, &executor, &writer, &receipt, &try_->error);
+    try_->status = test_write_run(graph, &request, NULL, &executor, &adapter, &hook, &receipt, &try_->error);
     try_->result = (co_mutate_result){.receipt = receipt,
-                                      .inserted = hook.job.inserted,
-                                      .updated = hook.job.updated,
-                                      .deleted = hook.job.deleted,
-                                      .skipped = hook.job.skipped};
-    mut_model_free(&hook.job);
+                                      .inserted = hook.input.job.inserted,
+                                      .updated = hook.input.job.updated,
+                                      .deleted = hook.input.job.deleted,
+                                      .skipped = hook.input.job.skipped};
+    mut_model_free(&hook.input.job);
 }
 
 co_mutate_result mutate_text(st_graph *graph, const char *text)

@@ -5,6 +5,7 @@
  * `mine` is planned on `base`; then `rival` commits; then `mine` meets it. Each cell says how mine ends, whether it had
  * to plan again, and what stands afterwards.
  */
+#include "adapters/registry.h"
 #include "coord/read_set/read_set.h"
 #include "mutate_fixture.h"
 #include "platform/event.h"

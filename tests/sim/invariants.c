@@ -1,5 +1,6 @@
 /* The invariants (invariants.h): those that are seen while actors move, and what recovery has to account for. */
 #include "invariants.h"
+#include "adapters/registry.h"
 
 #include "coord/adapter.h"
 #include "coord/recovery/audit.h"
@@ -132,7 +133,7 @@ static sluice_status on_audit(void *context, const co_audit_row *row, sluice_err
     int op = op_of(run, &row->operation);
     (void)err;
     sim_ledger_recovered(run->counts, row->kind, row->classification);
-    if (!ad_find(row->kind))
+    if (!co_registry_find(&ad_registry, row->kind))
         sim_wrong(run, "invariant 6: recovery met an intent of kind %s", row->kind);
     if (row->outcome == CO_OUTCOME_QUARANTINED)
         sim_wrong(run, "invariant 6: the intent of operation %d was quarantined", op);

@@ -5,14 +5,17 @@
 #include "adapters/maintain/maintain.h"
 #include "adapters/merge/merge.h"
 #include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
 #include "adapters/revert/revert.h"
 #include "adapters/schema/schema_change.h"
 #include "coord/branch/branch.h"
 #include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
+#include "coord/control/gc.h"
 #include "coord/recovery/recover.h"
 #include "oracle.h"
 #include "platform/check.h"
+#include "store/state/init.h"
 #include "tests/support/folder.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -44,7 +47,7 @@ sluice_status sim_open(sim_run *run, uint32_t process, pf_access access, st_grap
     pf_volume *volume = NULL;
     PF_TRY(pf_sim_actor(run->disk, "g", &volume, err));
     pf_sim_set_process(volume, process);
-    return st_graph_open_on(volume, access, ret_graph, err);
+    return co_graph_open_on(volume, access, &ad_registry, ret_graph, err);
 }
 
 /* ---- looking ---- */
@@ -484,7 +487,7 @@ pf_sim_disk *sim_base(bool single, const char **ret_folder)
     pf_volume_close(volume);
     st_schema_free(schema);
     must(pf_sim_actor(base, "g", &volume, &err), &err);
-    must(st_graph_open_on(volume, PF_WRITE, &graph, &err), &err);
+    must(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err), &err);
     say(graph, NULL,
         "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":0,\"name\":\"n1\",\"v\":0}}\n"
         "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":1,\"name\":\"n2\",\"v\":1}}\n"

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const ad_adapter authority_first = {
+static const co_adapter authority_first = {
     .kind = "mutate", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
 
 #define WIDE_READS 4200u

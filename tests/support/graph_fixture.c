@@ -1,5 +1,7 @@
 #include "tests/support/graph_fixture.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
+#include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +34,7 @@ st_graph *graph_fixture_open(graph_fixture *fixture, pf_access access)
     pf_volume *volume = NULL;
     st_graph *graph = NULL;
     ASSERT_OK(pf_sim_actor(fixture->disk, "g", &volume, &err));
-    ASSERT_OK(st_graph_open_on(volume, access, &graph, &err));
+    ASSERT_OK(co_graph_open_on(volume, access, &ad_registry, &graph, &err));
     return graph;
 }
 

@@ -1,0 +1,57 @@
+/*
+ * What existing rows make of a schema change: the cost of each step, and rows that break a new constraint.
+ */
+#ifndef ADAPTERS_COMMON_SCHEMA_CHECK_H
+#define ADAPTERS_COMMON_SCHEMA_CHECK_H
+
+#include "store/read/snapshot.h"
+#include "store/schema/evolve.h"
+
+typedef enum co_step_cost {
+    CO_COST_METADATA, /* nothing is read */
+    CO_COST_CHECKS,   /* `rows` rows are checked */
+    CO_COST_LOSES,    /* `rows` rows, or values, can be read no more */
+    CO_COST_REFUSED   /* see `why` */
+} co_step_cost;
+
+typedef struct co_schema_step {
+    co_step_cost cost;
+    uint64_t rows;
+    sluice_status code; /* refused: as what */
+    const char *why;    /* refused: static storage */
+} co_schema_step;
+
+typedef struct co_schema_plan {
+    st_schema *newer; /* with the ids that it takes over; the steps point into it and into the base's */
+    st_evolution evolution;
+    co_schema_step *steps; /* one for each of the evolution's */
+} co_schema_plan;
+
+/* Would existing rows have no value for this added property? */
+bool co_schema_lacks_value(const st_property *added);
+/* What the rows make of one step. */
+sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err);
+/* Looks for rows that break what the plan newly demands: CONSTRAINT_NULL, _CHECK, _UNIQUE, _CARDINALITY, naming the
+ * least of the first step that has one. */
+sluice_status co_schema_check(st_snapshot *base, const co_schema_plan *plan, sluice_error *err);
+
+/* A row that breaks a rule; its name is made of `columns`, or is its row id. */
+typedef struct co_schema_breach {
+    const st_type_def *type;
+    const st_step *step;
+    sluice_status code;
+    const st_column *const *columns;
+    uint32_t column_count;
+    uint64_t row, row_id;
+    const char *text;
+} co_schema_breach;
+typedef struct co_schema_watch { /* for whoever wants to know of all of them, and judges some rows elsewhere */
+    void *context;
+    bool (*elsewhere)(void *context, const st_step *step, uint64_t row_id);
+    sluice_status (*found)(void *context, const co_schema_breach *breach, sluice_error *err);
+} co_schema_watch;
+/* Goes through all rows for each step that newly demands something; `rows`: a snapshot under the newer schema. */
+sluice_status co_schema_look(st_snapshot *rows, const st_evolution *evolution, const co_schema_watch *watch,
+                             sluice_error *err);
+
+#endif

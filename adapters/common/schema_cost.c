@@ -1,0 +1,120 @@
+/*
+ * The cost of one step of a schema change, judged by the rows of a snapshot.
+ */
+#include "adapters/common/schema_check.h"
+#include "platform/check.h"
+
+static uint64_t count_rows(const st_snapshot *base, const st_type_def *type)
+{
+    const st_table_entry *entry = st_view_table(st_snapshot_view(base), type->table);
+    return entry ? entry->rows : 0;
+}
+
+static bool has_fragments(const st_view *view, const st_type_def *type)
+{
+    const st_table_entry *entry = st_view_table(view, type->table);
+    return entry && (entry->rows > 0 || entry->bytes > 0);
+}
+
+/* Is there nothing written in this table and those of edges that end in it? */
+static bool is_untouched(const st_snapshot *base, const st_type_def *type)
+{
+    const st_view *view = st_snapshot_view(base);
+    if (has_fragments(view, type))
+        return false;
+    for (uint32_t i = 0; i < view->schema->type_count && !type->edge; i++) {
+        const st_type_def *edge = &view->schema->types[i];
+        bool ends_here = edge->edge && (view->schema->types[edge->from].table == type->table ||
+                                        view->schema->types[edge->to].table == type->table);
+        if (ends_here && has_fragments(view, edge))
+            return false;
+    }
+    return true;
+}
+
+static sluice_status count_values(st_snapshot *base, const st_type_def *type, int property, uint64_t *ret_values,
+                                  sluice_error *err)
+{
+    uint32_t column = (type->edge ? 2 : 0) + (uint32_t)property;
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    *ret_values = 0;
+    PF_TRY(st_scan_open(base, type, &column, 1, &scan, err));
+    sluice_status status = st_scan_next(scan, &batch, err);
+    while (status == SLUICE_OK && batch) {
+        for (uint64_t row = 0; row < batch->rows; row++)
+            *ret_values += !st_column_is_null(&batch->columns[0], row);
+        status = st_scan_next(scan, &batch, err);
+    }
+    st_scan_close(scan);
+    return status;
+}
+
+static co_schema_step refused(sluice_status code, const char *why)
+{
+    return (co_schema_step){.cost = CO_COST_REFUSED, .code = code, .why = why};
+}
+
+bool co_schema_lacks_value(const st_property *added)
+{
+    return !added->nullable && (!added->default_value.present || added->default_value.is_null);
+}
+
+static co_schema_step judge_added(const st_snapshot *base, const st_step *step)
+{
+    if (!co_schema_lacks_value(&step->after->properties[step->property_after]) || count_rows(base, step->before) == 0)
+        return (co_schema_step){.cost = CO_COST_METADATA};
+    return refused(SLUICE_CONSTRAINT_NULL,
+                   "rows that are there would have no value: let it be null (\"?\") or give it a \"default\"");
+}
+
+sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err)
+{
+    *ret_step = (co_schema_step){.cost = CO_COST_METADATA};
+    switch (step->kind) {
+    case ST_STEP_ADD_PROPERTY:
+        *ret_step = judge_added(base, step);
+        break;
+    case ST_STEP_DROP_TYPE:
+        ret_step->rows = count_rows(base, step->before);
+        ret_step->cost = ret_step->rows > 0 ? CO_COST_LOSES : CO_COST_METADATA;
+        break;
+    case ST_STEP_DROP_PROPERTY:
+        if (st_type_key_has(step->before, (uint32_t)step->property_before))
+            break; /* the step for the key says what is to be said */
+        PF_TRY(count_values(base, step->before, step->property_before, &ret_step->rows, err));
+        ret_step->cost = ret_step->rows > 0 ? CO_COST_LOSES : CO_COST_METADATA;
+        break;
+    case ST_STEP_RETYPE_PROPERTY:
+    case ST_STEP_KEY:
+    case ST_STEP_ENDS:
+        if (is_untouched(base, step->before))
+            break;
+        *ret_step = step->kind == ST_STEP_RETYPE_PROPERTY
+                        ? refused(SLUICE_CONSTRAINT_TYPE,
+                                  "values would not all fit: export the type, drop it, add it anew, and load it")
+                        : refused(SLUICE_CONSTRAINT_CHECK, "rows are known by what they were written with: export the "
+                                                           "type, drop it, add it anew, and load it");
+        break;
+    case ST_STEP_FORBID_NULL:
+    case ST_STEP_TIGHTEN_CHECKS:
+    case ST_STEP_ADD_UNIQUE:
+    case ST_STEP_TIGHTEN_CARDINALITY:
+        ret_step->rows = step->before ? count_rows(base, step->before) : 0;
+        ret_step->cost = ret_step->rows > 0 ? CO_COST_CHECKS : CO_COST_METADATA;
+        break;
+    case ST_STEP_ADD_TYPE:
+    case ST_STEP_RENAME_TYPE:
+    case ST_STEP_RENAME_PROPERTY:
+    case ST_STEP_WIDEN_PROPERTY:
+    case ST_STEP_ALLOW_NULL:
+    case ST_STEP_DEFAULT:
+    case ST_STEP_LOOSEN_CHECKS:
+    case ST_STEP_DROP_UNIQUE:
+    case ST_STEP_LOOSEN_CARDINALITY:
+    case ST_STEP_ORDER:
+    case ST_STEP_KIND_COUNT:
+        break;
+    }
+    return SLUICE_OK;
+}

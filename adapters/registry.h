@@ -1,0 +1,12 @@
+/*
+ * The closed list of adapters (OW-043, OW-097). Each is defined beside its recovery table, in its writer's directory.
+ */
+#ifndef ADAPTERS_REGISTRY_H
+#define ADAPTERS_REGISTRY_H
+
+#include "coord/adapter.h"
+
+extern const co_adapter ad_load, ad_mutate, ad_merge, ad_schema, ad_revert, ad_optimize, ad_index;
+extern const co_registry ad_registry;
+
+#endif

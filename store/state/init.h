@@ -1,0 +1,20 @@
+/*
+ * Creating a graph.
+ */
+#ifndef STORE_STATE_INIT_H
+#define STORE_STATE_INIT_H
+
+#include "store/graph/graph.h"
+
+/* Makes a graph at `path` with branch main at generation 1 (kind "init", an empty state under this schema; ids are
+ * assigned into `schema`). Preflight first. Resumable: a second init of a half-made container finishes it; a finished
+ * graph is ALREADY_EXISTS. Its one commit point is the exclusive creation of FORMAT. */
+sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
+                            sluice_error *err);
+/* The same on an open, empty volume (tests on the sim volume). */
+sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
+                               sluice_error *err);
+/* The folder for a graph that is copied to `path`: opened, or made; preflight as for init, and nothing else. */
+sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice_error *err);
+
+#endif
