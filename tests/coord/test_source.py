@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """What the sources of the write protocol must look like (OW-001, OW-011, OW-075): who publishes, who retires, who writes."""
 
+import glob
 import os
 import re
 import unittest
 
+from support.layers import MODULES
+
 ROOT = os.environ.get("SLUICE_SOURCE_DIR") or os.getcwd()
-MODULES = ("adapters", "cli", "coord", "store", "worker")
 
 
 def callers(function):
@@ -46,12 +48,10 @@ class Source(unittest.TestCase):
         with open(os.path.join(ROOT, "adapters/registry.c"), encoding="utf-8") as file:
             registered = set(re.findall(r"&ad_(\w+)", file.read()))
         kinds = set()
-        for name in sorted(os.listdir(os.path.join(ROOT, "adapters"))):
-            if not name.endswith(".c"):
-                continue
-            with open(os.path.join(ROOT, "adapters", name), encoding="utf-8") as file:
+        for name in sorted(glob.glob(os.path.join(ROOT, "adapters/*/*.c"))):
+            with open(name, encoding="utf-8") as file:
                 text = file.read()
-            for kind in re.findall(r"const ad_adapter ad_(\w+) = \{", text):
+            for kind in re.findall(r"const co_adapter ad_(\w+) = \{", text):
                 kinds.add(kind)
                 head = text.split("*/")[0]
                 for row in ("none", "armed", "confirmed", "branch incarnation gone"):

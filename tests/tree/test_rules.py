@@ -11,19 +11,9 @@ import subprocess
 import sys
 import tempfile
 
+from support.layers import MODULES, may_use
+
 ROOT = os.environ.get("SLUICE_SOURCE_DIR") or os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-MODULES = {  # what each folder may include, besides itself and include/sluice
-    "platform": (),
-    "locks": ("platform",),
-    "shm": ("locks", "platform"),
-    "store": ("locks", "platform"),
-    "adapters": ("store", "shm", "locks", "platform"),
-    "worker": ("store", "shm", "locks", "platform"),
-    "coord": ("adapters", "worker", "store", "shm", "locks", "platform"),
-    "lib": ("coord", "adapters", "worker", "store", "shm", "locks", "platform"),
-    "cli": ("coord", "adapters", "worker", "store", "shm", "locks", "platform"),
-}
-ADAPTERS = ("load", "mutate", "merge", "schema", "optimize", "index", "revert")
 LINES_MAX = 900
 
 # The machine, which only platform/ may ask. Calls only: not members (x->open) and not declarations of our own names.
@@ -101,7 +91,7 @@ def only_platform_asks_the_machine():
 
 
 def includes_go_downward():
-    for module, below in MODULES.items():
+    for module in MODULES:
         for path in files(".c", ".h", folders=[module]):
             for number, line in enumerate(text_of(path).split("\n"), 1):
                 match = re.match(r'\s*#\s*include\s+"([^"]+)"', line)
@@ -110,17 +100,15 @@ def includes_go_downward():
                 target = match.group(1).split("/")[0]
                 if target not in MODULES:
                     yield '%s:%d: include "%s": name it from the root' % (path, number, match.group(1))
-                elif target != module and target not in below:
-                    yield "%s:%d: %s must not use %s" % (path, number, module, match.group(1))
+                elif not may_use(path, match.group(1)):
+                    yield "%s:%d: %s must not use %s" % (path, number, os.path.dirname(path), match.group(1))
 
 
-def adapters_never_call_each_other():
-    for path in files(".c", ".h", folders=["adapters"]):
-        own = os.path.basename(path)[:-2]
-        for number, line in enumerate(text_of(path).split("\n"), 1):
-            match = re.match(r'#include "adapters/(\w+)\.h"', line)
-            if own in ADAPTERS and match and match.group(1) in ADAPTERS and match.group(1) != own:
-                yield "%s:%d: an adapter uses another one: %s" % (path, number, match.group(1))
+def adapters_neither_take_gates_nor_append():
+    names = ("lk_gates_take", "st_log_append", "st_log_append_settled", "co_append_deltas")
+    for path in files(".c", folders=["adapters"]):
+        for number, name in calls(path, names):
+            yield "%s:%d: calls %s, which is the coordinator's job" % (path, number, name)
 
 
 def no_banned_function():
@@ -196,7 +184,7 @@ def every_failpoint_is_used():
 RULES = {
     only_platform_asks_the_machine: ("store/x.c", "int f(void)\n{\n    return fsync(3);\n}\n"),
     includes_go_downward: ("store/x.c", '#include "coord/write.h"\n'),
-    adapters_never_call_each_other: ("adapters/load/adapter.c", '#include "adapters/merge.h"\n'),
+    adapters_neither_take_gates_nor_append: ("adapters/load/x.c", "int f(void)\n{\n    return st_log_append(0);\n}\n"),
     no_banned_function: ("platform/x.c", "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n"),
     nothing_is_left_to_do: ("cli/x.c", "/* TO" + "DO: all */\n"),
     files_are_of_a_size_to_be_read: ("cli/x.c", "\n" * (LINES_MAX + 1)),

@@ -1,0 +1,45 @@
+"""The layers hold for the symbols that objects use, so a hand-written declaration cannot bypass the rule on includes."""
+
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+from support.layers import MODULES, may_use
+
+ROOT, BUILD = Path(os.environ["SLUICE_SOURCE_DIR"]), Path(os.environ["SLUICE_BUILD_DIR"])
+
+
+def uses():
+    """(user, symbol, definer) for every reference from one source file of the product to another."""
+    objects = {
+        f"CMakeFiles/sluice_{module}.dir/{path.relative_to(ROOT)}.o": str(path.relative_to(ROOT))
+        for module in MODULES
+        for path in (ROOT / module).rglob("*.c")
+        if path != ROOT / "cli/main.c"
+    }
+    listing = subprocess.check_output(["nm", "-APg", *objects], cwd=BUILD, text=True)
+    rows = [(objects[file[:-1]], name, kind) for file, name, kind, *_ in map(str.split, listing.splitlines())]
+    defined = {name: file for file, name, kind in rows if kind not in "Uw"}
+    return [(file, name, defined[name]) for file, name, kind in rows if kind == "U" and name in defined]
+
+
+class Layers(unittest.TestCase):
+    def test_symbols_are_used_downward(self):
+        found = uses()
+        self.assertIn(("adapters/revert/revert.c", "co_write_run", "coord/write.c"), found)
+        self.assertEqual([], [use for use in found if not may_use(use[0], use[2])])
+
+    def test_upward_and_sideways_uses_are_refused(self):
+        for user, used in (
+            ("coord/write.c", "adapters/registry.h"),
+            ("lib/graph.c", "host/host.h"),
+            ("store/graph/open.c", "store/state/state.h"),
+            ("adapters/load/load.c", "adapters/merge/merge.h"),
+            ("adapters/common/mutate_job.h", "adapters/mutate/mutate.h"),
+        ):
+            self.assertFalse(may_use(user, used), (user, used))
+
+
+if __name__ == "__main__":
+    unittest.main()
