@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 
+from support.layers import MODULES
 
 SOURCE, BUILD = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"]
 PROGRAMS = os.path.join(BUILD, "tests", "sabotage")
@@ -145,7 +146,7 @@ class Defects(unittest.TestCase):
 
     def test_every_defect_in_the_code_is_listed(self):
         planted = set()
-        for folder in ("platform", "locks", "shm", "store", "adapters", "worker", "coord", "lib", "cli"):
+        for folder in MODULES:
             for path, _, names in os.walk(os.path.join(SOURCE, folder)):
                 for name in names:
                     if name.endswith(".c"):

@@ -1,4 +1,4 @@
-"""The layers hold for the symbols that objects use, so a hand-written declaration cannot bypass the rule on includes."""
+"""The layers hold for linked symbols too, so a hand-written declaration cannot bypass the rule on includes."""
 
 import os
 import subprocess
