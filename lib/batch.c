@@ -21,6 +21,8 @@ struct sluice_batch {
     int part;      /* that values go to; -1: none is open */
     unsigned done; /* parts that are over, as bits */
     bool object;   /* the open part is an object */
+    lib_guard guard;
+    atomic_bool incomplete; /* a call that cannot return an error was refused; reset by clearing the batch */
 };
 
 static const char *const part_names[] = {
@@ -28,30 +30,57 @@ static const char *const part_names[] = {
     [SLUICE_SET] = "set", [SLUICE_IF] = "if",     [SLUICE_EQUALS] = "equals",
 };
 
-sluice_status sluice_batch_new(sluice_batch **ret_batch, sluice_error *err)
+lib_guard *lib_batch_guard(const sluice_batch *batch)
 {
-    PF_TRY(lib_need(ret_batch, "ret_batch", err));
-    *ret_batch = calloc(1, sizeof **ret_batch);
-    return *ret_batch ? SLUICE_OK : pf_fail_memory(err);
+    return (lib_guard *)(uintptr_t)&batch->guard;
 }
 
-void sluice_batch_free(sluice_batch *batch)
+/* For calls that return nothing: a refusal makes the batch unfit to commit. */
+static lib_guard *enter(sluice_batch *batch)
 {
-    if (!batch)
-        return;
+    lib_guard *entered = lib_guard_enter(&batch->guard, false, NULL);
+    if (!entered)
+        batch->incomplete = true;
+    return entered;
+}
+
+static void destroy_batch(void *handle)
+{
+    sluice_batch *batch = handle;
     pf_buffer_free(&batch->lines);
     free(batch);
 }
 
+sluice_status sluice_batch_new(sluice_batch **ret_batch, sluice_error *err)
+{
+    PF_TRY(lib_need(ret_batch, "ret_batch", err));
+    *ret_batch = calloc(1, sizeof **ret_batch);
+    if (!*ret_batch)
+        return pf_fail_memory(err);
+    lib_guard_init(&(*ret_batch)->guard, destroy_batch, *ret_batch);
+    return SLUICE_OK;
+}
+
+void sluice_batch_free(sluice_batch *batch)
+{
+    if (batch)
+        lib_guard_close(&batch->guard);
+}
+
 void sluice_batch_clear(sluice_batch *batch)
 {
+    LIB_SCOPED(entered) = enter(batch);
+    if (!entered)
+        return;
+    batch->incomplete = false;
     batch->lines.length = batch->whole = 0;
     batch->building = false;
 }
 
 sluice_status lib_batch_text(const sluice_batch *batch, const char **ret_text, size_t *ret_length, sluice_error *err)
 {
-    PF_TRY(lib_need(batch, "the batch", err));
+    if (batch->incomplete)
+        return pf_fail(err, SLUICE_USAGE, "the batch was used by two calls at once; clear it and fill it again");
     if (batch->building)
         return pf_fail(err, SLUICE_USAGE, "a change is begun and not ended");
     *ret_text = batch->lines.data ? (const char *)batch->lines.data : "";
@@ -62,6 +91,7 @@ sluice_status lib_batch_text(const sluice_batch *batch, const char **ret_text, s
 sluice_status sluice_batch_json(sluice_batch *batch, const char *lines, size_t length, sluice_error *err)
 {
     PF_TRY(lib_need(batch, "the batch", err));
+    LIB_GUARD(entered, &batch->guard, false, err);
     PF_TRY(lib_need(lines, "the text", err));
     if (batch->building)
         return pf_fail(err, SLUICE_USAGE, "a change is begun and not ended");
@@ -90,6 +120,9 @@ void sluice_batch_begin(sluice_batch *batch, sluice_op op, sluice_kind kind, con
                                       [SLUICE_DELETE] = "delete",
                                       [SLUICE_ASSERT] = "assert"};
     bool known = (unsigned)op < sizeof ops / sizeof ops[0] && (unsigned)kind <= SLUICE_EDGE && type;
+    LIB_SCOPED(entered) = enter(batch);
+    if (!entered)
+        return;
     if (batch->building) {
         refuse(batch, "a change is begun before the one before it is ended");
         return;
@@ -160,31 +193,36 @@ static bool begin_value(sluice_batch *batch, sluice_part part, const char *name)
 
 void sluice_batch_null(sluice_batch *batch, sluice_part part, const char *name)
 {
-    if (begin_value(batch, part, name))
+    LIB_SCOPED(entered) = enter(batch);
+    if (entered && begin_value(batch, part, name))
         st_json_null(&batch->json);
 }
 
 void sluice_batch_bool(sluice_batch *batch, sluice_part part, const char *name, bool value)
 {
-    if (begin_value(batch, part, name))
+    LIB_SCOPED(entered) = enter(batch);
+    if (entered && begin_value(batch, part, name))
         st_json_bool(&batch->json, value);
 }
 
 void sluice_batch_int64(sluice_batch *batch, sluice_part part, const char *name, int64_t value)
 {
-    if (begin_value(batch, part, name))
+    LIB_SCOPED(entered) = enter(batch);
+    if (entered && begin_value(batch, part, name))
         st_json_number(&batch->json, value);
 }
 
 void sluice_batch_uint64(sluice_batch *batch, sluice_part part, const char *name, uint64_t value)
 {
-    if (begin_value(batch, part, name))
+    LIB_SCOPED(entered) = enter(batch);
+    if (entered && begin_value(batch, part, name))
         st_json_unsigned(&batch->json, value);
 }
 
 void sluice_batch_double(sluice_batch *batch, sluice_part part, const char *name, double value)
 {
-    if (!begin_value(batch, part, name))
+    LIB_SCOPED(entered) = enter(batch);
+    if (!entered || !begin_value(batch, part, name))
         return;
     if (isfinite(value))
         st_json_double(&batch->json, value);
@@ -194,6 +232,9 @@ void sluice_batch_double(sluice_batch *batch, sluice_part part, const char *name
 
 void sluice_batch_text(sluice_batch *batch, sluice_part part, const char *name, const char *text, size_t length)
 {
+    LIB_SCOPED(entered) = enter(batch);
+    if (!entered)
+        return;
     if (!text && length > 0)
         refuse(batch, "a text is missing (NULL)");
     else if (begin_value(batch, part, name))
@@ -204,7 +245,8 @@ void sluice_batch_flag(sluice_batch *batch, sluice_flag flag)
 {
     static const char *const names[] = {
         [SLUICE_DETACH] = "detach", [SLUICE_ABSENT] = "absent", [SLUICE_PRESENT] = "present"};
-    if (!batch->building || batch->status != SLUICE_OK)
+    LIB_SCOPED(entered) = enter(batch);
+    if (!entered || !batch->building || batch->status != SLUICE_OK)
         return;
     if ((unsigned)flag >= sizeof names / sizeof names[0]) {
         refuse(batch, "there is no such flag");
@@ -218,6 +260,7 @@ void sluice_batch_flag(sluice_batch *batch, sluice_flag flag)
 sluice_status sluice_batch_end(sluice_batch *batch, sluice_error *err)
 {
     PF_TRY(lib_need(batch, "the batch", err));
+    LIB_GUARD(entered, &batch->guard, false, err);
     if (!batch->building)
         return pf_fail(err, SLUICE_USAGE, "no change is begun");
     batch->building = false;

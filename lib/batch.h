@@ -7,7 +7,8 @@
 #include "coord/write.h"
 #include "lib/handle.h"
 
-/* The lines of a batch; USAGE while a change of it is being built. */
+lib_guard *lib_batch_guard(const sluice_batch *batch);
+/* The lines of a batch, valid inside its guard; USAGE while a change of it is being built. */
 sluice_status lib_batch_text(const sluice_batch *batch, const char **ret_text, size_t *ret_length, sluice_error *err);
 void lib_fill_receipt(const co_receipt *from, sluice_receipt *ret_receipt);
 

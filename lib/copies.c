@@ -39,7 +39,7 @@ sluice_status sluice_backup(sluice_graph *graph, const char *destination, sluice
     co_backup_report report = {0};
     if (ret_result)
         *ret_result = (sluice_backup_result){0};
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(destination, "the destination", err));
     PF_TRY(co_backup(graph->graph, graph->path, destination, each ? tell_backup : NULL, &watch, &report, err));
     if (ret_result)

@@ -9,6 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+static void destroy_graph(void *handle)
+{
+    sluice_graph *graph = handle;
+    st_graph_close(graph->graph);
+    free(graph->path);
+    free(graph);
+}
+
 sluice_status sluice_open(const char *path, sluice_access access, sluice_graph **ret_graph, sluice_error *err)
 {
     PF_TRY(lib_need(ret_graph, "ret_graph", err));
@@ -29,7 +37,7 @@ sluice_status sluice_open(const char *path, sluice_access access, sluice_graph *
     }
     pf_volume_leave_to_parent(st_graph_volume(graph->graph));
     graph->epoch = pf_id_new();
-    graph->holds = 1;
+    lib_guard_init(&graph->guard, destroy_graph, graph);
     *ret_graph = graph;
     return SLUICE_OK;
 }
@@ -61,7 +69,7 @@ sluice_status sluice_create(const char *path, const char *schema, size_t length,
 void sluice_close(sluice_graph *graph)
 {
     if (graph)
-        lib_graph_release(graph);
+        lib_guard_close(&graph->guard);
 }
 
 void sluice_graph_id(const sluice_graph *graph, char ret_id[SLUICE_ID_TEXT])
@@ -144,7 +152,7 @@ sluice_status sluice_branches(sluice_graph *graph, sluice_branch_fn *each, void 
     branch_names list = {0};
     bool more = true, gone = false;
     sluice_status status;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER(graph, err);
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     PF_GOTO(status, done, st_ref_list(graph->graph, add_name, &list, err));
     for (size_t i = 0; i < list.count && more; i++) {
@@ -161,7 +169,7 @@ sluice_status sluice_branch_create(sluice_graph *graph, const char *name, const 
 {
     co_branch_request request = {.name = name, .from = from, .operation = pf_id_new()};
     co_branch_receipt receipt;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(name, "the name", err));
     return co_branch_create(graph->graph, &request, &receipt, err);
 }
@@ -170,7 +178,7 @@ sluice_status sluice_branch_delete(sluice_graph *graph, const char *name, sluice
 {
     co_branch_request request = {.name = name, .operation = pf_id_new()};
     co_branch_receipt receipt;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(name, "the name", err));
     return co_branch_delete(graph->graph, &request, &receipt, err);
 }
@@ -210,7 +218,7 @@ sluice_status sluice_log(sluice_graph *graph, const char *branch, sluice_log_fn 
     log_walk walk = {each, context};
     uint64_t incarnation = 0;
     st_log *log = NULL;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER(graph, err);
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     PF_TRY(st_ref_read(graph->graph, branch ? branch : ST_MAIN_BRANCH, &incarnation, err));
     PF_TRY(st_graph_log(graph->graph, incarnation, &log, err));

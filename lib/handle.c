@@ -32,7 +32,7 @@ sluice_status lib_check(const sluice_graph *graph, sluice_error *err)
         pf_note_id(&event, "graph", st_graph_id(graph->graph));
         pf_note_send(&event);
     }
-    pf_fail(err, SLUICE_USAGE, "this graph was opened by the process that forked this one");
+    pf_fail(err, SLUICE_USAGE, LIB_INHERITED);
     pf_hint(err, "open the graph again in the child");
     return SLUICE_USAGE;
 }
@@ -76,17 +76,13 @@ sluice_status lib_give(pf_buffer *buffer, char **ret_text, size_t *ret_length, s
 
 void lib_graph_hold(sluice_graph *graph)
 {
-    graph->holds++;
+    graph->guard.holds++;
 }
 
 void lib_graph_release(sluice_graph *graph)
 {
-    PF_ASSERT(graph->holds > 0);
-    if (--graph->holds > 0)
-        return;
-    st_graph_close(graph->graph);
-    free(graph->path);
-    free(graph);
+    PF_ASSERT(graph->guard.holds > 0);
+    graph->guard.holds--;
 }
 
 void lib_snapshot_hold(sluice_snapshot *snapshot)

@@ -82,8 +82,9 @@ sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_cha
                           sluice_error *err)
 {
     sluice_error failure = {0};
-    PF_TRY(lib_check_snapshot(from, err));
+    LIB_ENTER_SNAPSHOT(from, err);
     PF_TRY(lib_check_snapshot(to, err));
+    LIB_GUARD(in_other, &to->graph->guard, false, err);
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     pf_id one = *st_graph_id(from->graph->graph), two = *st_graph_id(to->graph->graph);
     if (!pf_id_equal(&one, &two))
@@ -99,14 +100,31 @@ struct sluice_feed {
     sluice_graph *graph;
     st_feed *feed;
     pf_notify *notify; /* from the first wait on */
+    lib_guard guard;   /* lets a feed wait while other threads use the graph */
+    lib_closer closer;
 };
+
+static void destroy_feed(void *handle)
+{
+    sluice_feed *feed = handle;
+    pf_notify_close(feed->notify);
+    st_feed_close(feed->feed);
+    lib_graph_release(feed->graph);
+    free(feed);
+}
+
+static void close_feed(void *handle)
+{
+    sluice_feed *feed = handle;
+    lib_guard_defer(&feed->graph->guard, &feed->closer, destroy_feed, feed);
+}
 
 sluice_status sluice_feed_open(sluice_graph *graph, const char *branch, const char *since, sluice_feed **ret_feed,
                                sluice_error *err)
 {
     PF_TRY(lib_need(ret_feed, "ret_feed", err));
     *ret_feed = NULL;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER(graph, err);
     sluice_feed *feed = calloc(1, sizeof *feed);
     if (!feed)
         return pf_fail_memory(err);
@@ -116,6 +134,7 @@ sluice_status sluice_feed_open(sluice_graph *graph, const char *branch, const ch
         return status;
     }
     feed->graph = graph;
+    lib_guard_init(&feed->guard, close_feed, feed);
     lib_graph_hold(graph);
     *ret_feed = feed;
     return SLUICE_OK;
@@ -123,12 +142,8 @@ sluice_status sluice_feed_open(sluice_graph *graph, const char *branch, const ch
 
 void sluice_feed_close(sluice_feed *feed)
 {
-    if (!feed)
-        return;
-    pf_notify_close(feed->notify);
-    st_feed_close(feed->feed);
-    lib_graph_release(feed->graph);
-    free(feed);
+    if (feed)
+        lib_guard_close(&feed->guard);
 }
 
 static sluice_status check_feed(const sluice_feed *feed, sluice_error *err)
@@ -163,6 +178,8 @@ sluice_status sluice_feed_read(sluice_feed *feed, sluice_change_fn *each, void *
 {
     sluice_error failure = {0};
     PF_TRY(check_feed(feed, err));
+    LIB_GUARD(in_feed, &feed->guard, false, err);
+    LIB_ENTER(feed->graph, err);
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     change_walk walk = {.each = each, .context = context};
     sluice_status status = st_feed_read(feed->feed, tell_event, &walk, &failure);
@@ -172,14 +189,20 @@ sluice_status sluice_feed_read(sluice_feed *feed, sluice_change_fn *each, void *
 sluice_status sluice_feed_wait(sluice_feed *feed, int64_t milliseconds, bool *ret_changed, sluice_error *err)
 {
     PF_TRY(check_feed(feed, err));
+    LIB_GUARD(in_feed, &feed->guard, false, err);
     PF_TRY(lib_need(ret_changed, "ret_changed", err));
     *ret_changed = true;
-    if (!feed->notify) /* what came between the last read and now has been told to nobody */
+    if (!feed->notify) { /* what came between the last read and now has been told to nobody */
+        LIB_ENTER(feed->graph, err);
         return st_feed_watch(feed->feed, &feed->notify, err);
+    }
     return pf_notify_wait(feed->notify, pf_deadline_in_ms(milliseconds > 0 ? milliseconds : 0), ret_changed, err);
 }
 
 void sluice_feed_cursor(const sluice_feed *feed, char ret_cursor[SLUICE_CURSOR_TEXT])
 {
-    st_feed_cursor(feed->feed, ret_cursor);
+    LIB_SCOPED(entered) = lib_guard_enter((lib_guard *)(uintptr_t)&feed->guard, false, NULL);
+    ret_cursor[0] = '\0';
+    if (entered)
+        st_feed_cursor(feed->feed, ret_cursor);
 }

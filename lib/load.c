@@ -13,11 +13,20 @@ typedef struct spooled_inputs {
     pf_scratch **scratch; /* per input; NULL: a file */
     char (*names)[300];   /* of the streams, for messages */
     size_t count;
+    const sluice_write_options *options;
 } spooled_inputs;
+
+typedef struct spool_target {
+    pf_scratch *scratch;
+    const sluice_write_options *options;
+} spool_target;
 
 static sluice_status put(void *context, const void *bytes, size_t length, sluice_error *err)
 {
-    return pf_scratch_append(context, bytes, length, err);
+    const spool_target *target = context;
+    if (target->options->cancelled && target->options->cancelled(target->options->context))
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled while reading a stream; nothing has changed");
+    return pf_scratch_append(target->scratch, bytes, length, err);
 }
 
 static void release_stream(struct ArrowArrayStream *stream)
@@ -47,7 +56,8 @@ static sluice_status take_input(const sluice_input *given, spooled_inputs *spool
         return SLUICE_OK;
     (void)snprintf(spooled->names[i], sizeof spooled->names[i], "stream of %s", given->type);
     PF_TRY(pf_scratch_open(&spooled->scratch[i], err));
-    PF_TRY(wk_arrow_spool(given->stream, put, spooled->scratch[i], &rows, err));
+    spool_target target = {spooled->scratch[i], spooled->options};
+    PF_TRY(wk_arrow_spool(given->stream, put, &target, &rows, err));
     input->path = spooled->names[i];
     input->scratch = spooled->scratch[i];
     input->format = "arrow";
@@ -128,6 +138,8 @@ static sluice_status run(sluice_graph *graph, const spooled_inputs *spooled, co_
                                .cancelled = given->cancelled ? ask_cancelled : NULL};
     PF_TRY(lib_id(given->operation, "the operation id", &options.operation, err));
     PF_TRY(lib_id(given->if_head, "if_head", &options.if_head, err));
+    /* Not before spooling: a producer may read this graph from threads of its own. */
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(co_load_inline(graph->graph, &options, &result, err));
     if (ret_receipt) {
         lib_fill_receipt(&result.receipt, ret_receipt);
@@ -155,7 +167,7 @@ sluice_status sluice_load_with(sluice_graph *graph, const sluice_input *inputs, 
                                          [SLUICE_LOAD_OVERWRITE] = CO_LOAD_OVERWRITE};
     static const sluice_load_options plain;
     load_request request = {.how = how ? how : &plain};
-    spooled_inputs spooled = {0};
+    spooled_inputs spooled = {.options = &request.options};
     sluice_status status;
     if (options)
         request.options = *options;

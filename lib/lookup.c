@@ -18,6 +18,7 @@ struct sluice_rows {
     uint32_t width, fragments;
     int32_t *places; /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
     lib_key key;
+    lib_closer closer;
 };
 enum { NOT_LOOKED_UP = -2, ABSENT = -1 };
 
@@ -55,13 +56,23 @@ static sluice_status make_places(sluice_rows *rows, sluice_error *err)
     return SLUICE_OK;
 }
 
+static void destroy_rows(void *handle)
+{
+    sluice_rows *rows = handle;
+    if (rows->snapshot)
+        lib_snapshot_release(rows->snapshot);
+    free(rows->columns);
+    free(rows->places);
+    free(rows);
+}
+
 sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, const char *const *columns,
                                size_t column_count, sluice_rows **ret_rows, sluice_error *err)
 {
     sluice_status status;
     PF_TRY(lib_need(ret_rows, "ret_rows", err));
     *ret_rows = NULL;
-    PF_TRY(lib_check_snapshot(snapshot, err));
+    LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
     sluice_rows *rows = calloc(1, sizeof *rows);
     if (!rows)
@@ -80,19 +91,14 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
     *ret_rows = rows;
     return SLUICE_OK;
 failed:
-    sluice_rows_close(rows);
+    destroy_rows(rows);
     return status;
 }
 
 void sluice_rows_close(sluice_rows *rows)
 {
-    if (!rows)
-        return;
-    if (rows->snapshot)
-        lib_snapshot_release(rows->snapshot);
-    free(rows->columns);
-    free(rows->places);
-    free(rows);
+    if (rows)
+        lib_guard_defer(&rows->snapshot->graph->guard, &rows->closer, destroy_rows, rows);
 }
 
 size_t sluice_rows_width(const sluice_rows *rows)
@@ -124,7 +130,7 @@ sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t
     PF_TRY(lib_need(ret_found, "ret_found", err));
     *ret_found = false;
     PF_TRY(lib_need(rows, "the rows", err));
-    PF_TRY(lib_check_snapshot(rows->snapshot, err));
+    LIB_ENTER_SNAPSHOT(rows->snapshot, err);
     PF_TRY(lib_key_fill(&rows->key, rows->type, key, members, err));
     PF_TRY(
         st_table_find_key(rows->reader, rows->key.pointers, rows->key.count, 0, ret_found, &fragment, &position, err));
@@ -147,7 +153,17 @@ struct sluice_links {
     sluice_value *values;
     size_t count, room; /* of values */
     lib_key key;
+    lib_closer closer;
 };
+
+static void destroy_links(void *handle)
+{
+    sluice_links *links = handle;
+    st_links_close(links->links);
+    lib_snapshot_release(links->snapshot);
+    free(links->values);
+    free(links);
+}
 
 sluice_status sluice_links_open(sluice_snapshot *snapshot, const char *edge, sluice_direction direction,
                                 sluice_links **ret_links, sluice_error *err)
@@ -155,7 +171,7 @@ sluice_status sluice_links_open(sluice_snapshot *snapshot, const char *edge, slu
     const st_type_def *type = NULL;
     PF_TRY(lib_need(ret_links, "ret_links", err));
     *ret_links = NULL;
-    PF_TRY(lib_check_snapshot(snapshot, err));
+    LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(edge, "the type", err));
     PF_TRY(st_snapshot_type(snapshot->snapshot, edge, &type, err));
     if (!type->edge)
@@ -181,12 +197,8 @@ sluice_status sluice_links_open(sluice_snapshot *snapshot, const char *edge, slu
 
 void sluice_links_close(sluice_links *links)
 {
-    if (!links)
-        return;
-    st_links_close(links->links);
-    lib_snapshot_release(links->snapshot);
-    free(links->values);
-    free(links);
+    if (links)
+        lib_guard_defer(&links->snapshot->graph->guard, &links->closer, destroy_links, links);
 }
 
 size_t sluice_links_width(const sluice_links *links)
@@ -233,8 +245,6 @@ static sluice_status take_words(sluice_links *links, sluice_error *err)
 
 static sluice_status begin(sluice_links *links, const sluice_value *key, size_t members, sluice_error *err)
 {
-    PF_TRY(lib_need(links, "the links", err));
-    PF_TRY(lib_check_snapshot(links->snapshot, err));
     links->count = 0;
     return lib_key_fill(&links->key, st_links_end(links->links, false), key, members, err);
 }
@@ -246,6 +256,8 @@ sluice_status sluice_links_get(sluice_links *links, const sluice_value *key, siz
     PF_TRY(lib_need(ret_count, "ret_count", err));
     *ret_keys = NULL;
     *ret_count = 0;
+    PF_TRY(lib_need(links, "the links", err));
+    LIB_ENTER_SNAPSHOT(links->snapshot, err);
     PF_TRY(begin(links, key, members, err));
     if (st_links_are_words(links->links))
         PF_TRY(take_words(links, err));
@@ -287,6 +299,8 @@ sluice_status sluice_links_get_int64(sluice_links *links, int64_t key, const int
     PF_TRY(lib_need(ret_count, "ret_count", err));
     *ret_keys = NULL;
     *ret_count = 0;
+    PF_TRY(lib_need(links, "the links", err));
+    LIB_ENTER_SNAPSHOT(links->snapshot, err);
     PF_TRY(begin(links, &value, 1, err));
     if (!is_int64(st_links_end(links->links, false)) || !is_int64(st_links_end(links->links, true)))
         return pf_fail(err, SLUICE_USAGE, "the keys at both ends must be one whole number: use sluice_links_get");

@@ -49,7 +49,7 @@ sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge
     co_merge_result result = {0};
     if (ret_receipt)
         *ret_receipt = (sluice_merge_receipt){0};
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(source, "the source", err));
     PF_TRY(no_dry_run(&given, err));
     if ((unsigned)rule >= sizeof rules / sizeof rules[0])
@@ -63,6 +63,7 @@ sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge
                             .advance = lib_advance,
                             .cancelled = given.cancelled ? lib_is_cancelled : NULL};
     sluice_status status = co_merge(graph->graph, &request, &executor, &result, err);
+    entered->exclusive = false; /* `each` may read the conflicting rows */
     if (status == SLUICE_MERGE_CONFLICT)
         tell_conflicts(&result, each, context);
     if (ret_receipt) {
@@ -86,7 +87,7 @@ sluice_status sluice_checkpoints(sluice_graph *graph, sluice_checkpoint_fn *each
 {
     st_control control = {0};
     bool more = true;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER(graph, err);
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     PF_TRY(st_control_read(graph->graph, &control, err));
     for (uint32_t i = 0; i < control.checkpoint_count && more; i++) {
@@ -105,7 +106,7 @@ sluice_status sluice_checkpoint_create(sluice_graph *graph, const char *name, co
 {
     co_checkpoint_request request = {.name = name, .branch = branch, .at = at, .operation = pf_id_new()};
     co_checkpoint_receipt receipt;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(name, "the name", err));
     return co_checkpoint_create(graph->graph, &request, &receipt, err);
 }
@@ -114,7 +115,7 @@ sluice_status sluice_checkpoint_delete(sluice_graph *graph, const char *name, sl
 {
     co_checkpoint_request request = {.name = name, .operation = pf_id_new()};
     co_checkpoint_receipt receipt;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(name, "the name", err));
     return co_checkpoint_delete(graph->graph, &request, &receipt, err);
 }
@@ -142,7 +143,7 @@ sluice_status sluice_schema_apply(sluice_graph *graph, const char *schema, size_
     co_receipt receipt = {0};
     if (ret_receipt)
         *ret_receipt = (sluice_receipt){0};
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(schema, "the schema", err));
     PF_TRY(no_dry_run(given, err));
     PF_TRY(lib_id(given->operation, "the operation id", &request.operation, err));
@@ -161,7 +162,7 @@ sluice_status sluice_revert(sluice_graph *graph, const char *to, const sluice_wr
     co_receipt receipt = {0};
     if (ret_receipt)
         *ret_receipt = (sluice_receipt){0};
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(to, "the place", err));
     PF_TRY(no_dry_run(given, err));
     PF_TRY(lib_id(given->operation, "the operation id", &request.operation, err));
@@ -179,7 +180,7 @@ sluice_status sluice_gc(sluice_graph *graph, const sluice_gc_options *options, s
     co_gc_report report = {0};
     if (ret_result)
         *ret_result = (sluice_gc_result){0};
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
     if (given->keep_seconds > INT64_MAX / 1000000)
         return pf_fail(err, SLUICE_USAGE, "keep_seconds is too large");
     co_gc_options request = {.dry_run = given->dry_run,

@@ -12,7 +12,7 @@ sluice_status sluice_snapshot_open(sluice_graph *graph, const char *branch, cons
 {
     PF_TRY(lib_need(ret_snapshot, "ret_snapshot", err));
     *ret_snapshot = NULL;
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER(graph, err);
     sluice_snapshot *snapshot = calloc(1, sizeof *snapshot);
     if (!snapshot)
         return pf_fail_memory(err);
@@ -28,10 +28,15 @@ sluice_status sluice_snapshot_open(sluice_graph *graph, const char *branch, cons
     return SLUICE_OK;
 }
 
+static void close_snapshot(void *handle)
+{
+    lib_snapshot_release(handle);
+}
+
 void sluice_snapshot_close(sluice_snapshot *snapshot)
 {
     if (snapshot)
-        lib_snapshot_release(snapshot);
+        lib_guard_defer(&snapshot->graph->guard, &snapshot->closer, close_snapshot, snapshot);
 }
 
 void sluice_snapshot_place(const sluice_snapshot *snapshot, sluice_place *ret_place)
@@ -46,7 +51,7 @@ sluice_status sluice_snapshot_schema(sluice_snapshot *snapshot, char **ret_json,
     pf_buffer text = {0};
     PF_TRY(lib_need(ret_json, "ret_json", err));
     *ret_json = NULL;
-    PF_TRY(lib_check_snapshot(snapshot, err));
+    LIB_ENTER_SNAPSHOT(snapshot, err);
     sluice_status status = st_schema_format(st_snapshot_view(snapshot->snapshot)->schema, &text, err);
     if (status == SLUICE_OK)
         return lib_give(&text, ret_json, ret_length, err);
@@ -57,7 +62,6 @@ sluice_status sluice_snapshot_schema(sluice_snapshot *snapshot, char **ret_json,
 static sluice_status find_type(sluice_snapshot *snapshot, const char *name, const st_type_def **ret_type,
                                sluice_error *err)
 {
-    PF_TRY(lib_check_snapshot(snapshot, err));
     PF_TRY(lib_need(name, "the type", err));
     return st_snapshot_type(snapshot->snapshot, name, ret_type, err);
 }
@@ -67,6 +71,7 @@ sluice_status sluice_count(sluice_snapshot *snapshot, const char *type, uint64_t
     const st_type_def *def = NULL;
     PF_TRY(lib_need(ret_rows, "ret_rows", err));
     *ret_rows = 0;
+    LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(find_type(snapshot, type, &def, err));
     return st_snapshot_count(snapshot->snapshot, def, ret_rows, err);
 }
@@ -99,6 +104,7 @@ sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char
     *ret_json = NULL;
     if (ret_length)
         *ret_length = 0;
+    LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(find_type(snapshot, type, &def, err));
     PF_GOTO(status, done,
             find_node(snapshot, def, key_text, &key, &reader, &found, &place.fragment, &place.position, err));
@@ -174,6 +180,7 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
     uint32_t fragment;
     uint64_t position;
     sluice_status status;
+    LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(find_type(snapshot, type, &def, err));
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     PF_GOTO(status, done, find_node(snapshot, def, key_text, &key, &reader, &found, &fragment, &position, err));

@@ -48,7 +48,9 @@ sluice_status sluice_commit(sluice_graph *graph, const sluice_batch *batch, cons
     size_t length;
     if (ret_receipt)
         *ret_receipt = (sluice_receipt){0};
-    PF_TRY(lib_check(graph, err));
+    LIB_ENTER_EXCLUSIVE(graph, err);
+    PF_TRY(lib_need(batch, "the batch", err));
+    LIB_GUARD(in_batch, lib_batch_guard(batch), true, err);
     PF_TRY(lib_batch_text(batch, &text, &length, err));
     PF_TRY(lib_id(given.operation, "the operation id", &request.operation, err));
     PF_TRY(lib_id(given.if_head, "if_head", &request.if_head, err));

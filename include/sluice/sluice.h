@@ -17,10 +17,12 @@
  * taken over. Texts are UTF-8 and end with a zero byte; a length beside one does not count it. Handles may be closed
  * in any order: a stream keeps its snapshot, and a snapshot its graph, for as long as it needs them.
  *
- * Threads. A graph handle, with everything made from it (snapshots, streams), is used by one thread at a time; a batch
- * by itself likewise. Different graph handles are independent, also of one graph: a thread that works beside others
- * opens its own. Arrow arrays and schemas that a stream gave out belong to nobody's handle and may be used and released
- * by any thread.
+ * Threads. A graph handle, with everything made from it (snapshots, streams, feeds, rows, links), serves one call at a
+ * time; so does a batch. A second thread is refused with USAGE and changes nothing: a stream's get_next returns EIO,
+ * sluice_feed_cursor gives "", and a batch that missed a call cannot be committed until it is cleared. Any thread may
+ * close a handle or release a stream that it has finished with, even during another thread's call on the same graph.
+ * Different graph handles are independent, also of one graph, so threads that work in parallel each open their own.
+ * Arrow arrays and schemas that a stream gave out belong to no handle: any thread may use and release them.
  *
  * Forks. A handle works only in the process that opened it. In a child that was forked meanwhile every use is refused
  * with USAGE, and closing frees its memory and does nothing else; the child holds none of the graph's files and locks

@@ -16,9 +16,6 @@
 static char row_id_name[] = "_row_id"; /* never written */
 
 typedef struct scan_stream {
-    void *owner;
-    sluice_status (*check)(void *owner, sluice_error *err);
-    void (*release)(void *owner);
     st_scan *scan;
     bool row_id;
     st_column_spec *layout; /* of the type */
@@ -48,8 +45,6 @@ static void close_stream(void *context)
     free(scan->by_layout);
     st_filter_free(scan->filter);
     st_type_columns_free(scan->layout, scan->layout_count);
-    if (scan->release)
-        scan->release(scan->owner);
     free(scan);
 }
 
@@ -174,8 +169,6 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
     scan_stream *scan = context;
     const st_batch *batch = NULL;
     *ret_batch = (st_c_batch){0};
-    if (scan->check)
-        PF_TRY(scan->check(scan->owner, err));
     while (scan->left > 0) {
         PF_TRY(st_scan_next(scan->scan, &batch, err));
         if (!batch)
@@ -237,15 +230,9 @@ sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, con
 
     ret_stream->release = NULL;
     options = options ? options : &defaults;
-    if (!scan) {
-        if (options->release)
-            options->release(options->owner);
+    if (!scan)
         return pf_fail_memory(err);
-    }
-    *scan = (scan_stream){.owner = options->owner,
-                          .check = options->check,
-                          .release = options->release,
-                          .left = options->limit ? options->limit : UINT64_MAX,
+    *scan = (scan_stream){.left = options->limit ? options->limit : UINT64_MAX,
                           .selects = options->limit || options->where};
     PF_GOTO(status, failed, open_stream(scan, snapshot, type, options, err));
     specs = calloc((size_t)scan->layout_count + 2, sizeof *specs);

@@ -70,17 +70,12 @@ void st_scan_close(st_scan *scan);
 /* The layout: names and types of the columns that batches have, in order. */
 const st_column_spec *st_scan_specs(const st_scan *scan, uint32_t *ret_count);
 
-/* Rows chosen, as an Arrow C stream (store/arrow/c_stream.h). */
+/* Rows chosen, as an Arrow C stream (store/arrow/c_stream.h). Release it before closing the snapshot. */
 typedef struct st_stream_options {
     const char *const *columns; /* by name, in this order; "_row_id" as the first one only; NULL: all */
     size_t column_count;
     const char *where; /* a filter (store/read/filter.h); NULL: all rows */
     uint64_t limit;    /* 0: none */
-    /* The stream's owner: asked before each batch, let go of with the stream, also when making it fails. NULL: none;
-     * then the stream is released before the snapshot is closed. */
-    void *owner;
-    sluice_status (*check)(void *owner, sluice_error *err);
-    void (*release)(void *owner);
 } st_stream_options;
 struct ArrowArrayStream;
 sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, const st_stream_options *options,

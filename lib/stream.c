@@ -1,0 +1,81 @@
+/*
+ * Arrow C streams that a program may hold: each keeps its snapshot open and reads inside the graph's guard.
+ */
+#include "lib/handle.h"
+#include <errno.h>
+#include <stdlib.h>
+
+typedef struct guarded_stream {
+    struct ArrowArrayStream inner;
+    sluice_snapshot *snapshot;
+    _Atomic(const char *) refusal; /* the last error, unless that came from `inner` */
+    lib_closer closer;
+} guarded_stream;
+
+static lib_guard *enter(guarded_stream *stream)
+{
+    sluice_graph *graph = stream->snapshot->graph;
+    bool inherited = lib_check(graph, NULL) != SLUICE_OK;
+    lib_guard *entered = inherited ? NULL : lib_guard_enter(&graph->guard, false, NULL);
+    if (!entered)
+        stream->refusal = inherited ? LIB_INHERITED : "the graph's handle is in use by another call";
+    return entered;
+}
+
+static int inner_result(guarded_stream *stream, int error_number)
+{
+    if (error_number)
+        stream->refusal = NULL;
+    return error_number;
+}
+
+/* The schema is a copy that never changes, so it needs no guard. */
+static int get_schema(struct ArrowArrayStream *outer, struct ArrowSchema *out)
+{
+    guarded_stream *stream = outer->private_data;
+    return inner_result(stream, stream->inner.get_schema(&stream->inner, out));
+}
+
+static int get_next(struct ArrowArrayStream *outer, struct ArrowArray *out)
+{
+    guarded_stream *stream = outer->private_data;
+    LIB_SCOPED(entered) = enter(stream);
+    out->release = NULL;
+    return entered ? inner_result(stream, stream->inner.get_next(&stream->inner, out)) : EIO;
+}
+
+static const char *get_last_error(struct ArrowArrayStream *outer)
+{
+    guarded_stream *stream = outer->private_data;
+    const char *refusal = stream->refusal;
+    return refusal ? refusal : stream->inner.get_last_error(&stream->inner);
+}
+
+static void destroy(void *handle)
+{
+    guarded_stream *stream = handle;
+    stream->inner.release(&stream->inner);
+    lib_snapshot_release(stream->snapshot);
+    free(stream);
+}
+
+static void release(struct ArrowArrayStream *outer)
+{
+    guarded_stream *stream = outer->private_data;
+    outer->release = NULL;
+    lib_guard_defer(&stream->snapshot->graph->guard, &stream->closer, destroy, stream);
+}
+
+sluice_status lib_stream_wrap(sluice_snapshot *snapshot, struct ArrowArrayStream *outer, sluice_error *err)
+{
+    guarded_stream *stream = calloc(1, sizeof *stream);
+    if (!stream) {
+        outer->release(outer);
+        return pf_fail_memory(err);
+    }
+    stream->inner = *outer;
+    stream->snapshot = snapshot;
+    lib_snapshot_hold(snapshot);
+    *outer = (struct ArrowArrayStream){get_schema, get_next, get_last_error, release, stream};
+    return SLUICE_OK;
+}
