@@ -187,6 +187,10 @@ static void tell_what_stands(const cli_run *run, sluice_error *err)
     } else if (run->served && run->command->effect == CLI_WRITES) {
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_hint(err, "the supervisor has done its part; `sluice jobs` shows what became of it");
+    } else if (run->hosted && run->hosted->attempt > 1 && run->command->effect == CLI_WRITES && !err->operation_id[0]) {
+        /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+        pf_id_text(&run->hosted->operation, err->operation_id);
     }
 }
 

@@ -286,6 +286,7 @@ typedef struct call_listener {
     co_call_output_fn *output;
     void *context;
     bool done, hosted;
+    bool refused; /* the error is the host's, and so is its `committed` */
     int exit;
 } call_listener;
 
@@ -309,6 +310,7 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
     to->done = true;
     if (error) {
         sluice_status status = take_error(error, err);
+        to->refused = true;
         to->hosted = status != SLUICE_NOT_FOUND;
         return status;
     }
@@ -316,7 +318,10 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
         return pf_fail(err, SLUICE_IO, "the supervisor's answer is none");
     to->exit = (int)strtol(exit->text, NULL, 10);
     PF_TRY(put(to, 2, st_node_member(result, "stderr"), err));
-    return put(to, 1, st_node_member(result, "stdout"), err);
+    PF_TRY(put(to, 1, st_node_member(result, "stdout"), err));
+    static const char warning[] = "sluice: the host kept only part of this job's output\n";
+    return st_node_member(result, "truncated") ? to->output(to->context, 2, warning, sizeof warning - 1, err)
+                                               : SLUICE_OK;
 }
 
 static sluice_status take_lines(co_call *call, call_listener *to, sluice_error *err)
@@ -386,6 +391,8 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, co_call_output_
     PF_GOTO(status, done, pf_watch_descriptor(watch, call->fd, TAG_SOCKET, true, false, err));
     PF_GOTO(status, done, send_line(call, &line, descriptors, count, err));
     status = await_end(call, watch, &to, err);
+    if (status != SLUICE_OK && !to.refused && err) /* the job runs whatever fails on this side */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
     *ret_hosted = to.hosted;
     *ret_exit = to.exit;
 done:

@@ -2,7 +2,8 @@
  * Connections to the control socket (see host/host.h).
  *
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
- * jobs go on. Descriptors that came wait for the line that names them.
+ * writes go on; reads that it waited for are cancelled.
+ * Descriptors that came wait for the line that names them.
  */
 #include "host/host.h"
 #include "platform/check.h"
@@ -18,10 +19,15 @@ static uint32_t tag_of(const host_client *client)
     return HOST_TAG(HOST_TAG_CLIENT, client->slot);
 }
 
+bool host_client_is_slow(const host_client *client)
+{
+    return client->out.length - client->sent > HOST_UNSENT_SLOW;
+}
+
 static void listen_to(host_server *host, host_client *client)
 {
     bool writes = client->out.length > client->sent;
-    bool reads = !client->closed && !client->pending && client->out.length - client->sent <= HOST_UNSENT_SLOW;
+    bool reads = !client->closed && !client->pending && !host_client_is_slow(client);
     if (reads == client->reads && writes == client->writes)
         return;
     client->reads = reads;
@@ -100,8 +106,8 @@ static void forget_waiters(host_server *host, host_client *client)
             pf_buffer_free(&waiter->id);
             free(waiter);
             client->waits--;
+            host_job_waiter_left(host, job);
         }
-        host_runner_pace(host, job);
     }
 }
 
@@ -178,7 +184,7 @@ static host_client *find_pending(const host_server *host)
 {
     for (uint32_t i = 1; host->pending > 0 && i <= host->config.connections; i++) {
         host_client *client = host->clients[(host->turn + i) % host->config.connections];
-        if (client && client->pending && !client->broken && client->out.length - client->sent <= HOST_UNSENT_SLOW)
+        if (client && client->pending && !client->broken && !host_client_is_slow(client))
             return client;
     }
     return NULL;
@@ -244,7 +250,10 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
     (void)writable; /* the flush tries anyway */
     if (!client)
         return;
-    if (readable && !client->closed && !client->pending)
+    /* After end of input it is not watched for reading, so this event is a hang-up: no answer can reach it. */
+    if (readable && client->closed)
+        client->broken = true;
+    else if (readable && !client->pending)
         read_some(host, client);
     host_client_touch(host, client);
 }
@@ -265,14 +274,23 @@ static void send_some(host_client *client)
         client->stalled_since_ns = 0;
         if (client->out.capacity > READ_STEP)
             pf_buffer_free(&client->out);
+    } else if (client->sent >= client->out.length - client->sent) { /* a slow reader never empties the buffer */
+        client->out.length -= client->sent;
+        memmove(client->out.data, client->out.data + client->sent, client->out.length);
+        client->sent = 0;
     }
 }
 
 static void flush(host_server *host, host_client *client)
 {
+    bool was_slow = host_client_is_slow(client);
     client->dirty = false;
     if (!client->broken)
         send_some(client);
+    if (was_slow && !host_client_is_slow(client)) {
+        for (host_job *job = host->oldest; job; job = job->next)
+            host_runner_pace(host, job);
+    }
     bool finished = client->closed && !client->pending && client->waits == 0 && client->out.length == client->sent;
     if (client->broken || finished)
         host_client_close(host, client);

@@ -155,11 +155,15 @@ static sluice_status turn(host_server *host, sluice_error *err)
     int64_t wake_ns = host_next_start(host);
     if (wake_ns > host->next_tick_ns)
         wake_ns = host->next_tick_ns;
+    if (wake_ns > host->http_due_ns)
+        wake_ns = host->http_due_ns;
     bool left = host_clients_wait(host);
     PF_TRY(pf_watch_next(host->watch, left ? PF_AT_ONCE : (pf_deadline){wake_ns}, &event, err));
     PF_TRY(take_event(host, &event, err));
     host_clients_go_on(host);
     tick(host);
+    if (pf_monotonic_ns() >= host->http_due_ns)
+        host_http_run(host);
     host_dispatch(host);
     host_clients_flush(host);
     host_graphs_sweep(host);

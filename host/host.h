@@ -111,6 +111,7 @@ struct host_waiter { /* a request that is answered when its job ends */
     host_client *client;
     pf_buffer id; /* of the request, as JSON */
     bool streams; /* output is sent as it comes */
+    bool missed;  /* it began to stream after output had been dropped */
 };
 
 struct host_job {
@@ -142,6 +143,10 @@ struct host_job {
     bool late;           /* it ran past its deadline */
     unsigned fates;      /* runners that looked for what became of it: it has failed, and only that is not known yet */
     pf_buffer output[2]; /* what was said so far, up to the bound */
+    bool truncated[2];   /* `output` lacks the end of the stream */
+    bool streamed;       /* a client has received part of its standard output */
+    bool attached;       /* its submitter waits for it */
+    bool in_doubt;       /* a runner died and may have committed it; nobody has checked the log since */
     int exit;
     sluice_error failed; /* code OK: it ended by itself, with `exit` */
     host_waiter *waiters;
@@ -305,6 +310,7 @@ struct host_server {
     bool deaf;               /* nobody is let in until the next tick */
     struct MHD_Daemon *http; /* NULL: none */
     int http_epoll;
+    int64_t http_due_ns; /* when the HTTP server must run even without an event */
     host_http_held http_held[HOST_HTTP_MAX];
     host_graph *graphs;
     host_job *oldest, *newest;
@@ -363,6 +369,7 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
 void host_client_touch(host_server *host, host_client *client); /* something was put into `out`, or it is broken */
 /* The end of a turn: sends what can be sent, and closes who is done or broken. */
 void host_clients_flush(host_server *host);
+bool host_client_is_slow(const host_client *client); /* more than HOST_UNSENT_SLOW is unsent */
 void host_client_close(host_server *host, host_client *client);
 void host_clients_tick(host_server *host, int64_t now);
 /* Has some client lines left that could be taken now? A turn of the next such one. */
@@ -375,8 +382,8 @@ void host_clients_go_on(host_server *host);
 void host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 /* The answer of a job that has ended, to everyone who waits for it; they are its waiters no more. */
 void host_rpc_ended(host_server *host, host_job *job);
-/* To those who are sent output as it comes; returns whether one of them is slow. */
-bool host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
+/* Sends output to the waiters that stream. The others get an error once a read's result exceeds what is kept. */
+void host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 
 bool host_may_use(const host_client *client, const host_graph *graph);
 
@@ -435,6 +442,8 @@ void host_job_fate(host_server *host, host_job *job, const host_answer *answer);
 void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how);
 /* WRITER_BUSY: it runs, in queued mode. */
 sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *err);
+/* Call after removing a waiter. A read that has lost all its clients is cancelled; a write continues. */
+void host_job_waiter_left(host_server *host, host_job *job);
 void host_jobs_tick(host_server *host, int64_t now);
 /* One of the supervisor's own, for a graph that is ready. Takes `job` over. */
 void host_job_add(host_server *host, host_job *job);

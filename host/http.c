@@ -27,6 +27,7 @@
     X(create_response_from_buffer);                                                                                    \
     X(destroy_response);                                                                                               \
     X(get_daemon_info);                                                                                                \
+    X(get_timeout);                                                                                                    \
     X(lookup_connection_value);                                                                                        \
     X(queue_response);                                                                                                 \
     X(resume_connection);                                                                                              \
@@ -88,7 +89,6 @@ void host_http_wake(host_server *host, const host_graph *graph)
 void host_http_tick(host_server *host, int64_t now)
 {
     resume(host, NULL, now);
-    host_http_run(host);
 }
 
 /* ---- requests ---- */
@@ -251,8 +251,15 @@ sluice_status host_http_open(host_server *host, sluice_error *err)
 
 void host_http_run(host_server *host)
 {
-    if (host->http)
-        (void)mhd.run(host->http);
+    MHD_UNSIGNED_LONG_LONG wait_ms = 0;
+    host->http_due_ns = INT64_MAX;
+    if (!host->http)
+        return;
+    (void)mhd.run(host->http);
+    /* Its epoll set is edge-triggered: only the timeout announces work that this run left over. */
+    if (mhd.get_timeout(host->http, &wait_ms) != MHD_YES || wait_ms > HOST_TICK_MS)
+        wait_ms = HOST_TICK_MS;
+    host->http_due_ns = pf_deadline_in_ms((int64_t)wait_ms).monotonic_ns;
 }
 
 void host_http_close(host_server *host)

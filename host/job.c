@@ -284,6 +284,7 @@ void host_job_add(host_server *host, host_job *job)
 {
     host->changes++;
     job->submitted_ns = pf_monotonic_ns();
+    job->in_doubt = job->fates > 0; /* from the ledger of a host that was killed */
     job->graph->held += job->descriptor_count;
     uint32_t share = share_of(host, job->graph);
     unsigned enough = co_memory_workers(memory_of(host, job->graph));
@@ -390,6 +391,10 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     job->ended_ns = pf_monotonic_ns();
     if (failed) {
         job->failed = *failed;
+        if (job->in_doubt) {
+            job->failed.committed = job->failed.acknowledged = SLUICE_UNKNOWN;
+            pf_hint(&job->failed, "the same request with this operation id tells what became of it");
+        }
         if (job->failed.operation_id[0] == '\0')
             pf_id_text(&job->operation, job->failed.operation_id);
     }
@@ -429,18 +434,19 @@ static void end_as_failed(host_server *host, host_job *job)
  * the job's place. */
 static void look_for_fate(host_server *host, host_job *job)
 {
-    if (host->over || job->fates++ >= HOST_FATES_MAX) {
+    if (host->over || !job->in_doubt || job->fates++ >= HOST_FATES_MAX) {
         end_as_failed(host, job);
         return;
     }
     job->end_by_ns = pf_monotonic_ns() + HOST_FATE_MS * INT64_C(1000000);
-    if (host_runner_start(host, job, NULL) != SLUICE_OK && !job->runner)
+    if (host_runner_start(host, job, NULL) != SLUICE_OK)
         end_as_failed(host, job);
 }
 
 void host_job_fate(host_server *host, host_job *job, const host_answer *answer)
 {
     sluice_error *error = &job->failed;
+    job->in_doubt = answer->fate == CO_FATE_UNKNOWN;
     if (answer->fate == CO_FATE_NOTHING) {
         error->committed = error->acknowledged = SLUICE_FALSE;
         error->hint[0] = '\0';
@@ -457,7 +463,8 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
 {
     host_graph *graph = job->graph;
     sluice_error error = {0};
-    graph->restarts++;
+    graph->restarts += !job->reads || !job->cancelled;
+    job->in_doubt |= !job->reads;
     if (job->fates > 0) {
         look_for_fate(host, job);
         return;
@@ -469,12 +476,14 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         if (graph->crashes == HOST_CRASHES_MAX)
             host_log("error", "crash-loop", "graph=%u crashes=%u", graph->number, graph->crashes);
     }
-    bool again = job->crashes < HOST_CRASHES_MAX && job->attempts < HOST_DEATHS_MAX && !job->once && !job->low &&
-                 !job->cancelled && !job->late && !host->draining;
+    bool partial = job->reads && job->streamed; /* a second run would send the same rows again */
+    bool again = !partial && job->crashes < HOST_CRASHES_MAX && job->attempts < HOST_DEATHS_MAX && !job->once &&
+                 !job->low && !job->cancelled && !job->late && !host->draining;
     if (again) {
         give_back(host, job);
         job->runner = NULL;
         job->output[0].length = job->output[1].length = 0;
+        job->truncated[0] = job->truncated[1] = false;
         enqueue(job, true);
         return;
     }
@@ -486,8 +495,8 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     else
         (void)pf_fail(&error, SLUICE_INTERNAL, "the process of the job ended %u time%s, the last time by %s",
                       job->attempts, job->attempts == 1 ? "" : "s", how);
-    error.committed = error.acknowledged = SLUICE_UNKNOWN;
-    pf_hint(&error, "the same request with this operation id tells what became of it");
+    if (partial)
+        pf_hint(&error, "the output is incomplete; run the command again");
     job->failed = error;
     look_for_fate(host, job);
 }
@@ -505,9 +514,19 @@ sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *er
     if (job->graph->mode == HOST_QUEUED && !job->reads)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the job has begun: in queued mode only what waits can be cancelled");
     job->cancelled = true;
-    if (job->runner && job->fates == 0)
+    if (job->runner && job->reads) /* reads do not poll for interrupts, and have nothing to undo */
+        pf_child_kill(&job->runner->child);
+    else if (job->runner && job->fates == 0)
         pf_child_interrupt(&job->runner->child);
+    host_runner_pace(host, job);
     return SLUICE_OK;
+}
+
+void host_job_waiter_left(host_server *host, host_job *job)
+{
+    if (job->reads && job->attached && !job->waiters)
+        (void)host_job_cancel(host, job, NULL); /* never refused for a read */
+    host_runner_pace(host, job);
 }
 
 void host_jobs_tick(host_server *host, int64_t now)
@@ -515,7 +534,7 @@ void host_jobs_tick(host_server *host, int64_t now)
     for (host_job *job = host->oldest; job;) {
         host_job *next = job->next;
         sluice_error error = {0};
-        if (job->state == HOST_WAITING && now >= job->start_by_ns) {
+        if (job->state == HOST_WAITING && job->attempts == 0 && now >= job->start_by_ns) {
             (void)pf_fail(&error, SLUICE_TIMEOUT, "the job did not begin before its deadline");
             host_job_end(host, job, 0, &error);
         } else if (job->state == HOST_RUNNING && now >= job->end_by_ns && job->runner) {

@@ -244,13 +244,31 @@ static void put_job(st_json *json, const host_job *job)
     st_json_double(json, seconds_of(job->started_ns ? ended - began : 0));
 }
 
+/* The result of a read is its output, so a part of it is an error. A write keeps its exit status. */
+static bool result_is_lost(const host_job *job)
+{
+    return job->reads && job->truncated[0];
+}
+
+static bool is_truncated(const host_job *job)
+{
+    return job->truncated[0] || job->truncated[1];
+}
+
+/* `missed`: the client streamed the output, but not all of it. */
 static void answer_job(host_server *host, host_client *client, const pf_buffer *id, const host_job *job,
-                       bool with_output)
+                       bool with_output, bool missed)
 {
     st_json json;
     begin(&json, client, id);
     if (job->state == HOST_ENDED && job->failed.code != SLUICE_OK) {
         put_error(&json, &job->failed);
+    } else if (with_output && result_is_lost(job)) {
+        sluice_error error = {0};
+        (void)pf_fail(&error, SLUICE_RESOURCE_LIMIT, "the result exceeds the %u bytes that the host keeps for a job",
+                      HOST_OUTPUT_KEPT);
+        pf_hint(&error, "submit it with \"stream\": true");
+        put_error(&json, &error);
     } else {
         st_json_name(&json, "result");
         st_json_object(&json);
@@ -263,27 +281,37 @@ static void answer_job(host_server *host, host_client *client, const pf_buffer *
             put_output(&json, "stdout", &job->output[0]);
             put_output(&json, "stderr", &job->output[1]);
         }
+        if (missed || (with_output && is_truncated(job))) {
+            st_json_name(&json, "truncated");
+            st_json_bool(&json, true);
+        }
         st_json_object_end(&json);
     }
     end(host, client, &json);
 }
 
-void host_rpc_ended(host_server *host, host_job *job)
+/* Answers the waiter at *link and removes it from the list. */
+static void answer_waiter(host_server *host, const host_job *job, host_waiter **link)
 {
-    while (job->waiters) {
-        host_waiter *waiter = job->waiters;
-        job->waiters = waiter->next;
-        answer_job(host, waiter->client, &waiter->id, job, !waiter->streams);
-        waiter->client->waits--;
-        pf_buffer_free(&waiter->id);
-        free(waiter);
-    }
+    host_waiter *waiter = *link;
+    *link = waiter->next;
+    answer_job(host, waiter->client, &waiter->id, job, !waiter->streams, waiter->missed);
+    waiter->client->waits--;
+    pf_buffer_free(&waiter->id);
+    free(waiter);
 }
 
-static void put_notification(host_server *host, host_client *client, const host_job *job, unsigned stream,
+void host_rpc_ended(host_server *host, host_job *job)
+{
+    while (job->waiters)
+        answer_waiter(host, job, &job->waiters);
+}
+
+static void put_notification(host_server *host, host_client *client, host_job *job, unsigned stream,
                              const uint8_t *bytes, size_t length)
 {
     st_json json;
+    job->streamed |= stream == 0;
     st_json_begin(&json, &client->out);
     st_json_object(&json);
     st_json_name(&json, "jsonrpc");
@@ -302,15 +330,18 @@ static void put_notification(host_server *host, host_client *client, const host_
     end(host, client, &json);
 }
 
-bool host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
+void host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
 {
-    bool slow = false;
-    for (host_waiter *waiter = job->waiters; waiter; waiter = waiter->next) {
-        if (waiter->streams && length > 0)
-            put_notification(host, waiter->client, job, stream, bytes, length);
-        slow |= waiter->streams && waiter->client->out.length - waiter->client->sent > HOST_UNSENT_SLOW;
+    for (host_waiter **link = &job->waiters; *link;) {
+        if (!(*link)->streams && result_is_lost(job)) {
+            answer_waiter(host, job, link);
+            host_job_waiter_left(host, job);
+            continue;
+        }
+        if ((*link)->streams && length > 0)
+            put_notification(host, (*link)->client, job, stream, bytes, length);
+        link = &(*link)->next;
     }
-    return slow;
 }
 
 /* ---- waiting ---- */
@@ -321,8 +352,8 @@ static sluice_status wait_for(const rpc_request *request, host_job *job, bool st
     host_client *client = request->client;
     if (request->id.length == 0)
         return SLUICE_OK;
-    if (job->state == HOST_ENDED) {
-        answer_job(request->host, client, &request->id, job, true);
+    if (job->state == HOST_ENDED || result_is_lost(job)) {
+        answer_job(request->host, client, &request->id, job, true, false);
         return SLUICE_OK;
     }
     if (client->waits >= HOST_WAITS_MAX)
@@ -334,6 +365,7 @@ static sluice_status wait_for(const rpc_request *request, host_job *job, bool st
     }
     waiter->client = client;
     waiter->streams = streams;
+    waiter->missed = streams && is_truncated(job);
     waiter->next = job->waiters;
     job->waiters = waiter;
     client->waits++;
@@ -385,6 +417,8 @@ static host_job *find_twin(const rpc_request *request, const host_graph *graph, 
                            const pf_sha256 *digest)
 {
     for (host_job *job = request->host->newest; job; job = job->previous) {
+        if (result_is_lost(job) || (job->reads && job->cancelled))
+            continue;
         bool good = job->state != HOST_ENDED || (job->failed.code == SLUICE_OK && job->exit == 0 && !job->inputs);
         if (job->graph == graph && job->operation_given && pf_id_equal(&job->operation, operation) &&
             memcmp(&job->request, digest, sizeof *digest) == 0 && good)
@@ -448,6 +482,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->user = request->client->peer.user;
     job->inputs = order->descriptor_count > 0;
     host_ledger_describe(job, order->words);
+    job->attached = request->id.length > 0 && is_true(request, "wait", true);
     job->once = is_true(request, "once", false);
     uint64_t workers = number_of(request, "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
@@ -491,7 +526,7 @@ static void submit(const rpc_request *request)
         if (status == SLUICE_OK && is_true(request, "wait", true))
             status = wait_for(request, job, is_true(request, "stream", false), &error);
         else if (status == SLUICE_OK && request->id.length > 0)
-            answer_job(request->host, request->client, &request->id, job, false);
+            answer_job(request->host, request->client, &request->id, job, false, false);
     }
     if (status != SLUICE_OK)
         answer_error(request, &error);
@@ -507,6 +542,11 @@ static void watch(const rpc_request *request)
         answer_error(request, &error);
 }
 
+static bool may_cancel(const host_client *client, const host_job *job)
+{
+    return is_owner(client) || job->user == client->peer.user;
+}
+
 /* Without a job: whatever this connection waits for. */
 static void cancel_waited(const rpc_request *request)
 {
@@ -514,7 +554,7 @@ static void cancel_waited(const rpc_request *request)
         const host_waiter *waiter = job->waiters;
         while (waiter && waiter->client != request->client)
             waiter = waiter->next;
-        if (waiter)
+        if (waiter && may_cancel(request->client, job))
             (void)host_job_cancel(request->host, job, NULL); /* what cannot be cancelled is waited for */
     }
 }
@@ -528,7 +568,7 @@ static void cancel(const rpc_request *request)
         return;
     }
     host_job *job = find_job(request, &error);
-    bool own = job && (is_owner(request->client) || job->user == request->client->peer.user);
+    bool own = job && may_cancel(request->client, job);
     if (job && !own)
         (void)pf_fail(&error, SLUICE_PERMISSION, "the job is another user's");
     if (!own || host_job_cancel(request->host, job, &error) != SLUICE_OK) {
@@ -646,16 +686,24 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
     const st_node *method = object ? st_node_member(root, "method") : NULL;
     const st_node *params = object ? st_node_member(root, "params") : NULL;
     const st_node *id = object ? st_node_member(root, "id") : NULL;
-    bool good = version && version->kind == ST_NODE_STRING && strcmp(version->text, "2.0") == 0 && method &&
-                method->kind == ST_NODE_STRING && (!params || params->kind == ST_NODE_OBJECT) &&
-                (!id || (id->kind != ST_NODE_OBJECT && id->kind != ST_NODE_ARRAY && id->length <= 256));
-    if (!good) {
-        answer_protocol(host, client, NULL, CODE_REQUEST, "a request is a JSON-RPC 2.0 object with named parameters");
-    } else if (read_id(id, &request.id, NULL) == SLUICE_OK) {
+    bool valid_id = !id || id->kind == ST_NODE_NULL ||
+                    ((id->kind == ST_NODE_STRING || id->kind == ST_NODE_NUMBER) && id->length <= 256);
+    if (params && params->kind == ST_NODE_ARRAY && params->count == 0) /* how many clients spell "no parameters" */
+        params = NULL;
+    bool valid = version && version->kind == ST_NODE_STRING && strcmp(version->text, "2.0") == 0 && method &&
+                 method->kind == ST_NODE_STRING && (!params || params->kind == ST_NODE_OBJECT);
+    if (root->kind == ST_NODE_ARRAY) {
+        answer_protocol(host, client, NULL, CODE_REQUEST, "batches are not supported: send one request per line");
+    } else if (!valid_id) {
+        answer_protocol(host, client, NULL, CODE_REQUEST, "an id is a string or a number of at most 256 bytes");
+    } else if (read_id(id, &request.id, NULL) != SLUICE_OK) {
+        client->broken = true;
+    } else if (!valid) {
+        answer_protocol(host, client, &request.id, CODE_REQUEST,
+                        "a request is a JSON-RPC 2.0 object with named parameters");
+    } else {
         request.params = params;
         call(&request, method->text);
-    } else {
-        client->broken = true;
     }
     pf_buffer_free(&request.id);
     st_tree_free(tree);

@@ -91,10 +91,12 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
     if (runner->seated)
         shm_slot_started(&graph->region, runner->token.slot, runner->child.pid);
     status = watch_runner(host, runner, err);
-    if (status != SLUICE_OK)
-        pf_child_kill(&runner->child); /* its end is waited for like any other */
+    if (status != SLUICE_OK) { /* no event may announce its exit */
+        pf_child_kill(&runner->child);
+        host_runner_ended(host, number_of(host, runner));
+    }
 done:
-    if (status != SLUICE_OK && runner->state == HOST_RUNNER_NONE && runner->seated) {
+    if (status != SLUICE_OK && runner->child.pid == 0 && runner->seated) {
         host_region_unseat(runner); /* nobody has sat there: there is nothing to bury */
         graph->seat_taken[runner->token.slot] = false;
         runner->seated = false;
@@ -182,9 +184,7 @@ void host_runner_ahead(host_server *host, host_graph *graph)
     host_runner *runner = find_free(host);
     if (!runner || !graph->ready || count_idle(host, &oldest) >= host->config.workers || find_idle(host, graph))
         return;
-    sluice_error error = {0};
-    if (fork_runner(host, graph, true, runner, &error) != SLUICE_OK && runner->channel < 0)
-        runner->state = HOST_RUNNER_NONE; /* the first job tries again, and tells */
+    (void)fork_runner(host, graph, true, runner, NULL); /* the first job tries again and reports the error */
 }
 
 static void send_orders(host_server *host, host_runner *runner)
@@ -227,15 +227,18 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are at work", HOST_RUNNERS_MAX);
         PF_TRY(fork_runner(host, job->graph, stays, runner, err));
     }
+    runner->orders.length = 0;
+    if (pf_buffer_append(&runner->orders, &order, sizeof order, NULL) != SLUICE_OK ||
+        pf_buffer_append(&runner->orders, job->line, job->length, NULL) != SLUICE_OK) {
+        dismiss(host, runner);
+        return pf_fail_memory(err);
+    }
     runner->state = HOST_RUNNER_BUSY;
     runner->job = job;
     job->runner = runner;
     runner->jobs++;
-    runner->orders.length = 0;
     runner->answer_length = 0;
     runner->tail_length[0] = runner->tail_length[1] = 0;
-    PF_TRY(pf_buffer_append(&runner->orders, &order, sizeof order, err));
-    PF_TRY(pf_buffer_append(&runner->orders, job->line, job->length, err));
     memcpy(runner->descriptors, job->descriptors, sizeof job->descriptors);
     runner->descriptor_count = order.descriptors;
     send_orders(host, runner);
@@ -258,7 +261,9 @@ void host_runner_pace(host_server *host, host_job *job)
 {
     if (!job->runner)
         return;
-    bool slow = host_rpc_output(host, job, 0, NULL, 0);
+    bool slow = false; /* a cancelled job must not stay blocked on its output */
+    for (const host_waiter *waiter = job->waiters; waiter && !job->cancelled; waiter = waiter->next)
+        slow |= waiter->streams && host_client_is_slow(waiter->client);
     listen_to(host, job->runner, 0, !slow);
     listen_to(host, job->runner, 1, !slow);
 }
@@ -280,9 +285,10 @@ static void say(host_server *host, host_job *job, unsigned stream, const uint8_t
 {
     pf_buffer *kept = &job->output[stream];
     size_t room = kept->length < HOST_OUTPUT_KEPT ? HOST_OUTPUT_KEPT - kept->length : 0;
-    (void)pf_buffer_append(kept, bytes, length < room ? length : room,
-                           NULL); /* kept for later, where there is memory */
-    (void)host_rpc_output(host, job, stream, bytes, length);
+    if (!job->truncated[stream])
+        job->truncated[stream] =
+            pf_buffer_append(kept, bytes, length < room ? length : room, NULL) != SLUICE_OK || length > room;
+    host_rpc_output(host, job, stream, bytes, length);
     host_runner_pace(host, job);
 }
 
@@ -418,7 +424,8 @@ static void finish_death(host_server *host, host_runner *runner)
         (void)snprintf(how, sizeof how, "signal %d", WTERMSIG(runner->wait_status));
     else
         (void)snprintf(how, sizeof how, "exit status %d", WEXITSTATUS(runner->wait_status));
-    host_log("warn", "runner-died", "graph=%u attempt=%u how=\"%s\"", job->graph->number, job->attempts, how);
+    if (!job->reads || !job->cancelled)
+        host_log("warn", "runner-died", "graph=%u attempt=%u how=\"%s\"", job->graph->number, job->attempts, how);
     host_job_lost(host, job, co_is_crash(runner->wait_status, runner->memory_kills), how);
 }
 
@@ -429,8 +436,10 @@ void host_runner_ended(host_server *host, uint32_t number)
     pf_watch_forget(host->watch, &runner->child);
     if (pf_child_wait(&runner->child, pf_deadline_in_ms(CO_LEAVE_MS), &ended, &runner->wait_status, NULL) !=
             SLUICE_OK ||
-        !ended)
+        !ended) {
+        (void)pf_watch_child(host->watch, &runner->child, number, NULL); /* retry at the next event */
         return;
+    }
     host_region_unseat(runner);
     if (runner->channel >= 0 && runner->job) /* an answer may have come before the end */
         host_runner_channel(host, number, true, false);

@@ -100,7 +100,11 @@ sluice_status pf_child_wait(pf_child *child, pf_deadline deadline, bool *ret_end
     do {
         pid = waitpid(child->pid, &wait_status, 0);
     } while (pid < 0 && errno == EINTR);
-    if (pid < 0)
+    /* The embedding program ignores SIGCHLD or reaps children itself. The pidfd has proved the exit; only the status
+     * is lost. */
+    if (pid < 0 && errno == ECHILD)
+        wait_status = W_EXITCODE(0, SIGKILL);
+    else if (pid < 0)
         return pf_fail_errno(err, errno, "reaping a process");
     (void)close(child->pidfd);
     *child = (pf_child){.pid = -1, .pidfd = -1};

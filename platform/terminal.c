@@ -21,6 +21,7 @@ void pf_standard_prepare(void)
     }
     PF_ALWAYS(signal(SIGPIPE, SIG_IGN) != SIG_ERR);
     PF_ALWAYS(signal(SIGXFSZ, SIG_IGN) != SIG_ERR); /* a file at its limit of size is an error, not an end */
+    PF_ALWAYS(signal(SIGCHLD, SIG_DFL) != SIG_ERR); /* an inherited SIG_IGN discards the exit status of children */
 }
 
 bool pf_is_terminal(int descriptor)

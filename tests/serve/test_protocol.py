@@ -40,7 +40,7 @@ class Protocol(ServeTest):
         good = b'{"jsonrpc": "2.0", "id": "x", "method": "status"}\n'
         for line, code in [(b"nonsense\n", -32700), (b"\n", -32700), (b"[]\n", -32600), (b'{"jsonrpc": "2.0", "id": 1}\n', -32600),
                            (b'{"jsonrpc": "1.0", "id": 1, "method": "list"}\n', -32600), (b'\x00\xff\n', -32700),
-                           (b'{"jsonrpc": "2.0", "id": 1, "method": "list", "params": []}\n', -32600),
+                           (b'{"jsonrpc": "2.0", "id": 1, "method": "list", "params": [1]}\n', -32600),
                            (b'{"jsonrpc": "2.0", "id": {}, "method": "list"}\n', -32600), (b"[" * 5000 + b"\n", -32700),
                            (b'{"jsonrpc": "2.0", "id": 1, "method": "drop"}\n', -32601),
                            (b'{"jsonrpc": "2.0", "id": 1, "method": "submit"}\n', -32602),

@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""Hosted results arrive complete or fail visibly, and a slow or dead client never keeps a worker."""
+
+import os
+import signal
+import socket
+import time
+
+from serve.serving import ServeTest, insert, workers
+from support.program import main
+
+ROWS = "id,v\n" + "".join(f"{key},{'x' * 1000}\n" for key in range(4000))
+SCAN = {"graph": "G", "command": "scan", "words": ["G", "P", "--format", "csv"]}
+COUNT = {"graph": "G", "command": "count", "words": ["G", "P"]}
+
+
+def bytes_written(pid):
+    try:
+        with open(f"/proc/{pid}/io") as file:
+            return int(dict(line.split(": ") for line in file)["wchar"])
+    except OSError:
+        return 0
+
+
+def rest(client):
+    """The streamed text and the final answer."""
+    parts = []
+    while "method" in (message := client.receive()):
+        parts.append(message["params"]["text"])
+    return "".join(parts), message
+
+
+class Output(ServeTest):
+    def host(self, **options):
+        self.graphs("G")
+        self.load("P=" + self.write("p.csv", ROWS), "--workers", "1")
+        self.configure("G", workers=1)
+        self.serve(**options)
+
+    def client(self):
+        client = self.connect()
+        self.addCleanup(client.close)
+        return client
+
+    def blocked_scan(self):
+        """A scan whose client does not read: the client, the job id and the runner."""
+        earlier = set(workers(self.server.pid))
+        client = self.client()
+        client.send("submit", stream=True, **SCAN)
+
+        def runners():
+            return [pid for pid in set(workers(self.server.pid)) - earlier if bytes_written(pid) > 1 << 19]
+
+        self.until("the scan writes", runners)
+        time.sleep(0.1)  # lets the buffers fill; the assertions hold either way
+        return client, self.jobs()[-1]["job"], runners()[0]
+
+    def assert_worker_is_free(self):
+        self.assertEqual(self.client().ask("submit", **COUNT)["result"]["stdout"].strip(), "4000")
+
+    def test_a_scan_resumes_when_its_client_reads_again(self):
+        self.host()
+        client, job, _ = self.blocked_scan()
+        client.socket.shutdown(socket.SHUT_WR)  # not a hang-up
+        self.assertEqual(self.client().ask("watch", job=job)["error"]["data"]["code"], "RESOURCE_LIMIT")
+        text, answer = rest(client)
+        self.assertEqual(answer["result"]["exit"], 0)
+        self.assertNotIn("truncated", answer["result"])
+        self.assertTrue(text == ROWS)
+        self.end()
+
+    def test_a_blocked_scan_ends_with_its_client_a_cancel_or_its_runner(self):
+        self.host(preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN))
+        client, _, _ = self.blocked_scan()
+        queued = self.client()
+        queued.send("submit", **SCAN)
+        queued.close()
+        self.until("the queued scan ends", lambda: [job["state"] for job in self.jobs()] == ["running", "cancelled"])
+        client.close()
+        self.assert_worker_is_free()
+        self.assertEqual(self.jobs()[0]["state"], "cancelled")
+
+        client, job, _ = self.blocked_scan()
+        self.client().ask("cancel", job=job)
+        self.assert_worker_is_free()
+        self.assertEqual(rest(client)[1]["error"]["data"]["code"], "CANCELLED")
+
+        client, _, runner = self.blocked_scan()
+        os.kill(runner, signal.SIGKILL)
+        text, answer = rest(client)
+        self.assertTrue(ROWS.startswith(text), "rows were sent twice")
+        self.assertIn("incomplete", answer["error"]["data"]["hint"])
+        self.end()
+
+    def test_a_result_that_does_not_fit_one_answer_is_an_error(self):
+        self.host()
+        client = self.client()
+        request = {**SCAN, "operation_id": "11111111-1111-4111-8111-111111111111"}
+        error = client.ask("submit", **request)["error"]["data"]
+        self.assertEqual((error["code"], error["hint"]), ("RESOURCE_LIMIT", 'submit it with "stream": true'))
+        client.send("submit", stream=True, **request)
+        self.assertTrue(rest(client)[0] == ROWS)
+        self.end()
+
+    def test_a_client_that_cannot_print_does_not_deny_the_commit(self):
+        self.host()
+        with open("/dev/full", "wb") as full:
+            result = self.finish(self.start("mutate", "G", self.write("m.jsonl", insert(-1)), stdout=full))
+        self.assertIn(-1, self.keys())
+        self.assertNotEqual(result.code, 0)
+        self.assertNotIn("committed: no", result.err)
+        self.end()
+
+    def test_request_envelopes(self):
+        self.host()
+        client = self.client()
+
+        def ask(line):
+            client.socket.sendall(line + b"\n")
+            return client.receive()
+
+        self.assertEqual(ask(b'{"jsonrpc":"2.0","id":7,"method":"list","params":[]}')["result"], {"jobs": []})
+        for line, echoed, text in [
+            (b'{"jsonrpc":"2.0","id":7,"method":"list","params":[1]}', 7, "named parameters"),
+            (b'{"id":"a","method":"list"}', "a", "JSON-RPC 2.0"),
+            (b'{"jsonrpc":"2.0","id":true,"method":"list"}', None, "string or a number"),
+            (b'[{"jsonrpc":"2.0","id":7,"method":"list"}]', None, "batches"),
+        ]:
+            answer = ask(line)
+            self.assertEqual((answer["id"], answer["error"]["code"]), (echoed, -32600))
+            self.assertIn(text, answer["error"]["message"])
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
