@@ -11,6 +11,7 @@
 
 #include "platform/check.h"
 #include "platform/memory.h"
+#include "store/fragment/heap.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,28 +38,21 @@ static void insertion_sort(st_run_entry *entries, uint64_t count)
     }
 }
 
-static void sift_down(st_run_entry *heap, uint64_t at, uint64_t count)
+static bool after(const st_run_entry *a, const st_run_entry *b)
 {
-    st_run_entry entry = heap[at];
-    for (uint64_t child; (child = 2 * at + 1) < count; at = child) {
-        if (child + 1 < count && before(&heap[child], &heap[child + 1]))
-            child++;
-        if (!before(&entry, &heap[child]))
-            break;
-        heap[at] = heap[child];
-    }
-    heap[at] = entry;
+    return before(b, a);
 }
+
+ST_DEFINE_HEAP(heap, st_run_entry, after)
 
 static void heap_sort(st_run_entry *entries, uint64_t count)
 {
-    for (uint64_t i = count / 2; i; i--)
-        sift_down(entries, i - 1, count);
+    heap_build(entries, count);
     for (uint64_t last = count - 1; last; last--) {
         st_run_entry largest = entries[0];
         entries[0] = entries[last];
         entries[last] = largest;
-        sift_down(entries, 0, last);
+        heap_sift(entries, last, 0);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "worker/load/stream.h"
 
 #include "platform/check.h"
+#include "store/fragment/heap.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -100,19 +101,7 @@ static inline bool is_before(const struct head *a, const struct head *b)
     return a->hash != b->hash ? a->hash < b->hash : a->source < b->source;
 }
 
-static void sift_down(wk_stream *stream, uint32_t at)
-{
-    struct head *heap = stream->heap, moving = heap[at];
-    uint32_t count = stream->heap_count;
-
-    for (uint32_t child; (child = 2 * at + 1) < count; at = child) {
-        child += child + 1 < count && is_before(&heap[child + 1], &heap[child]);
-        if (!is_before(&heap[child], &moving))
-            break;
-        heap[at] = heap[child];
-    }
-    heap[at] = moving;
-}
+ST_DEFINE_HEAP(heap, struct head, is_before)
 
 /* Moves a source to the first live entry from where it stands; *ret_any false at its end. */
 static sluice_status settle(wk_stream *stream, source *s, bool *ret_any, sluice_error *err)
@@ -135,8 +124,7 @@ static sluice_status start(wk_stream *stream, wk_range range, sluice_error *err)
         if (any)
             stream->heap[stream->heap_count++] = (struct head){stream->sources[i].at->hash, i};
     }
-    for (uint32_t i = stream->heap_count / 2; i > 0; i--)
-        sift_down(stream, i - 1);
+    heap_build(stream->heap, stream->heap_count);
     return SLUICE_OK;
 }
 
@@ -202,7 +190,7 @@ static sluice_status drop_first(wk_stream *stream, sluice_error *err)
     else
         stream->heap[0] = stream->heap[--stream->heap_count];
     if (stream->heap_count > 0)
-        sift_down(stream, 0);
+        heap_sift(stream->heap, stream->heap_count, 0);
     return SLUICE_OK;
 }
 

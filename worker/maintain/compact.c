@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/heap.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,18 +39,12 @@ typedef struct merge {
 
 /* ---- the heap ---- */
 
-static void sift_down(merge *m, uint32_t at)
+static bool is_before(const source *a, const source *b)
 {
-    source moving = m->sources[at];
-    for (uint32_t child; (child = 2 * at + 1) < m->count; at = child) {
-        if (child + 1 < m->count && m->sources[child + 1].next < m->sources[child].next)
-            child++;
-        if (moving.next <= m->sources[child].next)
-            break;
-        m->sources[at] = m->sources[child];
-    }
-    m->sources[at] = moving;
+    return a->next < b->next;
 }
+
+ST_DEFINE_HEAP(heap, source, is_before)
 
 /* The least row id of all sources but the first. */
 static uint64_t limit_of(const merge *m)
@@ -116,8 +111,7 @@ static sluice_status begin_sources(merge *m, sluice_error *err)
         if (any)
             m->sources[m->count++] = from;
     }
-    for (uint32_t i = m->count / 2; i-- > 0;)
-        sift_down(m, i);
+    heap_build(m->sources, m->count);
     return SLUICE_OK;
 }
 
@@ -268,7 +262,7 @@ static sluice_status step(merge *m, sluice_error *err)
         m->sources[m->count] = (source){0};
     }
     if (m->count > 0)
-        sift_down(m, 0);
+        heap_sift(m->sources, m->count, 0);
     return SLUICE_OK;
 }
 

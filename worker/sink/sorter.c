@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
+#include "store/fragment/heap.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -172,19 +173,7 @@ static bool is_before(const cursor *a, const cursor *b)
     return a->at->hash != b->at->hash ? a->at->hash < b->at->hash : a->at->position < b->at->position;
 }
 
-static void sift_down(merge *m, uint32_t at)
-{
-    cursor moving = m->cursors[at];
-
-    for (uint32_t child; (child = 2 * at + 1) < m->count; at = child) {
-        if (child + 1 < m->count && is_before(&m->cursors[child + 1], &m->cursors[child]))
-            child++;
-        if (!is_before(&m->cursors[child], &moving))
-            break;
-        m->cursors[at] = m->cursors[child];
-    }
-    m->cursors[at] = moving;
-}
+ST_DEFINE_HEAP(heap, cursor, is_before)
 
 static sluice_status rewind_merge(void *context, sluice_error *err)
 {
@@ -197,8 +186,7 @@ static sluice_status rewind_merge(void *context, sluice_error *err)
         const st_run_entry *at = (const st_run_entry *)(const void *)(m->map.data + s->offset);
         m->cursors[m->count++] = (cursor){at, at + s->count};
     }
-    for (uint32_t i = m->count / 2; i > 0; i--)
-        sift_down(m, i - 1);
+    heap_build(m->cursors, m->count);
     return SLUICE_OK;
 }
 
@@ -215,7 +203,7 @@ static sluice_status next_of_merge(void *context, const st_run_entry **ret_entri
         if (least->at == least->end)
             *least = m->cursors[--m->count];
         if (m->count > 0)
-            sift_down(m, 0);
+            heap_sift(m->cursors, m->count, 0);
     }
     *ret_entries = m->block;
     *ret_count = made;
