@@ -1,20 +1,17 @@
 #include "worker/load/complete.h"
 
 #include "platform/check.h"
-#include "store/arrow/bits.h"
 #include "store/read/snapshot.h"
-#include "worker/ingest/rows.h"
-#include "worker/load/match.h"
 #include "worker/load/plain.h"
+#include "worker/load/upsert.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define BATCH_BYTES (UINT64_C(8) << 20) /* of strings in one batch */
-#define NEW         WK_MATCH_NONE       /* a row that the base does not have, */
-#define LACKING     (UINT64_MAX - 1)    /* one of these without a value that it must have, */
-#define PASSED      (UINT64_MAX - 2)    /* and one that is passed over */
+#define NEW     WK_MATCH_NONE    /* a row that the base does not have, */
+#define LACKING (UINT64_MAX - 1) /* one of these without a value that it must have, */
+#define PASSED  (UINT64_MAX - 2) /* and one that is passed over */
 
 typedef struct match {
     uint64_t row; /* its id */
@@ -27,9 +24,7 @@ typedef struct hashes { /* grows as needed */
 } hashes;
 
 typedef struct output { /* one of the two fragments */
-    wk_sink *sink;
-    st_column_builder **builders;
-    uint64_t rows, bytes;
+    wk_upsert_output rows;
     pf_buffer order; /* per row: its record, counted from the chunk's first */
     const char *name;
 } output;
@@ -38,27 +33,14 @@ typedef struct completing {
     const wk_complete *request;
     const wk_staged *staged;
     uint64_t rows; /* of the slice */
-    uint32_t ends;
-    st_column_spec *specs; /* the layout, then _row_id and _commit */
-    uint32_t count;        /* of the layout */
-    bool *of_key;          /* per column: an end or a member of the key */
-    st_fragment *fragment; /* the chunk's, */
-    st_column *batch;      /* the columns of one batch of it, */
-    uint32_t batch_number; /* plus one; 0: none */
-    pf_buffer absent;
-    size_t stride;
-    st_table_reader *reader;
+    wk_upsert upsert;
     uint64_t *places; /* per row of the slice: where the base has it */
     match *matches;
     uint64_t match_count, kept; /* kept: those that change */
-    st_column_builder **old;    /* one row of the base */
-    st_column *views;           /* of it */
     output added, updated;
     hashes *freed, *set; /* per unique tuple */
     uint64_t *gone_places;
-    uint64_t *changed; /* bits of the columns that some updated row changes */
     wk_fault least;
-    pf_buffer scratch;
 } completing;
 
 /* ---- which rows the base has ---- */
@@ -102,61 +84,11 @@ static sluice_status sort_matches(completing *c, sluice_error *err)
         uint64_t place = *place_of(c, position);
         if (place >= PASSED)
             continue;
-        PF_TRY(st_reader_row_id(c->reader, (uint32_t)(place >> 32), (uint32_t)place, &c->matches[at].row, err));
-        PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->reader, (uint32_t)(place >> 32), err));
+        PF_TRY(st_reader_row_id(c->upsert.reader, (uint32_t)(place >> 32), (uint32_t)place, &c->matches[at].row, err));
+        PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->upsert.reader, (uint32_t)(place >> 32), err));
         c->matches[at++].position = position;
     }
     qsort(c->matches, c->match_count, sizeof *c->matches, by_row);
-    return SLUICE_OK;
-}
-
-/* ---- values ---- */
-
-static bool is_absent(const completing *c, uint64_t position, uint32_t column)
-{
-    return st_bit(c->absent.data + (position - c->request->low) * c->stride, column);
-}
-
-static sluice_status load_batch(completing *c, uint32_t batch, sluice_error *err)
-{
-    if (c->batch_number == batch + 1)
-        return SLUICE_OK;
-    c->batch_number = 0;
-    for (uint32_t i = 0; i < c->count; i++)
-        PF_TRY(st_fragment_column(c->fragment, batch, i, &c->batch[i], err));
-    c->batch_number = batch + 1;
-    return SLUICE_OK;
-}
-
-static uint64_t bytes_of(const st_column *column, uint64_t row)
-{
-    uint64_t bytes = 0;
-
-    if (column->offsets)
-        return (uint64_t)(column->offsets[row + 1] - column->offsets[row]);
-    for (uint32_t i = 0; i < column->child_count; i++)
-        if (column->children[i].offsets)
-            bytes += (uint64_t)(column->children[i].offsets[row + 1] - column->children[i].offsets[row]);
-    return bytes;
-}
-
-static sluice_status append(output *out, uint32_t column, const st_column *from, uint64_t row, sluice_error *err)
-{
-    out->bytes += bytes_of(from, row);
-    return st_append_from(out->builders[column], from, row, err);
-}
-
-static sluice_status flush(completing *c, output *out, sluice_error *err)
-{
-    uint32_t count = c->count + (out == &c->updated ? 2 : 0);
-    st_column *views = c->views; /* the old row is done with */
-
-    for (uint32_t i = 0; i < count; i++)
-        st_builder_view(out->builders[i], &views[i]);
-    PF_TRY(wk_sink_write(out->sink, views, out->rows, err));
-    for (uint32_t i = 0; i < count; i++)
-        st_builder_truncate(out->builders[i], 0);
-    out->rows = out->bytes = 0;
     return SLUICE_OK;
 }
 
@@ -164,9 +96,8 @@ static sluice_status end_row(completing *c, output *out, uint64_t position, slui
 {
     uint32_t record = (uint32_t)(wk_staged_record(c->staged, position) - c->staged->first_record);
 
-    out->rows++;
     PF_TRY(pf_buffer_append(&out->order, &record, sizeof record, err));
-    return out->rows == WK_SINK_ROWS || out->bytes >= BATCH_BYTES ? flush(c, out, err) : SLUICE_OK;
+    return wk_upsert_keep_row(&out->rows, err);
 }
 
 /* ---- rows that are new ---- */
@@ -177,27 +108,19 @@ static void refuse(completing *c, uint64_t position, const wk_fault *found)
 
     fault.argument = c->staged->argument;
     fault.record = wk_staged_record(c->staged, position);
-    fault.column = UINT32_MAX; /* behind all columns that there are */
     wk_fault_least(&c->least, &fault);
 }
 
 /* Must a new row have a value that its record does not give? */
 static bool lacks_value(completing *c, uint64_t position)
 {
-    const st_type_def *type = c->request->type;
-
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const st_property *property = &type->properties[i];
-        wk_fault fault = {0};
-        if (property->nullable || property->default_value.present || !is_absent(c, position, i + c->ends))
-            continue;
-        wk_fault_set(&fault, SLUICE_CONSTRAINT_NULL,
-                     "column %s: the key is new, and there is no value for this column, which may not be null",
-                     property->name);
-        refuse(c, position, &fault);
-        return true;
-    }
-    return false;
+    uint32_t property = wk_upsert_missing(&c->upsert, position);
+    if (property == WK_UPSERT_NONE)
+        return false;
+    wk_fault fault = {0};
+    wk_upsert_fault_missing(c->request->type, property, &fault);
+    refuse(c, position, &fault);
+    return true;
 }
 
 static void mark_passed(completing *c)
@@ -221,66 +144,18 @@ static bool find_lacking(completing *c)
     return any;
 }
 
-static sluice_status add_new_row(completing *c, uint64_t row, uint64_t position, sluice_error *err)
-{
-    for (uint32_t i = 0; i < c->count; i++)
-        PF_TRY(append(&c->added, i, &c->batch[i], row, err));
-    return end_row(c, &c->added, position, err);
-}
-
 static sluice_status add_new_rows(completing *c, sluice_error *err)
 {
-    uint64_t position = 0;
-
-    for (uint32_t batch = 0; batch < st_fragment_batches(c->fragment) && position < c->request->high; batch++) {
-        uint64_t end = position + st_fragment_batch_rows(c->fragment, batch), first = position;
-        uint64_t from = position < c->request->low ? c->request->low : position;
-        position = end;
-        if (from >= end)
+    for (uint64_t position = c->request->low; position < c->request->high; position++) {
+        if (*place_of(c, position) != NEW)
             continue;
-        PF_TRY(load_batch(c, batch, err));
-        for (; from < end && from < c->request->high; from++)
-            if (*place_of(c, from) == NEW)
-                PF_TRY(add_new_row(c, from - first, from, err));
+        PF_TRY(wk_upsert_copy(&c->upsert, position, &c->added.rows, err));
+        PF_TRY(end_row(c, &c->added, position, err));
     }
-    return flush(c, &c->added, err);
+    return wk_upsert_flush(&c->added.rows, err);
 }
 
 /* ---- rows that the base has ---- */
-
-static sluice_status read_old(completing *c, uint64_t place, sluice_error *err)
-{
-    uint64_t row_id;
-
-    for (uint32_t i = 0; i < c->count; i++)
-        st_builder_truncate(c->old[i], 0);
-    PF_TRY(st_table_row(c->request->base, c->request->type, c->reader, (uint32_t)(place >> 32), (uint32_t)place, c->old,
-                        &row_id, err));
-    PF_TRY(wk_plain_relieve(c->request->spool, c->request->type, c->reader, (uint32_t)(place >> 32), err));
-    for (uint32_t i = 0; i < c->count; i++)
-        st_builder_view(c->old[i], &c->views[i]);
-    return SLUICE_OK;
-}
-
-static sluice_status complete_row(completing *c, const match *found, bool *ret_changed, sluice_error *err)
-{
-    uint32_t batch = 0;
-    uint64_t row = 0;
-
-    *ret_changed = false;
-    st_fragment_locate(c->fragment, found->position, &batch, &row);
-    PF_TRY(load_batch(c, batch, err));
-    for (uint32_t i = 0; i < c->count; i++) {
-        bool keep =
-            c->of_key[i] || is_absent(c, found->position, i) || st_value_same(&c->batch[i], row, &c->views[i], 0);
-        PF_TRY(append(&c->updated, i, keep ? &c->views[i] : &c->batch[i], keep ? 0 : row, err));
-        if (!keep) {
-            c->changed[i / 64] |= UINT64_C(1) << i % 64;
-            *ret_changed = true;
-        }
-    }
-    return SLUICE_OK;
-}
 
 static sluice_status add_hash(hashes *list, uint64_t hash, sluice_error *err)
 {
@@ -296,54 +171,20 @@ static sluice_status add_hash(hashes *list, uint64_t hash, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A tuple may have members of old and new, which nobody has measured together yet. */
-static sluice_status check_length(completing *c, const st_unique *unique, const st_column *const *tuple, uint64_t row,
-                                  uint64_t position, sluice_error *err)
-{
-    sluice_error error;
-    wk_fault fault = {0};
-
-    c->scratch.length = 0;
-    if (unique->count < 2 || st_key_encode(tuple, unique->count, row, &c->scratch, &error) == SLUICE_OK)
-        return SLUICE_OK;
-    if (error.code != SLUICE_RESOURCE_LIMIT) {
-        if (err)
-            *err = error;
-        return error.code;
-    }
-    wk_fault_set(&fault, SLUICE_RESOURCE_LIMIT,
-                 "column %s: the unique value, completed by what is stored, is longer than the limit of %u bytes",
-                 c->request->type->properties[unique->properties[0]].name, ST_KEY_BYTES_MAX);
-    refuse(c, position, &fault);
-    return SLUICE_OK;
-}
-
 /* Which unique tuples the row gives up, and which it takes. */
-static sluice_status note_tuples(completing *c, uint64_t position, sluice_error *err)
+static sluice_status note_tuples(completing *c, uint64_t tuples, sluice_error *err)
 {
-    const st_type_def *type = c->request->type;
     const st_column *old[ST_KEY_LEAVES_MAX], *new[ST_KEY_LEAVES_MAX];
-    st_column views[ST_KEY_LEAVES_MAX];
+    wk_upsert_output *out = &c->updated.rows;
 
-    for (uint32_t u = 0; u < type->unique_count; u++) {
-        const st_unique *unique = &type->uniques[u];
-        bool same = true;
-        uint64_t row = c->updated.rows;
-        for (uint32_t i = 0; i < unique->count; i++) {
-            uint32_t column = unique->properties[i] + c->ends;
-            st_builder_view(c->updated.builders[column], &views[i]);
-            old[i] = &c->views[column];
-            new[i] = &views[i];
-            same = same && st_value_same(old[i], 0, new[i], row);
-        }
-        if (same)
-            continue;
+    for (; tuples != 0; tuples &= tuples - 1) {
+        int u = __builtin_ctzll(tuples);
+        const st_unique *unique = &c->request->type->uniques[u];
+        wk_upsert_tuple(&c->upsert, out, unique, old, new);
         if (!st_key_has_null(old, unique->count, 0))
             PF_TRY(add_hash(&c->freed[u], st_key_hash_row(old, unique->count, 0), err));
-        if (st_key_has_null(new, unique->count, row))
-            continue;
-        PF_TRY(add_hash(&c->set[u], st_key_hash_row(new, unique->count, row), err));
-        PF_TRY(check_length(c, unique, new, row, position, err));
+        if (!st_key_has_null(new, unique->count, out->rows))
+            PF_TRY(add_hash(&c->set[u], st_key_hash_row(new, unique->count, out->rows), err));
     }
     return SLUICE_OK;
 }
@@ -351,20 +192,21 @@ static sluice_status note_tuples(completing *c, uint64_t position, sluice_error 
 static sluice_status update_row(completing *c, const match *found, sluice_error *err)
 {
     output *out = &c->updated;
-    uint64_t before = out->bytes;
-    bool changed = false;
+    wk_upsert_change change;
 
-    PF_TRY(read_old(c, *place_of(c, found->position), err));
-    PF_TRY(complete_row(c, found, &changed, err));
-    if (!changed) {
-        for (uint32_t i = 0; i < c->count; i++)
-            st_builder_truncate(out->builders[i], out->rows);
-        out->bytes = before;
+    PF_TRY(wk_upsert_complete(&c->upsert, found->position, *place_of(c, found->position), &out->rows, &change, err));
+    if (!change.any) {
+        wk_upsert_drop_row(&out->rows);
         return SLUICE_OK;
     }
-    PF_TRY(st_append_u64(out->builders[c->count], found->row, err));
-    PF_TRY(st_append_bytes(out->builders[c->count + 1], c->request->commit.bytes, 16, err));
-    PF_TRY(note_tuples(c, found->position, err));
+    if (change.too_long != WK_UPSERT_NONE) {
+        wk_fault fault = {0};
+        wk_upsert_fault_too_long(c->request->type, change.too_long, &fault);
+        refuse(c, found->position, &fault);
+    }
+    PF_TRY(st_append_u64(out->rows.builders[c->upsert.count], found->row, err));
+    PF_TRY(st_append_bytes(out->rows.builders[c->upsert.count + 1], c->request->commit.bytes, 16, err));
+    PF_TRY(note_tuples(c, change.tuples, err));
     c->gone_places[c->kept] = *place_of(c, found->position);
     c->matches[c->kept++].row = found->row;
     return end_row(c, out, found->position, err);
@@ -374,7 +216,7 @@ static sluice_status update_rows(completing *c, sluice_error *err)
 {
     for (uint64_t i = 0; i < c->match_count; i++)
         PF_TRY(update_row(c, &(match){c->matches[i].row, c->matches[i].position}, err));
-    return flush(c, &c->updated, err);
+    return wk_upsert_flush(&c->updated.rows, err);
 }
 
 /* ---- what is left behind ---- */
@@ -392,8 +234,8 @@ static sluice_status finish_output(completing *c, output *out, wk_staged *staged
     staged->chunk = c->staged->chunk;
     staged->first_record = c->staged->first_record;
     staged->updates = out == &c->updated;
-    PF_TRY(wk_sink_finish(out->sink, &staged->add, err));
-    staged->tries = wk_sink_tries(out->sink);
+    PF_TRY(wk_sink_finish(out->rows.sink, &staged->add, err));
+    staged->tries = wk_sink_tries(out->rows.sink);
     if (staged->add.fragment.rows == 0)
         return SLUICE_OK;
     file_name(c, out->name, staged->order);
@@ -405,7 +247,7 @@ static sluice_status write_gone(const completing *c, sluice_error *err)
     const st_type_def *type = c->request->type;
     wk_gone gone = {.count = c->kept,
                     .places = c->gone_places,
-                    .changed = (const uint8_t *)c->changed,
+                    .changed = (const uint8_t *)c->upsert.changed,
                     .unique_count = type->unique_count,
                     .tuples = calloc((size_t)type->unique_count + 1, sizeof *gone.tuples)};
     uint64_t *rows = malloc((c->kept + 1) * sizeof *rows);
@@ -428,105 +270,41 @@ static sluice_status write_gone(const completing *c, sluice_error *err)
 
 /* ---- all of it ---- */
 
-static sluice_status make_builders(const completing *c, uint32_t count, st_column_builder ***ret_builders,
-                                   sluice_error *err)
-{
-    *ret_builders = calloc((size_t)count + 1, sizeof(st_column_builder *));
-    if (*ret_builders == NULL)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < count; i++)
-        PF_TRY(st_column_builder_new(&c->specs[i], &(*ret_builders)[i], err));
-    return SLUICE_OK;
-}
-
-static void free_builders(st_column_builder **builders, uint32_t count)
-{
-    for (uint32_t i = 0; builders && i < count; i++)
-        st_column_builder_free(builders[i]);
-    free(builders);
-}
-
 static sluice_status open_output(completing *c, output *out, const char *name, sluice_error *err)
 {
     const wk_complete *request = c->request;
     bool updates = out == &c->updated;
-    wk_sink_setup setup = {.volume = request->spool->volume,
-                           .schema = request->schema,
-                           .type = request->type,
-                           .specs = c->specs,
-                           .count = c->count + (updates ? 2 : 0),
+    wk_sink_setup setup = {.count = c->upsert.count + (updates ? 2 : 0),
                            .number = request->number + (updates ? WK_SINK_NAMES : 0),
                            .compress = request->compress,
-                           .spool = request->spool,
                            .expected = c->rows};
 
-    (void)snprintf(setup.prefix, sizeof setup.prefix, "%s", request->prefix);
     out->name = name;
-    PF_TRY(make_builders(c, setup.count, &out->builders, err));
-    return wk_sink_open(&setup, &out->sink, err);
-}
-
-static void close_output(const completing *c, output *out)
-{
-    free_builders(out->builders, c->count + (out == &c->updated ? 2 : 0));
-    wk_sink_close(out->sink);
-    pf_buffer_free(&out->order);
-}
-
-/* The layout, with the columns of rewritten rows behind it. */
-static sluice_status make_specs(completing *c, sluice_error *err)
-{
-    static char row_id[] = "_row_id", commit[] = "_commit";
-    const st_type_def *type = c->request->type;
-    st_column_spec *specs = NULL;
-
-    PF_TRY(st_type_columns(c->request->schema, type, &specs, &c->count, err));
-    c->specs = realloc(specs, ((size_t)c->count + 2) * sizeof *specs);
-    if (c->specs == NULL) {
-        st_type_columns_free(specs, c->count);
-        return pf_fail_memory(err);
-    }
-    c->specs[c->count] = (st_column_spec){.name = row_id, .type = ST_ROW_ID};
-    c->specs[c->count + 1] = (st_column_spec){.name = commit, .type = ST_COMMIT_ID};
-    c->ends = type->edge ? 2 : 0;
-    c->of_key = calloc((size_t)c->count + 1, sizeof *c->of_key);
-    c->views = calloc((size_t)c->count + 2, sizeof *c->views);
-    c->batch = calloc((size_t)c->count + 1, sizeof *c->batch);
-    c->changed = calloc(wk_gone_column_words(type) + 1, sizeof *c->changed);
-    c->freed = calloc((size_t)type->unique_count + 1, sizeof *c->freed);
-    c->set = calloc((size_t)type->unique_count + 1, sizeof *c->set);
-    if (c->of_key == NULL || c->views == NULL || c->batch == NULL || c->changed == NULL || c->freed == NULL ||
-        c->set == NULL)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < c->ends; i++)
-        c->of_key[i] = true;
-    for (uint32_t i = 0; i < type->key_count; i++)
-        c->of_key[type->key[i] + c->ends] = true;
-    return SLUICE_OK;
+    return wk_upsert_output_open(&out->rows, &c->upsert, request->prefix, &setup, err);
 }
 
 static sluice_status open_inputs(completing *c, sluice_error *err)
 {
     const wk_complete *request = c->request;
 
-    c->stride = wk_rows_absent_stride(c->count);
-    PF_TRY(wk_spool_get_range(request->spool, request->absent, request->low * c->stride, c->rows * c->stride,
-                              &c->absent, err));
+    PF_TRY(wk_upsert_select(&c->upsert, request->absent, request->low, request->high, err));
     if (request->all_new)
         return SLUICE_OK;
     c->places = malloc((c->rows + 1) * sizeof *c->places);
-    if (c->places == NULL)
+    c->freed = calloc((size_t)request->type->unique_count + 1, sizeof *c->freed);
+    c->set = calloc((size_t)request->type->unique_count + 1, sizeof *c->set);
+    if (c->places == NULL || c->freed == NULL || c->set == NULL)
         return pf_fail_memory(err);
     memset(c->places, 0xff, c->rows * sizeof *c->places);
-    PF_TRY(st_table_reader_get(request->base, request->type->table, &c->reader, err));
-    return st_fragment_open(request->spool->volume, request->type->table, &c->staged->add.fragment, &c->fragment, err);
+    return SLUICE_OK;
 }
 
 static void close_all(completing *c)
 {
-    close_output(c, &c->added);
-    close_output(c, &c->updated);
-    free_builders(c->old, c->count);
+    wk_upsert_output_close(&c->added.rows);
+    wk_upsert_output_close(&c->updated.rows);
+    pf_buffer_free(&c->added.order);
+    pf_buffer_free(&c->updated.order);
     for (uint32_t u = 0; c->freed && c->set && u < c->request->type->unique_count; u++) {
         free(c->freed[u].items);
         free(c->set[u].items);
@@ -536,14 +314,7 @@ static void close_all(completing *c)
     free(c->gone_places);
     free(c->matches);
     free(c->places);
-    free(c->of_key);
-    free(c->views);
-    free(c->batch);
-    free(c->changed);
-    st_fragment_close(c->fragment);
-    st_type_columns_free(c->specs, c->count);
-    pf_buffer_free(&c->absent);
-    pf_buffer_free(&c->scratch);
+    wk_upsert_close(&c->upsert);
 }
 
 /* All rows are new: the chunk's fragment is what is added. */
@@ -563,7 +334,7 @@ static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
     const wk_match keys = match_of(c->request);
     bool whole = c->rows == c->staged->add.fragment.rows && c->request->dead == NULL;
 
-    PF_TRY(make_specs(c, err));
+    PF_TRY(wk_upsert_open(&c->upsert, &keys, err));
     PF_TRY(open_inputs(c, err));
     if (!c->request->all_new)
         PF_TRY(wk_match_rows(&keys, c->places, &c->match_count, err));
@@ -574,7 +345,7 @@ static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
         out->added.least = c->least; /* then the load is lost, and what it would add does not matter */
         return SLUICE_OK;
     }
-    PF_TRY(make_builders(c, c->count, &c->old, err));
+    PF_TRY(wk_upsert_open_rows(&c->upsert, err));
     PF_TRY(open_output(c, &c->added, "added", err));
     PF_TRY(open_output(c, &c->updated, "updated", err));
     PF_TRY(sort_matches(c, err));

@@ -1,0 +1,292 @@
+/*
+ * Upsert row completion (see worker/load/upsert.h). Memory holds one staged batch, one stored row and one output batch.
+ */
+#include "worker/load/upsert.h"
+
+#include "store/arrow/bits.h"
+#include "worker/ingest/rows.h"
+#include "worker/load/gone.h"
+#include "worker/load/plain.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define BATCH_BYTES (UINT64_C(8) << 20) /* of strings in one output batch */
+
+static sluice_status make_builders(const st_column_spec *specs, uint32_t count, st_column_builder ***ret_builders,
+                                   st_column **ret_views, sluice_error *err)
+{
+    *ret_builders = calloc((size_t)count + 1, sizeof(st_column_builder *));
+    *ret_views = calloc((size_t)count + 1, sizeof **ret_views);
+    if (!*ret_builders || !*ret_views)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < count; i++)
+        PF_TRY(st_column_builder_new(&specs[i], &(*ret_builders)[i], err));
+    return SLUICE_OK;
+}
+
+static void free_builders(st_column_builder **builders, st_column *views, uint32_t count)
+{
+    for (uint32_t i = 0; builders && i < count; i++)
+        st_column_builder_free(builders[i]);
+    free(builders);
+    free(views);
+}
+
+sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_error *err)
+{
+    static char row_id[] = "_row_id", commit[] = "_commit";
+
+    *upsert = (wk_upsert){.slice = *chunk, .endpoints = chunk->type->edge ? 2 : 0};
+    PF_TRY(st_type_columns(chunk->schema, chunk->type, &upsert->specs, &upsert->count, err));
+    st_column_spec *specs = realloc(upsert->specs, ((size_t)upsert->count + 2) * sizeof *specs);
+    if (!specs)
+        return pf_fail_memory(err);
+    specs[upsert->count] = (st_column_spec){.name = row_id, .type = ST_ROW_ID};
+    specs[upsert->count + 1] = (st_column_spec){.name = commit, .type = ST_COMMIT_ID};
+    upsert->specs = specs;
+    upsert->stride = wk_rows_absent_stride(upsert->count);
+    return SLUICE_OK;
+}
+
+sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
+{
+    const wk_match *slice = &upsert->slice;
+    const st_type_def *type = slice->type;
+
+    upsert->in_key = calloc((size_t)upsert->count + 1, sizeof *upsert->in_key);
+    upsert->batch = calloc((size_t)upsert->count + 1, sizeof *upsert->batch);
+    upsert->changed = calloc(wk_gone_column_words(type) + 1, sizeof *upsert->changed);
+    if (!upsert->in_key || !upsert->batch || !upsert->changed)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < upsert->endpoints; i++)
+        upsert->in_key[i] = true;
+    for (uint32_t i = 0; i < type->key_count; i++)
+        upsert->in_key[type->key[i] + upsert->endpoints] = true;
+    PF_TRY(make_builders(upsert->specs, upsert->count, &upsert->stored_builders, &upsert->stored, err));
+    PF_TRY(st_table_reader_get(slice->base, type->table, &upsert->reader, err));
+    return st_fragment_open(slice->spool->volume, type->table, &slice->staged->add.fragment, &upsert->fragment, err);
+}
+
+void wk_upsert_close(wk_upsert *upsert)
+{
+    free_builders(upsert->stored_builders, upsert->stored, upsert->count);
+    free(upsert->in_key);
+    free(upsert->batch);
+    free(upsert->changed);
+    st_fragment_close(upsert->fragment);
+    st_type_columns_free(upsert->specs, upsert->count);
+    pf_buffer_free(&upsert->absent);
+    pf_buffer_free(&upsert->scratch);
+}
+
+sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t low, uint64_t high, sluice_error *err)
+{
+    upsert->slice.low = low;
+    upsert->slice.high = high;
+    return wk_spool_get_range(upsert->slice.spool, absent, low * upsert->stride, (high - low) * upsert->stride,
+                              &upsert->absent, err);
+}
+
+/* ---- invalid rows ---- */
+
+static bool is_absent(const wk_upsert *upsert, uint64_t position, uint32_t column)
+{
+    return st_bit(upsert->absent.data + (position - upsert->slice.low) * upsert->stride, column);
+}
+
+uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position)
+{
+    const st_type_def *type = upsert->slice.type;
+
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const st_property *property = &type->properties[i];
+        if (!property->nullable && !property->default_value.present &&
+            is_absent(upsert, position, i + upsert->endpoints))
+            return i;
+    }
+    return WK_UPSERT_NONE;
+}
+
+void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_fault *ret_fault)
+{
+    wk_fault_set(ret_fault, SLUICE_CONSTRAINT_NULL,
+                 "column %s: the key is new, and there is no value for this column, which may not be null",
+                 type->properties[property].name);
+    ret_fault->column = UINT32_MAX; /* sorts after faults in the record's own columns */
+}
+
+void wk_upsert_fault_too_long(const st_type_def *type, uint32_t tuple, wk_fault *ret_fault)
+{
+    wk_fault_set(ret_fault, SLUICE_RESOURCE_LIMIT,
+                 "column %s: the unique value, completed by what is stored, is longer than the limit of %u bytes",
+                 type->properties[type->uniques[tuple].properties[0]].name, ST_KEY_BYTES_MAX);
+    ret_fault->column = UINT32_MAX;
+}
+
+/* ---- one row ---- */
+
+static sluice_status read_staged(wk_upsert *upsert, uint64_t position, uint64_t *ret_row, sluice_error *err)
+{
+    uint32_t batch = 0;
+
+    if (position >= upsert->batch_low && position < upsert->batch_high) {
+        *ret_row = position - upsert->batch_low;
+        return SLUICE_OK;
+    }
+    upsert->batch_high = 0;
+    st_fragment_locate(upsert->fragment, position, &batch, ret_row);
+    for (uint32_t i = 0; i < upsert->count; i++)
+        PF_TRY(st_fragment_column(upsert->fragment, batch, i, &upsert->batch[i], err));
+    upsert->batch_low = position - *ret_row;
+    upsert->batch_high = upsert->batch_low + st_fragment_batch_rows(upsert->fragment, batch);
+    return SLUICE_OK;
+}
+
+static sluice_status read_stored(wk_upsert *upsert, uint64_t place, sluice_error *err)
+{
+    const wk_match *slice = &upsert->slice;
+    uint32_t fragment = (uint32_t)(place >> 32);
+    uint64_t row_id;
+
+    for (uint32_t i = 0; i < upsert->count; i++)
+        st_builder_truncate(upsert->stored_builders[i], 0);
+    PF_TRY(st_table_row(slice->base, slice->type, upsert->reader, fragment, (uint32_t)place, upsert->stored_builders,
+                        &row_id, err));
+    PF_TRY(wk_plain_relieve(slice->spool, slice->type, upsert->reader, fragment, err));
+    for (uint32_t i = 0; i < upsert->count; i++)
+        st_builder_view(upsert->stored_builders[i], &upsert->stored[i]);
+    return SLUICE_OK;
+}
+
+static uint64_t string_bytes(const st_column *column, uint64_t row)
+{
+    return column->offsets ? (uint64_t)(column->offsets[row + 1] - column->offsets[row]) : 0;
+}
+
+static sluice_status append(wk_upsert_output *out, uint32_t column, const st_column *from, uint64_t row,
+                            sluice_error *err)
+{
+    out->row_bytes += string_bytes(from, row);
+    for (uint32_t i = 0; !from->offsets && i < from->child_count; i++)
+        out->row_bytes += string_bytes(&from->children[i], row);
+    return st_append_from(out->builders[column], from, row, err);
+}
+
+sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err)
+{
+    uint64_t row = 0;
+
+    PF_TRY(read_staged(upsert, position, &row, err));
+    for (uint32_t i = 0; i < upsert->count; i++)
+        PF_TRY(append(out, i, &upsert->batch[i], row, err));
+    return SLUICE_OK;
+}
+
+void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique, const st_column **ret_old,
+                     const st_column **ret_new)
+{
+    for (uint32_t i = 0; i < unique->count; i++) {
+        uint32_t column = unique->properties[i] + upsert->endpoints;
+        st_builder_view(out->builders[column], &out->views[column]);
+        ret_old[i] = &upsert->stored[column];
+        ret_new[i] = &out->views[column];
+    }
+}
+
+static sluice_status compare_tuple(wk_upsert *upsert, wk_upsert_output *out, uint32_t tuple, wk_upsert_change *change,
+                                   sluice_error *err)
+{
+    const st_unique *unique = &upsert->slice.type->uniques[tuple];
+    const st_column *old[ST_KEY_LEAVES_MAX], *new[ST_KEY_LEAVES_MAX];
+    sluice_error error;
+    bool same = true;
+
+    wk_upsert_tuple(upsert, out, unique, old, new);
+    for (uint32_t i = 0; same && i < unique->count; i++)
+        same = st_value_same(old[i], 0, new[i], out->rows);
+    if (same)
+        return SLUICE_OK;
+    change->tuples |= UINT64_C(1) << tuple;
+    if (unique->count < 2 || change->too_long != WK_UPSERT_NONE || st_key_has_null(new, unique->count, out->rows))
+        return SLUICE_OK;
+    /* The tuple may mix stored and staged values, whose combined length has not been checked yet. */
+    upsert->scratch.length = 0;
+    sluice_status status = st_key_encode(new, unique->count, out->rows, &upsert->scratch, &error);
+    if (status == SLUICE_RESOURCE_LIMIT) {
+        change->too_long = tuple;
+        return SLUICE_OK;
+    }
+    if (status != SLUICE_OK && err)
+        *err = error;
+    return status;
+}
+
+sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
+                                 wk_upsert_change *ret_change, sluice_error *err)
+{
+    uint64_t row = 0;
+
+    *ret_change = (wk_upsert_change){.too_long = WK_UPSERT_NONE};
+    PF_TRY(read_stored(upsert, place, err));
+    PF_TRY(read_staged(upsert, position, &row, err));
+    for (uint32_t i = 0; i < upsert->count; i++) {
+        const st_column *staged = &upsert->batch[i], *stored = &upsert->stored[i];
+        bool keep = upsert->in_key[i] || is_absent(upsert, position, i) || st_value_same(staged, row, stored, 0);
+        PF_TRY(append(out, i, keep ? stored : staged, keep ? 0 : row, err));
+        if (!keep) {
+            upsert->changed[i / 64] |= UINT64_C(1) << i % 64;
+            ret_change->any = true;
+        }
+    }
+    for (uint32_t tuple = 0; ret_change->any && tuple < upsert->slice.type->unique_count; tuple++)
+        PF_TRY(compare_tuple(upsert, out, tuple, ret_change, err));
+    return SLUICE_OK;
+}
+
+/* ---- output ---- */
+
+sluice_status wk_upsert_output_open(wk_upsert_output *out, const wk_upsert *upsert, const char *prefix,
+                                    wk_sink_setup *setup, sluice_error *err)
+{
+    *out = (wk_upsert_output){.count = setup->count};
+    setup->spool = upsert->slice.spool;
+    setup->volume = upsert->slice.spool->volume;
+    setup->schema = upsert->slice.schema;
+    setup->type = upsert->slice.type;
+    setup->specs = upsert->specs;
+    (void)snprintf(setup->prefix, sizeof setup->prefix, "%s", prefix);
+    PF_TRY(make_builders(upsert->specs, out->count, &out->builders, &out->views, err));
+    return wk_sink_open(setup, &out->sink, err);
+}
+
+sluice_status wk_upsert_keep_row(wk_upsert_output *out, sluice_error *err)
+{
+    out->rows++;
+    out->bytes += out->row_bytes;
+    out->row_bytes = 0;
+    return out->rows == WK_SINK_ROWS || out->bytes >= BATCH_BYTES ? wk_upsert_flush(out, err) : SLUICE_OK;
+}
+
+void wk_upsert_drop_row(wk_upsert_output *out)
+{
+    for (uint32_t i = 0; i < out->count; i++)
+        st_builder_truncate(out->builders[i], out->rows);
+    out->row_bytes = 0;
+}
+
+sluice_status wk_upsert_flush(wk_upsert_output *out, sluice_error *err)
+{
+    for (uint32_t i = 0; i < out->count; i++)
+        st_builder_view(out->builders[i], &out->views[i]);
+    PF_TRY(wk_sink_write(out->sink, out->views, out->rows, err));
+    for (uint32_t i = 0; i < out->count; i++)
+        st_builder_truncate(out->builders[i], 0);
+    out->rows = out->bytes = 0;
+    return SLUICE_OK;
+}
+
+void wk_upsert_output_close(wk_upsert_output *out)
+{
+    free_builders(out->builders, out->views, out->count);
+    wk_sink_close(out->sink);
+}
