@@ -149,6 +149,7 @@ static sluice_status decode_part(st_row_set *set, const uint8_t *bytes, size_t l
     if (padded > length - *at || (set->count && set->parts[set->count - 1].high >= high) ||
         !bitmap_is_sound(bytes + *at, size, st_get_u64(entry + 8)) || !st_all_zero(bytes + *at + size, padded - size))
         return st_sealed_damaged(err, path, "part %u is impossible", set->count);
+    PF_TRY(st_row_set_headroom(2 * size, err));
     roaring_bitmap_t *low = roaring_bitmap_portable_deserialize_safe((const char *)bytes + *at, size);
     if (!low)
         return pf_fail_memory(err); /* its bytes are sound */
@@ -241,8 +242,7 @@ static sluice_status copy_canonical(const st_row_set *set, st_row_set **ret_copy
         if (got < ST_ROW_WINDOW || rows[got - 1] == UINT64_MAX)
             break;
     }
-    st_row_set_pack(*ret_copy);
-    return SLUICE_OK;
+    return st_row_set_pack(*ret_copy, err);
 }
 
 static sluice_status encode(pf_buffer *buffer, uint64_t table, const st_row_set *set, sluice_error *err)

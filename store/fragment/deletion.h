@@ -20,7 +20,7 @@ sluice_status st_row_set_add(st_row_set *set, uint64_t row, sluice_error *err);
 /* In any order, with any repetition; ascending is fastest. */
 sluice_status st_row_set_add_many(st_row_set *set, const uint64_t *rows, uint64_t count, sluice_error *err);
 sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice_error *err);
-void st_row_set_remove_set(st_row_set *set, const st_row_set *less);
+sluice_status st_row_set_remove_set(st_row_set *set, const st_row_set *less, sluice_error *err);
 bool st_row_set_contains(const st_row_set *set, uint64_t row);
 bool st_row_set_equal(const st_row_set *a, const st_row_set *b);
 uint64_t st_row_set_count(const st_row_set *set);
@@ -28,7 +28,7 @@ uint64_t st_row_set_count(const st_row_set *set);
 #define ST_ROW_WINDOW 512u /* the most room */
 uint32_t st_row_set_read(const st_row_set *set, uint64_t first, uint64_t *ret_rows, uint32_t room);
 /* The same rows in less memory: stretches of them take next to none. */
-void st_row_set_pack(st_row_set *set);
+sluice_status st_row_set_pack(st_row_set *set, sluice_error *err);
 /* How many rows of the set lie in [first, first + count). */
 uint64_t st_row_set_count_range(const st_row_set *set, uint64_t first, uint64_t count);
 /* The rows of [first, first + count), ascending, less `first` (so: positions, for row ids of a fragment). The caller

@@ -10,6 +10,40 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* CRoaring 3 renamed its iterator functions and introduced this macro; its version is not visible to #if. */
+#ifndef CROARING_DEPRECATED
+#define roaring_iterator_init                      roaring_init_iterator
+#define roaring_uint32_iterator_move_equalorlarger roaring_move_uint32_iterator_equalorlarger
+#define roaring_uint32_iterator_read               roaring_read_uint32_iterator
+#endif
+
+#define CONTAINER_BYTES    ((size_t)8192) /* a container of 65,536 rows as a bitset */
+#define CONTAINER_OVERHEAD ((size_t)128)
+
+sluice_status st_row_set_headroom(size_t bytes, sluice_error *err)
+{
+    /* CRoaring uses the C library's heap even if the program gave us an allocator. Three containers more cover the
+     * conversion of one between array, bitset and runs. */
+    void *volatile block = __builtin_malloc(bytes + 3 * CONTAINER_BYTES);
+    if (!block)
+        return pf_fail_memory(err);
+    __builtin_free(block);
+    return SLUICE_OK;
+}
+
+static size_t containers_of(const roaring_bitmap_t *low)
+{
+    return low ? (size_t)low->high_low_container.size : 0;
+}
+
+/* Headroom for growing or adding `touched` containers, and for a larger container directory. */
+static sluice_status headroom_to_change(const roaring_bitmap_t *low, size_t touched, size_t copied_bytes,
+                                        sluice_error *err)
+{
+    size_t present = containers_of(low), grown = touched < present ? touched : present;
+    return st_row_set_headroom(grown * CONTAINER_BYTES + (present + touched) * CONTAINER_OVERHEAD + copied_bytes, err);
+}
+
 sluice_status st_row_set_new(st_row_set **ret_set, sluice_error *err)
 {
     *ret_set = calloc(1, sizeof **ret_set);
@@ -66,10 +100,14 @@ sluice_status st_row_set_push(st_row_set *set, uint32_t high, roaring_bitmap_t *
     return insert(set, set->count, high, low, err);
 }
 
-static sluice_status part_for(st_row_set *set, uint32_t high, roaring_bitmap_t **ret_low, sluice_error *err)
+/* The bitmap for a high word, with headroom for the change that the caller is about to make. */
+static sluice_status part_for(st_row_set *set, uint32_t high, size_t touched, size_t copied_bytes,
+                              roaring_bitmap_t **ret_low, sluice_error *err)
 {
     uint32_t at = find(set, high);
-    if (at == set->count || set->parts[at].high != high)
+    bool present = at < set->count && set->parts[at].high == high;
+    PF_TRY(headroom_to_change(present ? set->parts[at].low : NULL, touched, copied_bytes, err));
+    if (!present)
         PF_TRY(insert(set, at, high, roaring_bitmap_create(), err));
     *ret_low = set->parts[at].low;
     return SLUICE_OK;
@@ -78,7 +116,7 @@ static sluice_status part_for(st_row_set *set, uint32_t high, roaring_bitmap_t *
 sluice_status st_row_set_add(st_row_set *set, uint64_t row, sluice_error *err)
 {
     roaring_bitmap_t *low = NULL;
-    PF_TRY(part_for(set, (uint32_t)(row >> 32), &low, err));
+    PF_TRY(part_for(set, (uint32_t)(row >> 32), 0, 0, &low, err));
     roaring_bitmap_add(low, (uint32_t)row);
     return SLUICE_OK;
 }
@@ -90,11 +128,13 @@ sluice_status st_row_set_add_many(st_row_set *set, const uint64_t *rows, uint64_
 
     for (uint64_t i = 0; i < count;) {
         uint32_t high = (uint32_t)(rows[i] >> 32);
-        size_t length = 0;
+        size_t length = 0, touched = 0;
         roaring_bitmap_t *low = NULL;
-        for (; length < CHUNK && i < count && rows[i] >> 32 == high; i++)
+        for (; length < CHUNK && i < count && rows[i] >> 32 == high; i++) {
+            touched += length > 0 && rows[i] >> 16 != rows[i - 1] >> 16;
             lows[length++] = (uint32_t)rows[i];
-        PF_TRY(part_for(set, high, &low, err));
+        }
+        PF_TRY(part_for(set, high, touched, 0, &low, err));
         roaring_bitmap_add_many(low, length, lows);
     }
     return SLUICE_OK;
@@ -104,17 +144,23 @@ sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice
 {
     for (uint32_t i = 0; i < more->count; i++) {
         roaring_bitmap_t *low = NULL;
-        PF_TRY(part_for(set, more->parts[i].high, &low, err));
-        if (low != more->parts[i].low)
-            roaring_bitmap_or_inplace(low, more->parts[i].low);
+        const roaring_bitmap_t *added = more->parts[i].low;
+        PF_TRY(part_for(set, more->parts[i].high, containers_of(added), roaring_bitmap_portable_size_in_bytes(added),
+                        &low, err));
+        if (low != added)
+            roaring_bitmap_or_inplace(low, added);
     }
     return SLUICE_OK;
 }
 
-void st_row_set_remove_set(st_row_set *set, const st_row_set *less)
+sluice_status st_row_set_remove_set(st_row_set *set, const st_row_set *less, sluice_error *err)
 {
     uint32_t kept = 0;
+    size_t touched = 0;
 
+    for (uint32_t i = 0; i < less->count; i++)
+        touched += containers_of(less->parts[i].low);
+    PF_TRY(st_row_set_headroom(touched * CONTAINER_BYTES, err));
     for (uint32_t i = 0; i < set->count; i++) {
         st_row_part part = set->parts[i];
         uint32_t at = find(less, part.high);
@@ -126,6 +172,7 @@ void st_row_set_remove_set(st_row_set *set, const st_row_set *less)
             set->parts[kept++] = part;
     }
     set->count = kept;
+    return SLUICE_OK;
 }
 
 bool st_row_set_contains(const st_row_set *set, uint64_t row)
@@ -147,10 +194,12 @@ bool st_row_set_equal(const st_row_set *a, const st_row_set *b)
     return equal;
 }
 
-void st_row_set_pack(st_row_set *set)
+sluice_status st_row_set_pack(st_row_set *set, sluice_error *err)
 {
+    PF_TRY(st_row_set_headroom(0, err));
     for (uint32_t i = 0; i < set->count; i++)
         (void)roaring_bitmap_run_optimize(set->parts[i].low);
+    return SLUICE_OK;
 }
 
 uint64_t st_row_set_count(const st_row_set *set)
@@ -190,10 +239,10 @@ static uint32_t read_part(const st_row_part *part, uint64_t first, uint64_t *ret
     uint32_t lows[ST_ROW_WINDOW];
     roaring_uint32_iterator_t at;
 
-    roaring_init_iterator(part->low, &at);
-    if (first > base && !roaring_move_uint32_iterator_equalorlarger(&at, (uint32_t)(first - base)))
+    roaring_iterator_init(part->low, &at);
+    if (first > base && !roaring_uint32_iterator_move_equalorlarger(&at, (uint32_t)(first - base)))
         return 0;
-    uint32_t count = roaring_read_uint32_iterator(&at, lows, room);
+    uint32_t count = roaring_uint32_iterator_read(&at, lows, room);
     for (uint32_t i = 0; i < count; i++)
         ret_rows[i] = base + lows[i];
     return count;

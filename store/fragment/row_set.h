@@ -20,5 +20,8 @@ struct st_row_set {
 
 /* Appends a part behind all others; takes `low` over, also when it fails. */
 sluice_status st_row_set_push(st_row_set *set, uint32_t high, roaring_bitmap_t *low, sluice_error *err);
+/* CRoaring crashes when an allocation fails, so every call that allocates is preceded by this check that `bytes` are
+ * available: RESOURCE_LIMIT if not. Another thread can still take them in between. */
+sluice_status st_row_set_headroom(size_t bytes, sluice_error *err);
 
 #endif

@@ -140,13 +140,11 @@ static sluice_status add_dead(const st_list *list, st_item *item, const st_row_s
         PF_TRY(st_row_set_new(&item->dead, err));
     PF_TRY(st_row_set_add_set(item->dead, positions, err));
     uint64_t more = st_row_set_count(item->dead) - item->dead_count;
-    if (more > ST_LISTED_ROWS_MAX)
-        st_row_set_pack(item->dead);
     item->dead_count += more;
     *ret_changed = more > 0;
     if (*ret_changed)
         item->add.dead = (st_dead_ref){0}; /* that file is not the set any more */
-    return SLUICE_OK;
+    return more > ST_LISTED_ROWS_MAX ? st_row_set_pack(item->dead, err) : SLUICE_OK;
 }
 
 sluice_status st_item_delete(const st_list *list, st_item *item, const st_row_set *rows, bool *ret_changed,

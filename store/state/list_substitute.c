@@ -88,8 +88,9 @@ static sluice_status later_positions(const substitution *sub, const st_item *ite
     if (!applied->present)
         return SLUICE_OK;
     PF_TRY(st_deletion_read(st_graph_volume(sub->list->graph), sub->list->table, applied, &done, err));
-    st_row_set_remove_set(later, done);
+    sluice_status status = st_row_set_remove_set(later, done, err);
     st_row_set_free(done);
+    PF_TRY(status);
     bool all = item->dead_count - st_row_set_count(later) == applied->rows;
     return all ? SLUICE_OK : does_not_hold("a deletion that it applied is gone", err);
 }

@@ -3,10 +3,12 @@
  */
 #include "store/fragment/deletion.h"
 #include "table_dir.h"
+#include "tests/support/child.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #define NAME "0190-1.rows"
 #define PATH "tables/70/deletions/" NAME
@@ -259,7 +261,7 @@ static st_row_set *some_rows(test_random *random, uint8_t *model, uint8_t value)
         model[row] = value;
     }
     if (test_random_next(random) % 2)
-        st_row_set_pack(set);
+        ASSERT_OK(st_row_set_pack(set, &err));
     return set;
 }
 
@@ -294,12 +296,12 @@ static void sets_that_are_packed_joined_and_cut_agree_with_a_model(void **state)
             st_row_set *other = some_rows(&random, keep, cuts);
             uint64_t row = test_random_next(&random) % MODEL_ROWS, first = test_random_next(&random) % MODEL_ROWS;
             if (cuts)
-                st_row_set_remove_set(set, other);
+                ASSERT_OK(st_row_set_remove_set(set, other, &err));
             else
                 ASSERT_OK(st_row_set_add_set(set, other, &err));
             st_row_set_free(other);
             if (step % 3 == 0)
-                st_row_set_pack(set);
+                ASSERT_OK(st_row_set_pack(set, &err));
             ASSERT_OK(st_row_set_add(set, MODEL_BASE + row, &err));
             keep[row] = 0;
             expect_model(set, keep, first, test_random_next(&random) % (MODEL_ROWS - first));
@@ -310,7 +312,7 @@ static void sets_that_are_packed_joined_and_cut_agree_with_a_model(void **state)
         assert_true(st_row_set_equal(set, back) && !st_row_set_equal(set, NULL));
         ASSERT_OK(st_row_set_add(back, MODEL_BASE + MODEL_ROWS, &err));
         assert_false(st_row_set_equal(set, back));
-        st_row_set_remove_set(set, back);
+        ASSERT_OK(st_row_set_remove_set(set, back, &err));
         assert_true(st_row_set_equal(set, NULL));
         st_row_set_free(back);
         st_row_set_free(set);
@@ -318,9 +320,47 @@ static void sets_that_are_packed_joined_and_cut_agree_with_a_model(void **state)
     }
 }
 
+#if SLUICE_JEMALLOC /* the sanitizers' allocator cannot run under a data limit */
+/* Grows a set without getting more memory from the kernel: by rows, by arrays of rows, or by other sets. */
+static int grow_until_refused(void *context)
+{
+    const int *method = context;
+    st_row_set *set = new_set();
+    sluice_status status = SLUICE_OK;
+    uint64_t rows[1000];
+    assert_int_equal(st_row_set_add(set, 0, NULL), SLUICE_OK);
+    assert_int_equal(setrlimit(RLIMIT_DATA, &(struct rlimit){1, 1}), 0);
+    for (uint64_t next = 0; status == SLUICE_OK && next < UINT32_MAX;) {
+        st_row_set *more = NULL;
+        for (int i = 0; i < 1000; i++)
+            rows[i] = next += 15;
+        for (int i = 0; *method == 0 && i < 1000 && status == SLUICE_OK; i++)
+            status = st_row_set_add(set, rows[i], NULL);
+        if (*method == 2)
+            status = st_row_set_new(&more, NULL);
+        if (*method > 0 && status == SLUICE_OK)
+            status = st_row_set_add_many(more ? more : set, rows, 1000, NULL);
+        if (more && status == SLUICE_OK)
+            status = st_row_set_add_set(set, more, NULL);
+        st_row_set_free(more);
+    }
+    return (int)status;
+}
+
+static void running_out_of_memory_is_an_error(void **state)
+{
+    (void)state;
+    for (int method = 0; method < 3; method++)
+        test_child_expect_exit(test_child(grow_until_refused, &method), SLUICE_RESOURCE_LIMIT);
+}
+#endif
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+#if SLUICE_JEMALLOC
+        cmocka_unit_test(running_out_of_memory_is_an_error),
+#endif
         cmocka_unit_test(a_row_set_holds_what_was_added),
         cmocka_unit_test(ranges_end_with_the_numbers),
         cmocka_unit_test(sets_that_are_packed_joined_and_cut_agree_with_a_model),
