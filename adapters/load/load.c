@@ -4,10 +4,7 @@
  */
 #include "adapters/load/load_job.h"
 #include "adapters/registry.h"
-#include "coord/pool/memory.h"
 #include "platform/check.h"
-#include "platform/clock.h"
-#include "platform/process.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -111,13 +108,31 @@ static sluice_status check_flags(const load_spec *spec, sluice_error *err)
                    "input is CSV");
 }
 
+static co_job job_of(const co_load_options *options)
+{
+    co_request request = co_job_request(options->branch, &options->operation);
+
+    request.creates = options->create_branch;
+    request.from = options->from;
+    request.actor = options->actor;
+    request.message = options->message;
+    request.if_head = options->if_head;
+    request.once = options->mode == CO_LOAD_OVERWRITE;
+    return (co_job){.request = request,
+                    .memory = options->memory,
+                    .pool = {.workers = options->workers,
+                             .stopped_seconds = options->stopped_seconds,
+                             .progress_context = options->progress_context,
+                             .progress = options->progress},
+                    .cancelled = options->cancelled};
+}
+
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err)
 {
-    *spec = (load_spec){.options = options, .branch = options->branch ? options->branch : "main"};
+    *spec = (load_spec){.options = options, .job = job_of(options)};
     if (options->input_count == 0)
         return pf_fail(err, SLUICE_USAGE, "there is no input to load");
     PF_TRY(find_piece(&spec->piece, err));
-    spec->operation = pf_id_is_nil(&options->operation) ? pf_id_new() : options->operation;
     spec->inputs = calloc(options->input_count, sizeof *spec->inputs);
     spec->descriptors = calloc(options->input_count, sizeof *spec->descriptors);
     if (spec->inputs == NULL || spec->descriptors == NULL)
@@ -148,9 +163,9 @@ static sluice_status find_source(st_graph *graph, load_spec *spec, sluice_error 
     if (options->create_branch)
         return co_source_find(graph, options->from, NULL, &spec->source, err);
     /* A load that was to make it may have died before its name stood: recovery makes it then. */
-    if (st_ref_read(graph, spec->branch, &incarnation, NULL) == SLUICE_NOT_FOUND)
+    if (st_ref_read(graph, spec->job.request.branch, &incarnation, NULL) == SLUICE_NOT_FOUND)
         PF_TRY(co_branch_settle(graph, 0, pf_deadline_in_ms(CO_WAIT_MS), err));
-    spec->source.name = strdup(spec->branch);
+    spec->source.name = strdup(spec->job.request.branch);
     return spec->source.name ? SLUICE_OK : pf_fail_memory(err);
 }
 
@@ -243,36 +258,32 @@ static sluice_status rows_of_dry_run(const load_spec *spec, const wk_spool *spoo
     return status;
 }
 
-/* Fills the result. An error from here on says that the load stands, when it does. */
-static sluice_status tell(st_graph *graph, const load_spec *spec, const co_attempt *attempt, const load_answer *answer,
-                          pf_output *rejects, co_load_result *ret_result, sluice_error *err)
+/* Fills the result. */
+static sluice_status tell(st_graph *graph, const load_spec *spec, const load_answer *answer, pf_output *rejects,
+                          co_load_result *ret_result, sluice_error *err)
 {
-    wk_spool spool = {.volume = st_graph_volume(graph), .attempt = attempt->id};
-
-    (void)snprintf(spool.folder, sizeof spool.folder, "%s", attempt->folder);
-    ret_result->receipt = answer->receipt;
+    ret_result->seconds = spec->job.seconds;
+    ret_result->memory_peak = spec->job.memory_peak;
+    ret_result->receipt = answer->job.receipt;
     sluice_status status = list_types(spec, ret_result, err);
-    if (status == SLUICE_OK && answer->receipt.committed)
+    if (status == SLUICE_OK && answer->job.receipt.committed)
         status = rows_of_commit(graph, ret_result, err);
     /* A branch that it made may be deleted since, and collected: its receipt stays, the numbers of rows are gone. */
-    if (status != SLUICE_OK && spec->options->create_branch && answer->receipt.repeated) {
+    if (status != SLUICE_OK && spec->options->create_branch && answer->job.receipt.repeated) {
         pf_error_clear(err);
         status = SLUICE_OK;
     }
-    if (status == SLUICE_OK && !answer->receipt.committed && spec->options->dry_run)
-        status = rows_of_dry_run(spec, &spool, ret_result, err);
+    if (status == SLUICE_OK && !answer->job.receipt.committed && spec->options->dry_run)
+        status = rows_of_dry_run(spec, &spec->job.spool, ret_result, err);
     if (status != SLUICE_OK)
         pf_output_discard(rejects);
     else if (spec->options->skip_bad_rows)
-        status = load_rejects_tell(spec, &spool, &answer->outcome, rejects, ret_result, err);
-    if (status != SLUICE_OK && answer->receipt.committed) {
-        co_write_stands(&answer->receipt, err);
-        if (spec->options->skip_bad_rows) {
-            char operation[PF_ID_TEXT];
-            pf_id_text(&answer->receipt.operation, operation);
-            pf_hint(err, "the load is committed; the same command with --op-id %s names the rows left out again",
-                    operation);
-        }
+        status = load_rejects_tell(spec, &spec->job.spool, &answer->outcome, rejects, ret_result, err);
+    if (status != SLUICE_OK && answer->job.receipt.committed && spec->options->skip_bad_rows) {
+        char operation[PF_ID_TEXT];
+        pf_id_text(&answer->job.receipt.operation, operation);
+        pf_hint(err, "the load is committed; the same command with --op-id %s names the rows left out again",
+                operation);
     }
     return status;
 }
@@ -282,9 +293,9 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const co_attem
 static sluice_status make_empty_branch(st_graph *graph, const load_spec *spec, const load_answer *answer,
                                        sluice_error *err)
 {
-    co_branch_request request = {.name = spec->branch,
+    co_branch_request request = {.name = spec->job.request.branch,
                                  .from = spec->options->from,
-                                 .operation = spec->operation,
+                                 .operation = spec->job.request.operation,
                                  .operation_given = !pf_id_is_nil(&spec->options->operation),
                                  .request = answer->request};
     co_branch_receipt receipt;
@@ -294,85 +305,36 @@ static sluice_status make_empty_branch(st_graph *graph, const load_spec *spec, c
     return co_branch_create(graph, &request, &receipt, err);
 }
 
-typedef sluice_status run_fn(const wk_job *job, load_spec *spec, load_answer *ret_answer, sluice_error *err);
-
-static sluice_status run_load(st_graph *graph, load_spec *spec, run_fn *run, co_load_result *ret_result,
-                              sluice_error *err)
+static sluice_status run_load(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err)
 {
-    co_attempt attempt = {0};
     load_answer answer = {0};
-    wk_job job = load_job_template;
+    wk_job tasks = load_job_template;
     sluice_error error = {0};
-    int64_t started = pf_monotonic_ns();
     pf_output *rejects = NULL;
     sluice_status status;
 
     *ret_result = (co_load_result){0};
+    spec->job.graph = graph;
+    tasks.spec = spec;
+    tasks.descriptors = spec->descriptors;
+    tasks.descriptor_count = spec->input_count;
     PF_GOTO(status, done, find_types(graph, spec, &error));
     PF_GOTO(status, done, load_rejects_open(spec, &rejects, &error));
-    status = co_attempt_make(graph, &attempt, &error);
-    if (status != SLUICE_OK) {
+    status = co_job_run(&spec->job, &tasks, &answer.job, &error);
+    if (status == SLUICE_OK)
+        status = tell(graph, spec, &answer, rejects, ret_result, &error);
+    else
         pf_output_discard(rejects);
-        goto done;
-    }
-    spec->attempt = attempt.id;
-    job.spec = spec;
-    job.descriptors = spec->descriptors;
-    job.descriptor_count = spec->input_count;
-    status = run(&job, spec, &answer, &error);
-    bool ran = status == SLUICE_OK;
-    ret_result->memory_peak = spec->memory_peak;
-    if (ran) {
-        ret_result->seconds = (double)(pf_monotonic_ns() - started) / 1e9;
-        status = tell(graph, spec, &attempt, &answer, rejects, ret_result, &error);
-    } else {
-        pf_output_discard(rejects);
-    }
-    co_attempt_left left = {answer.litter, answer.uncertain, answer.incarnation, answer.since};
-    co_attempt_end(graph, &attempt, ran ? &left : NULL, &error);
-    if (status == SLUICE_OK && ran && !answer.receipt.committed)
+    if (status == SLUICE_OK && !answer.job.receipt.committed)
         status = make_empty_branch(graph, spec, &answer, &error);
+done:
+    co_job_end(&spec->job, &answer.job, status, &error);
     if (status == SLUICE_OK)
         return SLUICE_OK;
-done:;
-    const co_request request = {.operation = spec->operation,
-                                .operation_given = !pf_id_is_nil(&spec->options->operation),
-                                .branch = spec->branch,
-                                .creates = spec->options->create_branch};
-    co_write_not_begun(graph, &request, &error);
     if (err)
         *err = error;
     co_load_result_free(ret_result);
     return status;
-}
-
-typedef struct onlooker { /* of a load in this process */
-    const co_load_options *options;
-    int64_t started;
-} onlooker;
-
-static void tell_progress(void *observer, const wk_progress *progress)
-{
-    const onlooker *looks = observer;
-    looks->options->progress(looks->options->progress_context, progress,
-                             (pf_monotonic_ns() - looks->started) / 1000000);
-}
-
-static bool ask_cancelled(void *observer)
-{
-    const onlooker *looks = observer;
-    return looks->options->cancelled(looks->options->progress_context);
-}
-
-static sluice_status run_here(const wk_job *job, load_spec *spec, load_answer *ret_answer, sluice_error *err)
-{
-    onlooker looks = {spec->options, pf_monotonic_ns()};
-    wk_job watched = *job;
-
-    watched.observer = &looks;
-    watched.progress = spec->options->progress ? tell_progress : NULL;
-    watched.cancelled = spec->options->cancelled ? ask_cancelled : NULL;
-    return wk_run_inline(&watched, ret_answer, err);
 }
 
 sluice_status co_load_inline(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
@@ -382,22 +344,10 @@ sluice_status co_load_inline(st_graph *graph, const co_load_options *options, co
     sluice_status status;
 
     PF_GOTO(status, done, load_spec_open(options, &spec, err));
-    spec.graph = graph;
-    status = run_load(graph, &spec, run_here, ret_result, err);
+    status = run_load(graph, &spec, ret_result, err);
 done:
     load_spec_close(&spec);
     return status;
-}
-
-static sluice_status run_pool(const wk_job *job, load_spec *spec, load_answer *ret_answer, sluice_error *err)
-{
-    const co_load_options *options = spec->options;
-    co_pool_options pool = {.progress_context = options->progress_context,
-                            .progress = options->progress,
-                            .stopped_seconds = options->stopped_seconds,
-                            .peak = &spec->memory_peak};
-
-    return co_memory_run(job, options->memory, options->workers, &pool, ret_answer, err);
 }
 
 sluice_status co_load(const co_load_options *options, co_load_result *ret_result, sluice_error *err)
@@ -408,7 +358,8 @@ sluice_status co_load(const co_load_options *options, co_load_result *ret_result
 
     PF_GOTO(status, done, load_spec_open(options, &spec, err));
     PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
-    status = run_load(graph, &spec, run_pool, ret_result, err);
+    spec.job.graph_path = options->graph_path;
+    status = run_load(graph, &spec, ret_result, err);
 done:
     st_graph_close(graph);
     load_spec_close(&spec);

@@ -14,8 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONDUCTED_NAME "conducted" /* a conductor was here before */
-
 static void close_job(void *context)
 {
     load_job *job = context;
@@ -25,9 +23,7 @@ static void close_job(void *context)
     load_plan_drop(job);
     load_payload_drop(job);
     load_files_close(job);
-    co_attempt_leave(&job->attempt);
-    if (job->own_graph)
-        st_graph_close(job->graph);
+    co_job_leave(&job->spec->job, job->graph, &job->attempt);
     free(job);
 }
 
@@ -40,16 +36,7 @@ static sluice_status open_job(const void *spec, wk_executor *executor, void **re
         return pf_fail_memory(err);
     job->spec = spec;
     job->executor = executor;
-    job->graph = job->spec->graph;
-    if (job->graph == NULL) {
-        PF_GOTO(status, failed,
-                co_graph_open(job->spec->options->graph_path, PF_WRITE, &ad_registry, &job->graph, err));
-        job->own_graph = true;
-    }
-    PF_GOTO(status, failed, co_attempt_join(job->graph, &job->spec->attempt, &job->attempt, err));
-    job->spool.volume = st_graph_volume(job->graph);
-    job->spool.attempt = job->spec->attempt;
-    (void)snprintf(job->spool.folder, sizeof job->spool.folder, "%s", job->attempt.folder);
+    PF_GOTO(status, failed, co_job_join(&job->spec->job, &job->graph, &job->attempt, &job->spool, err));
     PF_GOTO(status, failed, load_files_open(job, err));
     *ret_context = job;
     return SLUICE_OK;
@@ -176,11 +163,8 @@ static sluice_status list_again(load_job *job, const co_receipt *receipt, sluice
 
     PF_TRY(load_outcome_has(&job->spool, &receipt->commit, &known, err));
     sluice_status status = known ? SLUICE_OK : load_skip_again(job, receipt, err);
-    if (status != SLUICE_OK && err) {
-        err->committed = SLUICE_TRUE;
-        err->acknowledged = receipt->acknowledged ? SLUICE_TRUE : SLUICE_FALSE;
-        pf_id_text(&receipt->commit, err->commit_id);
-    }
+    if (status != SLUICE_OK)
+        co_write_stands(receipt, err);
     return status;
 }
 
@@ -188,40 +172,22 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
 {
     load_job *job = context;
     load_answer *answer = result;
-    bool first = false;
     sluice_status status;
-    co_request request = {.branch = job->spec->branch,
-                          .creates = job->spec->options->create_branch,
-                          .from = job->spec->options->from,
-                          .operation = job->spec->operation,
-                          .actor = job->spec->options->actor,
-                          .message = job->spec->options->message,
-                          .if_head = job->spec->options->if_head};
+    co_request request = job->spec->job.request;
     uint64_t *tables = calloc(3 * (size_t)job->spec->input_count, sizeof *tables);
 
     if (tables == NULL)
         return pf_fail_memory(err);
-    request.once = job->spec->options->mode == CO_LOAD_OVERWRITE;
     job->executor = executor;
     PF_GOTO(status, done, find_tables(job, tables, &request.table_count, err));
     request.tables = tables;
-    PF_GOTO(status, done, wk_spool_put(&job->spool, CONDUCTED_NAME, "", 0, &first, err));
-    request.operation_given = !pf_id_is_nil(&job->spec->options->operation);
-    job->attempt.litter = !first; /* a conductor that died may have staged a plan */
     PF_GOTO(status, done,
-            co_write_run(job->graph, &request, &job->attempt, executor, &ad_load, job, &answer->receipt, err));
-    if (job->spec->options->skip_bad_rows && answer->receipt.repeated)
-        PF_GOTO(status, done, list_again(job, &answer->receipt, err));
-    /* What this very job has done before its conductor died is no repetition to the user. */
-    if (answer->receipt.repeated && !first && !request.operation_given)
-        answer->receipt.repeated = false;
-    answer->outcome = answer->receipt.committed ? answer->receipt.commit : job->outcome;
+            co_job_write(job->graph, &request, &job->attempt, executor, &ad_load, job, &answer->job, err));
+    if (job->spec->options->skip_bad_rows && answer->job.found)
+        PF_GOTO(status, done, list_again(job, &answer->job.receipt, err));
+    answer->outcome = answer->job.receipt.committed ? answer->job.receipt.commit : job->outcome;
     answer->request = job->request;
-    answer->litter = job->attempt.litter;
-    answer->uncertain = job->attempt.uncertain;
-    answer->incarnation = job->attempt.incarnation;
-    answer->since = job->attempt.since;
-    if (job->spec->options->dry_run && !answer->receipt.committed)
+    if (job->spec->options->dry_run && !answer->job.receipt.committed)
         status = leave_rows(job, err);
 done:
     load_plan_drop(job);

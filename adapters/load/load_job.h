@@ -24,6 +24,7 @@
 
 #include "adapters/load/load.h"
 #include "coord/branch/branch_impl.h"
+#include "coord/pool/job.h"
 #include "platform/user_file.h"
 #include "worker/ingest/format.h"
 #include "worker/load/probe.h"
@@ -59,13 +60,9 @@ typedef struct load_spec {
     load_input *inputs;
     uint32_t input_count, spooled_count;
     int *descriptors;
-    st_graph *graph; /* the caller's, for a job in this process alone; else NULL: each process opens its own */
-    pf_id attempt;
-    pf_id operation;
-    const char *branch;
-    co_source source;     /* of a load that makes its branch; else its name is `branch` and its place the head */
-    size_t piece;         /* bytes per read: SLUICE_SPLIT */
-    uint64_t memory_peak; /* measured by the supervisor */
+    co_job job;
+    co_source source; /* of a load that makes its branch; else its name is `branch` and its place the head */
+    size_t piece;     /* bytes per read: SLUICE_SPLIT */
 } load_spec;
 
 typedef struct load_file { /* an input, once its chunks are known */
@@ -142,7 +139,6 @@ typedef struct load_job {
     const load_spec *spec;
     wk_executor *executor;
     st_graph *graph;
-    bool own_graph;
     co_attempt attempt;
     pf_sha256 request; /* conductor: the request's digest */
     wk_spool spool;
@@ -165,11 +161,9 @@ typedef struct load_job {
 
 /* What the conductor hands back through the pool. */
 typedef struct load_answer {
-    co_receipt receipt;
+    co_job_answer job;
     pf_id outcome;     /* of a skipping load: under which it left what it skipped */
     pf_sha256 request; /* the request's digest */
-    bool litter, uncertain;
-    uint64_t incarnation, since;
 } load_answer;
 
 extern const wk_job load_job_template; /* without spec */

@@ -397,7 +397,7 @@ sluice_status load_skip_again(load_job *job, const co_receipt *receipt, sluice_e
     sluice_status status = find_parent(job, receipt, parent, &error);
 
     if (status == SLUICE_OK)
-        status = st_snapshot_open(job->graph, job->spec->branch, parent, &base, &error);
+        status = st_snapshot_open(job->graph, job->spec->job.request.branch, parent, &base, &error);
     if (status == SLUICE_NOT_FOUND) /* collected */
         return SLUICE_OK;
     if (status != SLUICE_OK) {

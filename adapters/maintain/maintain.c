@@ -4,10 +4,7 @@
  */
 #include "adapters/maintain/maintain_job.h"
 #include "adapters/registry.h"
-#include "coord/pool/memory.h"
 #include "platform/check.h"
-#include "platform/clock.h"
-#include "platform/process.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,20 +38,12 @@ done:
     return status;
 }
 
-static sluice_status make_spec(const co_maintain_options *options, maintain_spec *spec, sluice_error *err)
-{
-    *spec = (maintain_spec){.options = options,
-                            .branch = options->branch ? options->branch : "main",
-                            .operation = pf_id_is_nil(&options->operation) ? pf_id_new() : options->operation};
-    return digest_request(options, &spec->request, err);
-}
-
 /* Unknown types, before any work. */
 static sluice_status check_types(st_graph *graph, const maintain_spec *spec, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
     sluice_status status = SLUICE_OK;
-    PF_TRY(st_snapshot_open(graph, spec->branch, NULL, &snapshot, err));
+    PF_TRY(st_snapshot_open(graph, spec->job.request.branch, NULL, &snapshot, err));
     for (uint32_t i = 0; i < spec->options->type_count && status == SLUICE_OK; i++) {
         const st_type_def *type = NULL;
         status = st_snapshot_type(snapshot, spec->options->types[i], &type, err);
@@ -87,8 +76,8 @@ static sluice_status measure_tables(st_graph *graph, const maintain_spec *spec, 
     st_snapshot *old = NULL, *new = NULL;
     const co_maintain_options *options = spec->options;
     sluice_status status;
-    PF_GOTO(status, done, st_snapshot_open(graph, spec->branch, after, &new, err));
-    PF_GOTO(status, done, st_snapshot_open(graph, spec->branch, before, &old, err));
+    PF_GOTO(status, done, st_snapshot_open(graph, spec->job.request.branch, after, &new, err));
+    PF_GOTO(status, done, st_snapshot_open(graph, spec->job.request.branch, before, &old, err));
     const st_schema *schema = st_snapshot_view(new)->schema;
     uint32_t count = options->type_count > 0 ? options->type_count : schema->type_count;
     result->tables = calloc((size_t)count + 1, sizeof *result->tables);
@@ -151,97 +140,57 @@ static sluice_status tell(st_graph *graph, const maintain_spec *spec, const co_r
     return measure_tables(graph, spec, before, after, result, err);
 }
 
-/* An error from here on says that the commit stands, when it does. */
-static sluice_status finish(st_graph *graph, const maintain_spec *spec, const maintain_answer *answer,
-                            co_maintain_result *ret_result, sluice_error *err)
+/* `graph_path` as in co_job. */
+static sluice_status run(st_graph *graph, const char *graph_path, const co_maintain_options *options,
+                         co_maintain_result *ret_result, sluice_error *err)
 {
-    ret_result->receipt = answer->receipt;
+    maintain_spec spec = {.options = options,
+                          .job = {.graph = graph,
+                                  .graph_path = graph_path,
+                                  .request = co_job_request(options->branch, &options->operation),
+                                  .memory = options->memory,
+                                  .pool = {.workers = options->workers,
+                                           .stopped_seconds = options->stopped_seconds,
+                                           .progress_context = options->progress_context,
+                                           .progress = options->progress},
+                                  .cancelled = options->cancelled}};
+    co_job_answer answer = {0};
+    wk_job tasks = maintain_job_template;
     sluice_error error = {0};
-    sluice_status status = tell(graph, spec, &answer->receipt, ret_result, &error);
-    if (status == SLUICE_NOT_FOUND) { /* collected since: a first receipt, long after */
-        co_maintain_result_free(ret_result);
-        return SLUICE_OK;
-    }
-    if (status == SLUICE_OK)
-        return SLUICE_OK;
-    co_write_stands(&answer->receipt, &error);
-    if (err)
-        *err = error;
-    return status;
-}
-
-typedef sluice_status run_fn(const wk_job *job, maintain_spec *spec, maintain_answer *ret_answer, sluice_error *err);
-
-static sluice_status run_spec(st_graph *graph, maintain_spec *spec, run_fn *run, co_maintain_result *ret_result,
-                              sluice_error *err)
-{
-    co_attempt attempt = {0};
-    maintain_answer answer = {0};
-    wk_job job = maintain_job_template;
-    sluice_error error = {0};
-    int64_t started = pf_monotonic_ns();
-    bool ran = false;
     sluice_status status;
     *ret_result = (co_maintain_result){0};
-    PF_GOTO(status, done, check_types(graph, spec, &error));
-    PF_GOTO(status, done, co_attempt_make(graph, &attempt, &error));
-    spec->attempt = attempt.id;
-    job.spec = spec;
-    status = run(&job, spec, &answer, &error);
-    ran = status == SLUICE_OK;
-    ret_result->memory_peak = spec->memory_peak;
-    ret_result->seconds = (double)(pf_monotonic_ns() - started) / 1e9;
-    if (ran)
-        status = finish(graph, spec, &answer, ret_result, &error);
-    co_attempt_left left = {answer.litter, answer.uncertain, answer.incarnation, answer.since};
-    co_attempt_end(graph, &attempt, ran ? &left : NULL, &error);
-    if (status == SLUICE_OK)
-        return SLUICE_OK;
-done:;
-    const co_request request = {.operation = spec->operation,
-                                .operation_given = !pf_id_is_nil(&spec->options->operation),
-                                .branch = spec->branch};
-    co_write_not_begun(graph, &request, &error);
-    if (err)
+    tasks.spec = &spec;
+    spec.job.request.message = options->message;
+    spec.job.request.if_head = options->if_head;
+    PF_GOTO(status, done, digest_request(options, &spec.job.request.request, &error));
+    PF_GOTO(status, done, check_types(graph, &spec, &error));
+    PF_GOTO(status, done, co_job_run(&spec.job, &tasks, &answer, &error));
+    ret_result->receipt = answer.receipt;
+    ret_result->seconds = spec.job.seconds;
+    ret_result->memory_peak = spec.job.memory_peak;
+    status = tell(graph, &spec, &answer.receipt, ret_result, &error);
+    if (status != SLUICE_OK)
+        co_maintain_result_free(ret_result);
+    if (status == SLUICE_NOT_FOUND) /* collected since: a first receipt, long after */
+        status = SLUICE_OK;
+done:
+    co_job_end(&spec.job, &answer, status, &error);
+    if (status != SLUICE_OK && err)
         *err = error;
-    co_maintain_result_free(ret_result);
     return status;
-}
-
-static sluice_status run_here(const wk_job *job, maintain_spec *spec, maintain_answer *ret_answer, sluice_error *err)
-{
-    (void)spec;
-    return wk_run_inline(job, ret_answer, err);
 }
 
 sluice_status co_maintain_inline(st_graph *graph, const co_maintain_options *options, co_maintain_result *ret_result,
                                  sluice_error *err)
 {
-    maintain_spec spec;
-    PF_TRY(make_spec(options, &spec, err));
-    spec.graph = graph;
-    return run_spec(graph, &spec, run_here, ret_result, err);
-}
-
-static sluice_status run_pool(const wk_job *job, maintain_spec *spec, maintain_answer *ret_answer, sluice_error *err)
-{
-    const co_maintain_options *options = spec->options;
-    co_pool_options pool = {.progress_context = options->progress_context,
-                            .progress = options->progress,
-                            .stopped_seconds = options->stopped_seconds,
-                            .peak = &spec->memory_peak};
-    return co_memory_run(job, options->memory, options->workers, &pool, ret_answer, err);
+    return run(graph, NULL, options, ret_result, err);
 }
 
 sluice_status co_maintain(const co_maintain_options *options, co_maintain_result *ret_result, sluice_error *err)
 {
-    maintain_spec spec;
     st_graph *graph = NULL;
-    sluice_status status;
-    PF_TRY(make_spec(options, &spec, err));
-    PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
-    status = run_spec(graph, &spec, run_pool, ret_result, err);
-done:
+    PF_TRY(co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
+    sluice_status status = run(graph, options->graph_path, options, ret_result, err);
     st_graph_close(graph);
     return status;
 }

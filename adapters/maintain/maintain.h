@@ -33,6 +33,7 @@ typedef struct co_maintain_options {
     const char *message;
     void *progress_context;
     void (*progress)(void *context, const wk_progress *progress, int64_t elapsed_ms);
+    bool (*cancelled)(void *context); /* co_maintain_inline only; gets progress_context; may be NULL */
 } co_maintain_options;
 
 typedef struct co_maintain_size { /* of a table */

@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONDUCTED_NAME "conducted" /* a conductor was here before */
-
 static void close_job(void *context)
 {
     maintain_job *job = context;
@@ -21,9 +19,7 @@ static void close_job(void *context)
     maintain_work_drop(job);
     lk_lockfile_close(job->folders);
     free(job->tables);
-    co_attempt_leave(&job->attempt);
-    if (job->own_graph)
-        st_graph_close(job->graph);
+    co_job_leave(&job->spec->job, job->graph, &job->attempt);
     free(job);
 }
 
@@ -35,16 +31,7 @@ static sluice_status open_job(const void *spec, wk_executor *executor, void **re
         return pf_fail_memory(err);
     job->spec = spec;
     job->executor = executor;
-    job->graph = job->spec->graph;
-    if (!job->graph) {
-        PF_GOTO(status, failed,
-                co_graph_open(job->spec->options->graph_path, PF_WRITE, &ad_registry, &job->graph, err));
-        job->own_graph = true;
-    }
-    PF_GOTO(status, failed, co_attempt_join(job->graph, &job->spec->attempt, &job->attempt, err));
-    job->spool.volume = st_graph_volume(job->graph);
-    job->spool.attempt = job->spec->attempt;
-    (void)snprintf(job->spool.folder, sizeof job->spool.folder, "%s", job->attempt.folder);
+    PF_GOTO(status, failed, co_job_join(&job->spec->job, &job->graph, &job->attempt, &job->spool, err));
     *ret_context = job;
     return SLUICE_OK;
 failed:
@@ -350,17 +337,10 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
 {
     maintain_job *job = context;
     const co_maintain_options *options = job->spec->options;
-    maintain_answer *answer = result;
     st_snapshot *snapshot = NULL;
-    bool first = false;
-    co_request request = {.branch = job->spec->branch,
-                          .operation = job->spec->operation,
-                          .operation_given = !pf_id_is_nil(&options->operation),
-                          .request = job->spec->request,
-                          .message = options->message,
-                          .if_head = options->if_head};
+    co_request request = job->spec->job.request;
     job->executor = executor;
-    PF_TRY(st_snapshot_open(job->graph, job->spec->branch, NULL, &snapshot, err));
+    PF_TRY(st_snapshot_open(job->graph, job->spec->job.request.branch, NULL, &snapshot, err));
     job->incarnation = st_snapshot_view(snapshot)->incarnation;
     sluice_status status = find_tables(job, snapshot, err);
     if (status == SLUICE_OK)
@@ -370,18 +350,8 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
         goto done;
     request.tables = job->tables;
     request.table_count = job->table_count;
-    PF_GOTO(status, done, wk_spool_put(&job->spool, CONDUCTED_NAME, "", 0, &first, err));
-    job->attempt.litter = !first; /* a conductor that died may have staged a plan */
-    PF_GOTO(status, done,
-            co_write_run(job->graph, &request, &job->attempt, executor,
-                         options->kind == CO_OPTIMIZE ? &ad_optimize : &ad_index, job, &answer->receipt, err));
-    /* What this very job has done before its conductor died is no repetition to the user. */
-    if (answer->receipt.repeated && !first && !request.operation_given)
-        answer->receipt.repeated = false;
-    answer->litter = job->attempt.litter;
-    answer->uncertain = job->attempt.uncertain;
-    answer->incarnation = job->attempt.incarnation;
-    answer->since = job->attempt.since;
+    status = co_job_write(job->graph, &request, &job->attempt, executor,
+                          options->kind == CO_OPTIMIZE ? &ad_optimize : &ad_index, job, result, err);
 done:
     lk_lockfile_close(job->folders);
     job->folders = NULL;
@@ -389,4 +359,4 @@ done:
 }
 
 const wk_job maintain_job_template = {
-    .result_size = sizeof(maintain_answer), .open = open_job, .close = close_job, .task = run_task, .conduct = conduct};
+    .result_size = sizeof(co_job_answer), .open = open_job, .close = close_job, .task = run_task, .conduct = conduct};

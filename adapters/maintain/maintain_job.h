@@ -17,6 +17,7 @@
 #define ADAPTERS_MAINTAIN_MAINTAIN_JOB_H
 
 #include "adapters/maintain/maintain.h"
+#include "coord/pool/job.h"
 #include "worker/sink/spool.h"
 
 #define MAINTAIN_WORK  2u /* + number of the work list */
@@ -24,12 +25,7 @@
 
 typedef struct maintain_spec {
     const co_maintain_options *options;
-    st_graph *graph; /* the caller's, for a job in this process alone; else NULL: each process opens its own */
-    pf_id attempt;
-    pf_id operation;
-    pf_sha256 request;
-    const char *branch;
-    uint64_t memory_peak; /* gets it */
+    co_job job;
 } maintain_spec;
 
 typedef enum maintain_task {
@@ -62,7 +58,6 @@ typedef struct maintain_job {
     const maintain_spec *spec;
     wk_executor *executor;
     st_graph *graph;
-    bool own_graph;
     co_attempt attempt;
     wk_spool spool;
     maintain_work work;
@@ -73,12 +68,6 @@ typedef struct maintain_job {
     uint32_t table_count;
     st_edit *results; /* conductor: per item of optimize's list */
 } maintain_job;
-
-typedef struct maintain_answer { /* what the conductor hands back through the pool */
-    co_receipt receipt;
-    bool litter, uncertain;
-    uint64_t incarnation, since;
-} maintain_answer;
 
 extern const wk_job maintain_job_template; /* without spec */
 

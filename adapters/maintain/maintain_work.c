@@ -147,7 +147,7 @@ sluice_status maintain_work_get(maintain_job *job, uint32_t number, bool *ret_fo
     job->work.number = number;
     if (status == SLUICE_OK && *ret_found) {
         pf_id_text(&job->work.commit, commit);
-        status = st_snapshot_open(job->graph, job->spec->branch, commit, &job->base, err);
+        status = st_snapshot_open(job->graph, job->spec->job.request.branch, commit, &job->base, err);
     }
     if (status != SLUICE_OK)
         maintain_work_drop(job);

@@ -73,7 +73,6 @@ static sluice_status interrupt(co_supervisor *supervisor, uint32_t signal, sluic
         shm_region_cancel(&supervisor->region);
         return SLUICE_OK;
     }
-    PF_TRY(co_seats_kill(supervisor, err));
     (void)pf_fail(err, SLUICE_CANCELLED, "stopped by a second signal %u", signal);
     if (err)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
@@ -104,6 +103,7 @@ static sluice_status supervise(co_supervisor *supervisor, bool *ret_in_child, wk
         if (wake_ns > supervisor->next_tick_ns)
             wake_ns = supervisor->next_tick_ns;
         PF_TRY(pf_watch_next(supervisor->watch, (pf_deadline){wake_ns}, &event, err));
+        supervisor->lost_worker |= event.kind == PF_EVENT_CHILD;
         if (event.kind == PF_EVENT_CHILD)
             PF_TRY(co_seats_reap(supervisor, event.tag, err));
         else if (event.kind == PF_EVENT_INTERRUPT)
@@ -144,6 +144,14 @@ static sluice_status take_outcome(const co_supervisor *supervisor, void *result,
     return failed.code;
 }
 
+static bool has_succeeded(const co_supervisor *supervisor)
+{
+    sluice_status outcome;
+    uint32_t cell;
+    return shm_region_state(&supervisor->region) != SHM_POISONED &&
+           shm_job_is_over(&supervisor->region, &outcome, &cell) && outcome == SLUICE_OK;
+}
+
 /* One region's life. *ret_damaged: the job is to be conducted again, in a new one. */
 static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool *ret_damaged, pf_id *ret_epoch,
                                    sluice_error *err)
@@ -156,11 +164,14 @@ static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool
         pf_leave(wk_work(&place));
     *ret_damaged = status == SLUICE_OK && shm_region_state(&supervisor->region) == SHM_POISONED;
     if (status == SLUICE_OK && !*ret_damaged)
-        status = dismiss(supervisor, err);
-    sluice_status killed = co_seats_kill(supervisor, status == SLUICE_OK ? err : NULL);
-    if (status == SLUICE_OK)
+        (void)dismiss(supervisor, NULL); /* whoever is left is killed */
+    else
+        supervisor->lost_worker = true;
+    sluice_status killed = co_seats_kill(supervisor, *ret_damaged ? err : NULL);
+    if (*ret_damaged) {
         status = killed;
-    if (status == SLUICE_OK && !*ret_damaged) {
+    } else if (status == SLUICE_OK || has_succeeded(supervisor)) { /* the job's outcome outranks our own errors */
+        pf_error_clear(err);
         show_progress(supervisor);
         status = take_outcome(supervisor, result, err);
     }
@@ -181,6 +192,16 @@ static sluice_status run_job(co_supervisor *supervisor, void *result, sluice_err
         supervisor->given_up[supervisor->given_up_count++] = epoch;
     }
     return pf_fail(err, SLUICE_INTERNAL, "the job damaged the shared region %u times", CO_REGIONS_MAX);
+}
+
+/* Whoever made the error, this process or a later leader, does not know what a lost worker had committed. */
+static void doubt_outcome(const co_supervisor *supervisor, sluice_error *err)
+{
+    if (!supervisor->lost_worker || err->committed == SLUICE_TRUE || err->code == SLUICE_IDEMPOTENCY_CONFLICT)
+        return; /* the last two come from the log */
+    err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    if (supervisor->options->check_log) /* a second signal asks for no more waiting */
+        *supervisor->options->check_log = !co_seats_taken(supervisor) && supervisor->interrupts < 2;
 }
 
 /* What every worker keeps open beside the standard descriptors. */
@@ -215,6 +236,8 @@ sluice_status co_pool_run(const wk_job *job, const co_pool_options *options, voi
     PF_GOTO(status, done, pf_death_pipe_make(&supervisor->pipe, err));
     PF_GOTO(status, done, list_descriptors(supervisor, err));
     status = run_job(supervisor, result, err);
+    if (status != SLUICE_OK && err)
+        doubt_outcome(supervisor, err);
     if (options->peak)
         *options->peak = supervisor->memory_peak;
 done:
@@ -231,6 +254,8 @@ sluice_status co_pool_workers(unsigned asked, unsigned *ret_workers, bool *ret_a
     char *end = NULL;
 
     *ret_workers = asked > 0 ? asked : pf_processors();
+    if (asked == 0 && *ret_workers > SHM_WORKERS_MAX)
+        *ret_workers = SHM_WORKERS_MAX;
     *ret_asked = asked > 0 || (text != NULL && *text != '\0');
     if (asked > 0 || !*ret_asked)
         return SLUICE_OK;

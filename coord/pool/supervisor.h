@@ -70,6 +70,7 @@ typedef struct co_supervisor {
     unsigned start_failures; /* in a row, with nobody at work */
     int64_t fork_failing_ns; /* since when no worker can be forked; 0: not so */
     unsigned interrupts;
+    bool lost_worker; /* one died or was killed before the job was over: it may have committed */
     int64_t began_ns;
     int64_t next_tick_ns;
     wk_progress shown;

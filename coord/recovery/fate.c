@@ -35,9 +35,9 @@ static sluice_status settle(st_graph *graph, const pf_id *operation, pf_deadline
     }
 }
 
-/* Nobody is answered on the strength of an end that may still go. */
-static sluice_status acknowledge(st_graph *graph, uint64_t incarnation, st_log *log, pf_deadline deadline,
-                                 sluice_error *err)
+/* Waits for a publisher in progress, and makes the tail of the log durable. */
+static sluice_status settle_log(st_graph *graph, uint64_t incarnation, st_log *log, pf_deadline deadline,
+                                sluice_error *err)
 {
     lk_lockfile *locks = NULL;
     PF_TRY(co_branch_locks(graph, incarnation, &locks, err));
@@ -48,6 +48,16 @@ static sluice_status acknowledge(st_graph *graph, uint64_t incarnation, st_log *
     }
     lk_lockfile_close(locks);
     return status;
+}
+
+/* The branch does not exist. If this operation created it, it was deleted since, along with its receipts. */
+static sluice_status check_never_created(st_graph *graph, const char *branch, const pf_id *operation, sluice_error *err)
+{
+    st_control_receipt receipt;
+    bool found = false;
+    PF_TRY(co_receipt_look_up(graph, operation, false, NULL, branch, &found, &receipt, err));
+    return found && receipt.done ? pf_fail(err, SLUICE_NOT_FOUND, "the branch of the operation was deleted")
+                                 : SLUICE_OK;
 }
 
 sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *operation, co_fate *ret_fate,
@@ -62,7 +72,7 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
     PF_TRY(settle(graph, operation, deadline, err));
     sluice_status status = st_ref_read(graph, branch, &incarnation, &missing);
     if (status == SLUICE_NOT_FOUND)
-        return SLUICE_OK;
+        return check_never_created(graph, branch, operation, err);
     if (status != SLUICE_OK) {
         if (err)
             *err = missing;
@@ -71,8 +81,15 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
     PF_TRY(st_receipt_find(graph, log, operation, &ret_fate->committed, &receipt, err));
+    /* Only a receipt at or below the watermark is final. A group's leader may still be appending the dead writer's
+     * offer, and repairing a suspect log may restore a record. */
+    if (!ret_fate->committed || receipt.generation > st_log_end(log).acknowledged) {
+        PF_TRY(settle_log(graph, incarnation, log, deadline, err));
+        PF_TRY(st_receipt_find(graph, log, operation, &ret_fate->committed, &receipt, err));
+    }
+    if (receipt.expired)
+        return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "the operation is older than the receipts kept");
     ret_fate->commit = receipt.commit;
-    if (ret_fate->committed && receipt.generation > st_log_end(log).acknowledged)
-        return acknowledge(graph, incarnation, log, deadline, err);
+    ret_fate->incarnation = incarnation;
     return SLUICE_OK;
 }

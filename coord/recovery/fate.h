@@ -9,6 +9,7 @@
 typedef struct co_fate {
     bool committed; /* and acknowledged; else it is not, and never will be */
     pf_id commit;
+    uint64_t incarnation; /* of the branch that was checked; 0: there is none of this name */
 } co_fate;
 
 /* Settles what dead writers left, and then looks for the operation on the branch (by its name; one that is not there

@@ -1,0 +1,168 @@
+/*
+ * The attempt, executor, commit outcome and cleanup of a job (see coord/pool/job.h).
+ */
+#include "coord/pool/job.h"
+#include "coord/pool/memory.h"
+#include "coord/recovery/fate.h"
+#include "platform/clock.h"
+#include <stdio.h>
+
+#define LEADER_MARKER "conducted" /* in the spool: a leader has begun the write */
+
+co_request co_job_request(const char *branch, const pf_id *operation)
+{
+    bool given = !pf_id_is_nil(operation);
+    return (co_request){
+        .branch = branch ? branch : "main", .operation = given ? *operation : pf_id_new(), .operation_given = given};
+}
+
+static wk_spool spool_of(st_graph *graph, const co_attempt *attempt)
+{
+    wk_spool spool = {.volume = st_graph_volume(graph), .attempt = attempt->id};
+    (void)snprintf(spool.folder, sizeof spool.folder, "%s", attempt->folder);
+    return spool;
+}
+
+/* ---- the owner ---- */
+
+static void report_progress(void *observer, const wk_progress *progress)
+{
+    const co_job *job = observer;
+    job->pool.progress(job->pool.progress_context, progress, (pf_monotonic_ns() - job->started_ns) / 1000000);
+}
+
+static bool is_cancelled(void *observer)
+{
+    const co_job *job = observer;
+    return job->cancelled(job->pool.progress_context);
+}
+
+static sluice_status run_inline(co_job *job, const wk_job *tasks, co_job_answer *answer, sluice_error *err)
+{
+    wk_job observed = *tasks;
+    observed.observer = job;
+    observed.progress = job->pool.progress ? report_progress : NULL;
+    observed.cancelled = job->cancelled ? is_cancelled : NULL;
+    return wk_run_inline(&observed, answer, err);
+}
+
+/* Replaces an unknown outcome by what the log proves. `incarnation` is the branch's when the job began, 0 for a new one. */
+static void resolve_outcome(const co_job *job, uint64_t incarnation, sluice_error *err)
+{
+    const co_request *request = &job->request;
+    co_fate fate;
+
+    pf_id_text(&request->operation, err->operation_id);
+    bool known = co_find_fate(job->graph, request->branch, &request->operation, &fate, NULL) == SLUICE_OK;
+    /* A branch that was deleted meanwhile took its receipts along. */
+    if (incarnation != 0 && fate.incarnation != incarnation)
+        known = false;
+    /* A commit older than this job may be of another request under the same id. */
+    if (fate.committed && request->operation_given && pf_id_time_ms(&fate.commit) < pf_id_time_ms(&job->attempt.id))
+        known = false;
+    if (!known) {
+        pf_hint(err, "it may be committed; retry with operation id %s, which applies it at most once",
+                err->operation_id);
+    } else if (fate.committed) {
+        err->committed = err->acknowledged = SLUICE_TRUE;
+        pf_id_text(&fate.commit, err->commit_id);
+        pf_hint(err, "it is committed; the same request with operation id %s returns its result", err->operation_id);
+    } else {
+        err->committed = err->acknowledged = SLUICE_FALSE;
+        err->commit_id[0] = '\0';
+    }
+}
+
+static sluice_status run_pool(co_job *job, const wk_job *tasks, co_job_answer *answer, sluice_error *err)
+{
+    co_pool_options pool = job->pool;
+    uint64_t incarnation = 0;
+    bool check_log = false;
+
+    pool.peak = &job->memory_peak;
+    pool.check_log = &check_log;
+    PF_TRY(co_graph_registry(job->graph, &job->registry, err));
+    if (!job->request.creates)
+        PF_TRY(st_ref_read(job->graph, job->request.branch, &incarnation, err));
+    sluice_status status = co_memory_run(tasks, job->memory, pool.workers, &pool, answer, err);
+    if (check_log)
+        resolve_outcome(job, incarnation, err);
+    return status;
+}
+
+sluice_status co_job_run(co_job *job, const wk_job *tasks, co_job_answer *answer, sluice_error *err)
+{
+    job->started_ns = pf_monotonic_ns();
+    PF_TRY(co_attempt_make(job->graph, &job->attempt, err));
+    job->spool = spool_of(job->graph, &job->attempt);
+    PF_TRY(job->graph_path ? run_pool(job, tasks, answer, err) : run_inline(job, tasks, answer, err));
+    job->answered = true;
+    job->seconds = (double)(pf_monotonic_ns() - job->started_ns) / 1e9;
+    return SLUICE_OK;
+}
+
+/* Errors of the cleanup are ignored: gc removes what it leaves. */
+void co_job_end(co_job *job, const co_job_answer *answer, sluice_status status, sluice_error *err)
+{
+    co_attempt *attempt = &job->attempt;
+    uint64_t files, bytes;
+
+    if (job->answered) {
+        attempt->litter = answer->litter;
+        attempt->uncertain = answer->uncertain;
+        attempt->incarnation = answer->incarnation;
+        attempt->since = answer->since;
+        (void)co_attempt_finish(job->graph, attempt, NULL);
+    } else if (attempt->lock) {
+        co_attempt_leave(attempt);
+        if (err->committed == SLUICE_FALSE)
+            (void)co_attempt_sweep(job->graph, &attempt->id, &files, &bytes, NULL);
+    }
+    if (status == SLUICE_OK)
+        return;
+    if (job->answered)
+        co_write_stands(&answer->receipt, err);
+    co_write_not_begun(job->graph, &job->request, err);
+}
+
+/* ---- workers ---- */
+
+sluice_status co_job_join(const co_job *job, st_graph **ret_graph, co_attempt *ret_attempt, wk_spool *ret_spool,
+                          sluice_error *err)
+{
+    if (job->graph_path)
+        PF_TRY(co_graph_open(job->graph_path, PF_WRITE, job->registry, ret_graph, err));
+    else
+        *ret_graph = job->graph;
+    PF_TRY(co_attempt_join(*ret_graph, &job->attempt.id, ret_attempt, err));
+    *ret_spool = spool_of(*ret_graph, ret_attempt);
+    return SLUICE_OK;
+}
+
+void co_job_leave(const co_job *job, st_graph *graph, co_attempt *attempt)
+{
+    co_attempt_leave(attempt);
+    if (job->graph_path)
+        st_graph_close(graph);
+}
+
+sluice_status co_job_write(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
+                           const co_adapter *adapter, void *context, co_job_answer *ret_answer, sluice_error *err)
+{
+    const wk_spool spool = spool_of(graph, attempt);
+    co_receipt receipt;
+    bool first = false;
+
+    PF_TRY(wk_spool_put(&spool, LEADER_MARKER, "", 0, &first, err));
+    attempt->litter = !first; /* a dead leader may have staged a plan */
+    PF_TRY(co_write_run(graph, request, attempt, executor, adapter, context, &receipt, err));
+    *ret_answer = (co_job_answer){.receipt = receipt,
+                                  .found = receipt.repeated,
+                                  .litter = attempt->litter,
+                                  .uncertain = attempt->uncertain,
+                                  .incarnation = attempt->incarnation,
+                                  .since = attempt->since};
+    if (!first && !request->operation_given) /* a predecessor's commit is no repetition to the user */
+        ret_answer->receipt.repeated = false;
+    return SLUICE_OK;
+}
