@@ -351,7 +351,7 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
     return SLUICE_USAGE;
 }
 
-/* 7. A backup is whole without it. */
+/* 7. A backup is whole without it. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
 static void collect(st_graph *source, const char *destination, co_backup_report *report)
 {
     st_graph *graph = NULL;
@@ -361,7 +361,7 @@ static void collect(st_graph *source, const char *destination, co_backup_report 
         co_graph_open(destination, PF_WRITE, registry, &graph, NULL) != SLUICE_OK)
         return;
     pf_volume_leave_to_parent(st_graph_volume(graph));
-    if (co_gc(graph, false, &gone, NULL) == SLUICE_OK)
+    if (co_gc_with(graph, &(co_gc_options){.files_only = true}, &gone, NULL) == SLUICE_OK)
         report->removed_files += gone.files;
     st_graph_close(graph);
 }

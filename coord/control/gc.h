@@ -21,6 +21,7 @@ typedef struct co_gc_options {
     uint64_t keep;  /* the newest generations of each branch that stay; 0: not given */
     bool age_given; /* what stood within this time stays */
     int64_t age_us;
+    bool files_only; /* expire no history, so that no log is written to */
     /* Each file that goes, or in a dry run would; NULL allowed. */
     sluice_status (*each)(void *context, const char *path, uint64_t bytes, sluice_error *err);
     void *context;

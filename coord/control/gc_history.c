@@ -59,6 +59,8 @@ done:
 
 sluice_status gc_let_go(gc_job *gc, sluice_error *err)
 {
+    if (gc->options->files_only)
+        return st_control_read(gc->graph, &gc->control, err);
     PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, gc->deadline, err));
     sluice_status status = decide(gc, err);
     lk_release(gc->graph_locks, LK_GRAPH_REFS);
