@@ -54,6 +54,8 @@ static void put_id(st_json *json, const char *name, const pf_id *id)
 
 /* ---- conflicts ---- */
 
+static const char *const side_names[CO_SIDES] = {"base", "ours", "theirs"};
+
 static void put_conflict(st_json *json, const co_conflict *conflict)
 {
     st_json_object(json);
@@ -68,6 +70,15 @@ static void put_conflict(st_json *json, const co_conflict *conflict)
     put_id(json, "ours", &conflict->ours);
     put_id(json, "theirs", &conflict->theirs);
     put_text(json, "text", conflict->text);
+    st_json_name(json, "values");
+    st_json_object(json);
+    for (unsigned side = 0; side < CO_SIDES; side++) {
+        if (!conflict->values[side])
+            continue;
+        st_json_name(json, side_names[side]);
+        st_json_raw(json, conflict->values[side], strlen(conflict->values[side]));
+    }
+    st_json_object_end(json);
     st_json_object_end(json);
 }
 
@@ -81,6 +92,16 @@ static sluice_status print_side(cli_run *run, const char *side, const char *bran
     return cli_print(run, err, "  %-7s commit %s of %s\n", side, id, branch);
 }
 
+static sluice_status print_values(cli_run *run, const co_conflict *conflict, sluice_error *err)
+{
+    if (!conflict->values[CO_SIDE_OURS] && !conflict->values[CO_SIDE_THEIRS])
+        return SLUICE_OK;
+    for (unsigned side = 0; side < CO_SIDES; side++)
+        PF_TRY(cli_print(run, err, "%s %s %s", side == 0 ? "  values:" : ",", side_names[side],
+                         conflict->values[side] ? conflict->values[side] : "(none)"));
+    return cli_print(run, err, "\n");
+}
+
 static sluice_status print_conflicts(cli_run *run, const co_merge_result *result, sluice_error *err)
 {
     cli_json document;
@@ -91,6 +112,7 @@ static sluice_status print_conflicts(cli_run *run, const co_merge_result *result
                              conflict->type, conflict->key ? conflict->key : "",
                              conflict->property ? ", property " : "", conflict->property ? conflict->property : "",
                              conflict->text));
+            PF_TRY(print_values(run, conflict, err));
             PF_TRY(print_side(run, "ours:", cli_text_or(run, MERGE_INTO, "main"), &conflict->ours, err));
             PF_TRY(print_side(run, "theirs:", run->arguments.operands[1], &conflict->theirs, err));
         }

@@ -87,9 +87,9 @@ static void drop_model(mrg_job *job)
     free(job->by_record);
     job->by_record = NULL;
     job->record_count = job->record_room = 0;
-    for (uint32_t i = 0; i < job->base_count; i++)
+    for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
-    job->base_count = 0;
+    job->base_count = job->ancestor_count = 0;
     job->failed = SLUICE_OK;
     free(job->adopted);
     job->adopted = NULL;
@@ -100,18 +100,6 @@ static void drop_plan(mrg_job *job)
 {
     drop_model(job);
     mrg_conflicts_drop(job->result);
-}
-
-static sluice_status open_bases(mrg_job *job, const st_reach *bases, uint32_t count, sluice_error *err)
-{
-    if (count > MRG_BASES_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the histories of the two branches meet in more than %u places",
-                       MRG_BASES_MAX);
-    for (uint32_t i = 0; i < count; i++) {
-        PF_TRY(st_snapshot_open_commit(job->mut.graph, &bases[i], &job->bases[i].snapshot, err));
-        job->base_count++;
-    }
-    return SLUICE_OK;
 }
 
 /* The source's state is the result, and its rules held there: nothing is judged again. */
@@ -152,18 +140,6 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
     return job->failed == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
 }
 
-static sluice_status fail_by_conflicts(const mrg_job *job, sluice_error *err)
-{
-    unsigned long long found = job->result->conflicts_found;
-    sluice_status status =
-        pf_fail(err, SLUICE_MERGE_CONFLICT, "%llu conflict%s; nothing was changed", found, found == 1 ? "" : "s");
-    pf_details(err, "{\"conflicts\":%llu}", found);
-    pf_hint(err,
-            "get with --branch shows an object as each branch has it: change one of them, or let --on-conflict ours or "
-            "theirs decide where both changed it");
-    return status;
-}
-
 static sluice_status add_lineage(mrg_job *job, co_write *write, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
@@ -196,7 +172,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     if (job->result->conflicts_found == 0)
         PF_TRY(compare_all(job, err));
     if (job->result->conflicts_found > 0)
-        return fail_by_conflicts(job, err);
+        return mrg_fail_by_conflicts(job->result, err);
     commit->inserted = job->result->inserted = job->mut.inserted;
     commit->updated = job->result->updated = job->mut.updated;
     commit->deleted = job->result->deleted = job->mut.deleted;
@@ -211,17 +187,13 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
 
 static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
-    st_reach *bases = NULL;
-    uint32_t count = 0;
     if (st_history_has(target, &job->source_history.head)) {
         job->result->outcome = CO_MERGE_UP_TO_DATE;
         return SLUICE_OK;
     }
     bool ahead = st_history_has(&job->source_history, &target->head);
     job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED;
-    PF_TRY(st_history_bases(job->mut.graph, target, &job->source_history, &bases, &count, err));
-    sluice_status status = open_bases(job, bases, count, err);
-    free(bases);
+    sluice_status status = mrg_open_base(job, target, err);
     if (status == SLUICE_OK && ahead)
         job->takes_schema = !pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity,
                                              &st_snapshot_view(write->base)->schema_identity);

@@ -29,10 +29,13 @@ const char *co_conflict_kind_name(co_conflict_kind kind); /* static storage */
 
 #define CO_CONFLICTS_MAX 1000u /* listed; all are counted */
 
+typedef enum co_merge_side { CO_SIDE_BASE, CO_SIDE_OURS, CO_SIDE_THEIRS, CO_SIDES } co_merge_side;
+
 typedef struct co_conflict {
     co_conflict_kind kind;
     char *type, *key, *property, *text; /* key as JSON; property NULL: the object as a whole */
     pf_id ours, theirs;                 /* the commits that last wrote the object on each side; nil: it is not there */
+    char *values[CO_SIDES];             /* JSON: the property, else the row; NULL: absent or unknown */
 } co_conflict;
 
 typedef struct co_merge_options {

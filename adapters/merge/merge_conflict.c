@@ -3,6 +3,7 @@
  */
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
+#include "store/format/json.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,6 +36,8 @@ static void free_conflict(co_conflict *conflict)
     free(conflict->key);
     free(conflict->property);
     free(conflict->text);
+    for (unsigned side = 0; side < CO_SIDES; side++)
+        free(conflict->values[side]);
 }
 
 void mrg_conflicts_drop(co_merge_result *result)
@@ -104,11 +107,11 @@ sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, const mut_object
     return SLUICE_OK;
 }
 
-sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *property, const char *text,
-                                  sluice_error *err)
+sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *key, const char *property,
+                                  const char *text, sluice_error *err)
 {
     co_conflict *conflict = NULL;
-    PF_TRY(add(job, CO_CONFLICT_SCHEMA, type ? type : "schema", NULL, property, text, &conflict, err));
+    PF_TRY(add(job, CO_CONFLICT_SCHEMA, type ? type : "schema", key, property, text, &conflict, err));
     if (conflict) {
         conflict->ours = st_snapshot_view(job->mut.write->base)->head;
         conflict->theirs = st_snapshot_view(job->source.snapshot)->head;
@@ -143,4 +146,90 @@ void mrg_on_fault(void *context, uint32_t record, sluice_status code, const char
     if (record == 0 || record > job->record_count || job->failed != SLUICE_OK)
         return;
     job->failed = mrg_conflict(job, kind_of(code), job->by_record[record - 1], NULL, NULL, NULL, text, NULL);
+}
+
+/* ---- values ---- */
+
+static sluice_status attach(co_merge_result *result, co_merge_side side, const pf_buffer *json, sluice_error *err)
+{
+    char **value = &result->conflicts[result->conflict_count - 1].values[side];
+    *value = strndup((const char *)json->data, json->length);
+    return *value ? SLUICE_OK : pf_fail_memory(err);
+}
+
+sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column *column, uint64_t row,
+                                 sluice_error *err)
+{
+    pf_buffer text = {0};
+    if (job->result->conflicts_found > CO_CONFLICTS_MAX)
+        return SLUICE_OK;
+    sluice_status status = st_value_json(column, row, &text, err);
+    if (status == SLUICE_OK)
+        status = attach(job->result, side, &text, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mut_type *type, const uint64_t *values,
+                               sluice_error *err)
+{
+    pf_buffer text = {0}, value = {0};
+    st_json json;
+    sluice_status status;
+    if (job->result->conflicts_found > CO_CONFLICTS_MAX)
+        return SLUICE_OK;
+    st_json_begin(&json, &text);
+    st_json_object(&json);
+    for (uint32_t i = 0; i < type->count; i++) {
+        st_column column;
+        st_builder_view(type->pool[i], &column);
+        value.length = 0;
+        PF_GOTO(status, done, st_value_json(&column, values[i], &value, err));
+        st_json_name(&json, type->specs[i].name);
+        st_json_raw(&json, (const char *)value.data, value.length);
+    }
+    st_json_object_end(&json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    status = attach(job->result, side, &text, err);
+done:
+    pf_buffer_free(&value);
+    pf_buffer_free(&text);
+    return status;
+}
+
+/* ---- the error ---- */
+
+static const char *remedy(const co_conflict *conflict)
+{
+    switch (conflict->kind) {
+    case CO_CONFLICT_INSERT:
+    case CO_CONFLICT_UPDATE:
+    case CO_CONFLICT_DELETE:
+        return "get with --branch shows an object as each branch has it: change one of them, or let --on-conflict ours "
+               "or "
+               "theirs decide where both changed it";
+    case CO_CONFLICT_SCHEMA:
+        return conflict->key
+                   ? "to keep the values, copy them to a new property; then drop the old one on both branches "
+                     "with `sluice schema apply` and merge again"
+                   : "change one branch with `sluice schema apply`, then merge again: rename or drop a name "
+                     "that both added, otherwise make the definitions agree";
+    case CO_CONFLICT_EDGE:
+    case CO_CONFLICT_UNIQUE:
+    case CO_CONFLICT_CARDINALITY:
+    case CO_CONFLICT_VALUE:
+        break;
+    }
+    return "the merged rows would violate a constraint: change or delete them on one branch, then merge again";
+}
+
+sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err)
+{
+    unsigned long long found = result->conflicts_found;
+    sluice_status status =
+        pf_fail(err, SLUICE_MERGE_CONFLICT, "%llu conflict%s; nothing was changed", found, found == 1 ? "" : "s");
+    pf_details(err, "{\"conflicts\":%llu}", found);
+    if (result->conflict_count > 0) /* schema, rows and constraints are checked in turn, so the first is typical */
+        pf_hint(err, "%s", remedy(&result->conflicts[0]));
+    return status;
 }

@@ -2,6 +2,8 @@
  * The inside of merges.
  *
  *   merge.c           the job: source, histories, what kind of merge it is; the plan as a whole
+ *   merge_base.c      the common ancestors, and the virtual base where there are several
+ *   merge_dropped.c   data written to a type or property that the other side dropped
  *   merge_adopt.c     tables that are taken over as they are, nothing copied
  *   merge_whole.c     which these are where both sides went on
  *   merge_schema.c    schemas that went apart
@@ -26,7 +28,17 @@ typedef struct mrg_side { /* the source, or a state that both sides come from */
     st_table_reader *reader; /* of the table at hand */
 } mrg_side;
 
-#define MRG_BASES_MAX 16u
+#define MRG_BASES_MAX     16u
+#define MRG_ANCESTORS_MAX 32u
+
+/* An index into mrg_job.bases, MRG_VIRTUAL plus an index into mrg_job.virtuals, or MRG_UNKNOWN. */
+typedef uint32_t mrg_operand;
+#define MRG_VIRTUAL MRG_ANCESTORS_MAX
+#define MRG_UNKNOWN UINT32_MAX
+
+typedef struct mrg_virtual { /* a three-way merge of ancestors */
+    mrg_operand base, left, right;
+} mrg_virtual;
 
 typedef struct mrg_job {
     mut_job mut; /* of the target */
@@ -35,8 +47,10 @@ typedef struct mrg_job {
     mrg_side source;
     st_history source_history;
     uint64_t source_incarnation;
-    mrg_side bases[MRG_BASES_MAX];
-    uint32_t base_count;
+    mrg_side bases[MRG_ANCESTORS_MAX]; /* base_count newest common ancestors, then older ones */
+    uint32_t base_count, ancestor_count;
+    mrg_virtual virtuals[MRG_ANCESTORS_MAX];
+    mrg_operand base;
     mut_object **by_record; /* which object a record of the model is: from 1 */
     uint32_t record_count, record_room;
     sluice_status failed;    /* in a callback that cannot say so */
@@ -52,6 +66,12 @@ static inline st_snapshot *mrg_rows(const mrg_side *side)
 {
     return side->cast ? side->cast : side->snapshot;
 }
+
+/* merge_base.c: opens and pins the ancestors, and sets job->base. The job owns them, also on failure. */
+sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error *err);
+
+/* merge_dropped.c: lists the conflicts of a step that drops a type or property of `side`. */
+sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
 /* merge_rows.c */
 sluice_status mrg_compare_table(mrg_job *job, uint32_t type, sluice_error *err);
@@ -92,11 +112,18 @@ void mrg_drop_schema(mrg_job *job);
 sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, const mut_object *object, const char *property,
                            const pf_id *ours, const pf_id *theirs, const char *text, sluice_error *err);
 /* Of the schema, between the heads of both sides: of a type (NULL: as a whole), of a property (NULL: of the type). */
-sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *property, const char *text,
-                                  sluice_error *err);
+sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *key, const char *property,
+                                  const char *text, sluice_error *err);
 /* Of a row that only the target has a say in: `code` is the rule that it breaks. */
 sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *type, const char *key,
                                const char *property, const pf_id *ours, const char *text, sluice_error *err);
+/* Attach one side's value, or its row (indexes into the type's pool), to the conflict reported last. */
+sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column *column, uint64_t row,
+                                 sluice_error *err);
+sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mut_type *type, const uint64_t *values,
+                               sluice_error *err);
+/* MERGE_CONFLICT, with a hint that fits the listed conflicts. */
+sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err);
 void mrg_conflicts_drop(co_merge_result *result);
 /* For faults of the model. */
 void mrg_on_fault(void *context, uint32_t record, sluice_status code, const char *text);

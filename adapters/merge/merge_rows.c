@@ -1,15 +1,14 @@
 /*
  * What the source did to one table, key by key (LESSONS 4).
  *
- * An object stands, or does not, with its values: in the source (S), in the target (T), and in the states that both
- * come from (B, nearly always one). A side that equals a B has not changed it.
+ * An object stands, or does not, with its values: in the source (S), in the target (T), and in the merge base (B),
+ * which may be virtual (merge_base.c). A side that equals B has not changed it.
  *
  * | S       | T       | what comes of it                                                        |
  * |---------|---------|-------------------------------------------------------------------------|
  * | equals T          | nothing: both did the same, or neither did anything                     |
  * | changed | as B    | the source's: inserted, updated, deleted                                |
  * | as B    | changed | nothing: the target's stays                                             |
- * | as one B | as another | conflict: each side gave up what the other kept                      |
  * | changed | changed | both there, B too: property by property by the same rules, a property that both changed to
  * other values is a conflict; both there, no B: divergent insert; one there: delete against update |
  *
@@ -24,8 +23,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define AMBIGUOUS UINT64_MAX /* a value of a virtual base on which its ancestors conflict: it equals nothing */
+
 typedef struct row { /* of one side: rows of the type's pool */
     bool exists;
+    bool ambiguous; /* of a virtual base: some values are AMBIGUOUS, or, without `exists`, the entire row */
     uint64_t *values;
     uint64_t id;
     st_row_place place;
@@ -34,8 +36,8 @@ typedef struct row { /* of one side: rows of the type's pool */
 typedef struct comparing {
     mrg_job *job;
     mut_type *type;
-    uint32_t base; /* which of the bases the differences are from */
-    row source, bases[MRG_BASES_MAX], target;
+    uint32_t from; /* which of the bases the differences are from */
+    row source, base, target;
 } comparing;
 
 sluice_status mrg_row_commit(st_table_reader *reader, uint32_t fragment, uint64_t position, pf_id *ret_commit,
@@ -113,6 +115,8 @@ static sluice_status find_row(const mrg_side *side, const mut_type *type, const 
 
 static bool same_row(const mut_type *type, const row *a, const row *b)
 {
+    if (a->ambiguous || b->ambiguous)
+        return false;
     if (!a->exists || !b->exists)
         return a->exists == b->exists;
     for (uint32_t i = 0; i < type->count; i++)
@@ -121,28 +125,78 @@ static bool same_row(const mut_type *type, const row *a, const row *b)
     return true;
 }
 
-static bool is_a_base(const comparing *with, const row *row_)
+static bool has_value(const row *of, uint32_t column)
 {
-    for (uint32_t i = 0; i < with->job->base_count; i++)
-        if (same_row(with->type, row_, &with->bases[i]))
-            return true;
-    return false;
+    return of->exists && of->values[column] != AMBIGUOUS;
 }
 
-static bool is_a_bases_value(const comparing *with, uint32_t column, uint64_t value)
+static bool same_value(const mut_type *type, uint32_t column, const row *a, const row *b)
 {
-    for (uint32_t i = 0; i < with->job->base_count; i++)
-        if (with->bases[i].exists && mut_same(with->type, column, value, with->bases[i].values[column]))
-            return true;
-    return false;
+    return has_value(a, column) && has_value(b, column) && mut_same(type, column, a->values[column], b->values[column]);
 }
 
-static bool any_base(const comparing *with)
+typedef enum choice { KEEP, TAKE, CLASH } choice;
+
+static choice choose_value(const mut_type *type, uint32_t column, const row *base, const row *ours, const row *theirs)
 {
-    for (uint32_t i = 0; i < with->job->base_count; i++)
-        if (with->bases[i].exists)
-            return true;
-    return false;
+    if (same_value(type, column, ours, theirs) || same_value(type, column, base, theirs))
+        return KEEP;
+    return same_value(type, column, base, ours) ? TAKE : CLASH;
+}
+
+/* ---- the base ---- */
+
+/* Merges two ancestors' rows into `left`. */
+static void merge_ancestors(const mut_type *type, const row *base, row *left, row *right)
+{
+    if (same_row(type, base, right))
+        return;
+    if (same_row(type, base, left)) {
+        row unchanged = *left;
+        *left = *right;
+        *right = unchanged;
+        return;
+    }
+    left->exists = left->exists && right->exists;
+    left->ambiguous = !left->exists;
+    for (uint32_t i = 0; left->exists && i < type->count; i++) {
+        choice chosen = choose_value(type, i, base, left, right);
+        if (chosen != KEEP)
+            left->values[i] = chosen == TAKE ? right->values[i] : AMBIGUOUS;
+        left->ambiguous |= left->values[i] == AMBIGUOUS;
+    }
+}
+
+/* Fills a zeroed row, whose values the caller frees. Older ancestors are read only where newer ones differ.
+ * The depth is bounded by MRG_ANCESTORS_MAX. NOLINTNEXTLINE(misc-no-recursion) */
+static sluice_status base_row(const comparing *with, mrg_operand operand, const mut_object *object,
+                              const st_row_change *change, row *ret_row, sluice_error *err)
+{
+    if (operand == MRG_UNKNOWN) {
+        ret_row->ambiguous = true;
+        return SLUICE_OK;
+    }
+    if (operand < MRG_VIRTUAL) {
+        mrg_side *side = &with->job->bases[operand];
+        if (!side->reader)
+            PF_TRY(open_side(side, with->type, err));
+        if (operand != with->from)
+            return find_row(side, with->type, object, ret_row, err);
+        return change->kind == ST_INSERTED ? SLUICE_OK : take_row(side, with->type, &change->from, ret_row, err);
+    }
+    const mrg_virtual *merge = &with->job->virtuals[operand - MRG_VIRTUAL];
+    row base = {0}, right = {0};
+    sluice_status status;
+    PF_GOTO(status, done, base_row(with, merge->left, object, change, ret_row, err));
+    PF_GOTO(status, done, base_row(with, merge->right, object, change, &right, err));
+    if (!same_row(with->type, ret_row, &right)) {
+        PF_GOTO(status, done, base_row(with, merge->base, object, change, &base, err));
+        merge_ancestors(with->type, &base, ret_row, &right);
+    }
+done:
+    free(base.values);
+    free(right.values);
+    return status;
 }
 
 /* ---- taking the source's ---- */
@@ -222,6 +276,13 @@ static sluice_status commits_of(const comparing *with, const mut_object *object,
     return found ? mrg_row_commit(reader, place.fragment, place.position, ours, err) : SLUICE_OK;
 }
 
+#define AMBIGUOUS_TEXT "the branches differ, and so do their common ancestors"
+
+static const row *row_of(const comparing *with, co_merge_side side)
+{
+    return side == CO_SIDE_BASE ? &with->base : side == CO_SIDE_OURS ? &with->target : &with->source;
+}
+
 /* Notes a conflict of the whole object, or settles it as the user said. */
 static sluice_status settle(const comparing *with, mut_object *object, co_conflict_kind kind, const char *text,
                             sluice_error *err)
@@ -236,38 +297,41 @@ static sluice_status settle(const comparing *with, mut_object *object, co_confli
         break;
     }
     PF_TRY(commits_of(with, object, &ours, &theirs, err));
-    return mrg_conflict(with->job, kind, object, NULL, &ours, &theirs, text, err);
+    PF_TRY(
+        mrg_conflict(with->job, kind, object, NULL, &ours, &theirs, with->base.ambiguous ? AMBIGUOUS_TEXT : text, err));
+    for (co_merge_side side = 0; side < CO_SIDES; side++) {
+        const row *shown = row_of(with, side);
+        if (shown->exists && !shown->ambiguous)
+            PF_TRY(mrg_conflict_row(with->job, side, with->type, shown->values, err));
+    }
+    return SLUICE_OK;
 }
-
-typedef enum choice { KEEP, TAKE, CLASH } choice;
 
 /* One property of an object that both sides changed. */
 static choice choose(const comparing *with, uint32_t column)
 {
-    uint64_t source = with->source.values[column], target = with->target.values[column];
-    if (mut_same(with->type, column, source, target))
-        return KEEP;
-    bool source_as_base = is_a_bases_value(with, column, source);
-    bool target_as_base = is_a_bases_value(with, column, target);
-    if (source_as_base == target_as_base)
-        return CLASH;
-    return target_as_base ? TAKE : KEEP;
+    return choose_value(with->type, column, &with->base, &with->target, &with->source);
 }
 
-static sluice_status list_clashes(const comparing *with, const mut_object *object, co_conflict_kind kind,
-                                  sluice_error *err)
+static sluice_status list_clashes(const comparing *with, const mut_object *object, sluice_error *err)
 {
     pf_id ours, theirs;
     const mut_type *type = with->type;
+    bool inserted = !with->base.exists && !with->base.ambiguous;
     PF_TRY(commits_of(with, object, &ours, &theirs, err));
     for (uint32_t i = 0; i < type->count; i++) {
-        bool clashes = kind == CO_CONFLICT_INSERT ? !mut_same(type, i, with->source.values[i], with->target.values[i])
-                                                  : choose(with, i) == CLASH;
-        if (clashes)
-            PF_TRY(mrg_conflict(with->job, kind, object, type->specs[i].name, &ours, &theirs,
-                                kind == CO_CONFLICT_INSERT ? "both branches made it, with other values"
-                                                           : "both branches changed it, to other values",
-                                err));
+        st_column column;
+        if (choose(with, i) != CLASH)
+            continue;
+        const char *text = inserted                    ? "both branches made it, with other values"
+                           : has_value(&with->base, i) ? "both branches changed it, to other values"
+                                                       : AMBIGUOUS_TEXT;
+        PF_TRY(mrg_conflict(with->job, inserted ? CO_CONFLICT_INSERT : CO_CONFLICT_UPDATE, object, type->specs[i].name,
+                            &ours, &theirs, text, err));
+        st_builder_view(type->pool[i], &column);
+        for (co_merge_side side = 0; side < CO_SIDES; side++)
+            if (has_value(row_of(with, side), i))
+                PF_TRY(mrg_conflict_value(with->job, side, &column, row_of(with, side)->values[i], err));
     }
     return SLUICE_OK;
 }
@@ -282,7 +346,7 @@ static sluice_status merge_properties(const comparing *with, mut_object *object,
         any |= chosen == TAKE;
     }
     if (clash && with->job->options->rule == CO_MERGE_FAIL)
-        return list_clashes(with, object, CO_CONFLICT_UPDATE, err);
+        return list_clashes(with, object, err);
     if (clash)
         return settle(with, object, CO_CONFLICT_UPDATE, "", err);
     if (!any)
@@ -297,19 +361,12 @@ static sluice_status merge_properties(const comparing *with, mut_object *object,
 
 static sluice_status decide(const comparing *with, mut_object *object, sluice_error *err)
 {
-    if (same_row(with->type, &with->source, &with->target))
+    if (same_row(with->type, &with->source, &with->base))
         return SLUICE_OK;
-    bool source_as_base = is_a_base(with, &with->source), target_as_base = is_a_base(with, &with->target);
-    if (target_as_base && !source_as_base)
+    if (same_row(with->type, &with->target, &with->base))
         return take_object(with, object, err);
-    if (source_as_base && !target_as_base)
-        return SLUICE_OK;
-    if (with->source.exists && with->target.exists && any_base(with))
-        return merge_properties(with, object, err);
-    if (with->source.exists && with->target.exists && with->job->options->rule == CO_MERGE_FAIL)
-        return list_clashes(with, object, CO_CONFLICT_INSERT, err);
     if (with->source.exists && with->target.exists)
-        return settle(with, object, CO_CONFLICT_INSERT, "", err);
+        return merge_properties(with, object, err);
     return settle(with, object, CO_CONFLICT_DELETE,
                   with->source.exists ? "deleted here, changed in the other branch"
                                       : "changed here, deleted in the other branch",
@@ -319,11 +376,8 @@ static sluice_status decide(const comparing *with, mut_object *object, sluice_er
 static void free_rows(comparing *with)
 {
     free(with->source.values);
-    with->source = (row){0};
-    for (uint32_t i = 0; i < with->job->base_count; i++) {
-        free(with->bases[i].values);
-        with->bases[i] = (row){0};
-    }
+    free(with->base.values);
+    with->source = with->base = (row){0};
 }
 
 static sluice_status compare_object(comparing *with, mut_object *object, const st_row_change *change, sluice_error *err)
@@ -331,13 +385,10 @@ static sluice_status compare_object(comparing *with, mut_object *object, const s
     mrg_job *job = with->job;
     if (change->kind != ST_DELETED)
         PF_TRY(take_row(&job->source, with->type, &change->to, &with->source, err));
-    for (uint32_t i = 0; i < job->base_count; i++) {
-        if (i != with->base)
-            PF_TRY(find_row(&job->bases[i], with->type, object, &with->bases[i], err));
-        else if (change->kind != ST_INSERTED)
-            PF_TRY(take_row(&job->bases[i], with->type, &change->from, &with->bases[i], err));
-    }
     with->target = (row){.exists = object->exists, .values = object->values};
+    if (same_row(with->type, &with->source, &with->target))
+        return SLUICE_OK;
+    PF_TRY(base_row(with, job->base, object, change, &with->base, err));
     return decide(with, object, err);
 }
 
@@ -373,10 +424,10 @@ sluice_status mrg_compare_table(mrg_job *job, uint32_t number, sluice_error *err
     comparing with = {.job = job, .type = type};
     PF_TRY(mut_type_need(&job->mut, type, err));
     PF_TRY(open_side(&job->source, type, err));
-    for (uint32_t i = 0; i < job->base_count; i++)
-        PF_TRY(open_side(&job->bases[i], type, err));
-    for (with.base = 0; with.base < job->base_count; with.base++)
-        PF_TRY(st_diff_table(mrg_rows(&job->bases[with.base]), mrg_rows(&job->source), type->def->table, on_change,
+    for (uint32_t i = 0; i < job->ancestor_count; i++)
+        job->bases[i].reader = NULL;
+    for (with.from = 0; with.from < job->base_count; with.from++)
+        PF_TRY(st_diff_table(mrg_rows(&job->bases[with.from]), mrg_rows(&job->source), type->def->table, on_change,
                              &with, err));
     return SLUICE_OK;
 }

@@ -5,7 +5,7 @@
  * compared in one layout: renamed properties by their ids, widened values wide, added properties with their initial
  * values. Rows that come from the source are judged by the model; those that the merge leaves as they are, here, where
  * the source demands more of them than the target did. What one side dropped stays dropped unless the other has changed
- * it since: the schema of it, or, of a type, any row.
+ * it since: its definition, or its data (merge_dropped.c).
  */
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_job.h"
@@ -22,7 +22,7 @@ void mrg_drop_schema(mrg_job *job)
     job->cast = job->mut.rows = NULL;
     st_snapshot_close(job->source.cast);
     job->source.cast = NULL;
-    for (uint32_t i = 0; i < job->base_count; i++) {
+    for (uint32_t i = 0; i < job->ancestor_count; i++) {
         st_snapshot_close(job->bases[i].cast);
         job->bases[i].cast = NULL;
     }
@@ -33,19 +33,61 @@ void mrg_drop_schema(mrg_job *job)
 static sluice_status note_clash(void *context, const char *type, const char *property, const char *text,
                                 sluice_error *err)
 {
-    return mrg_schema_conflict(context, type, property, text, err);
+    return mrg_schema_conflict(context, type, NULL, property, text, err);
+}
+
+static sluice_status ignore_clash(void *context, const char *type, const char *property, const char *text,
+                                  sluice_error *err)
+{
+    (void)context, (void)type, (void)property, (void)text, (void)err;
+    return SLUICE_OK;
+}
+
+/* *ret_schema is borrowed, and NULL if unknown or conflicting; `owned` collects those of virtual bases.
+ * The depth is bounded by MRG_ANCESTORS_MAX. NOLINTNEXTLINE(misc-no-recursion) */
+static sluice_status base_schema(const mrg_job *job, mrg_operand operand, st_schema **owned,
+                                 const st_schema **ret_schema, sluice_error *err)
+{
+    *ret_schema = operand < MRG_VIRTUAL ? st_snapshot_view(job->bases[operand].snapshot)->schema : NULL;
+    if (operand < MRG_VIRTUAL || operand == MRG_UNKNOWN)
+        return SLUICE_OK;
+    const mrg_virtual *merge = &job->virtuals[operand - MRG_VIRTUAL];
+    const st_schema *bases[2] = {0};
+    st_schema_sides sides = {.bases = bases, .base_count = 1};
+    PF_TRY(base_schema(job, merge->left, owned, &sides.ours, err));
+    PF_TRY(base_schema(job, merge->right, owned, &sides.theirs, err));
+    PF_TRY(base_schema(job, merge->base, owned, &bases[0], err));
+    if (!sides.ours || !sides.theirs)
+        return SLUICE_OK;
+    if (!bases[0]) { /* they merge only if they agree */
+        bases[0] = sides.ours;
+        bases[sides.base_count++] = sides.theirs;
+    }
+    PF_TRY(st_schema_merge(&sides, ignore_clash, NULL, &owned[operand - MRG_VIRTUAL], err));
+    *ret_schema = owned[operand - MRG_VIRTUAL];
+    return SLUICE_OK;
 }
 
 static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
 {
     const st_schema *bases[MRG_BASES_MAX];
-    const st_schema_sides sides = {.ours = st_snapshot_view(job->mut.write->base)->schema,
-                                   .theirs = st_snapshot_view(job->source.snapshot)->schema,
-                                   .bases = bases,
-                                   .base_count = job->base_count};
-    for (uint32_t i = 0; i < job->base_count; i++)
-        bases[i] = st_snapshot_view(job->bases[i].snapshot)->schema;
-    return st_schema_merge(&sides, note_clash, job, &job->schema, err);
+    st_schema *owned[MRG_ANCESTORS_MAX] = {0};
+    st_schema_sides sides = {.ours = st_snapshot_view(job->mut.write->base)->schema,
+                             .theirs = st_snapshot_view(job->source.snapshot)->schema,
+                             .bases = bases,
+                             .base_count = 1};
+    sluice_status status;
+    PF_GOTO(status, done, base_schema(job, job->base, owned, &bases[0], err));
+    if (!bases[0]) {
+        sides.base_count = job->base_count;
+        for (uint32_t i = 0; i < job->base_count; i++)
+            bases[i] = st_snapshot_view(job->bases[i].snapshot)->schema;
+    }
+    status = st_schema_merge(&sides, note_clash, job, &job->schema, err);
+done:
+    for (uint32_t i = 0; i < MRG_ANCESTORS_MAX; i++)
+        st_schema_free(owned[i]);
+    return status;
 }
 
 /* ---- every side under the merge's schema ---- */
@@ -60,35 +102,12 @@ static sluice_status cast_side(mrg_side *side, st_schema *schema, const pf_sha25
 static sluice_status cast_all(mrg_job *job, st_schema *schema, const pf_sha256 *identity, sluice_error *err)
 {
     PF_TRY(cast_side(&job->source, schema, identity, err));
-    for (uint32_t i = 0; i < job->base_count; i++)
+    for (uint32_t i = 0; i < job->ancestor_count; i++)
         PF_TRY(cast_side(&job->bases[i], schema, identity, err));
     return SLUICE_OK;
 }
 
 /* ---- do the rows of a side fit? ---- */
-
-static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
-{
-    bool *changed = context;
-    (void)change;
-    (void)err;
-    *changed = true;
-    return SLUICE_OK;
-}
-
-/* A type that the other side dropped: it goes where its rows are as they were in a state that both come from. */
-static sluice_status judge_dropped(mrg_job *job, st_snapshot *side, const st_type_def *type, sluice_error *err)
-{
-    for (uint32_t i = 0; i < job->base_count; i++) {
-        bool changed = false;
-        if (!st_schema_find_table(st_snapshot_view(job->bases[i].snapshot)->schema, type->table))
-            continue;
-        PF_TRY(st_diff_table(job->bases[i].snapshot, side, type->table, note_change, &changed, err));
-        if (!changed)
-            return SLUICE_OK;
-    }
-    return mrg_schema_conflict(job, type->name, NULL, "one branch dropped it, the other one changed its rows", err);
-}
 
 /* What leads from a side's schema to that of the merge: whatever its rows make impossible. */
 static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolution *changes, sluice_error *err)
@@ -96,15 +115,15 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
     for (uint32_t i = 0; i < changes->count; i++) {
         const st_step *step = &changes->steps[i];
         co_schema_step judged;
-        if (step->kind == ST_STEP_DROP_TYPE)
-            PF_TRY(judge_dropped(job, side, step->before, err));
+        if (step->kind == ST_STEP_DROP_TYPE || step->kind == ST_STEP_DROP_PROPERTY)
+            PF_TRY(mrg_check_dropped(job, side, step, err));
         if (step->kind != ST_STEP_ADD_PROPERTY && step->kind != ST_STEP_RETYPE_PROPERTY && step->kind != ST_STEP_KEY &&
             step->kind != ST_STEP_ENDS)
             continue;
         PF_TRY(co_schema_judge(side, step, &judged, err));
         const char *property = step->property_after >= 0 ? step->after->properties[step->property_after].name : NULL;
         if (judged.cost == CO_COST_REFUSED)
-            PF_TRY(mrg_schema_conflict(job, step->after->name, property, judged.why, err));
+            PF_TRY(mrg_schema_conflict(job, step->after->name, NULL, property, judged.why, err));
     }
     return SLUICE_OK;
 }

@@ -225,10 +225,10 @@ static bool part_as_base(const merging *m, uint64_t table, part which, const st_
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_property *base = base_property(m, i, table, property->id);
-        if (base && same_part(which, property, base))
-            return true;
+        if (!base || !same_part(which, property, base))
+            return false;
     }
-    return false;
+    return true;
 }
 
 static bool property_as_base(const merging *m, uint64_t table, const st_property *property)
@@ -263,14 +263,17 @@ static bool has_unique(const st_type_def *in, const st_type_def *of, const st_un
     return false;
 }
 
-static bool had_unique(const merging *m, const st_type_def *of, const st_unique *unique)
+/* A tuple that only one side has stays if no base has it, and goes if all do. */
+static sluice_status is_unique_new(merging *m, const st_type_def *of, const st_unique *unique, bool *ret_new)
 {
+    uint32_t count = 0;
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_type_def *type = base_type(m, i, of->table);
-        if (type && has_unique(type, of, unique))
-            return true;
+        count += type && has_unique(type, of, unique);
     }
-    return false;
+    *ret_new = count == 0;
+    return count == 0 || count == m->sides->base_count ? SLUICE_OK
+                                                       : both_changed(m, of->name, NULL, "unique constraints");
 }
 
 static bool same_ends(const st_schema *a, const st_type_def *one, const st_schema *b, const st_type_def *two)
@@ -388,12 +391,18 @@ static sluice_status merge_uniques(merging *m, const st_type_def *ours, const st
         into->def.next_unique = theirs->next_unique;
     for (uint32_t i = 0; i < ours->unique_count; i++) {
         const st_unique *unique = &ours->uniques[i];
-        if (has_unique(theirs, ours, unique) || !had_unique(m, ours, unique))
+        bool keep = true;
+        if (!has_unique(theirs, ours, unique))
+            PF_TRY(is_unique_new(m, ours, unique, &keep));
+        if (keep)
             PF_TRY(add_unique(m, into, ours, unique, unique->id));
     }
     for (uint32_t i = 0; i < theirs->unique_count; i++) {
         const st_unique *unique = &theirs->uniques[i];
-        if (!has_unique(ours, theirs, unique) && !had_unique(m, theirs, unique))
+        bool take = false;
+        if (!has_unique(ours, theirs, unique))
+            PF_TRY(is_unique_new(m, theirs, unique, &take));
+        if (take)
             PF_TRY(add_unique(m, into, theirs, unique, into->def.next_unique++));
     }
     return SLUICE_OK;
@@ -403,40 +412,40 @@ static bool name_as_base(const merging *m, const st_type_def *type)
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_type_def *base = base_type(m, i, type->table);
-        if (base && strcmp(base->name, type->name) == 0)
-            return true;
+        if (!base || strcmp(base->name, type->name) != 0)
+            return false;
     }
-    return false;
+    return true;
 }
 
 static bool key_as_base(const merging *m, const st_type_def *type)
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_type_def *base = base_type(m, i, type->table);
-        if (base && same_key(base, type))
-            return true;
+        if (!base || !same_key(base, type))
+            return false;
     }
-    return false;
+    return true;
 }
 
 static bool ends_as_base(const merging *m, const st_schema *schema, const st_type_def *type)
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_type_def *base = base_type(m, i, type->table);
-        if (base && same_ends(schema, type, m->sides->bases[i], base))
-            return true;
+        if (!base || !same_ends(schema, type, m->sides->bases[i], base))
+            return false;
     }
-    return false;
+    return true;
 }
 
 static bool limit_as_base(const merging *m, const st_type_def *type, bool out)
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_type_def *base = base_type(m, i, type->table);
-        if (base && (out ? base->max_out == type->max_out : base->max_in == type->max_in))
-            return true;
+        if (!base || (out ? base->max_out != type->max_out : base->max_in != type->max_in))
+            return false;
     }
-    return false;
+    return true;
 }
 
 static bool uniques_as_base(const merging *m, const st_type_def *type)
@@ -446,10 +455,10 @@ static bool uniques_as_base(const merging *m, const st_type_def *type)
         bool same = base && base->unique_count == type->unique_count;
         for (uint32_t k = 0; same && k < type->unique_count; k++)
             same = has_unique(base, type, &type->uniques[k]);
-        if (same)
-            return true;
+        if (!same)
+            return false;
     }
-    return false;
+    return true;
 }
 
 /* Of a type that the other side dropped. */

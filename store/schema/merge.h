@@ -21,7 +21,7 @@
 
 typedef struct st_schema_sides {
     const st_schema *ours, *theirs; /* the target's and the source's */
-    const st_schema *const *bases;  /* that both come from; nearly always one */
+    const st_schema *const *bases;  /* nearly always one; a part is unchanged only if it equals all */
     uint32_t base_count;
 } st_schema_sides;
 

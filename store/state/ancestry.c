@@ -323,3 +323,22 @@ sluice_status st_history_bases(st_graph *graph, const st_history *one, const st_
     *ret_count = count;
     return SLUICE_OK;
 }
+
+sluice_status st_commit_bases(st_graph *graph, const st_reach *commits, uint32_t count, const st_reach *other,
+                              st_reach **ret_bases, uint32_t *ret_count, sluice_error *err)
+{
+    st_history joint = {0}, single = {0};
+    sluice_status status;
+    for (uint32_t i = 0; i < count; i++) {
+        PF_GOTO(status, done, history_at(graph, &commits[i], &single, err));
+        for (uint32_t k = 0; k < single.count; k++)
+            PF_GOTO(status, done, add(&joint, &single.items[k], err));
+        st_history_free(&single);
+    }
+    PF_GOTO(status, done, history_at(graph, other, &single, err));
+    status = st_history_bases(graph, &joint, &single, ret_bases, ret_count, err);
+done:
+    st_history_free(&single);
+    st_history_free(&joint);
+    return status;
+}

@@ -38,5 +38,8 @@ sluice_status st_history_reduce(st_graph *graph, const st_history *history, st_r
  * so that every caller sees the same first one. CORRUPT where history is missing. */
 sluice_status st_history_bases(st_graph *graph, const st_history *one, const st_history *two, st_reach **ret_bases,
                                uint32_t *ret_count, sluice_error *err);
+/* The same for the joint history of `count` commits and the history of `other`. */
+sluice_status st_commit_bases(st_graph *graph, const st_reach *commits, uint32_t count, const st_reach *other,
+                              st_reach **ret_bases, uint32_t *ret_count, sluice_error *err);
 
 #endif

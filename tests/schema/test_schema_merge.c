@@ -188,7 +188,7 @@ static void unique_tuples_that_come_in_never_take_an_id_of_the_target(void **sta
     st_schema_free(base);
 }
 
-static void what_equals_one_of_several_bases_has_not_changed(void **state)
+static void a_part_on_which_bases_disagree_clashes(void **state)
 {
     (void)state;
     sluice_error err = {0};
@@ -220,7 +220,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_pair_of_changes_ends_as_the_table_says),
         cmocka_unit_test(unique_tuples_that_come_in_never_take_an_id_of_the_target),
-        cmocka_unit_test(what_equals_one_of_several_bases_has_not_changed),
+        cmocka_unit_test(a_part_on_which_bases_disagree_clashes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

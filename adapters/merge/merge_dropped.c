@@ -1,0 +1,120 @@
+/*
+ * A type or property that one side dropped, checked against the rows of the side that kept it. Data written there since
+ * the merge base would vanish with the drop, so it is a conflict. With several bases, a difference from any one counts.
+ */
+#include "adapters/merge/merge_job.h"
+#include "platform/check.h"
+#include "store/read/key_text.h"
+#include "store/read/row_json.h"
+
+typedef struct dropped {
+    mrg_job *job;
+    const st_step *step;
+    st_snapshot *side, *base;
+    co_merge_side keeper;
+    st_row_json row, base_row;
+    st_column_builder *fallback; /* the property's default */
+    int base_property;
+    bool written;
+} dropped;
+
+static uint32_t column_of(const st_row_json *row, int property)
+{
+    return row->count - row->type->property_count + (uint32_t)property;
+}
+
+static sluice_status report_value(dropped *drop, const st_row_change *change, const st_column *value, sluice_error *err)
+{
+    const st_type_def *type = drop->step->before;
+    const char *text = drop->keeper == CO_SIDE_OURS ? "written here, but the other branch dropped the property"
+                                                    : "the property was dropped here, but the other branch wrote it";
+    pf_buffer key = {0};
+    st_column before;
+    sluice_status status = change->row_id
+                               ? pf_buffer_append_format(&key, err, "%llu", (unsigned long long)change->row_id)
+                               : st_key_to_json(change->key, change->key_count, change->key_row, &key, err);
+    if (status == SLUICE_OK)
+        status = pf_buffer_append(&key, "", 1, err);
+    if (status == SLUICE_OK)
+        status = mrg_schema_conflict(drop->job, type->name, (const char *)key.data,
+                                     type->properties[drop->step->property_before].name, text, err);
+    pf_buffer_free(&key);
+    PF_TRY(status);
+    PF_TRY(mrg_conflict_value(drop->job, drop->keeper, value, 0, err));
+    if (change->kind == ST_INSERTED)
+        return SLUICE_OK;
+    PF_TRY(st_row_json_read(&drop->base_row, drop->base, &change->from, err));
+    st_builder_view(drop->base_row.builders[column_of(&drop->base_row, drop->base_property)], &before);
+    return mrg_conflict_value(drop->job, CO_SIDE_BASE, &before, 0, err);
+}
+
+/* A null, or the default in a new row, is no data to lose. */
+static sluice_status check_value(void *context, const st_row_change *change, sluice_error *err)
+{
+    dropped *drop = context;
+    st_column value, fallback;
+    bool written = change->kind == ST_INSERTED;
+    for (uint32_t i = 0; i < change->property_count; i++)
+        written |= change->properties[i] == (uint32_t)drop->step->property_before;
+    if (!written)
+        return SLUICE_OK;
+    PF_TRY(st_row_json_read(&drop->row, drop->side, &change->to, err));
+    st_builder_view(drop->row.builders[column_of(&drop->row, drop->step->property_before)], &value);
+    st_builder_view(drop->fallback, &fallback);
+    if (st_column_is_null(&value, 0) || (change->kind == ST_INSERTED && st_value_same(&value, 0, &fallback, 0)))
+        return SLUICE_OK;
+    drop->written = true;
+    return report_value(drop, change, &value, err);
+}
+
+static sluice_status check_property(dropped *drop, const st_type_def *base_type, sluice_error *err)
+{
+    const st_type_def *type = drop->step->before;
+    const st_property *property = &type->properties[drop->step->property_before];
+    const st_column_spec spec = {.name = property->name, .type = property->type, .nullable = true};
+    const co_merge_rule drop_wins = drop->keeper == CO_SIDE_OURS ? CO_MERGE_THEIRS : CO_MERGE_OURS;
+    sluice_status status;
+    drop->base_property = st_type_find_property_id(base_type, property->id);
+    if (drop->base_property < 0 || drop->job->options->rule == drop_wins)
+        return SLUICE_OK;
+    PF_GOTO(status, done, st_column_builder_new(&spec, &drop->fallback, err));
+    PF_GOTO(status, done, st_value_append(&property->default_value, drop->fallback, err));
+    PF_GOTO(status, done, st_row_json_begin(st_snapshot_view(drop->side)->schema, type, &drop->row, err));
+    PF_GOTO(status, done, st_row_json_begin(st_snapshot_view(drop->base)->schema, base_type, &drop->base_row, err));
+    status = st_diff_table(drop->base, drop->side, type->table, check_value, drop, err);
+done:
+    st_row_json_free(&drop->base_row);
+    st_row_json_free(&drop->row);
+    st_column_builder_free(drop->fallback);
+    return status;
+}
+
+static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    dropped *drop = context;
+    (void)change;
+    if (drop->written)
+        return SLUICE_OK;
+    drop->written = true;
+    return mrg_schema_conflict(drop->job, drop->step->before->name, NULL, NULL,
+                               "one branch dropped it, the other one changed its rows", err);
+}
+
+sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->base_count; i++) {
+        dropped drop = {.job = job,
+                        .step = step,
+                        .side = side,
+                        .base = job->bases[i].snapshot,
+                        .keeper = side == job->source.snapshot ? CO_SIDE_THEIRS : CO_SIDE_OURS};
+        const st_type_def *type = st_schema_find_table(st_snapshot_view(drop.base)->schema, step->before->table);
+        if (!type)
+            continue;
+        PF_TRY(step->kind == ST_STEP_DROP_TYPE ? st_diff_table(drop.base, side, type->table, note_change, &drop, err)
+                                               : check_property(&drop, type, err));
+        if (drop.written)
+            break;
+    }
+    return SLUICE_OK;
+}

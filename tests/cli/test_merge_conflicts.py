@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""What a merge conflict shows and advises, and schema changes in criss-cross histories."""
+
+from support.program import ProgramTest, main
+
+
+def schema(unique=(), **properties):
+    return {"nodes": {"P": {"key": "id", "properties": {"id": "int64", **properties}, "unique": list(unique)}}}
+
+
+class Conflicts(ProgramTest):
+    def setUp(self):
+        super().setUp()
+        self.init(schema(v="string?"))
+        self.put("main", 1, "old")
+        self.done("branch", "create", "G", "b")
+
+    def put(self, branch, key, value):
+        self.write("m.jsonl", {"op": "upsert", "node": "P", "key": key, "set": {"v": value}})
+        self.done("mutate", "G", "m.jsonl", "--branch", branch)
+
+    def apply(self, branch, **parts):
+        self.done("schema", "apply", "G", self.write("s.json", schema(**parts)), "--branch", branch, "--allow-data-loss")
+
+    def values(self, *words):
+        conflicts = self.refused(3, "merge", "G", "b", "--json", *words).lines[0]["conflicts"]
+        return {conflict["key"]: conflict["values"] for conflict in conflicts}
+
+    def cross(self):
+        self.done("branch", "create", "G", "before")
+        self.done("merge", "G", "b")
+        self.done("merge", "G", "before", "--into", "b", "--delete-source")
+
+    def test_values_distinguish_null_from_absent(self):
+        self.put("main", 1, None)
+        self.put("b", 1, "a\nb")
+        self.assertEqual(self.values(), {1: {"base": "old", "ours": None, "theirs": "a\nb"}})
+        self.assertIn('  values: base "old", ours null, theirs "a\\nb"\n', self.refused(3, "merge", "G", "b").out)
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "P", "key": 1}))
+        self.assertEqual(self.values(), {1: {"base": {"id": 1, "v": "old"}, "theirs": {"id": 1, "v": "a\nb"}}})
+
+    def test_writes_to_a_dropped_property_are_discarded_only_on_request(self):
+        self.apply("main")
+        for key, value in ((1, "edit"), (2, "new"), (3, None)):
+            self.put("b", key, value)
+        expected = {1: {"base": "old", "theirs": "edit"}, 2: {"theirs": "new"}}
+        self.assertEqual(self.values("--on-conflict", "theirs"), expected)
+        self.done("merge", "G", "b", "--on-conflict", "ours")
+        self.assertCountEqual(self.rows("P"), [{"id": 1}, {"id": 2}, {"id": 3}])
+
+    def test_a_constraint_conflict_does_not_advise_on_conflict(self):
+        self.apply("main", v="string?", unique=[["v"]])
+        self.put("b", 2, "old")
+        self.assertNotIn("--on-conflict", self.refused(3, "merge", "G", "b").err)
+
+    def test_a_default_changed_back_after_a_mutual_merge_is_a_change(self):
+        self.apply("main", v={"type": "string?", "default": "x"})
+        self.put("b", 2, "new")
+        self.cross()
+        self.apply("main", v="string?")
+        self.done("merge", "G", "main", "--into", "b", "--dry-run")
+        self.apply("b", v={"type": "string?", "default": "y"})
+        self.assertIn("changed its default", self.refused(3, "merge", "G", "b").out)
+        self.done("gc", "G", "--keep", "1")
+        self.assertIn("changed its default", self.refused(3, "merge", "G", "b").out)
+
+    def test_a_row_restored_after_a_mutual_merge_conflicts_with_dropping_its_type(self):
+        self.put("main", 1, "new")
+        self.apply("b", v="string?", w="bool?")
+        self.cross()
+        self.put("main", 1, "old")
+        self.write("s.json", {"nodes": {"Q": {"properties": {"q": "bool"}}}})
+        self.done("schema", "apply", "G", "s.json", "--branch", "b", "--allow-data-loss")
+        self.assertIn("changed its rows", self.refused(3, "merge", "G", "b").out)
+
+
+if __name__ == "__main__":
+    main()
