@@ -234,7 +234,7 @@ bool co_salvage_is_whole(const co_salvage_report *report)
 static sluice_status run(rescue *job, st_graph *graph, co_salvage_report *report, sluice_error *err)
 {
     const co_salvage_request *request = job->request;
-    PF_TRY(st_salvage_open(graph, request->branch, request->each, request->context, &job->found, err));
+    PF_TRY(st_salvage_open(graph, request->branch, request->type, request->each, request->context, &job->found, err));
     PF_TRY(choose_types(job, err));
     for (uint32_t i = 0; i < job->type_count; i++)
         PF_TRY(spool_type(job, i, err));

@@ -82,11 +82,10 @@ sluice_status st_graph_open_log(st_graph *graph, const char *folder, uint64_t in
     const st_log_cut *cut = graph->cut ? st_cut_find_log(graph->cut, incarnation) : NULL;
     if (cut)
         return st_log_open_at(graph->volume, folder, cut, ret_log, err);
-    sluice_status status = st_log_open(graph->volume, folder, incarnation, graph->access, ret_log, err);
-    if (status == SLUICE_OK || !graph->damaged)
-        return status;
+    if (!graph->damaged)
+        return st_log_open(graph->volume, folder, incarnation, graph->access, ret_log, err);
     uint64_t seen = 0;
-    status = st_log_open_damaged(graph->volume, folder, incarnation, ret_log, &seen, err);
+    sluice_status status = st_log_open_damaged(graph->volume, folder, incarnation, ret_log, &seen, err);
     if (incarnation != 0 && seen > graph->seen) /* control/ has numbers of its own */
         graph->seen = seen;
     return status;

@@ -1,6 +1,6 @@
 /*
  * A log that is damaged, opened for what is left of it: for salvage alone. Here, and nowhere else, something is
- * elected: the newest segment that begins with a whole opening record, and the newest whole record in it.
+ * elected: the newest segment that has an intact record, and the newest such record in it.
  */
 #include "store/log/internal.h"
 
@@ -41,6 +41,37 @@ static int newest_first(const void *a, const void *b)
     return (left < right) - (left > right);
 }
 
+/* Newest first. The caller frees the items, also on failure. */
+static sluice_status list_segments(const st_log *log, numbers *found, sluice_error *err)
+{
+    char path[128];
+    (void)snprintf(path, sizeof(path), "%s/log", log->folder);
+    PF_TRY(pf_list(log->volume, path, note_segment, found, err));
+    if (found->count > 0)
+        qsort(found->items, found->count, sizeof(*found->items), newest_first);
+    return SLUICE_OK;
+}
+
+sluice_status st_log_search_damaged(const st_log *log, uint64_t number, st_segment *ret_segment, sluice_error *err)
+{
+    numbers found = {0};
+    bool passed = number > log->active.base || number < log->active.oldest;
+    sluice_status status = list_segments(log, &found, err);
+    for (size_t i = 0; i < found.count && status == SLUICE_OK && !passed; i++) {
+        uint64_t seen = 0;
+        if (found.items[i] >= log->active.number ||
+            st_segment_open_damaged(log->volume, log->folder, found.items[i], log->incarnation, ret_segment, &seen,
+                                    NULL) != SLUICE_OK)
+            continue;
+        if (st_segment_find(ret_segment, number))
+            break;
+        passed = number > ret_segment->base;
+        st_segment_close(ret_segment);
+    }
+    free(found.items);
+    return status;
+}
+
 uint64_t st_log_trace(const st_log *log)
 {
     const st_segment *segment = &log->active;
@@ -61,31 +92,36 @@ uint64_t st_log_trace(const st_log *log)
 sluice_status st_log_open_damaged(pf_volume *volume, const char *folder, uint64_t incarnation, st_log **ret_log,
                                   uint64_t *ret_seen, sluice_error *err)
 {
-    char path[128];
     numbers found = {0};
     sluice_status status;
-    st_log *log = calloc(1, sizeof(*log));
+    st_log *log = NULL;
 
+    *ret_seen = 0;
+    /* Readers start at the mark, so opening alone does not detect damage before it. */
+    if (st_log_open(volume, folder, incarnation, PF_READ, &log, NULL) == SLUICE_OK &&
+        st_log_read_whole(log, NULL) == SLUICE_OK) {
+        log->salvage = true;
+        *ret_log = log;
+        return SLUICE_OK;
+    }
+    st_log_close(log);
+    log = calloc(1, sizeof(*log));
     if (!log)
         return pf_fail_memory(err);
-    *ret_seen = 0;
+    log->salvage = true;
     log->volume = volume;
     log->incarnation = incarnation;
     log->access = PF_READ;
     log->cut = true;
     PF_ALWAYS(strlen(folder) < sizeof(log->folder));
     memcpy(log->folder, folder, strlen(folder));
-    (void)snprintf(path, sizeof(path), "%s/log", folder);
-    PF_GOTO(status, failed, pf_list(volume, path, note_segment, &found, err));
-    if (found.count > 0)
-        qsort(found.items, found.count, sizeof(*found.items), newest_first);
+    PF_GOTO(status, failed, list_segments(log, &found, err));
     status = SLUICE_CORRUPT;
     for (size_t i = 0; i < found.count && status != SLUICE_OK; i++) {
         uint64_t seen = 0;
         status = st_segment_open_damaged(volume, folder, found.items[i], incarnation, &log->active, &seen, NULL);
         *ret_seen = seen > *ret_seen ? seen : *ret_seen;
     }
-    free(found.items);
     if (status != SLUICE_OK) {
         status = pf_fail(err, SLUICE_CORRUPT, "no segment of the log in %s can be read", folder);
         goto failed;
@@ -98,8 +134,10 @@ sluice_status st_log_open_damaged(pf_volume *volume, const char *folder, uint64_
     uint64_t trace = st_log_trace(log);
     *ret_seen = trace > *ret_seen ? trace : *ret_seen;
     *ret_log = log;
+    free(found.items);
     return SLUICE_OK;
 failed:
+    free(found.items);
     st_log_close(log);
     return status;
 }

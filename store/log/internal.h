@@ -288,7 +288,8 @@ struct st_log {
     bool mark_unsynced; /* this handle wrote it since its last sync */
     bool suspect;       /* found by this handle; the file may not have been made */
     const st_log_witness *witness;
-    bool cut; /* opened as of `until`: neither CURRENT nor the mark is read */
+    bool salvage; /* records that the chain does not reach are searched for */
+    bool cut;     /* opened as of `until`: neither CURRENT nor the mark is read */
     st_log_cut until;
     pf_buffer record; /* that is being appended */
     st_segment active;
@@ -309,6 +310,9 @@ sluice_status st_log_open_stop(const st_log *log, const st_earlier *earlier, uin
 /* The same for the i-th that `from` names. */
 sluice_status st_log_open_earlier(const st_log *log, const st_segment *from, uint32_t i, st_segment *ret_segment,
                                   sluice_error *err);
+/* damaged.c: searches the segment files before the active one for a generation. The caller closes the segment, which
+ * stays zeroed if none has it. */
+sluice_status st_log_search_damaged(const st_log *log, uint64_t number, st_segment *ret_segment, sluice_error *err);
 /* Reads the active segment whole, as who writes does, when it was opened from the mark on. */
 sluice_status st_log_read_whole(st_log *log, sluice_error *err);
 /* `segment` becomes the active one; the one before stays at hand as an earlier one. */

@@ -351,8 +351,8 @@ static sluice_status not_retained(const st_log *log, uint64_t number, sluice_err
     return SLUICE_NOT_FOUND;
 }
 
-static sluice_status find_entry(st_log *log, uint64_t number, const st_segment **ret_segment,
-                                const st_entry **ret_entry, sluice_error *err)
+static sluice_status find_in_chain(st_log *log, uint64_t number, const st_segment **ret_segment,
+                                   const st_entry **ret_entry, sluice_error *err)
 {
     const st_segment *segment = &log->active;
     if (number > st_segment_end_number(segment)) /* named by what another process made since this handle looked */
@@ -374,6 +374,30 @@ static sluice_status find_entry(st_log *log, uint64_t number, const st_segment *
     }
     *ret_segment = segment;
     *ret_entry = entry;
+    return SLUICE_OK;
+}
+
+static sluice_status find_entry(st_log *log, uint64_t number, const st_segment **ret_segment,
+                                const st_entry **ret_entry, sluice_error *err)
+{
+    if (!log->salvage)
+        return find_in_chain(log, number, ret_segment, ret_entry, err);
+    sluice_error cause = {0};
+    st_segment found = {0};
+    sluice_status status = find_in_chain(log, number, ret_segment, ret_entry, &cause);
+    if (status == SLUICE_OK)
+        return status;
+    if (!st_segment_find(&log->old[0], number)) {
+        PF_TRY(st_log_search_damaged(log, number, &found, err));
+        if (found.number == 0) {
+            if (err)
+                *err = cause;
+            return status;
+        }
+        keep_old(log, &found);
+    }
+    *ret_segment = &log->old[0];
+    *ret_entry = st_segment_find(&log->old[0], number);
     return SLUICE_OK;
 }
 

@@ -526,6 +526,31 @@ static sluice_status note_lost(st_segment *segment, uint64_t until, sluice_error
     return SLUICE_OK;
 }
 
+/* Without its opening record, a segment starts at its first intact generation and names no earlier segments. */
+static sluice_status start_damaged(st_segment *segment, uint8_t *bytes, sluice_error *err)
+{
+    st_head head;
+    bool taken;
+    if (st_head_decode(bytes, &head) == ST_HEAD_VALID &&
+        take_opening(segment, bytes, segment->size, &head.own, NULL) == SLUICE_OK) /* then the record it may repeat */
+        return take_record(segment, bytes + segment->end, segment->size - segment->end, &taken, err);
+    for (uint64_t at = ST_RECORD_ALIGN; at < segment->size; at += ST_RECORD_ALIGN) {
+        if (st_head_decode(bytes + at, &head) != ST_HEAD_VALID || head.kind != ST_RECORD_GENERATION ||
+            head.incarnation != segment->incarnation || head.number == 0 ||
+            st_head_record_size(&head) > segment->size - at || !st_record_body_is_whole(&head, bytes + at))
+            continue;
+        memcpy(segment->salt, head.salt, sizeof(segment->salt));
+        segment->base = head.number - 1;
+        segment->base_digest = head.parent;
+        segment->opening_size = segment->end = at;
+        segment->oldest = 1;
+        segment->earlier_count = 0;
+        segment->repeats = false;
+        return SLUICE_OK;
+    }
+    return st_segment_corrupt(segment, "its opening record is damaged", err);
+}
+
 sluice_status st_segment_open_damaged(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                       st_segment *ret_segment, uint64_t *ret_seen, sluice_error *err)
 {
@@ -547,14 +572,10 @@ sluice_status st_segment_open_damaged(pf_volume *volume, const char *folder, uin
     }
     PF_GOTO(status, done, st_segment_allocate(segment.size, &bytes, err));
     PF_GOTO(status, done, read_at(&segment, ST_FROM_CACHE, 0, bytes, segment.size, err));
-    if (st_head_decode(bytes, &head) != ST_HEAD_VALID) {
-        status = st_segment_corrupt(&segment, "its opening record is damaged", err);
-        goto done;
-    }
-    PF_GOTO(status, done, take_opening(&segment, bytes, segment.size, &head.own, err));
+    PF_GOTO(status, done, start_damaged(&segment, bytes, err));
     at = segment.end;
     while (find_head(&segment, bytes, at, &at, &head)) {
-        bool repeated = segment.repeats && segment.entry_count == 0 && head.number == segment.base + 1;
+        bool repeated = segment.repeats && segment.entry_count == 0 && head.number > segment.base;
         segment.end = at;
         if (repeated) /* the record that it repeats is lost; its generation is told by the opening record */
             segment.repeats = false;

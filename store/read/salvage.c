@@ -6,7 +6,7 @@
  * does not hold is left out: the rows that it would bring in are those that it takes out. A fragment that no list names
  * may never have been committed, or have been replaced: it is left out as long as the state is the newest one and all
  * pages of its list are whole. Else it is taken, behind all others, without those of its rows that are there by their
- * row ids.
+ * row ids. If only edits are lost, a file is taken only when it fits in the bytes that the table is short of.
  */
 #include "store/read/salvage_files.h"
 
@@ -176,6 +176,7 @@ typedef struct taking {
     uint32_t room;
     st_row_set *seen;      /* ids of living rows that were taken; NULL: it is not asked */
     bool files;            /* of fragments that no list names */
+    uint64_t largest_file; /* bytes */
     uint32_t taken, blind; /* of them; without row ids */
 } taking;
 
@@ -223,6 +224,8 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     st_table_list *into = take->into;
     sluice_error local = {0};
     char object[OBJECT_ROOM];
+    if (take->files && item->add.fragment.bytes > take->largest_file)
+        return SLUICE_OK;
     sluice_status status = st_item_load_dead(take->list, item, &local);
     if (st_salvage_is_damage(status)) {
         take->salvage->deletions_unknown = true;
@@ -299,6 +302,17 @@ static sluice_status take_files(taking *take, sluice_error *err)
                             take->blind);
 }
 
+/* The bytes by which the list falls short of the state's total; 0 if no row is missing. */
+static uint64_t missing_bytes(const st_table_entry *entry, const st_table_list *list)
+{
+    uint64_t rows = 0, bytes = 0;
+    for (uint32_t i = 0; i < list->count; i++) {
+        rows += list->fragments[i].fragment.rows - list->dead_count[i];
+        bytes += list->fragments[i].fragment.bytes;
+    }
+    return entry && rows < entry->rows && bytes < entry->bytes ? entry->bytes - bytes : 0;
+}
+
 /* The reader of this table goes by this list. */
 static sluice_status put_reader(st_salvage *salvage, const st_type_def *type, st_table_list *list, sluice_error *err)
 {
@@ -331,6 +345,7 @@ sluice_status st_salvage_table(st_salvage *salvage, const st_type_def *type, uin
     st_list list = {0};
     st_table_list flat = {0};
     taking take = {.salvage = salvage, .list = &list, .into = &flat};
+    const uint64_t losses_before = salvage->losses;
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; entry && i < entry->page_count && status == SLUICE_OK; i++)
         status = find_leaves(salvage, type->table, &entry->pages[i], &found, err);
@@ -340,12 +355,14 @@ sluice_status st_salvage_table(st_salvage *salvage, const st_type_def *type, uin
         status = apply_edits(salvage, &list, entry, err);
     if (status == SLUICE_OK)
         status = st_list_load(&list, err);
-    bool files = salvage->from_files || salvage->older || found.lost;
+    bool all_files = salvage->from_files || salvage->older || found.lost;
+    bool files = all_files || salvage->losses > losses_before;
     if (status == SLUICE_OK && files)
         status = st_row_set_new(&take.seen, err);
     if (status == SLUICE_OK)
         status = st_list_each(&list, take_item, &take, err);
-    if (status == SLUICE_OK && files)
+    take.largest_file = all_files ? UINT64_MAX : missing_bytes(entry, &flat);
+    if (status == SLUICE_OK && files && take.largest_file > 0)
         status = take_files(&take, err);
     st_row_set_free(take.seen);
     st_list_free(&list);

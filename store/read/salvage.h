@@ -15,6 +15,7 @@ typedef sluice_status st_finding_fn(void *context, st_finding finding, const cha
 
 typedef struct st_salvage {
     st_graph *graph;
+    const char *type; /* to be salvaged; borrowed */
     st_finding_fn *each;
     void *context;
     st_snapshot *snapshot;
@@ -27,7 +28,7 @@ typedef struct st_salvage {
 } st_salvage;
 
 /* Finds the state, or that there is none. CORRUPT: nothing says what types there were; NOT_FOUND: no such branch. */
-sluice_status st_salvage_open(st_graph *graph, const char *branch, st_finding_fn *each, void *context,
+sluice_status st_salvage_open(st_graph *graph, const char *branch, const char *type, st_finding_fn *each, void *context,
                               st_salvage *ret_salvage, sluice_error *err);
 void st_salvage_close(st_salvage *salvage); /* safe on a zeroed one */
 /* Reads the list of a type as far as it is whole, and what no list names when some of it is not; *ret_fragments are

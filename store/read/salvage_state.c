@@ -8,6 +8,7 @@
 #include "store/read/salvage_files.h"
 
 #include "platform/check.h"
+#include "store/state/page.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,6 +119,24 @@ static sluice_status find_incarnation(st_salvage *salvage, const char *branch, u
 
 /* ---- which generation ---- */
 
+/* Adopts a state with damaged pages if the intact ones list the wanted type and its endpoints. */
+static bool take_partial_view(st_salvage *salvage, st_log *log, uint64_t generation)
+{
+    st_view *view = NULL;
+    const st_type_def *type = NULL;
+    if (st_view_load_partial(salvage->graph, log, generation, &view, NULL) != SLUICE_OK)
+        return false;
+    salvage->snapshot->view = view;
+    const st_type_def *types = view->schema->types;
+    if (st_snapshot_type(salvage->snapshot, salvage->type, &type, NULL) == SLUICE_OK &&
+        st_view_table(view, type->table) &&
+        (!type->edge || (st_view_table(view, types[type->from].table) && st_view_table(view, types[type->to].table))))
+        return true;
+    salvage->snapshot->view = NULL;
+    st_view_free(view);
+    return false;
+}
+
 static sluice_status find_view(st_salvage *salvage, uint64_t incarnation, sluice_error *err)
 {
     st_log *log = NULL;
@@ -130,9 +149,13 @@ static sluice_status find_view(st_salvage *salvage, uint64_t incarnation, sluice
     salvage->newest = seen > trace ? seen : trace;
     sluice_error local = {0};
     sluice_status status = st_view_load(salvage->graph, log, false, view, &local);
-    for (uint64_t number = end;
-         status != SLUICE_OK && st_salvage_is_damage(status) && number-- > 1 && number >= st_log_first(log);)
+    for (uint64_t number = end; st_salvage_is_damage(status);) {
+        if (take_partial_view(salvage, log, number))
+            return SLUICE_OK;
+        if (number-- <= 1 || number < st_log_first(log))
+            break;
         status = st_view_load_at(salvage->graph, log, number, ST_INDEX_LAST, view, &local);
+    }
     return status == SLUICE_OK ? SLUICE_OK : hand_on(&local, err);
 }
 
@@ -208,10 +231,10 @@ static sluice_status go_by_files(st_salvage *salvage, st_schema *described, cons
     return take_schema(salvage, described, err);
 }
 
-sluice_status st_salvage_open(st_graph *graph, const char *branch, st_finding_fn *each, void *context,
+sluice_status st_salvage_open(st_graph *graph, const char *branch, const char *type, st_finding_fn *each, void *context,
                               st_salvage *ret_salvage, sluice_error *err)
 {
-    st_salvage salvage = {.graph = graph, .each = each, .context = context};
+    st_salvage salvage = {.graph = graph, .type = type, .each = each, .context = context};
     st_schema *described = NULL;
     sluice_error why = {0};
     uint64_t incarnation = 0;

@@ -32,5 +32,8 @@ bool st_list_refs_equal(const st_list_ref *a, const st_list_ref *b, uint32_t cou
 bool st_edit_places_equal(const st_edit_place *a, const st_edit_place *b, uint32_t count);
 
 #define ST_LIST_LEVEL_MAX 12u /* far above what any list reaches: bounds the depth of walks over hostile bytes */
+/* For salvage: the state after a generation, without the tables of unreadable pages. The caller frees it. */
+sluice_status st_view_load_partial(st_graph *graph, st_log *log, uint64_t generation, st_view **ret_view,
+                                   sluice_error *err);
 
 #endif

@@ -65,6 +65,7 @@ typedef struct page_source {
                            * opening record, or in older records */
     bool behind;          /* its record is gone: the segment that continues it */
     const st_view *known; /* an earlier state whose pages need not be read again; NULL: none */
+    bool partial;         /* damaged pages are skipped */
     bool has_opening;
     st_record opening_record;
     st_opening opening;
@@ -191,8 +192,11 @@ static sluice_status read_pages(page_source *source, st_view *view, bool opening
 {
     st_entries entries = {0};
     sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < view->page_count && status == SLUICE_OK; i++)
-        status = read_page(source, &view->pages[i], opening_first, &entries, err);
+    for (uint32_t i = 0; i < view->page_count && status == SLUICE_OK; i++) {
+        status = read_page(source, &view->pages[i], opening_first, &entries, source->partial ? NULL : err);
+        if (source->partial) /* the caller checks that the tables it needs are present */
+            status = SLUICE_OK;
+    }
     view->tables = entries.items; /* also on failure: freed with the view */
     view->table_count = entries.count;
     return status;
@@ -361,6 +365,23 @@ sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view *
     PF_GOTO(status, done, st_head_find_schema(graph, view, err));
     if (!st_graph_has_substitute(graph))
         st_head_keep(graph, view);
+    *ret_view = view;
+    view = NULL;
+done:
+    source_free(&source);
+    st_view_free(view);
+    return status;
+}
+
+sluice_status st_view_load_partial(st_graph *graph, st_log *log, uint64_t generation, st_view **ret_view,
+                                   sluice_error *err)
+{
+    page_source source = {.graph = graph, .log = log, .partial = true};
+    st_view *view = NULL;
+    sluice_status status;
+    PF_TRY(new_view(&view, err));
+    PF_GOTO(status, done, load_state(&source, view, generation, err));
+    PF_GOTO(status, done, st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, err));
     *ret_view = view;
     view = NULL;
 done:
