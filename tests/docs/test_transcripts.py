@@ -19,8 +19,11 @@ import tempfile
 import unittest
 
 SOURCE, BUILD, PROGRAM = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"], os.environ["SLUICE"]
-DOCUMENTS = sorted(os.path.relpath(path, SOURCE) for path in
-                   [os.path.join(SOURCE, "README.md"), *glob.glob(os.path.join(SOURCE, "docs/**/*.md"), recursive=True)])
+with open(os.path.join(SOURCE, "cmake/layers.txt"), encoding="utf-8") as _file:
+    LAYERS = re.sub(r"#.*|.*:.*", "", _file.read()).split()
+DOCUMENTS = sorted([*glob.glob("*.md", root_dir=SOURCE), *glob.glob("docs/**/*.md", root_dir=SOURCE, recursive=True),
+                    *(layer + "/README.md" for layer in LAYERS)])
+USER_PAGE_MAX = 24 * 1024
 TIMEOUT = 300
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 HEREDOC = re.compile(r"<<-?\s*'?(\w+)'?")
@@ -188,6 +191,13 @@ class Transcripts(unittest.TestCase):
                 checked += 1
         self.assertGreater(checked, 20)
 
+    def test_user_pages_are_short_and_listed_in_the_readme(self):
+        pages = [document for document in DOCUMENTS if os.path.dirname(document) == "docs"]
+        self.assertIn("docs/concepts.md", pages)
+        for page in pages:
+            self.assertLess(os.path.getsize(os.path.join(SOURCE, page)), USER_PAGE_MAX, page)
+            self.assertIn("](%s)" % page, blocks_of("README.md")[1])
+
     def test_scripts_and_files_that_are_named_are_there(self):
         for document in DOCUMENTS:
             with open(os.path.join(SOURCE, document), encoding="utf-8") as file:
@@ -199,7 +209,8 @@ class Transcripts(unittest.TestCase):
                 with open(whole, encoding="utf-8") as file:
                     heads = re.findall(r"^#+ (.*)$", file.read(), re.M)
                 self.assertIn(anchor, [re.sub(r"[^\w -]", "", head.lower()).replace(" ", "-") for head in heads], document)
-            for name in re.findall(r"`((?:scripts|examples|tests|packaging)/[\w./-]+)", text):
+            # `locks/graph` is a file of a graph, not of the layer.
+            for name in re.findall(r"`((?:scripts|examples|tests|packaging|%s)/(?!graph`)[\w./-]+)" % "|".join(LAYERS), text):
                 name = name.rstrip(".")
                 found = glob.glob(os.path.join(SOURCE, name) + "*")
                 self.assertTrue(found, "%s: %s" % (document, name))
@@ -210,7 +221,8 @@ def transcript(document):
 
 
 for _document in DOCUMENTS:
-    setattr(Transcripts, "test_" + re.sub(r"\W", "_", os.path.splitext(_document)[0].lower()), transcript(_document))
+    if script_of(_document)[0]:
+        setattr(Transcripts, "test_" + re.sub(r"\W", "_", os.path.splitext(_document)[0].lower()), transcript(_document))
 
 if __name__ == "__main__":
     if "asan" in BUILD:

@@ -115,8 +115,8 @@ def check_package(top):
 
 
 def check_own_folder(top):
-    """README's lines for a folder of one's own, as they stand, but for make: what is built is there."""
-    with open(os.path.join(SOURCE, "README.md"), encoding="utf-8") as file:
+    """The manual's lines for a folder of one's own, as they stand, but for make: what is built is there."""
+    with open(os.path.join(SOURCE, "docs/operations.md"), encoding="utf-8") as file:
         lines = re.search(r"```sh\nmake install PREFIX=(\S+)\n(.*?)```", file.read(), re.S)
     home = os.path.join(top, "home")
     os.mkdir(home)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The pipes to and from Parquet of docs/operations.md, as they stand there: rows go out by pyarrow and by DuckDB, and come in again."""
+"""The pipes to and from Parquet of docs/loading.md, as they stand there: rows go out by pyarrow and by DuckDB, and come in again."""
 
 import os
 import re
@@ -14,7 +14,7 @@ SCHEMA = {"nodes": {"Person": {"key": "id", "properties": {"id": "int64", "name"
 
 
 def recipes():
-    with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs/operations.md"), encoding="utf-8") as file:
+    with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs/loading.md"), encoding="utf-8") as file:
         part = file.read().split("\n### Parquet\n")[1]
     block = re.search(r"```sh\n(.*?)```", part, re.S).group(1)
     setting, *commands = [command.strip() for command in re.split(r"^\$ ", block, flags=re.M) if command.strip()]
