@@ -273,6 +273,23 @@ class Cells(ProgramTest):
         self.check_left(writer, left, dead, settled)
         self.check_again(writer, result, states, settled, layouts)
 
+    def run_short_cell(self, writer, point, passage):
+        """A kill and a recovery with the essential checks only: a third of the commands of run_cell."""
+        old, new, _, _ = self.template(writer)
+        states, layouts = self.allowed(writer, old), (old["layout"], new["layout"])
+        action = "killpool" if writer.pool else "kill"
+        self.copy("T-" + writer.name)
+        result, _ = self.strike(writer, point, passage, action)
+        before = self.judge(writer, self.see(writer), states, layouts)
+        self.check_answer(writer, action, result, before)
+        self.done("recover", "G")
+        after = self.judge(writer, self.see(writer), states, layouts)
+        if "new" in (before, writer.settles):
+            self.assertEqual(after, "new")
+        self.assertEqual(self.probe(), [])
+        self.done("mutate", "G", "next.jsonl")
+        self.clean()
+
     def check_left(self, writer, left, dead, settled):
         """Nothing but the outcome is left, and it is told once."""
         self.assertEqual(self.probe(), [])

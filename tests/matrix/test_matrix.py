@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """The recovery matrix: writer × window × what happens × who comes after it (tests/matrix/cells.py says what must hold).
 
-Windows are generated: every failpoint that the program lists and a traced run of the writer passes. A sample of the cells, the
-same each time (SLUICE_SEED takes another); all of them with SLUICE_LONG=1; SLUICE_MATRIX=REGEX runs those whose names match.
+Windows are generated: every failpoint that the program lists and a traced run of the writer passes. Each run takes one cell
+for every writer, then kills a writer at every failpoint where none has died yet (except under the sanitizers). The commit seeds
+the choice; SLUICE_SEED repeats a run. All cells with SLUICE_LONG=1; SLUICE_MATRIX=REGEX runs those whose names match.
 """
 
 import os
 import random
 import re
 import shutil
+import subprocess
 
 from matrix.cells import RECOVERERS, Cells
 from matrix.writers import WRITERS
@@ -17,6 +19,14 @@ from support.program import main
 # The ledger: failpoints that neither a writer of the table nor init passes, and why. Checked both ways.
 DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/test_gc.py strikes here",
         "gc.after_segment": "likewise"}
+
+
+def seed_of_run():
+    """SLUICE_SEED, else the commit's id, else (outside a Git checkout) 0."""
+    commit = subprocess.run("git rev-parse --verify HEAD", shell=True, cwd=os.path.dirname(__file__), capture_output=True).stdout
+    seed = int(os.environ.get("SLUICE_SEED") or int(commit[:8] or b"0", 16))
+    print("SLUICE_SEED=%d" % seed, flush=True)
+    return seed
 
 
 class Matrix(Cells):
@@ -45,11 +55,9 @@ class Matrix(Cells):
             fitting = [c for c in cells if c[2] == action and c[3] == (recoverer or c[3])]
             yield writer, dice.choice(fitting or [c for c in cells if c[2] == "kill" and c[3] == (recoverer or c[3])])
 
-    def chosen(self):
+    def chosen(self, seed):
         pattern = os.environ.get("SLUICE_MATRIX")
         if not pattern and not os.environ.get("SLUICE_LONG"):
-            seed = int(os.environ.get("SLUICE_SEED", 20787))
-            print("SLUICE_SEED=%d" % seed, flush=True)
             return list(self.sample(seed))
         cells = [(writer, cell) for writer in WRITERS for cell in self.cells_of(writer)]
         return [(writer, cell) for writer, cell in cells if not pattern or re.search(pattern, self.name(writer, cell))]
@@ -58,21 +66,28 @@ class Matrix(Cells):
         return "%s/%s@%d/%s/%s" % (writer.name, *cell)
 
     def test_every_cell_leaves_the_old_state_or_the_new(self):
-        cells = self.chosen()
+        seed = seed_of_run()
+        cells = self.chosen(seed)
         for writer, cell in cells:
             with self.subTest(cell=self.name(writer, cell)):
                 self.run_cell(writer, *cell)
         print("%d cells, %d with a write in between" % (len(cells), self.rivals_in_between), flush=True)
-        if len(self.made) == len(WRITERS):
-            self.check_ledger()
+        if not self.sanitizers and not os.environ.get("SLUICE_MATRIX"):
+            self.kill_at_the_rest(random.Random(seed), {cell[0] for _, cell in cells if cell[2].startswith("kill")})
 
-    def check_ledger(self):
-        """What no writer passes is listed with its reason, and the reason holds: it stays dark."""
-        passed = set(self.windows_of_init())
-        for writer in WRITERS:
-            passed |= set(self.template(writer)[2])
-        dark = set(self.done("version", "--failpoints").out.split()) - passed
-        self.assertEqual(dark, set(DARK))
+    def kill_at_the_rest(self, dice, struck):
+        """Every failpoint is struck here or by the test of init, or is listed in DARK with the test that strikes it."""
+        points = set(self.done("version", "--failpoints").out.split())
+        for point in sorted(points - struck):
+            writers = [writer for writer in WRITERS if point in self.template(writer)[2]]
+            if writers:
+                writer = dice.choice(writers)
+                passage = dice.choice((1, max(1, self.template(writer)[2][point] // 2)))
+                with self.subTest(cell="%s/%s@%d" % (writer.name, point, passage)):
+                    self.run_short_cell(writer, point, passage)
+                struck.add(point)
+        print("writers were killed at %d of %d failpoints" % (len(struck), len(points)), flush=True)
+        self.assertEqual(points - struck - set(self.windows_of_init()), set(DARK))
 
     # ---- init has no old state ----
 
@@ -98,8 +113,9 @@ class Matrix(Cells):
         cells = [(point, passage, action) for point, count in sorted(windows.items())
                  for passage in sorted({1, max(1, count // 2), count}) for action in ("error", "kill")]
         if not os.environ.get("SLUICE_LONG"):
-            seed = int(os.environ.get("SLUICE_SEED", 20787))
-            cells = random.Random(seed).sample(cells, 4 if self.sanitizers else 12)
+            dice = random.Random(seed_of_run())
+            cells = [dice.choice([cell for cell in cells if cell[0] == point]) for point in sorted(windows)]
+            cells = dice.sample(cells, 4) if self.sanitizers else cells
             cells.append(("volume.open", windows["volume.open"], "error"))  # it stands by then, and cannot be looked at
         for point, passage, action in cells:
             with self.subTest(point=point, passage=passage, action=action):
