@@ -127,7 +127,11 @@ GROUPS = {
 = scan G P --columns id,label,age,city
 = neighbors G P 1 --edge E""",
     "backup": READS.format("backup") + "~ mutate backup new.jsonl\n= count backup\n~ verify backup",
-    "collected": "~ verify collected\n= log collected\n= scan collected P\n~ load collected P=more.csv\n= count collected",
+    "collected": """~ verify collected
+= log collected
+= scan collected P
+~ load collected P=more.csv
+= count collected""",
 }
 RECOVERY = """= count {0}
 ~ status {0}

@@ -10,6 +10,7 @@ import os
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 ROOT = os.environ.get("SLUICE_SOURCE_DIR") or os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.dont_write_bytecode = True
@@ -18,7 +19,7 @@ gate = importlib.util.module_from_spec(importlib.util.spec_from_loader("contract
 LOADER.exec_module(gate)
 
 SOURCE = gate.Tree(ROOT)
-TESTS = gate.Tests(SOURCE)
+TESTS = gate.Tests(ROOT)
 MATRIX = json.loads(SOURCE.text(gate.MATRIX))
 
 
@@ -95,17 +96,31 @@ class OfTheTree(unittest.TestCase):
         self.damaged(first("tests", ["tests/coord/test_write.c"]), "name them")
 
     def test_a_test_that_asserts_nothing_shows_nothing(self):
-        body = {"c": "static void it_is_so(void **state)\n{\n    (void)state;\n%s}\n\nTEST(it_is_so)\n",
-                "py": "class A:\n    def test_it_is_so(self):\n        self.x = 1\n%s\n"}
-        for language, called in (("c", "    ASSERT_OK(f());\n"), ("py", "        self.assertTrue(1)\n")):
-            for assertion, wrong in (("", "asserts nothing"), (called, None)):
-                with tempfile.TemporaryDirectory() as root:
-                    path = "tests/x/test_x." + language
+        c_function = "%s(void)\n{\n    assert_true(x);\n}\n"
+        helpers = {"near.c": c_function % "void count" + c_function % "static void hidden", "far.c": c_function % "void far",
+                   "near.py": "def rows():\n    assert x\n", "far.py": "def far():\n    assert x\n"}
+        frames = {"c": '#include "near.h"\nstatic void test_it(void **state)\n{\n    %s\n}\n\nTEST(test_it)\n',
+                  "py": "import near\nclass A:\n    def test_it(self):\n        %s\n"}
+        for language, wrong, bodies in (
+                ("c", None, ("ASSERT_OK(f());", "count();")),
+                ("c", "asserts nothing", ("", "int count = 0; (void)count;", "far();", "hidden();", 'puts("fail()");', "// fail();")),
+                ("py", None, ("self.assertTrue(x)", "assert x", "near.rows()")),
+                ("py", "asserts nothing", ("rows = 1", "far()", "other.rows()", "print('assert')", "pass  # assert x"))):
+            for body in bodies:
+                with self.subTest(body=body), tempfile.TemporaryDirectory() as root:
                     os.makedirs(os.path.join(root, "tests/x"))
-                    with open(os.path.join(root, path), "w", encoding="utf-8") as file:
-                        file.write(body[language] % assertion)
-                    said = gate.Tests(gate.Tree(root)).wrong(path + (":it_is_so" if language == "c" else ":test_it_is_so"))
+                    for name, text in {**helpers, "test_x." + language: frames[language] % body}.items():
+                        with open(os.path.join(root, "tests/x", name), "w", encoding="utf-8") as file:
+                            file.write(text)
+                    said = gate.Tests(root).wrong("tests/x/test_x.%s:test_it" % language)
                     self.assertEqual(wrong, said and said.split(":")[0])
+
+    def test_a_test_that_an_obligation_names_must_have_passed(self):
+        results = mock.Mock(verdict=lambda name: "was skipped" if name.endswith(":a_receipt_names_its_own_commit") else "ok")
+        self.assertRegex("\n".join(gate.Gate(SOURCE, results, TESTS).check(["documents"])), "OW-085.*was skipped")
+
+    def test_every_obligation_is_stated(self):
+        self.edited(gate.STATEMENTS, "\nOW-085 ", "\n", gate.STATEMENTS, "OW-085 is missing")
 
     def test_documents_claim_nothing_that_is_not_so(self):
         for claim in ("Sluice is AC" + "ID.", "It is not slow. Writes are serial" + "izable.", "Each write happens exactly\nonce.",
@@ -142,64 +157,6 @@ class OfTheTree(unittest.TestCase):
         self.edited(gate.PROTOCOL, "| OW-085 |", "| OW-084 |", "OW-085", "is missing")
         self.edited(gate.PROTOCOL, "| OD-063 to 065 |", "| OD-063, 065 |", "OD-064", "is missing")
         self.edited(gate.PROTOCOL, "| OD-071 |", "| OD-076 |", "OD-076", "does not belong")
-
-
-class OfResults(unittest.TestCase):
-    """Results as ctest writes them, and what may be wrong with them."""
-
-    C, PY, SH = "tests/coord/test_a.c:one_is_one", "tests/cli/test_b.py:test_two_are_two", "tests/load/test_c.sh"
-
-    def log(self):
-        return ("Start testing\n----\n1/3 Testing: coord.test_a\n1/3 Test: coord.test_a\nCommand: \"%s/build/tests/test_a\"\nOutput:\n"
-                "[ RUN      ] one_is_one\nwords[       OK ] one_is_one\n[ RUN      ] another\n[       OK ] another\nTest Passed.\n----\n\n"
-                "2/3 Testing: cli.test_b\n2/3 Test: cli.test_b\nCommand: \"python\" \"%s/tests/cli/test_b.py\"\nOutput:\n"
-                "test_one (__main__.B.test_one) ... skipped 'no'\ntest_two_are_two (__main__.B.test_two_are_two)\nSays what. ... seed\nok\n\n"
-                "-----\nRan 2 tests\n\nOK\nTest Passed.\n----\n\n"
-                "3/3 Testing: load.test_c\n3/3 Test: load.test_c\nCommand: \"bash\" \"%s/tests/load/test_c.sh\"\nTest Passed.\n----\n"
-                % ((os.path.realpath(self.root),) * 3))
-
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.root = folder.name
-        for path in ("build/tests/test_a", "tests/cli/test_b.py", "tests/load/test_c.sh", "build/Testing/Temporary/LastTest.log"):
-            os.makedirs(os.path.dirname(os.path.join(self.root, path)), exist_ok=True)
-            with open(os.path.join(self.root, path), "w", encoding="utf-8") as file:
-                file.write("")
-            os.utime(os.path.join(self.root, path), (1000, 1000))
-
-    def wrong(self, reference, old="", new=""):
-        log = self.log()
-        self.assertIn(old, log)
-        path = os.path.join(self.root, "build/Testing/Temporary/LastTest.log")
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(log.replace(old, new) if old else log)
-        os.utime(path, (2000, 2000))
-        return gate.Results(os.path.join(self.root, "build")).wrong(self.root, reference)
-
-    def test_what_ran_and_passed_is_evidence(self):
-        for reference in (self.C, self.PY, self.SH):
-            self.assertIsNone(self.wrong(reference))
-
-    def test_what_did_not_run_was_skipped_or_failed_is_none(self):
-        for reference, old, new, word in (
-                (self.C, "Testing: coord.test_a", "Testing: coord.test_z", "has not run"),
-                (self.C, "[       OK ] one_is_one", "", "has not run"),
-                (self.C, "[       OK ] one_is_one", "[  SKIPPED ] one_is_one", "was skipped"),
-                (self.C, "Test Passed.", "Test Failed.", "did not pass"),
-                (self.C, "/build/tests/test_a", "/other/tests/test_a", "another build"),
-                (self.PY, "... seed\nok\n", "... skipped 'no root'\n", "was skipped"),
-                (self.PY, "... seed\nok\n", "... seed\nFAIL\n", "failed"),
-                (self.PY, "test_two_are_two (", "test_three (", "has not run"),
-                (self.PY, "/tests/cli/", "/elsewhere/tests/cli/", "another build"),
-                (self.SH, "test_c.sh\"\nTest Passed.", "test_c.sh\"\nTest Skipped.", "did not pass")):
-            with self.subTest(reference=reference, new=new):
-                self.assertIn(word, self.wrong(reference, old, new) or "")
-
-    def test_results_older_than_the_program_are_none(self):
-        for path, reference in (("build/tests/test_a", self.C), ("tests/cli/test_b.py", self.PY)):
-            os.utime(os.path.join(self.root, path), (3000, 3000))
-            self.assertIn("newer", self.wrong(reference) or "")
 
 
 if __name__ == "__main__":
