@@ -6,6 +6,7 @@
  */
 #include "locks/claim.h"
 #include "locks/order.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/digest.h"
@@ -37,42 +38,29 @@ struct lk_claim {
     bool taken_over;
 };
 
-static void put64(uint8_t *to, uint64_t value)
-{
-    for (unsigned i = 0; i < 8; i++)
-        to[i] = (uint8_t)(value >> (8 * i));
-}
-
-static uint64_t get64(const uint8_t *from)
-{
-    uint64_t value = 0;
-    for (unsigned i = 8; i-- > 0;)
-        value = value << 8 | from[i];
-    return value;
-}
-
 static void encode(const claim_sector *sector, lk_claim_key key, uint8_t bytes[SECTOR])
 {
     memset(bytes, 0, SECTOR);
     memcpy(bytes, magic, sizeof magic);
-    put64(bytes + 8, VERSION);
-    put64(bytes + 16, sector->sequence);
-    put64(bytes + 24, sector->term);
-    put64(bytes + 32, sector->state);
+    pf_put_u64(bytes + 8, VERSION);
+    pf_put_u64(bytes + 16, sector->sequence);
+    pf_put_u64(bytes + 24, sector->term);
+    pf_put_u64(bytes + 32, sector->state);
     memcpy(bytes + 40, sector->owner.bytes, sizeof sector->owner.bytes);
     memcpy(bytes + 56, keys[key], strlen(keys[key]));
-    put64(bytes + 96, (uint64_t)pf_wall_us());
-    put64(bytes + AT_CHECK, pf_xxh64_of(bytes, AT_CHECK));
+    pf_put_u64(bytes + 96, (uint64_t)pf_wall_us());
+    pf_put_u64(bytes + AT_CHECK, pf_xxh64_of(bytes, AT_CHECK));
 }
 
 static bool decode(const uint8_t bytes[SECTOR], lk_claim_key key, claim_sector *ret_sector)
 {
     char name[KEY_ROOM] = {0};
     memcpy(name, keys[key], strlen(keys[key]));
-    if (memcmp(bytes, magic, sizeof magic) != 0 || get64(bytes + AT_CHECK) != pf_xxh64_of(bytes, AT_CHECK) ||
-        get64(bytes + 8) != VERSION || memcmp(bytes + 56, name, sizeof name) != 0)
+    if (memcmp(bytes, magic, sizeof magic) != 0 || pf_get_u64(bytes + AT_CHECK) != pf_xxh64_of(bytes, AT_CHECK) ||
+        pf_get_u64(bytes + 8) != VERSION || memcmp(bytes + 56, name, sizeof name) != 0)
         return false;
-    *ret_sector = (claim_sector){.sequence = get64(bytes + 16), .term = get64(bytes + 24), .state = get64(bytes + 32)};
+    *ret_sector = (claim_sector){
+        .sequence = pf_get_u64(bytes + 16), .term = pf_get_u64(bytes + 24), .state = pf_get_u64(bytes + 32)};
     memcpy(ret_sector->owner.bytes, bytes + 40, sizeof ret_sector->owner.bytes);
     return ret_sector->state == HELD || ret_sector->state == GIVEN_BACK;
 }

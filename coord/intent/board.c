@@ -2,7 +2,7 @@
  * Announcing and looking (coord/intent/board.h).
  */
 #include "coord/intent/board.h"
-#include "coord/bytes.h"
+#include "platform/bytes.h"
 #include "platform/ids.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ static_assert(CO_BOARD_AT + 8 * (CO_SLOTS + 1) <= CO_SLOT_BYTES, "the board lies
 static sluice_status put(pf_file *intents, uint32_t at, uint64_t number, sluice_error *err)
 {
     uint8_t bytes[8];
-    co_put_u64(bytes, number);
+    pf_put_u64(bytes, number);
     return pf_write(intents, CO_BOARD_AT + (uint64_t)8 * at, bytes, sizeof bytes, err);
 }
 
@@ -34,7 +34,7 @@ sluice_status co_board_announce(pf_file *intents, uint32_t number, uint64_t sequ
 sluice_status co_board_announce_quarantine(pf_file *intents, sluice_error *err)
 {
     pf_id id = pf_id_new();
-    return put(intents, QUARANTINE, co_get_u64(id.bytes + 8), err); /* another number than any before */
+    return put(intents, QUARANTINE, pf_get_u64(id.bytes + 8), err); /* another number than any before */
 }
 
 static sluice_status known(st_graph *graph, board **ret_board, sluice_error *err)
@@ -58,9 +58,9 @@ sluice_status co_board_is_quiet(st_graph *graph, pf_file *intents, bool *ret_qui
         return SLUICE_OK;
     PF_TRY(pf_read_exact(intents, CO_BOARD_AT, bytes, sizeof bytes, err));
     for (uint32_t i = 0; i < CO_SLOTS; i++)
-        if (!mine->free[i] || mine->numbers[i] != co_get_u64(bytes + (size_t)8 * i))
+        if (!mine->free[i] || mine->numbers[i] != pf_get_u64(bytes + (size_t)8 * i))
             return SLUICE_OK;
-    *ret_quiet = mine->quarantine == co_get_u64(bytes + (size_t)8 * QUARANTINE);
+    *ret_quiet = mine->quarantine == pf_get_u64(bytes + (size_t)8 * QUARANTINE);
     return SLUICE_OK;
 }
 
@@ -71,7 +71,7 @@ sluice_status co_board_look(st_graph *graph, pf_file *intents, bool ret_used[CO_
     PF_TRY(known(graph, &mine, err));
     PF_TRY(pf_read_exact(intents, CO_BOARD_AT, bytes, sizeof bytes, err));
     for (uint32_t i = 0; i < CO_SLOTS; i++) {
-        uint64_t number = co_get_u64(bytes + (size_t)8 * i), sequence = 0;
+        uint64_t number = pf_get_u64(bytes + (size_t)8 * i), sequence = 0;
         ret_used[i] = false;
         if (mine->free[i] && mine->numbers[i] == number)
             continue;
@@ -89,7 +89,7 @@ sluice_status co_board_look_quarantine(st_graph *graph, pf_file *intents, bool *
     board *mine = NULL;
     PF_TRY(known(graph, &mine, err));
     PF_TRY(pf_read_exact(intents, CO_BOARD_AT + (uint64_t)8 * QUARANTINE, bytes, sizeof bytes, err));
-    mine->quarantine_seen = co_get_u64(bytes);
+    mine->quarantine_seen = pf_get_u64(bytes);
     *ret_empty = mine->quarantine_empty && mine->quarantine == mine->quarantine_seen;
     return SLUICE_OK;
 }

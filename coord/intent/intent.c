@@ -3,9 +3,9 @@
  * rules).
  */
 #include "coord/intent/intent.h"
-#include "coord/bytes.h"
 #include "coord/intent/board.h"
 #include "locks/order.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
@@ -30,8 +30,8 @@ static void compute_check(const uint8_t *bytes, size_t length, size_t at, uint8_
     memcpy(scratch, bytes, length);
     memset(scratch + at, 0, 16);
     pf_xxh128 digest = pf_xxh128_of(scratch, length);
-    co_put_u64(ret_check, digest.low);
-    co_put_u64(ret_check + 8, digest.high);
+    pf_put_u64(ret_check, digest.low);
+    pf_put_u64(ret_check + 8, digest.high);
 }
 
 static bool all_zero(const uint8_t *bytes, size_t length)
@@ -52,13 +52,13 @@ void co_scope_encode(const co_scope *scope, uint8_t ret_bytes[CO_SCOPE_BYTES])
     PF_ASSERT(scope->table_count <= CO_SCOPE_TABLES);
     memset(ret_bytes, 0, CO_SCOPE_BYTES);
     memcpy(ret_bytes, scope_magic, 8);
-    co_put_u32(ret_bytes + 8, VERSION);
-    co_put_u32(ret_bytes + 12, (scope->all ? 1u : 0u) | (scope->visible ? 2u : 0u));
-    co_put_u64(ret_bytes + 16, scope->sequence);
-    co_put_u64(ret_bytes + 24, scope->incarnation);
-    co_put_u32(ret_bytes + 32, scope->table_count);
+    pf_put_u32(ret_bytes + 8, VERSION);
+    pf_put_u32(ret_bytes + 12, (scope->all ? 1u : 0u) | (scope->visible ? 2u : 0u));
+    pf_put_u64(ret_bytes + 16, scope->sequence);
+    pf_put_u64(ret_bytes + 24, scope->incarnation);
+    pf_put_u32(ret_bytes + 32, scope->table_count);
     for (uint32_t i = 0; i < scope->table_count; i++)
-        co_put_u64(ret_bytes + 40 + (size_t)8 * i, scope->tables[i]);
+        pf_put_u64(ret_bytes + 40 + (size_t)8 * i, scope->tables[i]);
     memcpy(ret_bytes + 296, scope->operation.bytes, 16);
     memcpy(ret_bytes + 312, scope->commit.bytes, 16);
     memcpy(ret_bytes + 328, scope->attempt.bytes, 16);
@@ -69,17 +69,17 @@ void co_scope_encode(const co_scope *scope, uint8_t ret_bytes[CO_SCOPE_BYTES])
 bool co_scope_decode(const uint8_t bytes[CO_SCOPE_BYTES], co_scope *ret_scope)
 {
     uint8_t scratch[CO_SCOPE_BYTES], check[16];
-    if (memcmp(bytes, scope_magic, 8) != 0 || co_get_u32(bytes + 8) != VERSION)
+    if (memcmp(bytes, scope_magic, 8) != 0 || pf_get_u32(bytes + 8) != VERSION)
         return false;
     compute_check(bytes, CO_SCOPE_BYTES, SCOPE_CHECK, check, scratch);
-    uint32_t flags = co_get_u32(bytes + 12), count = co_get_u32(bytes + 32);
+    uint32_t flags = pf_get_u32(bytes + 12), count = pf_get_u32(bytes + 32);
     if (memcmp(check, bytes + SCOPE_CHECK, 16) != 0 || flags > 3 || count > CO_SCOPE_TABLES)
         return false;
     *ret_scope = (co_scope){.all = flags & 1, .visible = flags & 2, .table_count = count};
-    ret_scope->sequence = co_get_u64(bytes + 16);
-    ret_scope->incarnation = co_get_u64(bytes + 24);
+    ret_scope->sequence = pf_get_u64(bytes + 16);
+    ret_scope->incarnation = pf_get_u64(bytes + 24);
     for (uint32_t i = 0; i < count; i++)
-        ret_scope->tables[i] = co_get_u64(bytes + 40 + (size_t)8 * i);
+        ret_scope->tables[i] = pf_get_u64(bytes + 40 + (size_t)8 * i);
     memcpy(ret_scope->operation.bytes, bytes + 296, 16);
     memcpy(ret_scope->commit.bytes, bytes + 312, 16);
     memcpy(ret_scope->attempt.bytes, bytes + 328, 16);
@@ -117,14 +117,14 @@ typedef struct frame_info {
 /* Reads the head's fields; false when they cannot be a frame's. */
 static bool parse_head(const uint8_t *bytes, frame_info *ret_frame)
 {
-    uint32_t phase = co_get_u32(bytes + 12);
-    if (memcmp(bytes, frame_magic, 8) != 0 || co_get_u32(bytes + 8) != VERSION || phase < CO_PHASE_ARMED ||
+    uint32_t phase = pf_get_u32(bytes + 12);
+    if (memcmp(bytes, frame_magic, 8) != 0 || pf_get_u32(bytes + 8) != VERSION || phase < CO_PHASE_ARMED ||
         phase > CO_PHASE_RETIRED)
         return false;
     ret_frame->phase = (co_phase)phase;
-    ret_frame->sequence = co_get_u64(bytes + 16);
-    ret_frame->document_length = co_get_u32(bytes + 24);
-    ret_frame->plan_length = co_get_u32(bytes + 28);
+    ret_frame->sequence = pf_get_u64(bytes + 16);
+    ret_frame->document_length = pf_get_u32(bytes + 24);
+    ret_frame->plan_length = pf_get_u32(bytes + 28);
     return ret_frame->sequence > 0 && ret_frame->document_length <= CO_FRAME_BYTES - CO_FRAME_HEAD &&
            ret_frame->plan_length <= CO_FRAME_BYTES - CO_FRAME_HEAD - ret_frame->document_length;
 }
@@ -391,19 +391,19 @@ static sluice_status encode_frame(uint64_t sequence, co_phase phase, const pf_bu
     uint8_t head[CO_FRAME_HEAD] = {0}, check[16];
     size_t plan_length = plan ? plan->length : 0, document_length = document ? document->length : 0;
     memcpy(head, frame_magic, 8);
-    co_put_u32(head + 8, VERSION);
-    co_put_u32(head + 12, phase);
-    co_put_u64(head + 16, sequence);
-    co_put_u32(head + 24, (uint32_t)document_length);
-    co_put_u32(head + 28, (uint32_t)plan_length);
+    pf_put_u32(head + 8, VERSION);
+    pf_put_u32(head + 12, phase);
+    pf_put_u64(head + 16, sequence);
+    pf_put_u32(head + 24, (uint32_t)document_length);
+    pf_put_u32(head + 28, (uint32_t)plan_length);
     PF_TRY(pf_buffer_append(frame, head, sizeof head, err));
     if (document_length)
         PF_TRY(pf_buffer_append(frame, document->data, document_length, err));
     if (plan_length)
         PF_TRY(pf_buffer_append(frame, plan->data, plan_length, err));
     pf_xxh128 digest = pf_xxh128_of(frame->data, frame->length); /* the check's own place is still zero */
-    co_put_u64(check, digest.low);
-    co_put_u64(check + 8, digest.high);
+    pf_put_u64(check, digest.low);
+    pf_put_u64(check + 8, digest.high);
     memcpy(frame->data + FRAME_CHECK, check, 16);
     return SLUICE_OK;
 }

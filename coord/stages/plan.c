@@ -3,7 +3,7 @@
  * frame that holds its digest is written; it is never changed afterwards.
  */
 #include "coord/stages/plan.h"
-#include "coord/bytes.h"
+#include "platform/bytes.h"
 #include "platform/sabotage.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,8 +21,8 @@ sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf
     PF_TRY(co_read_set_encode(reads, buffer, err));
     size_t reads_end = buffer->length;
     PF_TRY(st_delta_encode(delta, buffer, err));
-    co_put_u64(buffer->data + start + 8, reads_end - start - HEAD);
-    co_put_u64(buffer->data + start + 16, buffer->length - reads_end);
+    pf_put_u64(buffer->data + start + 8, reads_end - start - HEAD);
+    pf_put_u64(buffer->data + start + 16, buffer->length - reads_end);
     if (buffer->length - start > CO_PLAN_BYTES_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a plan of %zu bytes is larger than an intent may name",
                        buffer->length - start);
@@ -35,7 +35,7 @@ sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_
     const uint8_t *at = bytes;
     if (length < HEAD || memcmp(at, magic, sizeof magic) != 0)
         return pf_fail(err, SLUICE_CORRUPT, "a plan has no head");
-    uint64_t reads = co_get_u64(at + 8), delta = co_get_u64(at + 16);
+    uint64_t reads = pf_get_u64(at + 8), delta = pf_get_u64(at + 16);
     if (reads > length - HEAD || delta != length - HEAD - reads)
         return pf_fail(err, SLUICE_CORRUPT, "a plan has other lengths than it says");
     PF_TRY(co_read_set_decode(at + HEAD, (size_t)reads, ret_reads, err));

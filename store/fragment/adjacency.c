@@ -2,6 +2,7 @@
  * Reading adjacency files (adjacency_format.h). Blocks are checked on first touch, in touch(), the only way to the
  * bytes of a block.
  */
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
@@ -60,7 +61,7 @@ static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const 
     if (size < ST_ADJACENCY_HEADER + sizeof expected + ST_ADJACENCY_TAIL ||
         memcmp(map + size - 8, st_adjacency_end_magic, 8) != 0)
         return st_sealed_damaged(err, adjacency->path, "it does not end as an adjacency file");
-    uint64_t length = st_get_u64(map + size - ST_ADJACENCY_TAIL);
+    uint64_t length = pf_get_u64(map + size - ST_ADJACENCY_TAIL);
     if (length < sizeof expected + ST_ADJACENCY_TAIL || length > size - ST_ADJACENCY_HEADER)
         return st_sealed_damaged(err, adjacency->path, "its footer has an impossible length");
     const uint8_t *bytes = map + size - length;
@@ -147,12 +148,12 @@ static inline sluice_status touch(st_adjacency *adjacency, uint64_t offset, uint
 
 static inline uint64_t node_at(const st_adjacency *adjacency, uint64_t node)
 {
-    return st_get_u64(adjacency->map.data + adjacency->footer.nodes_offset + node * 8);
+    return pf_get_u64(adjacency->map.data + adjacency->footer.nodes_offset + node * 8);
 }
 
 static inline uint32_t first_at(const st_adjacency *adjacency, uint64_t node)
 {
-    return st_get_u32(adjacency->map.data + adjacency->footer.firsts_offset + node * 4);
+    return pf_get_u32(adjacency->map.data + adjacency->footer.firsts_offset + node * 4);
 }
 
 /* The last stretch that begins at or below `hash`; false when all begin above it. */
@@ -241,7 +242,7 @@ sluice_status st_adjacency_far_words(st_adjacency *adjacency, uint64_t first, ui
     if (packing.far_bits <= ST_SHORT_BITS) {
         uint64_t mask = (UINT64_C(1) << packing.far_bits) - 1;
         for (uint64_t i = 0; i < end - first; i++, bit += step)
-            ret_words[i] = (st_get_u64(entries + bit / 8) >> bit % 8 & mask) + packing.least;
+            ret_words[i] = (pf_get_u64(entries + bit / 8) >> bit % 8 & mask) + packing.least;
         return SLUICE_OK;
     }
     for (uint64_t i = 0; i < end - first; i++, bit += step) {
@@ -272,9 +273,9 @@ static sluice_status verify_header(const st_adjacency *adjacency, sluice_error *
 {
     const uint8_t *header = adjacency->map.data;
     const st_adjacency_footer *layout = &adjacency->footer;
-    if (memcmp(header, st_adjacency_magic, 8) != 0 || st_get_u32(header + 8) != layout->version ||
-        st_get_u32(header + 12) != layout->direction || st_get_u64(header + 16) != layout->table ||
-        st_get_u64(header + 24) != layout->edges || st_get_u64(header + 32) != layout->nodes ||
+    if (memcmp(header, st_adjacency_magic, 8) != 0 || pf_get_u32(header + 8) != layout->version ||
+        pf_get_u32(header + 12) != layout->direction || pf_get_u64(header + 16) != layout->table ||
+        pf_get_u64(header + 24) != layout->edges || pf_get_u64(header + 32) != layout->nodes ||
         !st_all_zero(header + 40, ST_ADJACENCY_HEADER - 40))
         return st_sealed_damaged(err, adjacency->path, "its header contradicts its footer");
     return SLUICE_OK;

@@ -2,6 +2,7 @@
  * Writing adjacency files (adjacency_format.h). The sorted near ends are gone through twice: nodes are counted, then
  * entries are packed while the nodes are noted, twelve bytes each.
  */
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
@@ -140,11 +141,11 @@ static sluice_status write_blocks(writing *w, const st_run_source *near, const u
     uint8_t header[ST_ADJACENCY_HEADER] = {0};
     const st_adjacency_footer *layout = &w->layout;
     memcpy(header, st_adjacency_magic, 8);
-    st_set_u32(header + 8, ST_ADJACENCY_VERSION);
-    st_set_u32(header + 12, layout->direction);
-    st_set_u64(header + 16, layout->table);
-    st_set_u64(header + 24, layout->edges);
-    st_set_u64(header + 32, layout->nodes);
+    pf_put_u32(header + 8, ST_ADJACENCY_VERSION);
+    pf_put_u32(header + 12, layout->direction);
+    pf_put_u64(header + 16, layout->table);
+    pf_put_u64(header + 24, layout->edges);
+    pf_put_u64(header + 32, layout->nodes);
     PF_TRY(st_output_append(&w->output, header, sizeof header, err));
     PF_TRY(write_entries(w, near, far, err));
     PF_TRY(st_output_align(&w->output, 64, err));
@@ -165,10 +166,10 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, covers, w->layout.covers * sizeof *covers, err));
     for (uint64_t i = 0; i < w->layout.fences; i++) {
-        st_set_u64(word, w->nodes[i * ST_ADJACENCY_STRETCH]);
+        pf_put_u64(word, w->nodes[i * ST_ADJACENCY_STRETCH]);
         PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     }
-    st_set_u64(word, bytes.length + ST_ADJACENCY_TAIL);
+    pf_put_u64(word, bytes.length + ST_ADJACENCY_TAIL);
     PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, st_adjacency_end_magic, 8, err));
     *ret_digest = pf_sha256_of(bytes.data, bytes.length);

@@ -5,6 +5,7 @@
 #ifndef STORE_FRAGMENT_BLOCKS_H
 #define STORE_FRAGMENT_BLOCKS_H
 
+#include "platform/bytes.h"
 #include "platform/digest.h"
 #include "store/fragment/sealed.h"
 
@@ -17,8 +18,8 @@ static inline uint64_t st_blocks_digest(const uint8_t *bytes, size_t length, uin
     uint64_t blocks = 0;
     for (size_t at = 0; at < length; at += ST_BLOCK, blocks++) {
         pf_xxh128 digest = pf_xxh128_of(bytes + at, length - at < ST_BLOCK ? length - at : ST_BLOCK);
-        st_set_u64(digests + ST_BLOCK_DIGEST * blocks, digest.low);
-        st_set_u64(digests + ST_BLOCK_DIGEST * blocks + 8, digest.high);
+        pf_put_u64(digests + ST_BLOCK_DIGEST * blocks, digest.low);
+        pf_put_u64(digests + ST_BLOCK_DIGEST * blocks + 8, digest.high);
     }
     return blocks;
 }
@@ -28,7 +29,7 @@ static inline bool st_block_is_whole(const uint8_t *bytes, uint64_t end, uint64_
 {
     uint64_t at = block * ST_BLOCK;
     const uint8_t *listed = digests + ST_BLOCK_DIGEST * block;
-    pf_xxh128 expected = {.low = st_get_u64(listed), .high = st_get_u64(listed + 8)};
+    pf_xxh128 expected = {.low = pf_get_u64(listed), .high = pf_get_u64(listed + 8)};
     return pf_xxh128_equal(pf_xxh128_of(bytes + at, end - at < ST_BLOCK ? end - at : ST_BLOCK), expected);
 }
 

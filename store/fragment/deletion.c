@@ -11,6 +11,7 @@
 #include "store/fragment/deletion.h"
 
 #include "platform/buffer.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/fragment/row_set.h"
 #include "store/fragment/sealed.h"
@@ -34,15 +35,10 @@ static const char magic[8] = "SLUICED1";
 #define CONTAINERS_MAX  65536u
 #define CONTAINER_ENTRY 4u
 
-static uint32_t get_u16(const uint8_t *bytes)
-{
-    return (uint32_t)(bytes[0] | bytes[1] << 8);
-}
-
 static bool array_is_sorted(const uint8_t *bytes, uint32_t count)
 {
     for (size_t i = 1; i < count; i++)
-        if (get_u16(bytes + 2 * i) <= get_u16(bytes + 2 * i - 2))
+        if (pf_get_u16(bytes + 2 * i) <= pf_get_u16(bytes + 2 * i - 2))
             return false;
     return true;
 }
@@ -51,7 +47,7 @@ static bool bitset_counts(const uint8_t *bytes, uint32_t count)
 {
     uint32_t ones = 0;
     for (uint32_t i = 0; i < BITSET_BYTES; i += 8)
-        ones += (uint32_t)__builtin_popcountll(st_get_u64(bytes + i));
+        ones += (uint32_t)__builtin_popcountll(pf_get_u64(bytes + i));
     return ones == count;
 }
 
@@ -60,7 +56,7 @@ static bool runs_are_sorted(const uint8_t *bytes, uint32_t runs, uint32_t count)
 {
     uint32_t next = 0, sum = 0;
     for (size_t i = 0; i < runs; i++) {
-        uint32_t start = get_u16(bytes + 4 * i), length = get_u16(bytes + 4 * i + 2) + 1;
+        uint32_t start = pf_get_u16(bytes + 4 * i), length = pf_get_u16(bytes + 4 * i + 2) + 1;
         if ((i && start <= next) || start + length > 65536)
             return false;
         next = start + length;
@@ -75,7 +71,7 @@ static size_t container_length(const uint8_t *bytes, size_t room, bool is_run, u
     if (is_run) {
         if (room < 2)
             return 0;
-        uint32_t runs = get_u16(bytes);
+        uint32_t runs = pf_get_u16(bytes);
         size_t length = 2 + 4 * (size_t)runs;
         return length <= room && runs && runs_are_sorted(bytes + 2, runs, count) ? length : 0;
     }
@@ -90,11 +86,11 @@ static bool bitmap_is_sound(const uint8_t *bytes, size_t length, uint64_t rows)
 {
     if (length < 8)
         return false;
-    uint32_t cookie = st_get_u32(bytes);
+    uint32_t cookie = pf_get_u32(bytes);
     bool has_runs = (cookie & 0xFFFF) == COOKIE_RUNS;
     if (!has_runs && cookie != COOKIE_PLAIN)
         return false;
-    uint32_t containers = has_runs ? (cookie >> 16) + 1 : st_get_u32(bytes + 4);
+    uint32_t containers = has_runs ? (cookie >> 16) + 1 : pf_get_u32(bytes + 4);
     size_t at = has_runs ? 4 : 8, flags = at;
     if (containers == 0 || containers > CONTAINERS_MAX)
         return false;
@@ -110,11 +106,11 @@ static bool bitmap_is_sound(const uint8_t *bytes, size_t length, uint64_t rows)
         return false;
     uint64_t sum = 0;
     for (size_t i = 0; i < containers; i++) {
-        uint32_t key = get_u16(bytes + keys + 4 * i), count = get_u16(bytes + keys + 4 * i + 2) + 1;
+        uint32_t key = pf_get_u16(bytes + keys + 4 * i), count = pf_get_u16(bytes + keys + 4 * i + 2) + 1;
         bool is_run = has_runs && (bytes[flags + i / 8] >> (i & 7)) & 1;
         size_t size = container_length(bytes + at, length - at, is_run, count);
-        if (!size || (i && key <= get_u16(bytes + keys + 4 * i - 4)) ||
-            (has_offsets && st_get_u32(bytes + offsets + 4 * i) != at))
+        if (!size || (i && key <= pf_get_u16(bytes + keys + 4 * i - 4)) ||
+            (has_offsets && pf_get_u32(bytes + offsets + 4 * i) != at))
             return false;
         at += size;
         sum += count;
@@ -129,13 +125,13 @@ static sluice_status decode_header(const uint8_t *bytes, size_t length, uint64_t
 {
     if (length < HEADER || memcmp(bytes, magic, sizeof magic) != 0)
         return st_sealed_damaged(err, path, "it is no deletion file");
-    if (st_get_u32(bytes + 8) != VERSION)
-        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s has format version %u", path, st_get_u32(bytes + 8));
+    if (pf_get_u32(bytes + 8) != VERSION)
+        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s has format version %u", path, pf_get_u32(bytes + 8));
     pf_xxh128 content = pf_xxh128_of(bytes + HEADER, length - HEADER);
-    if (st_get_u64(bytes + HEADER_CHECK) != pf_xxh64_of(bytes, HEADER_CHECK) || st_get_u64(bytes + 32) != length ||
-        st_get_u64(bytes + 40) != content.low || st_get_u64(bytes + 48) != content.high)
+    if (pf_get_u64(bytes + HEADER_CHECK) != pf_xxh64_of(bytes, HEADER_CHECK) || pf_get_u64(bytes + 32) != length ||
+        pf_get_u64(bytes + 40) != content.low || pf_get_u64(bytes + 48) != content.high)
         return st_sealed_damaged(err, path, "it is not what was written");
-    if (st_get_u64(bytes + 16) != table || st_get_u32(bytes + 12) > (length - HEADER) / PART)
+    if (pf_get_u64(bytes + 16) != table || pf_get_u32(bytes + 12) > (length - HEADER) / PART)
         return st_sealed_damaged(err, path, "its header is impossible");
     return SLUICE_OK;
 }
@@ -143,11 +139,11 @@ static sluice_status decode_header(const uint8_t *bytes, size_t length, uint64_t
 static sluice_status decode_part(st_row_set *set, const uint8_t *bytes, size_t length, const uint8_t *entry,
                                  const char *path, size_t *at, sluice_error *err)
 {
-    uint32_t high = st_get_u32(entry);
-    size_t size = st_get_u32(entry + 4), padded = (size + 7) & ~(size_t)7;
+    uint32_t high = pf_get_u32(entry);
+    size_t size = pf_get_u32(entry + 4), padded = (size + 7) & ~(size_t)7;
 
     if (padded > length - *at || (set->count && set->parts[set->count - 1].high >= high) ||
-        !bitmap_is_sound(bytes + *at, size, st_get_u64(entry + 8)) || !st_all_zero(bytes + *at + size, padded - size))
+        !bitmap_is_sound(bytes + *at, size, pf_get_u64(entry + 8)) || !st_all_zero(bytes + *at + size, padded - size))
         return st_sealed_damaged(err, path, "part %u is impossible", set->count);
     PF_TRY(st_row_set_headroom(2 * size, err));
     roaring_bitmap_t *low = roaring_bitmap_portable_deserialize_safe((const char *)bytes + *at, size);
@@ -167,11 +163,11 @@ sluice_status st_deletion_decode(const void *data, size_t length, uint64_t table
     *ret_set = NULL;
     PF_TRY(decode_header(bytes, length, table, path, err));
     PF_TRY(st_row_set_new(&set, err));
-    uint32_t parts = st_get_u32(bytes + 12);
+    uint32_t parts = pf_get_u32(bytes + 12);
     size_t at = HEADER + (size_t)PART * parts;
     for (size_t i = 0; i < parts; i++)
         PF_GOTO(status, failed, decode_part(set, bytes, length, bytes + HEADER + PART * i, path, &at, err));
-    if (at != length || st_row_set_count(set) != st_get_u64(bytes + 24)) {
+    if (at != length || st_row_set_count(set) != pf_get_u64(bytes + 24)) {
         status = st_sealed_damaged(err, path, "its counts contradict each other");
         goto failed;
     }
@@ -223,9 +219,9 @@ static sluice_status encode_part(pf_buffer *buffer, uint64_t entry_at, const st_
               bitmap_is_sound(buffer->data + buffer->length, size, roaring_bitmap_get_cardinality(part->low)));
     buffer->length += size;
     PF_TRY(pf_buffer_align(buffer, 8, err));
-    st_set_u32(buffer->data + entry_at, part->high);
-    st_set_u32(buffer->data + entry_at + 4, (uint32_t)size);
-    st_set_u64(buffer->data + entry_at + 8, roaring_bitmap_get_cardinality(part->low));
+    pf_put_u32(buffer->data + entry_at, part->high);
+    pf_put_u32(buffer->data + entry_at + 4, (uint32_t)size);
+    pf_put_u64(buffer->data + entry_at + 8, roaring_bitmap_get_cardinality(part->low));
     return SLUICE_OK;
 }
 
@@ -256,15 +252,15 @@ static sluice_status encode(pf_buffer *buffer, uint64_t table, const st_row_set 
         PF_TRY(encode_part(buffer, HEADER + (uint64_t)PART * i, &set->parts[i], err));
     uint8_t *header = buffer->data;
     memcpy(header, magic, sizeof magic);
-    st_set_u32(header + 8, VERSION);
-    st_set_u32(header + 12, set->count);
-    st_set_u64(header + 16, table);
-    st_set_u64(header + 24, st_row_set_count(set));
-    st_set_u64(header + 32, buffer->length);
+    pf_put_u32(header + 8, VERSION);
+    pf_put_u32(header + 12, set->count);
+    pf_put_u64(header + 16, table);
+    pf_put_u64(header + 24, st_row_set_count(set));
+    pf_put_u64(header + 32, buffer->length);
     pf_xxh128 content = pf_xxh128_of(header + HEADER, buffer->length - HEADER);
-    st_set_u64(header + 40, content.low);
-    st_set_u64(header + 48, content.high);
-    st_set_u64(header + HEADER_CHECK, pf_xxh64_of(header, HEADER_CHECK));
+    pf_put_u64(header + 40, content.low);
+    pf_put_u64(header + 48, content.high);
+    pf_put_u64(header + HEADER_CHECK, pf_xxh64_of(header, HEADER_CHECK));
     return SLUICE_OK;
 }
 

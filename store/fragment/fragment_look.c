@@ -2,6 +2,7 @@
  * What a fragment says of itself (fragment.h, st_fragment_look): for when no edit is left that names it. Nothing binds
  * the footer then; it has to be one, of this table, and whoever reads goes on to check all that it names.
  */
+#include "platform/bytes.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/fragment_format.h"
@@ -73,7 +74,7 @@ static sluice_status look(const char *path, uint64_t table, const pf_map *map, s
     if (map->length < ST_IPC_FILE_START + TAIL ||
         memcmp(bytes + map->length - ST_IPC_MAGIC_LENGTH, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
         return st_sealed_damaged(err, path, "it is no Arrow file");
-    uint32_t length = st_get_u32(bytes + map->length - TAIL);
+    uint32_t length = pf_get_u32(bytes + map->length - TAIL);
     if (length > map->length - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, path, "its footer has no valid length");
     const uint8_t *at = bytes + map->length - TAIL - length;

@@ -7,6 +7,7 @@
  * then kept. Bytes behind a right digest may still be anything: all that is relied on is checked once more as
  * structure.
  */
+#include "platform/bytes.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/fragment_format.h"
@@ -65,7 +66,7 @@ static sluice_status find_footer(st_fragment *fragment, const pf_sha256 *expecte
     if (size < ST_IPC_FILE_START + TAIL ||
         memcmp(data + size - ST_IPC_MAGIC_LENGTH, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
         return st_sealed_damaged(err, fragment->path, "it is no Arrow file");
-    *ret_length = st_get_u32(data + size - TAIL);
+    *ret_length = pf_get_u32(data + size - TAIL);
     if (*ret_length > size - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, fragment->path, "its footer has no valid length");
     fragment->footer_at = size - TAIL - *ret_length;

@@ -4,6 +4,7 @@
 #ifndef STORE_FRAGMENT_PACKED_H
 #define STORE_FRAGMENT_PACKED_H
 
+#include "platform/bytes.h"
 #include "store/fragment/sealed.h"
 
 #define ST_SHORT_BITS 57u /* a number of so many lies in eight bytes, wherever it begins */
@@ -26,7 +27,7 @@ static inline void st_put_bits(st_bit_writer *w, uint64_t value, unsigned bits)
         w->used += bits;
         return;
     }
-    st_set_u64(w->at, w->word);
+    pf_put_u64(w->at, w->word);
     w->at += 8;
     w->word = w->used ? value >> (64 - w->used) : 0; /* the rest of the value */
     w->used = w->used + bits - 64;
@@ -47,9 +48,9 @@ static inline uint64_t st_bits_at(const uint8_t *bytes, uint64_t bit, unsigned b
         return 0;
     const uint8_t *at = bytes + bit / 8;
     unsigned skipped = (unsigned)(bit % 8);
-    uint64_t value = st_get_u64(at) >> skipped;
+    uint64_t value = pf_get_u64(at) >> skipped;
     if (skipped + bits > 64)
-        value |= st_get_u64(at + 8) << (64 - skipped);
+        value |= pf_get_u64(at + 8) << (64 - skipped);
     return value & UINT64_MAX >> (64 - bits);
 }
 

@@ -14,6 +14,7 @@
  * The footer is bound by its SHA-256, which the edit holds, and binds everything else. Blocks are checked on first
  * touch, in touch(), the only way to the bytes of a block. Fences let a seek touch one packet.
  */
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"
@@ -125,7 +126,7 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
 
     if (size < RUN_FOOTER_PLAIN + RUN_TAIL || memcmp(data + size - 8, RUN_END_MAGIC, 8) != 0)
         return st_sealed_damaged(err, run->path, "it has no footer");
-    uint64_t length = st_get_u64(data + size - RUN_TAIL);
+    uint64_t length = pf_get_u64(data + size - RUN_TAIL);
     if (length < RUN_FOOTER_PLAIN + RUN_TAIL || length > size)
         return st_sealed_damaged(err, run->path, "its footer has no valid length");
     const uint8_t *bytes = data + size - length;
@@ -142,7 +143,7 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
         if (length < sizeof run->footer + RUN_TAIL)
             return contradicts(run, err);
         run->footer_size = sizeof run->footer;
-        run->footer.position_bits = st_get_u64(bytes + RUN_FOOTER_PLAIN);
+        run->footer.position_bits = pf_get_u64(bytes + RUN_FOOTER_PLAIN);
     }
     PF_TRY(read_layout(run, table, length, err));
     return run->footer.entries == info->entries ? SLUICE_OK : contradicts(run, err);
@@ -366,9 +367,9 @@ sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, slui
 static sluice_status verify_header(const st_run *run, sluice_error *err)
 {
     const uint8_t *header = run->map.data;
-    if (memcmp(header, RUN_MAGIC, 8) != 0 || st_get_u32(header + 8) != run->footer.version ||
-        st_get_u32(header + 12) != (run->offsets ? ST_RUN_PACKET : RUN_PLAIN_ENTRY) ||
-        st_get_u64(header + 16) != run->footer.table || st_get_u64(header + 24) != run->footer.entries ||
+    if (memcmp(header, RUN_MAGIC, 8) != 0 || pf_get_u32(header + 8) != run->footer.version ||
+        pf_get_u32(header + 12) != (run->offsets ? ST_RUN_PACKET : RUN_PLAIN_ENTRY) ||
+        pf_get_u64(header + 16) != run->footer.table || pf_get_u64(header + 24) != run->footer.entries ||
         !st_all_zero(header + 32, RUN_HEADER - 32))
         return st_sealed_damaged(err, run->path, "its header contradicts its footer");
     return SLUICE_OK;

@@ -1,5 +1,6 @@
 #include "store/fragment/run_packet.h"
 
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/fragment/mix.h"
 #include "store/fragment/packed.h"
@@ -58,7 +59,7 @@ size_t st_packet_pack(const st_run_entry *entries, unsigned count, unsigned posi
     unsigned word_bits = words ? find_words(hashes, distinct, bits, numbers, &least) : bits;
     words = 64 + distinct * word_bits < distinct * bits;
     if (words) {
-        st_set_u64(w.at, least);
+        pf_put_u64(w.at, least);
         w.at += 8;
         packed = numbers;
         bits = word_bits;
@@ -101,14 +102,14 @@ bool st_packet_open(const uint8_t *bytes, uint64_t length, unsigned count, unsig
     ret_packet->hashes = ret_packet->firsts + 8 * marks;
     ret_packet->least = 0;
     if (ret_packet->words) { /* when this is too long, so is what comes behind it */
-        ret_packet->least = st_get_u64(ret_packet->hashes);
+        ret_packet->least = pf_get_u64(ret_packet->hashes);
         ret_packet->hashes += 8;
     }
     if (ret_packet->hash_bits > 64)
         return false;
     for (uint64_t i = 0; i < marks; i++)
-        firsts += (unsigned)__builtin_popcountll(st_get_u64(ret_packet->firsts + 8 * i));
-    if (count % 64 && st_get_u64(ret_packet->firsts + 8 * (marks - 1)) >> count % 64 != 0)
+        firsts += (unsigned)__builtin_popcountll(pf_get_u64(ret_packet->firsts + 8 * i));
+    if (count % 64 && pf_get_u64(ret_packet->firsts + 8 * (marks - 1)) >> count % 64 != 0)
         return false;
     uint64_t hash_bytes = bytes_of((uint64_t)ret_packet->distinct * ret_packet->hash_bits);
     ret_packet->positions = ret_packet->hashes + hash_bytes;
@@ -123,9 +124,9 @@ static unsigned first_of(const st_packet *packet, unsigned number)
 
     if (packet->distinct == packet->count)
         return number;
-    uint64_t bits = st_get_u64(packet->firsts);
+    uint64_t bits = pf_get_u64(packet->firsts);
     for (unsigned here; (here = (unsigned)__builtin_popcountll(bits)) <= number; number -= here)
-        bits = st_get_u64(packet->firsts + (size_t)8 * ++word);
+        bits = pf_get_u64(packet->firsts + (size_t)8 * ++word);
     for (; number; number--)
         bits &= bits - 1;
     return 64 * word + (unsigned)__builtin_ctzll(bits);
@@ -163,7 +164,7 @@ static inline bool is_first(const st_packet *packet, unsigned entry)
 static inline uint64_t get_short_bits(const uint8_t *bytes, unsigned i, unsigned bits)
 {
     size_t at = (size_t)i * bits;
-    return st_get_u64(bytes + at / 8) >> at % 8 & ((UINT64_C(1) << bits) - 1);
+    return pf_get_u64(bytes + at / 8) >> at % 8 & ((UINT64_C(1) << bits) - 1);
 }
 
 static void unpack_positions(const st_packet *packet, unsigned first, unsigned end, st_run_entry *ret_entries)
@@ -185,9 +186,9 @@ static unsigned hashes_before(const st_packet *packet, unsigned entry)
     unsigned number = 0;
 
     for (unsigned word = 0; word < entry / 64; word++)
-        number += (unsigned)__builtin_popcountll(st_get_u64(packet->firsts + (size_t)8 * word));
+        number += (unsigned)__builtin_popcountll(pf_get_u64(packet->firsts + (size_t)8 * word));
     if (entry % 64)
-        number += (unsigned)__builtin_popcountll(st_get_u64(packet->firsts + (size_t)8 * (entry / 64)) &
+        number += (unsigned)__builtin_popcountll(pf_get_u64(packet->firsts + (size_t)8 * (entry / 64)) &
                                                  ((UINT64_C(1) << entry % 64) - 1));
     return number;
 }

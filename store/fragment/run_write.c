@@ -2,6 +2,7 @@
  * Writing runs: a first time through the entries says how many hashes there are and how wide positions are, a second
  * one packs, gathers filter, fences and offsets, and lets the digests of blocks go by.
  */
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"
@@ -132,10 +133,10 @@ static sluice_status write_blocks(writing *w, const st_run_source *source, sluic
     uint8_t header[RUN_HEADER] = {0};
 
     memcpy(header, RUN_MAGIC, 8);
-    st_set_u32(header + 8, RUN_VERSION);
-    st_set_u32(header + 12, ST_RUN_PACKET);
-    st_set_u64(header + 16, w->layout.table);
-    st_set_u64(header + 24, w->layout.entries);
+    pf_put_u32(header + 8, RUN_VERSION);
+    pf_put_u32(header + 12, ST_RUN_PACKET);
+    pf_put_u64(header + 16, w->layout.table);
+    pf_put_u64(header + 24, w->layout.entries);
     PF_TRY(st_output_append(&w->output, header, sizeof header, err));
     PF_TRY(write_entries(w, source, err));
     run_lay_out(&w->layout, st_output_offset(&w->output), w->layout.filter_blocks);
@@ -155,7 +156,7 @@ static sluice_status write_footer(writing *w, pf_sha256 *ret_digest, sluice_erro
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->fences, 8 * w->layout.fences, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->offsets, 4 * (w->layout.fences + 1), err));
-    st_set_u64(word, bytes.length + RUN_TAIL);
+    pf_put_u64(word, bytes.length + RUN_TAIL);
     PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, RUN_END_MAGIC, 8, err));
     *ret_digest = pf_sha256_of(bytes.data, bytes.length);

@@ -53,30 +53,6 @@ sluice_status st_sealed_open(pf_volume *volume, const char *path, pf_file **ret_
 /* Maps one that must have exactly `bytes` bytes. */
 sluice_status st_sealed_map(pf_volume *volume, const char *path, uint64_t bytes, pf_map *ret_map, sluice_error *err);
 
-static inline uint32_t st_get_u32(const uint8_t *bytes)
-{
-    uint32_t value;
-    __builtin_memcpy(&value, bytes, sizeof value);
-    return value;
-}
-
-static inline uint64_t st_get_u64(const uint8_t *bytes)
-{
-    uint64_t value;
-    __builtin_memcpy(&value, bytes, sizeof value);
-    return value;
-}
-
-static inline void st_set_u32(uint8_t *bytes, uint32_t value)
-{
-    __builtin_memcpy(bytes, &value, sizeof value);
-}
-
-static inline void st_set_u64(uint8_t *bytes, uint64_t value)
-{
-    __builtin_memcpy(bytes, &value, sizeof value);
-}
-
 static inline bool st_all_zero(const uint8_t *bytes, uint64_t length)
 {
     return !length || (bytes[0] == 0 && __builtin_memcmp(bytes, bytes + 1, length - 1) == 0);

@@ -4,6 +4,7 @@
 #ifndef STORE_FRAGMENT_SEARCH_H
 #define STORE_FRAGMENT_SEARCH_H
 
+#include "platform/bytes.h"
 #include "store/fragment/sealed.h"
 
 /* The first of [low, high) whose hash is at least `hash`. Hashes are spread evenly between those at the edges, `from`
@@ -14,7 +15,7 @@ static inline uint64_t st_search_hash(const uint8_t *base, size_t stride, uint64
     enum { STEP = 8, MANY = 4096 };
     uint64_t guess = low;
 
-#define HASH_AT_(i) st_get_u64(base + (i)*stride)
+#define HASH_AT_(i) pf_get_u64(base + (i)*stride)
     if (hash > from && hash < to && high > low) {
         double last = (double)(high - low - 1), density = last / (double)(to - from),
                place = (double)(hash - from) * density;

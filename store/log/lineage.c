@@ -13,6 +13,7 @@
  */
 #include "store/log/internal.h"
 
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/format/document.h"
 #include <inttypes.h>
@@ -48,20 +49,21 @@ static sluice_status damaged(uint64_t number, uint64_t incarnation, sluice_error
 static bool decode_head(const uint8_t *head, st_segment *segment, uint64_t *ret_records, uint64_t *ret_body,
                         pf_sha256 *ret_digest)
 {
-    if (memcmp(head, magic, sizeof(magic)) != 0 || st_get64(head + AT_CHECK) != pf_xxh64_of(head, AT_CHECK) ||
+    if (memcmp(head, magic, sizeof(magic)) != 0 || pf_get_u64(head + AT_CHECK) != pf_xxh64_of(head, AT_CHECK) ||
         !st_bytes_are_zero(head + AT_CHECK + 8, HEAD_SIZE - AT_CHECK - 8))
         return false;
-    if (st_get64(head + 8) != VERSION || st_get64(head + 16) != segment->incarnation ||
-        st_get64(head + 24) != segment->number || st_get64(head + 112) > 1 || st_get64(head + 120) > ST_EARLIER_MAX)
+    if (pf_get_u64(head + 8) != VERSION || pf_get_u64(head + 16) != segment->incarnation ||
+        pf_get_u64(head + 24) != segment->number || pf_get_u64(head + 112) > 1 ||
+        pf_get_u64(head + 120) > ST_EARLIER_MAX)
         return false;
-    segment->base = st_get64(head + 32);
+    segment->base = pf_get_u64(head + 32);
     memcpy(segment->base_digest.bytes, head + 40, sizeof(segment->base_digest.bytes));
     memcpy(segment->opening.bytes, head + 72, sizeof(segment->opening.bytes));
-    segment->oldest = st_get64(head + 104);
-    segment->repeats = st_get64(head + 112) == 1;
-    segment->earlier_count = (uint32_t)st_get64(head + 120);
-    *ret_records = st_get64(head + 128);
-    *ret_body = st_get64(head + 136);
+    segment->oldest = pf_get_u64(head + 104);
+    segment->repeats = pf_get_u64(head + 112) == 1;
+    segment->earlier_count = (uint32_t)pf_get_u64(head + 120);
+    *ret_records = pf_get_u64(head + 128);
+    *ret_body = pf_get_u64(head + 136);
     memcpy(ret_digest->bytes, head + 144, sizeof(ret_digest->bytes));
     return *ret_body <= BODY_MAX && *ret_records <= *ret_body / ENTRY_HEAD;
 }
@@ -73,7 +75,7 @@ static bool decode_body(const uint8_t *body, uint64_t length, uint64_t records, 
         return false;
     for (uint32_t i = 0; i < segment->earlier_count; i++) {
         const uint8_t *from = body + (size_t)i * EARLIER_SIZE;
-        segment->earlier[i] = (st_earlier){.number = st_get64(from), .first = st_get64(from + 8)};
+        segment->earlier[i] = (st_earlier){.number = pf_get_u64(from), .first = pf_get_u64(from + 8)};
         memcpy(segment->earlier[i].opening.bytes, from + 16, sizeof(segment->earlier[i].opening.bytes));
         if (segment->earlier[i].number >= segment->number ||
             (i > 0 && segment->earlier[i].number <= segment->earlier[i - 1].number))
@@ -84,8 +86,8 @@ static bool decode_body(const uint8_t *body, uint64_t length, uint64_t records, 
         if (length - at < ENTRY_HEAD)
             return false;
         st_entry *entry = &segment->entries[i];
-        uint64_t size = st_get64(body + at + 40);
-        *entry = (st_entry){.number = st_get64(body + at), .offset = HEAD_SIZE + at + ENTRY_HEAD, .size = size};
+        uint64_t size = pf_get_u64(body + at + 40);
+        *entry = (st_entry){.number = pf_get_u64(body + at), .offset = HEAD_SIZE + at + ENTRY_HEAD, .size = size};
         memcpy(entry->own.bytes, body + at + 8, sizeof(entry->own.bytes));
         at += ENTRY_HEAD;
         if (entry->number != next || size == 0 || size > MANIFEST_MAX || size > length - at)
@@ -174,8 +176,8 @@ sluice_status st_lineage_read_entry(const st_segment *segment, const st_entry *e
 static sluice_status put(pf_buffer *body, uint64_t first, uint64_t second, const pf_sha256 *digest, sluice_error *err)
 {
     uint8_t bytes[EARLIER_SIZE];
-    st_put64(bytes, first);
-    st_put64(bytes + 8, second);
+    pf_put_u64(bytes, first);
+    pf_put_u64(bytes + 8, second);
     memcpy(bytes + 16, digest->bytes, sizeof(digest->bytes));
     return pf_buffer_append(body, bytes, sizeof(bytes), err);
 }
@@ -194,9 +196,9 @@ static sluice_status put_entry(const st_segment *segment, const st_entry *entry,
             pf_fail(err, SLUICE_RESOURCE_LIMIT, "what would stay of generation %" PRIu64 " is too long", entry->number);
         goto done;
     }
-    st_put64(head, entry->number);
+    pf_put_u64(head, entry->number);
     memcpy(head + 8, entry->own.bytes, sizeof(entry->own.bytes));
-    st_put64(head + 40, manifest.length);
+    pf_put_u64(head + 40, manifest.length);
     PF_GOTO(status, done, pf_buffer_append(body, head, sizeof(head), err));
     status = pf_buffer_append(body, manifest.data, manifest.length, err);
 done:
@@ -222,19 +224,19 @@ static sluice_status encode(const st_segment *segment, uint64_t last, st_log_com
     if (length > BODY_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "what would stay of a segment is too long");
     memcpy(head, magic, sizeof(magic));
-    st_put64(head + 8, VERSION);
-    st_put64(head + 16, segment->incarnation);
-    st_put64(head + 24, segment->number);
-    st_put64(head + 32, segment->base);
+    pf_put_u64(head + 8, VERSION);
+    pf_put_u64(head + 16, segment->incarnation);
+    pf_put_u64(head + 24, segment->number);
+    pf_put_u64(head + 32, segment->base);
     memcpy(head + 40, segment->base_digest.bytes, sizeof(segment->base_digest.bytes));
     memcpy(head + 72, segment->opening.bytes, sizeof(segment->opening.bytes));
-    st_put64(head + 104, segment->oldest);
-    st_put64(head + 112, segment->repeats ? 1 : 0);
-    st_put64(head + 120, segment->earlier_count);
-    st_put64(head + 128, records);
-    st_put64(head + 136, length);
+    pf_put_u64(head + 104, segment->oldest);
+    pf_put_u64(head + 112, segment->repeats ? 1 : 0);
+    pf_put_u64(head + 120, segment->earlier_count);
+    pf_put_u64(head + 128, records);
+    pf_put_u64(head + 136, length);
     memcpy(head + 144, digest.bytes, sizeof(digest.bytes));
-    st_put64(head + AT_CHECK, pf_xxh64_of(head, AT_CHECK));
+    pf_put_u64(head + AT_CHECK, pf_xxh64_of(head, AT_CHECK));
     return SLUICE_OK;
 }
 

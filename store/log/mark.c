@@ -10,6 +10,7 @@
  */
 #include "store/log/internal.h"
 
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <string.h>
@@ -27,8 +28,8 @@ static void mark_path(const char *folder, char path[128])
 static void encode(const st_mark *mark, uint8_t bytes[ST_SECTOR])
 {
     st_sector sector = {.first = mark->number, .second = mark->segment};
-    st_put64(sector.digest.bytes, mark->place.offset);
-    st_put64(sector.digest.bytes + 8, mark->place.opening_check);
+    pf_put_u64(sector.digest.bytes, mark->place.offset);
+    pf_put_u64(sector.digest.bytes + 8, mark->place.opening_check);
     memcpy(sector.digest.bytes + 16, mark->place.own, sizeof(mark->place.own));
     st_sector_encode(magic, &sector, bytes);
 }
@@ -67,10 +68,10 @@ sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access acce
         PF_TRY(pf_read(*file, 0, bytes, sizeof(bytes), &got, err));
         memset(bytes + got, 0, sizeof(bytes) - got);
         if (st_sector_decode(magic, bytes, &sector) == ST_SECTOR_VALID) {
-            *ret_mark = (st_mark){
-                .number = sector.first,
-                .segment = sector.second,
-                .place = {.offset = st_get64(sector.digest.bytes), .opening_check = st_get64(sector.digest.bytes + 8)}};
+            *ret_mark = (st_mark){.number = sector.first,
+                                  .segment = sector.second,
+                                  .place = {.offset = pf_get_u64(sector.digest.bytes),
+                                            .opening_check = pf_get_u64(sector.digest.bytes + 8)}};
             memcpy(ret_mark->place.own, sector.digest.bytes + 16, sizeof(ret_mark->place.own));
             return SLUICE_OK;
         }

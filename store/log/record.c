@@ -9,6 +9,7 @@
  */
 #include "store/log/internal.h"
 
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include <stdlib.h>
@@ -33,28 +34,6 @@
 
 static const uint8_t magic[8] = {'S', 'L', 'U', 'I', 'C', 'E', 'R', '1'};
 
-static void put16(uint8_t *to, uint16_t value)
-{
-    to[0] = (uint8_t)value;
-    to[1] = (uint8_t)(value >> 8);
-}
-
-static void put32(uint8_t *to, uint32_t value)
-{
-    put16(to, (uint16_t)value);
-    put16(to + 2, (uint16_t)(value >> 16));
-}
-
-static uint16_t get16(const uint8_t *from)
-{
-    return (uint16_t)(from[0] | from[1] << 8);
-}
-
-static uint32_t get32(const uint8_t *from)
-{
-    return get16(from) | (uint32_t)get16(from + 2) << 16;
-}
-
 bool st_bytes_are_zero(const uint8_t *bytes, size_t length)
 {
     return length == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0);
@@ -71,7 +50,7 @@ static uint64_t head_check(const uint8_t *head)
 
 static void seal_head(uint8_t *head)
 {
-    st_put64(head + AT_CHECK, head_check(head));
+    pf_put_u64(head + AT_CHECK, head_check(head));
 }
 
 /* The own digest; `bytes` is changed meanwhile and restored. */
@@ -121,14 +100,14 @@ sluice_status st_record_encode(const st_expected *place, const void *manifest, s
     uint8_t *bytes = ret_bytes->data;
     memset(bytes, 0, ST_RECORD_HEAD);
     memcpy(bytes, magic, sizeof(magic));
-    put16(bytes + AT_VERSION, VERSION);
-    put16(bytes + AT_KIND, (uint16_t)place->kind);
-    put32(bytes + AT_MANIFEST, (uint32_t)manifest_length);
-    st_put64(bytes + AT_NUMBER, place->number);
-    st_put64(bytes + AT_BODY, body_length);
-    st_put64(bytes + AT_ATTACHMENTS, attachments_length);
+    pf_put_u16(bytes + AT_VERSION, VERSION);
+    pf_put_u16(bytes + AT_KIND, (uint16_t)place->kind);
+    pf_put_u32(bytes + AT_MANIFEST, (uint32_t)manifest_length);
+    pf_put_u64(bytes + AT_NUMBER, place->number);
+    pf_put_u64(bytes + AT_BODY, body_length);
+    pf_put_u64(bytes + AT_ATTACHMENTS, attachments_length);
     memcpy(bytes + AT_SALT, place->salt, SALT_SIZE);
-    st_put64(bytes + AT_INCARNATION, place->incarnation);
+    pf_put_u64(bytes + AT_INCARNATION, place->incarnation);
     memcpy(bytes + AT_PARENT, place->parent.bytes, sizeof(place->parent.bytes));
     memcpy(bytes + ST_RECORD_HEAD, manifest, manifest_length);
     memset(bytes + ST_RECORD_HEAD + manifest_length, 0, start - ST_RECORD_HEAD - manifest_length);
@@ -150,15 +129,15 @@ void st_record_resalt(uint8_t *bytes, const uint8_t salt[16])
 
 st_head_state st_head_decode(const uint8_t *bytes, st_head *ret_head)
 {
-    if (memcmp(bytes, magic, sizeof(magic)) != 0 || st_get64(bytes + AT_CHECK) != head_check(bytes))
+    if (memcmp(bytes, magic, sizeof(magic)) != 0 || pf_get_u64(bytes + AT_CHECK) != head_check(bytes))
         return ST_HEAD_NONE;
-    st_head head = {.manifest_length = get32(bytes + AT_MANIFEST),
-                    .number = st_get64(bytes + AT_NUMBER),
-                    .body_length = st_get64(bytes + AT_BODY),
-                    .attachments_length = st_get64(bytes + AT_ATTACHMENTS),
-                    .incarnation = st_get64(bytes + AT_INCARNATION)};
-    uint16_t kind = get16(bytes + AT_KIND);
-    if (get16(bytes + AT_VERSION) != VERSION)
+    st_head head = {.manifest_length = pf_get_u32(bytes + AT_MANIFEST),
+                    .number = pf_get_u64(bytes + AT_NUMBER),
+                    .body_length = pf_get_u64(bytes + AT_BODY),
+                    .attachments_length = pf_get_u64(bytes + AT_ATTACHMENTS),
+                    .incarnation = pf_get_u64(bytes + AT_INCARNATION)};
+    uint16_t kind = pf_get_u16(bytes + AT_KIND);
+    if (pf_get_u16(bytes + AT_VERSION) != VERSION)
         return ST_HEAD_NEWER;
     if ((kind != ST_RECORD_OPENING && kind != ST_RECORD_GENERATION) || head.manifest_length == 0 ||
         head.manifest_length > ST_RECORD_MAX / 2 || head.attachments_length > ST_RECORD_MAX / 2)

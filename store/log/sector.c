@@ -3,6 +3,7 @@
  * not at all. 0 magic · 8 u64 · 16 u64 · 24 digest[32] · zeros · 504 u64 XXH3-64 of the 504 bytes before.
  * Little-endian.
  */
+#include "platform/bytes.h"
 #include "store/log/internal.h"
 
 #include <string.h>
@@ -13,28 +14,14 @@
 #define AT_REST   56u
 #define AT_CHECK  504u
 
-void st_put64(uint8_t *to, uint64_t value)
-{
-    for (int i = 0; i < 8; i++)
-        to[i] = (uint8_t)(value >> (8 * i));
-}
-
-uint64_t st_get64(const uint8_t *from)
-{
-    uint64_t value = 0;
-    for (int i = 0; i < 8; i++)
-        value |= (uint64_t)from[i] << (8 * i);
-    return value;
-}
-
 void st_sector_encode(const char magic[8], const st_sector *sector, uint8_t bytes[ST_SECTOR])
 {
     memset(bytes, 0, ST_SECTOR);
     memcpy(bytes, magic, 8);
-    st_put64(bytes + AT_FIRST, sector->first);
-    st_put64(bytes + AT_SECOND, sector->second);
+    pf_put_u64(bytes + AT_FIRST, sector->first);
+    pf_put_u64(bytes + AT_SECOND, sector->second);
     memcpy(bytes + AT_DIGEST, sector->digest.bytes, sizeof(sector->digest.bytes));
-    st_put64(bytes + AT_CHECK, pf_xxh64_of(bytes, AT_CHECK));
+    pf_put_u64(bytes + AT_CHECK, pf_xxh64_of(bytes, AT_CHECK));
 }
 
 st_sector_state st_sector_decode(const char magic[8], const uint8_t bytes[ST_SECTOR], st_sector *ret_sector)
@@ -42,11 +29,11 @@ st_sector_state st_sector_decode(const char magic[8], const uint8_t bytes[ST_SEC
     *ret_sector = (st_sector){0};
     if (st_bytes_are_zero(bytes, ST_SECTOR))
         return ST_SECTOR_ZERO;
-    if (memcmp(bytes, magic, 8) != 0 || st_get64(bytes + AT_CHECK) != pf_xxh64_of(bytes, AT_CHECK) ||
+    if (memcmp(bytes, magic, 8) != 0 || pf_get_u64(bytes + AT_CHECK) != pf_xxh64_of(bytes, AT_CHECK) ||
         !st_bytes_are_zero(bytes + AT_REST, AT_CHECK - AT_REST))
         return ST_SECTOR_BAD;
-    ret_sector->first = st_get64(bytes + AT_FIRST);
-    ret_sector->second = st_get64(bytes + AT_SECOND);
+    ret_sector->first = pf_get_u64(bytes + AT_FIRST);
+    ret_sector->second = pf_get_u64(bytes + AT_SECOND);
     memcpy(ret_sector->digest.bytes, bytes + AT_DIGEST, sizeof(ret_sector->digest.bytes));
     return ST_SECTOR_VALID;
 }

@@ -1,5 +1,6 @@
 /* See cursor.h. */
 #include "store/read/cursor.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/digest.h"
 #include "store/schema/scalar.h"
@@ -9,29 +10,15 @@
 #define BODY   44u /* incarnation, generation, index, commit, told: little-endian */
 #define CHECK  4u
 
-static void put_number(uint8_t *bytes, uint64_t value, unsigned count)
-{
-    for (unsigned i = 0; i < count; i++)
-        bytes[i] = (uint8_t)(value >> (8 * i));
-}
-
-static uint64_t get_number(const uint8_t *bytes, unsigned count)
-{
-    uint64_t value = 0;
-    for (unsigned i = 0; i < count; i++)
-        value |= (uint64_t)bytes[i] << (8 * i);
-    return value;
-}
-
 void st_cursor_text(const st_cursor *cursor, char ret_text[ST_CURSOR_TEXT])
 {
     uint8_t bytes[BODY + CHECK];
-    put_number(bytes, cursor->incarnation, 8);
-    put_number(bytes + 8, cursor->generation, 8);
-    put_number(bytes + 16, cursor->index, 4);
+    pf_put_u64(bytes, cursor->incarnation);
+    pf_put_u64(bytes + 8, cursor->generation);
+    pf_put_u32(bytes + 16, cursor->index);
     memcpy(bytes + 20, cursor->commit.bytes, 16);
-    put_number(bytes + 36, cursor->told, 8);
-    put_number(bytes + BODY, pf_xxh64_of(bytes, BODY), CHECK);
+    pf_put_u64(bytes + 36, cursor->told);
+    pf_put_u32(bytes + BODY, (uint32_t)pf_xxh64_of(bytes, BODY));
     memcpy(ret_text, PREFIX, 3);
     size_t length = st_format_base64(bytes, sizeof bytes, ret_text + 3);
     PF_ALWAYS(length + 3 == ST_CURSOR_TEXT - 1);
@@ -56,12 +43,12 @@ bool st_cursor_parse(const char *text, st_cursor *ret_cursor, bool *ret_whole)
         plain[i - 3] = (char)(text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i]);
     }
     if (st_parse_base64(plain, length - 3, bytes, &got) != ST_PARSE_OK || got != sizeof bytes ||
-        get_number(bytes + BODY, CHECK) != (pf_xxh64_of(bytes, BODY) & UINT32_MAX))
+        pf_get_u32(bytes + BODY) != (pf_xxh64_of(bytes, BODY) & UINT32_MAX))
         return true;
-    *ret_cursor = (st_cursor){.incarnation = get_number(bytes, 8),
-                              .generation = get_number(bytes + 8, 8),
-                              .index = (uint32_t)get_number(bytes + 16, 4),
-                              .told = get_number(bytes + 36, 8)};
+    *ret_cursor = (st_cursor){.incarnation = pf_get_u64(bytes),
+                              .generation = pf_get_u64(bytes + 8),
+                              .index = pf_get_u32(bytes + 16),
+                              .told = pf_get_u64(bytes + 36)};
     memcpy(ret_cursor->commit.bytes, bytes + 20, 16);
     *ret_whole = true;
     return true;

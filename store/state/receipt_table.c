@@ -6,6 +6,7 @@
  * Head (32 bytes): magic "SLUICERT", u32 version, u32 count, i64 floor, u64 zero. Entry (96 bytes): operation[16],
  * commit[16], request[32], u64 incarnation, u64 generation, u32 index, u32 zero, i64 time.
  */
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/state/manifest.h"
 #include <stdlib.h>
@@ -16,20 +17,6 @@
 #define VERSION     1u
 
 static const char magic[8] = {'S', 'L', 'U', 'I', 'C', 'E', 'R', 'T'};
-
-static void put(uint8_t *to, uint64_t value, size_t bytes)
-{
-    for (size_t i = 0; i < bytes; i++)
-        to[i] = (uint8_t)(value >> (8 * i));
-}
-
-static uint64_t get(const uint8_t *from, size_t bytes)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < bytes; i++)
-        value |= (uint64_t)from[i] << (8 * i);
-    return value;
-}
 
 void st_receipts_free(st_receipt_table *table)
 {
@@ -75,19 +62,19 @@ sluice_status st_receipts_encode(const st_receipt_table *table, pf_buffer *buffe
     uint8_t *at = buffer->data + buffer->length;
     memset(at, 0, bytes);
     memcpy(at, magic, sizeof(magic));
-    put(at + 8, VERSION, 4);
-    put(at + 12, table->count, 4);
-    put(at + 16, (uint64_t)table->floor_us, 8);
+    pf_put_u32(at + 8, VERSION);
+    pf_put_u32(at + 12, table->count);
+    pf_put_u64(at + 16, (uint64_t)table->floor_us);
     at += HEAD_BYTES;
     for (uint32_t i = 0; i < table->count; i++, at += ENTRY_BYTES) {
         const st_receipt *receipt = &table->items[i];
         memcpy(at, receipt->operation.bytes, 16);
         memcpy(at + 16, receipt->commit.bytes, 16);
         memcpy(at + 32, receipt->request.bytes, 32);
-        put(at + 64, receipt->incarnation, 8);
-        put(at + 72, receipt->generation, 8);
-        put(at + 80, receipt->index, 4);
-        put(at + 88, (uint64_t)receipt->time_us, 8);
+        pf_put_u64(at + 64, receipt->incarnation);
+        pf_put_u64(at + 72, receipt->generation);
+        pf_put_u32(at + 80, receipt->index);
+        pf_put_u64(at + 88, (uint64_t)receipt->time_us);
     }
     buffer->length += bytes;
     return SLUICE_OK;
@@ -103,11 +90,11 @@ static bool read_entry(const uint8_t *at, st_receipt *receipt)
     memcpy(receipt->operation.bytes, at, 16);
     memcpy(receipt->commit.bytes, at + 16, 16);
     memcpy(receipt->request.bytes, at + 32, 32);
-    receipt->incarnation = get(at + 64, 8);
-    receipt->generation = get(at + 72, 8);
-    receipt->index = (uint32_t)get(at + 80, 4);
-    receipt->time_us = (int64_t)get(at + 88, 8);
-    return get(at + 84, 4) == 0 && !pf_id_is_nil(&receipt->operation);
+    receipt->incarnation = pf_get_u64(at + 64);
+    receipt->generation = pf_get_u64(at + 72);
+    receipt->index = pf_get_u32(at + 80);
+    receipt->time_us = (int64_t)pf_get_u64(at + 88);
+    return pf_get_u32(at + 84) == 0 && !pf_id_is_nil(&receipt->operation);
 }
 
 sluice_status st_receipts_decode(const void *bytes, size_t length, st_receipt_table *ret_table, sluice_error *err)
@@ -116,12 +103,12 @@ sluice_status st_receipts_decode(const void *bytes, size_t length, st_receipt_ta
     st_receipt_table table = {0};
     if (length < HEAD_BYTES || memcmp(at, magic, sizeof(magic)) != 0)
         return damaged(err);
-    if (get(at + 8, 4) != VERSION)
+    if (pf_get_u32(at + 8) != VERSION)
         return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "a table of receipts of another version");
-    uint64_t count = get(at + 12, 4);
-    if (count > ST_RECEIPTS_MAX || get(at + 24, 8) != 0 || length != HEAD_BYTES + count * ENTRY_BYTES)
+    uint64_t count = pf_get_u32(at + 12);
+    if (count > ST_RECEIPTS_MAX || pf_get_u64(at + 24) != 0 || length != HEAD_BYTES + count * ENTRY_BYTES)
         return damaged(err);
-    table.floor_us = (int64_t)get(at + 16, 8);
+    table.floor_us = (int64_t)pf_get_u64(at + 16);
     table.count = table.capacity = (uint32_t)count;
     table.items = calloc(count ? (size_t)count : 1, sizeof(*table.items));
     if (!table.items)

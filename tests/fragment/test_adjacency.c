@@ -3,6 +3,7 @@
  * goes unseen by verify or by a reader that touches it; and a file that is whole but wrong is told by verify
  * (LESSONS N-03).
  */
+#include "platform/bytes.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/blocks.h"
 #include "store/fragment/mix.h"
@@ -215,8 +216,8 @@ static void wrong_content_is_told_by_verify(void **state)
     graph g = graph_make(100, 10);
     ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
     pf_buffer whole = table_dir_read(&dir, "indexes/" NAME);
-    uint64_t length = st_get_u64(whole.data + whole.length - 16), footer = whole.length - length;
-    uint64_t nodes = st_get_u64(whole.data + footer + 48), firsts = st_get_u64(whole.data + footer + 56);
+    uint64_t length = pf_get_u64(whole.data + whole.length - 16), footer = whole.length - length;
+    uint64_t nodes = pf_get_u64(whole.data + footer + 48), firsts = pf_get_u64(whole.data + footer + 56);
     const uint64_t places[] = {0,     12,     32,         40,          64 + 8,    64 + 9 * 50 + 8,
                                nodes, firsts, firsts + 4, firsts + 40, footer - 1};
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {

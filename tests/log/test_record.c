@@ -1,6 +1,7 @@
 /*
  * The form of one record: golden bytes, a digest that does not depend on the segment, and bounds.
  */
+#include "platform/bytes.h"
 #include "platform/digest.h"
 #include "store/log/internal.h"
 #include "tests/support/test.h"
@@ -112,7 +113,7 @@ static void forged(uint8_t *head, size_t at, uint8_t value)
 {
     head[at] = value;
     memset(head + 128, 0, 8);
-    st_put64(head + 128, pf_xxh64_of(head, ST_RECORD_HEAD));
+    pf_put_u64(head + 128, pf_xxh64_of(head, ST_RECORD_HEAD));
 }
 
 static void heads_that_contradict_themselves_are_none(void **state)
