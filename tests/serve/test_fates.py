@@ -59,6 +59,20 @@ class Fates(ServeTest):
         self.assertEqual(self.keys(), [1])
         self.end()
 
+    def test_a_retry_that_fails_early_does_not_deny_the_first_commit(self):
+        self.configure("G", workers=1)
+        self.serve(env={"SLUICE_FAILPOINT": "publish.after_mark=stop"})
+        client = self.mutate(insert(1))
+        runner = self.stopped()
+        os.rename(self.path("G/FORMAT"), self.path("FORMAT"))  # the next runner cannot open the graph
+        os.kill(runner, signal.SIGKILL)
+        result = self.say(client)
+        os.rename(self.path("FORMAT"), self.path("G/FORMAT"))
+        self.assertIn(result.error["committed"], (True, None))
+        self.assertIsNotNone(result.error["operation_id"])
+        self.assertEqual(self.keys(), [1])
+        self.end()
+
     def test_what_looks_for_the_fate_of_a_job_may_die_too(self):
         self.configure({"path": "G", "deadline_seconds": 1})
         self.serve(env={"SLUICE_FAILPOINT": "gates.after=stop"})
