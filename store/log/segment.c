@@ -221,8 +221,11 @@ static sluice_status read_record(st_segment *segment, bool *ret_taken, bool *ret
         return SLUICE_OK;
     PF_TRY(read_at(segment, ST_FROM_CACHE, segment->end, block, sizeof(block), err));
     *ret_zero = st_bytes_are_zero(block, sizeof(block));
-    if (st_head_decode(block, &head) != ST_HEAD_VALID || st_head_record_size(&head) > left)
-        return take_record(segment, block, 0, ret_taken, err);
+    st_head_state state = st_head_decode(block, &head);
+    if (state == ST_HEAD_NEWER) /* not a torn record: the next append must not overwrite it */
+        return newer(err);
+    if (state != ST_HEAD_VALID || st_head_record_size(&head) > left)
+        return SLUICE_OK;
     PF_TRY(take_known(segment, &head, ret_taken, err));
     if (*ret_taken)
         return SLUICE_OK;

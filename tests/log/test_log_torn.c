@@ -3,6 +3,7 @@
  * all that is not zero arrived; never a third (L-013, OD-006). The torn record is nothing and is overwritten.
  */
 #include "crash_fixture.h"
+#include "platform/bytes.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -171,6 +172,33 @@ static void a_torn_record_is_overwritten_by_shorter_and_longer_ones(void **state
     tear_down(&t);
 }
 
+static void an_open_handle_does_not_overwrite_a_record_of_a_newer_version(void **state)
+{
+    (void)state;
+    enum { AT_VERSION = 8, AT_CHECK = 128, HEAD = 256 };
+    sluice_error err = {0};
+    torn t = set_up(100);
+    pf_volume *volume = crash_actor(t.base);
+    st_append_outcome outcome;
+    uint8_t after[SECTOR];
+    st_log *log;
+    pf_file *file;
+
+    ASSERT_OK(st_log_open(volume, LOG_FOLDER, LOG_INCARNATION, PF_WRITE, &log, &err));
+    pf_put_u16(t.record + AT_VERSION, UINT16_MAX);
+    pf_put_u64(t.record + AT_CHECK, 0);
+    pf_put_u64(t.record + AT_CHECK, pf_xxh64_of(t.record, HEAD));
+    ASSERT_OK(pf_open(volume, SEGMENT, PF_WRITE, &file, &err));
+    ASSERT_OK(pf_write(file, t.at, t.record, t.size, &err));
+    assert_int_equal(log_fixture_append(log, 1, 100, &outcome, NULL), SLUICE_UNSUPPORTED_FORMAT);
+    ASSERT_OK(pf_read_exact(file, t.at, after, sizeof after, &err));
+    assert_memory_equal(after, t.record, sizeof after);
+    ASSERT_OK(pf_close(file, &err));
+    st_log_close(log);
+    pf_volume_close(volume);
+    tear_down(&t);
+}
+
 int main(int argc, char **argv)
 {
     if (argc > 1)
@@ -179,6 +207,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(every_subset_of_a_small_records_sectors_is_prior_or_new),
         cmocka_unit_test(random_subsets_of_a_large_records_sectors_are_prior_or_new),
         cmocka_unit_test(a_torn_record_is_overwritten_by_shorter_and_longer_ones),
+        cmocka_unit_test(an_open_handle_does_not_overwrite_a_record_of_a_newer_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
