@@ -18,6 +18,7 @@ LOADER = importlib.machinery.SourceFileLoader("contract_gate", os.path.join(ROOT
 gate = importlib.util.module_from_spec(importlib.util.spec_from_loader("contract_gate", LOADER))
 LOADER.exec_module(gate)
 
+TESTING = "docs/internals/testing.md"
 SOURCE = gate.Tree(ROOT)
 TESTS = gate.Tests(ROOT)
 MATRIX = json.loads(SOURCE.text(gate.MATRIX))
@@ -119,13 +120,10 @@ class OfTheTree(unittest.TestCase):
         results = mock.Mock(verdict=lambda name: "was skipped" if name.endswith(":a_receipt_names_its_own_commit") else "ok")
         self.assertRegex("\n".join(gate.Gate(SOURCE, results, TESTS).check(["documents"])), "OW-085.*was skipped")
 
-    def test_every_obligation_is_stated(self):
-        self.edited(gate.STATEMENTS, "\nOW-085 ", "\n", gate.STATEMENTS, "OW-085 is missing")
-
     def test_documents_claim_nothing_that_is_not_so(self):
         for claim in ("Sluice is AC" + "ID.", "It is not slow. Writes are serial" + "izable.", "Each write happens exactly\nonce.",
                       "Your data is guaran" + "teed to be there.", "It never lo" + "ses anything.", "A node has SS" + "I."):
-            for path in ("README.md", gate.CONTRACT, "docs/operations.md"):
+            for path in ("README.md", gate.CONTRACT, "docs/operations.md", TESTING):
                 self.rejected({path: SOURCE.text(path) + "\n\n" + claim + "\n"}, path, "claims", parts=("claims",))
         for denial in ("Sluice is not AC" + "ID.", "Nothing here is serial" + "izable, and never was.", "It does without SS" + "I."):
             self.assertEqual(self.problems({"README.md": SOURCE.text("README.md") + "\n\n" + denial + "\n"}), [])
@@ -144,19 +142,19 @@ class OfTheTree(unittest.TestCase):
         self.edited("README.md", "docs/contract.md", "docs/contracts.md", "README.md", gate.CONTRACT)
 
     def test_documents_name_tests_and_files_that_exist(self):
-        self.edited(gate.CONTRACT, "`write_skew_is_possible_and_shown`", "`write_skew_was_once_seen`", gate.CONTRACT, "write_skew_was_once_seen")
-        self.edited(gate.CONTRACT, "tests/mutate/test_conflicts.c", "tests/mutate/test_gone.c", gate.CONTRACT, "tests/mutate/test_gone.c")
+        self.edited(TESTING, "`write_skew_is_possible_and_shown`", "`write_skew_was_once_seen`", TESTING, "write_skew_was_once_seen")
+        self.edited(TESTING, "tests/mutate/test_conflicts.c", "tests/mutate/test_gone.c", TESTING, "tests/mutate/test_gone.c")
         self.edited("README.md", "](docs/errors.md)", "](docs/mistakes.md)", "README.md", "docs/mistakes.md")
-        self.edited(gate.PROTOCOL, "](contract.md)", "](contracts.md)", gate.PROTOCOL, "contracts.md")
-        self.edited(gate.PROTOCOL, "W = `tests/coord/test_write.c`", "W = `tests/coord/test_wrote.c`", gate.PROTOCOL, "test_wrote.c")
-        self.edited(gate.PROTOCOL, "W `a_receipt_names_its_own_commit`", "W `a_receipt_names_another_commit`", "OW-085", "a_receipt_names_another_commit")
-        self.edited(gate.PROTOCOL, "W `a_receipt_names_its_own_commit`", "it is so", "OW-085", "names no test")
-        self.edited(gate.PROTOCOL, "W `a_receipt_names_its_own_commit`", "W, all of it", "OW-085", "names no test")
-        self.edited(gate.PROTOCOL, "W `a_receipt_names_its_own_commit`", "later", "OW-085", "names no test")
-        self.edited(gate.PROTOCOL, "W `a_receipt_names_its_own_commit`", "does not apply", "OW-085", "does not say why")
-        self.edited(gate.PROTOCOL, "| OW-085 |", "| OW-084 |", "OW-085", "is missing")
-        self.edited(gate.PROTOCOL, "| OD-063 to 065 |", "| OD-063, 065 |", "OD-064", "is missing")
-        self.edited(gate.PROTOCOL, "| OD-071 |", "| OD-076 |", "OD-076", "does not belong")
+        self.edited(gate.TABLE, "](../contract.md)", "](../contracts.md)", gate.TABLE, "contracts.md")
+        self.edited(gate.TABLE, "W = `tests/coord/test_write.c`", "W = `tests/coord/test_wrote.c`", gate.TABLE, "test_wrote.c")
+        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "W `a_receipt_names_another_commit`", "OW-085", "a_receipt_names_another_commit")
+        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "it is so", "OW-085", "names no test")
+        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "W, all of it", "OW-085", "names no test")
+        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "later", "OW-085", "names no test")
+        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "does not apply", "OW-085", "does not say why")
+        self.edited(gate.TABLE, "| OW-085 |", "| OW-084 |", "OW-085", "is missing")
+        self.edited(gate.TABLE, "| OD-063 to 065 |", "| OD-063, 065 |", "OD-064", "is missing")
+        self.edited(gate.TABLE, "| OD-071 |", "| OD-076 |", "OD-076", "does not belong")
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ def callers(function):
 
 
 class Source(unittest.TestCase):
-    def test_one_function_publishes_and_two_call_it(self):
+    def test_only_one_function_publishes(self):
         self.assertEqual(callers("st_log_append_settled"), {"coord/stages/append.c", "store/log/append.c"})
         self.assertEqual(callers("st_log_append"), {"coord/stages/append.c", "store/graph/control.c", "store/state/init.c"})
         self.assertEqual(callers("st_generation_build"), {"coord/stages/append.c"})
