@@ -30,6 +30,11 @@ static int lock_until(pthread_mutex_t *mutex, pf_deadline deadline)
     if (deadline.monotonic_ns == INT64_MAX)
         return pthread_mutex_lock(mutex);
     int64_t at = deadline.monotonic_ns;
+#if !__GLIBC_PREREQ(2, 30) /* only the wall clock can bound the wait */
+    if (__builtin_add_overflow(at - pf_monotonic_ns(), pf_wall_us() * 1000, &at))
+        return pthread_mutex_lock(mutex);
+#define pthread_mutex_clocklock(mutex, clock, until) pthread_mutex_timedlock(mutex, until)
+#endif
     struct timespec until = {.tv_sec = (time_t)(at / 1000000000), .tv_nsec = (long)(at % 1000000000)};
     return pthread_mutex_clocklock(mutex, CLOCK_MONOTONIC, &until);
 }

@@ -10,17 +10,20 @@
  *   fs/ext4/NAME/journal_task    "<none>" without a journal
  *   fs/btrfs/UUID/devices/NAME   all devices of one btrfs
  *
- * A loop passes a flush on to its image, so the image's file system has to keep what it is told to: it must be of a
- * kind that this module's caller would admit, or an overlay that is not volatile, whose flush is that of the file
- * system below.
+ * A loop device passes a flush on to its image, and an overlay to its upper layer, so the mount below must itself be
+ * of a supported kind, with supported options and devices.
  */
 #include "platform/blockdevice.h"
+
+#include "platform/kernel.h"
+#include "platform/preflight_impl.h"
 
 #include <dirent.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define DEPTH_MAX 8u
 
@@ -114,12 +117,25 @@ static pf_device_verdict examine_links(const search *s, const char *folder, unsi
 /* Kinds whose flush an image may rely on. */
 static bool carries_images(const pf_mount *mount)
 {
-    static const char *const kinds[] = {"ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs"};
+    static const char *const kinds[] = {"ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "overlay"};
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (pf_slice_is(mount->type, kinds[i]))
             return true;
     return false;
+}
+
+/* The mount that holds a loop image or an upper layer. */
+static pf_device_verdict examine_backing(const search *s, const char *name, const pf_mount *mount, unsigned depth)
+{
+    const char *cause = pf_mount_refusal(mount);
+
+    if (pf_slice_is(mount->type, "tmpfs") || pf_slice_is(mount->type, "ramfs") ||
+        pf_slice_is(mount->type, "devtmpfs") || (cause != NULL && strcmp(cause, "volatile") == 0))
+        return name_it(s, name, PF_DEVICE_VOLATILE);
+    if (!carries_images(mount) || cause != NULL)
+        return name_it(s, name, PF_DEVICE_UNFIT);
+    return examine_mount(s, mount, depth + 1);
 }
 
 static pf_device_verdict examine_loop(const search *s, const char *name, const char *image, unsigned depth)
@@ -128,14 +144,28 @@ static pf_device_verdict examine_loop(const search *s, const char *name, const c
 
     if (image[0] != '/' || !pf_mount_by_path(s->mountinfo, image, &mount))
         return name_it(s, name, PF_DEVICE_UNKNOWN);
-    if (pf_slice_is(mount.type, "tmpfs") || pf_slice_is(mount.type, "ramfs") || pf_slice_is(mount.type, "devtmpfs") ||
-        (pf_slice_is(mount.type, "overlay") && pf_mount_has(&mount, "volatile")))
-        return name_it(s, name, PF_DEVICE_VOLATILE);
-    if (pf_slice_is(mount.type, "overlay"))
+    /* The upper layer may be out of sight; the image still shows whether it is on a disk. */
+    int fd = pf_slice_is(mount.type, "overlay") ? PF_DESCRIPTOR(open(image, O_RDONLY | O_NONBLOCK | O_CLOEXEC)) : -1;
+    if (fd >= 0) {
+        bool on_disk = pf_has_extents(fd);
+        (void)close(fd);
+        if (!on_disk)
+            return name_it(s, name, PF_DEVICE_VOLATILE);
+    }
+    return examine_backing(s, name, &mount, depth);
+}
+
+/* In a container, upperdir is a path of the host that leads nowhere: then the live probe alone decides. */
+static pf_device_verdict examine_overlay(const search *s, const pf_mount *overlay, unsigned depth)
+{
+    char upper[PATH_MAX], path[PATH_MAX];
+    pf_mount mount;
+
+    pf_slice_copy(pf_mount_value(overlay, "upperdir="), upper, sizeof upper);
+    if (upper[0] != '/' || realpath(upper, path) == NULL || !pf_mount_by_path(s->mountinfo, path, &mount) ||
+        pf_slice_is(mount.type, "overlay"))
         return PF_DEVICE_FIXED;
-    if (!carries_images(&mount))
-        return name_it(s, name, PF_DEVICE_UNFIT);
-    return examine_mount(s, &mount, depth + 1);
+    return examine_backing(s, "the overlay's upper layer", &mount, depth);
 }
 
 /* One device by its real folder. */
@@ -252,6 +282,8 @@ static pf_device_verdict examine_mount(const search *s, const pf_mount *mount, u
     (void)snprintf(name, sizeof name, "%u:%u", mount->major, mount->minor);
     if (depth > DEPTH_MAX)
         return name_it(s, name, PF_DEVICE_UNKNOWN);
+    if (pf_slice_is(mount->type, "overlay"))
+        return examine_overlay(s, mount, depth);
     if (mount->major == 0)
         return examine_source(s, mount, depth);
     if (folder_of(s->sysfs, mount, folder))

@@ -11,7 +11,7 @@ typedef enum pf_device_verdict {
     PF_DEVICE_FIXED,
     PF_DEVICE_REMOVABLE, /* a disk with the removable flag, or a memory card */
     PF_DEVICE_VOLATILE,  /* a disk in memory, or a loop over a file in memory */
-    PF_DEVICE_UNFIT,     /* a loop over a file on a file system that is refused itself */
+    PF_DEVICE_UNFIT,     /* a loop image or an upper layer on a file system that is refused itself */
     PF_DEVICE_UNKNOWN    /* sysfs does not tell */
 } pf_device_verdict;
 

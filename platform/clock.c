@@ -4,9 +4,11 @@
  */
 #include "platform/clock.h"
 #include "platform/check.h"
+#include "platform/kernel.h"
 #include <errno.h>
 #include <sys/random.h>
 #include <time.h>
+#include <unistd.h>
 
 #define BACKOFF_FIRST_NS INT64_C(50000)   /* 50 us */
 #define BACKOFF_LAST_NS  INT64_C(5000000) /* 5 ms */
@@ -48,6 +50,12 @@ static void machine_random_bytes(void *context, void *bytes, size_t length)
     uint8_t *next = bytes;
     while (length > 0) {
         ssize_t got = getrandom(next, length, 0);
+        if (got < 0 && errno != EINTR) { /* missing or filtered */
+            int fd = PF_DESCRIPTOR(open("/dev/urandom", O_RDONLY | O_CLOEXEC));
+            PF_ALWAYS(fd >= 0);
+            got = read(fd, next, length);
+            (void)close(fd);
+        }
         if (got < 0 && errno == EINTR)
             continue;
         PF_ALWAYS(got > 0);

@@ -2,11 +2,11 @@
  * Landlock and a seccomp filter (see platform/confine.h). no_new_privs is set by pf_fork, and again here.
  */
 #include "platform/confine.h"
+#include "platform/kernel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
-#include <linux/landlock.h>
 #include <linux/seccomp.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -16,39 +16,56 @@
 
 #define ABI_LEAST 2 /* with REFER: without it no file is renamed into another folder */
 
-#define READING (LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR)
-#define OWNING                                                                                                         \
-    (READING | LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_REMOVE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE |        \
-     LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_MAKE_REG | LANDLOCK_ACCESS_FS_REFER)
-#define HANDLED                                                                                                        \
-    (OWNING | LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_MAKE_CHAR | LANDLOCK_ACCESS_FS_MAKE_SOCK |               \
-     LANDLOCK_ACCESS_FS_MAKE_FIFO | LANDLOCK_ACCESS_FS_MAKE_BLOCK | LANDLOCK_ACCESS_FS_MAKE_SYM)
+#define ABI_TRUNCATE 3 /* before it, only the seccomp filter stops truncate(2) */
+
+/* Landlock's interface, which older kernel headers lack in part or altogether. */
+enum { QUERY_VERSION = 1, RULE_PATH_BENEATH = 1 };
+enum {
+    WRITE_FILE = 1 << 1,
+    READ_FILE = 1 << 2,
+    READ_DIR = 1 << 3,
+    REMOVE_DIR = 1 << 4,
+    REMOVE_FILE = 1 << 5,
+    MAKE_DIR = 1 << 7,
+    MAKE_REG = 1 << 8,
+    REFER = 1 << 13,
+    TRUNCATE = 1 << 14,
+    READING = READ_FILE | READ_DIR,
+    OWNING = READING | WRITE_FILE | REMOVE_DIR | REMOVE_FILE | MAKE_DIR | MAKE_REG | REFER | TRUNCATE,
+    ALL_OF_ABI_2 = (REFER << 1) - 1
+};
+typedef struct __attribute__((packed)) path_rule {
+    uint64_t allowed_access;
+    int32_t parent_fd;
+} path_rule;
 
 /* A path that is not there needs no rule. */
 static int allow(int ruleset, const char *path, uint64_t access)
 {
-    struct landlock_path_beneath_attr rule = {.allowed_access = access};
+    path_rule rule = {.allowed_access = access};
     rule.parent_fd = open(path, O_PATH | O_CLOEXEC);
     if (rule.parent_fd < 0)
         return 0;
-    int result = (int)syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule, 0);
+    int result = (int)syscall(PF_SYS_LANDLOCK_ADD_RULE, ruleset, RULE_PATH_BENEATH, &rule, 0);
     (void)close(rule.parent_fd);
     return result;
 }
 
 static sluice_status confine_files(const char *folder, bool *ret_done, sluice_error *err)
 {
-    const struct landlock_ruleset_attr attributes = {.handled_access_fs = HANDLED};
+    const long abi = syscall(PF_SYS_LANDLOCK_CREATE_RULESET, NULL, 0L, QUERY_VERSION);
+    const uint64_t handled = ALL_OF_ABI_2 | (abi >= ABI_TRUNCATE ? TRUNCATE : 0); /* what is not handled is allowed */
     *ret_done = false;
-    if (syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) < ABI_LEAST)
+    if (abi < ABI_LEAST)
         return SLUICE_OK;
-    int ruleset = (int)syscall(SYS_landlock_create_ruleset, &attributes, sizeof attributes, 0);
+    int ruleset = (int)syscall(PF_SYS_LANDLOCK_CREATE_RULESET, &handled, sizeof handled, 0);
     if (ruleset < 0)
         return pf_fail_errno(err, errno, "confining a process");
-    bool good = allow(ruleset, folder, OWNING) == 0 && allow(ruleset, "/", LANDLOCK_ACCESS_FS_READ_DIR) == 0 &&
+    bool good = allow(ruleset, folder, OWNING & handled) == 0 && allow(ruleset, "/", READ_DIR) == 0 &&
                 allow(ruleset, "/proc", READING) == 0 && allow(ruleset, "/sys", READING) == 0 &&
-                allow(ruleset, "/dev/null", LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_WRITE_FILE) == 0 &&
-                syscall(SYS_landlock_restrict_self, ruleset, 0) == 0;
+                allow(ruleset, "/dev/urandom", READ_FILE) == 0 &&
+                allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 &&
+                syscall(PF_SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0) == 0;
     int error_number = errno;
     (void)close(ruleset);
     *ret_done = good;
@@ -79,6 +96,8 @@ static bool confine_calls(void)
         REFUSE_IF(SYS_ptrace),
         REFUSE_IF(SYS_process_vm_readv),
         REFUSE_IF(SYS_process_vm_writev),
+        REFUSE_IF(SYS_truncate),
+        REFUSE_IF(PF_SYS_IO_URING_SETUP), /* its operations pass no filter */
         REFUSE_IF(SYS_socket),
         REFUSE_IF(SYS_connect),
         REFUSE_IF(SYS_bind),
@@ -97,7 +116,7 @@ static bool confine_calls(void)
         REFUSE_IF(SYS_add_key),
         REFUSE_IF(SYS_request_key),
         REFUSE_IF(SYS_open_by_handle_at),
-        REFUSE_IF(SYS_pidfd_getfd),
+        REFUSE_IF(PF_SYS_PIDFD_GETFD),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
     const struct sock_fprog program = {.len = sizeof filter / sizeof filter[0], .filter = filter};

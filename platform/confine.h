@@ -16,7 +16,7 @@ typedef struct pf_confinement { /* what came to be held back */
     bool calls; /* no other program, no network, no looking into other processes */
 } pf_confinement;
 
-/* From here on this process opens, makes, renames and removes files below `folder` only; folders anywhere may be
+/* From here on this process opens, makes, truncates, renames and removes files below `folder` only; folders anywhere may be
  * listed. It becomes no other program, makes no socket, and traces nobody. IO when the kernel fails half-way. */
 sluice_status pf_confine(const char *folder, pf_confinement *ret_confinement, sluice_error *err);
 

@@ -3,6 +3,7 @@
  * may be an argument of its new one; what does not fit is cut at a character's edge, never inside one.
  */
 #include "platform/fail.h"
+#include "platform/kernel.h"
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -116,9 +117,10 @@ static sluice_status code_of_errno(int error_number)
 
 sluice_status(pf_fail_errno)(sluice_error *err, int error_number, const char *what)
 {
-    const char *description = strerrordesc_np(error_number); /* never translated, never allocated */
-    return pf_fail(err, code_of_errno(error_number), "%s: %s", what,
-                   description ? description : "unknown system error");
+    sluice_status status = pf_fail(err, code_of_errno(error_number), "%s: %s", what, pf_errno_text(error_number));
+    if (error_number == EMFILE)
+        pf_hint(err, "raise the limit of open files (ulimit -n)");
+    return status;
 }
 
 sluice_status(pf_fail_memory)(sluice_error *err)

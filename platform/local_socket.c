@@ -3,6 +3,7 @@
  */
 #include "platform/local_socket.h"
 #include "platform/check.h"
+#include "platform/kernel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -83,7 +84,7 @@ sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listene
     (void)umask(before);
     if (bound != 0)
         status = pf_fail_private(err, bind_error == EACCES ? SLUICE_PERMISSION : SLUICE_USAGE,
-                                 "the socket cannot be made at its path", "%s: %s", path, strerrordesc_np(bind_error));
+                                 "the socket cannot be made at its path", "%s: %s", path, pf_errno_text(bind_error));
     else if (listen(fd, BACKLOG) != 0 || chmod(path, mode) != 0)
         status = pf_fail_errno(err, errno, "listening at a socket");
     if (status != SLUICE_OK)
@@ -114,7 +115,7 @@ sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluic
                        : bind(fd, (const struct sockaddr *)&four, sizeof four);
     if (bound != 0)
         status = pf_fail(err, errno == EADDRINUSE ? SLUICE_ALREADY_EXISTS : SLUICE_USAGE,
-                         "the HTTP server cannot listen: %s", strerrordesc_np(errno));
+                         "the HTTP server cannot listen: %s", pf_errno_text(errno));
     else if (listen(fd, BACKLOG) != 0)
         status = pf_fail_errno(err, errno, "listening at a socket");
     if (status != SLUICE_OK)

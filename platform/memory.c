@@ -1,13 +1,13 @@
 /*
- * Memory of the machine, of control groups (both versions) and of processes (see platform/memory.h).
+ * Memory of the machine and of processes (see platform/memory.h).
  *
  * A small bound also makes the allocator give pages back as soon as they are free: else what one task has used would
  * stay with its process while the next one asks for other sizes.
  */
 #include "platform/memory.h"
+#include "platform/cgroup.h"
 #include "platform/check.h"
 #include <inttypes.h>
-#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,71 +36,11 @@ static uint64_t share = PF_MEMORY_UNBOUND;
 
 /* ---- what there is ---- */
 
-/* A number in a file of one; PF_MEMORY_UNBOUND when there is none ("max", no such file). */
-static uint64_t read_limit(const char *path)
-{
-    uint64_t value = PF_MEMORY_UNBOUND, number;
-    FILE *file = fopen(path, "re");
-
-    if (!file)
-        return value;
-    if (fscanf(file, "%" SCNu64, &number) == 1)
-        value = number;
-    (void)fclose(file);
-    return value;
-}
-
-/* The least limit from a group up to the root of its hierarchy. Seen from inside a container, the lower part of the
- * group's path may not be there. */
-static uint64_t least_limit(const char *hierarchies, const char *hierarchy, char *group, const char *name)
-{
-    uint64_t least = PF_MEMORY_UNBOUND;
-    char path[PATH_MAX];
-
-    for (;;) {
-        int length = snprintf(path, sizeof path, "%s%s%s/%s", hierarchies, hierarchy, group, name);
-        uint64_t limit = length > 0 && (size_t)length < sizeof path ? read_limit(path) : PF_MEMORY_UNBOUND;
-        if (limit < least)
-            least = limit;
-        char *slash = strrchr(group, '/');
-        if (!slash)
-            return least;
-        *slash = '\0';
-    }
-}
-
-uint64_t pf_memory_limit_of_groups(const char *list, const char *hierarchies)
-{
-    uint64_t least = PF_MEMORY_UNBOUND;
-    char line[PATH_MAX];
-    FILE *file = fopen(list, "re");
-
-    if (!file)
-        return least;
-    while (fgets(line, sizeof line, file)) { /* number:controllers:/group; version 2 has no controllers there */
-        char *controllers = strchr(line, ':');
-        char *group = controllers ? strchr(controllers + 1, ':') : NULL;
-        uint64_t limit = PF_MEMORY_UNBOUND;
-        if (!group)
-            continue;
-        *group++ = '\0';
-        group[strcspn(group, "\n")] = '\0';
-        if (controllers[1] == '\0')
-            limit = least_limit(hierarchies, "", group, "memory.max");
-        else if (strcmp(controllers + 1, "memory") == 0)
-            limit = least_limit(hierarchies, "/memory", group, "memory.limit_in_bytes");
-        if (limit < least)
-            least = limit;
-    }
-    (void)fclose(file);
-    return least;
-}
-
 uint64_t pf_memory_available(void)
 {
     long pages = sysconf(_SC_PHYS_PAGES), size = sysconf(_SC_PAGESIZE);
     uint64_t machine = pages > 0 && size > 0 ? (uint64_t)pages * (uint64_t)size : PF_MEMORY_UNBOUND;
-    uint64_t groups = pf_memory_limit_of_groups("/proc/self/cgroup", "/sys/fs/cgroup");
+    uint64_t groups = pf_cgroup(PF_CGROUP_MEMORY);
 
     return groups < machine ? groups : machine;
 }

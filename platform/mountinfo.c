@@ -10,12 +10,12 @@
 
 /* ---- fields ---- */
 
-/* The next field of a line, up to a space; an empty one at its end. */
-static pf_slice next_field(pf_slice *line)
+/* The next field of a line, up to the separator; an empty one at its end. */
+static pf_slice next_part(pf_slice *line, char separator)
 {
     pf_slice field = {.at = line->at, .length = 0};
 
-    while (field.length < line->length && field.at[field.length] != ' ')
+    while (field.length < line->length && field.at[field.length] != separator)
         field.length++;
     line->at += field.length;
     line->length -= field.length;
@@ -24,6 +24,11 @@ static pf_slice next_field(pf_slice *line)
         line->length--;
     }
     return field;
+}
+
+static pf_slice next_field(pf_slice *line)
+{
+    return next_part(line, ' ');
 }
 
 static bool parse_number(pf_slice *text, unsigned *ret_value)
@@ -116,17 +121,22 @@ void pf_slice_copy(pf_slice slice, char *ret_text, size_t size)
 
 static bool list_has(pf_slice list, const char *option)
 {
-    while (list.length > 0) {
-        size_t length = 0;
-        while (length < list.length && list.at[length] != ',')
-            length++;
-        if (pf_slice_is((pf_slice){.at = list.at, .length = length}, option))
+    while (list.length > 0)
+        if (pf_slice_is(next_part(&list, ','), option))
             return true;
-        length += length < list.length;
-        list.at += length;
-        list.length -= length;
-    }
     return false;
+}
+
+pf_slice pf_mount_value(const pf_mount *mount, const char *prefix)
+{
+    size_t length = strlen(prefix);
+
+    for (pf_slice list = mount->super_options; list.length > 0;) {
+        pf_slice option = next_part(&list, ',');
+        if (option.length >= length && memcmp(option.at, prefix, length) == 0)
+            return (pf_slice){.at = option.at + length, .length = option.length - length};
+    }
+    return (pf_slice){.at = ""};
 }
 
 bool pf_mount_has(const pf_mount *mount, const char *option)

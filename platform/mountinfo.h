@@ -29,5 +29,7 @@ void pf_slice_copy(pf_slice slice, char *ret_text, size_t size);
 bool pf_slice_is(pf_slice slice, const char *text);
 /* One of the comma-separated options is exactly `option` ("ro", "data=writeback"), in either list of the mount. */
 bool pf_mount_has(const pf_mount *mount, const char *option);
+/* The value of the filesystem's option that starts with `prefix` ("upperdir="); empty if it has none. */
+pf_slice pf_mount_value(const pf_mount *mount, const char *prefix);
 
 #endif

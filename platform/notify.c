@@ -52,7 +52,7 @@ sluice_status pf_notify_open(pf_volume *volume, const char *const *folders, uint
     pf_notify *notify = malloc(sizeof *notify);
     if (!notify)
         return pf_fail_memory(err);
-    notify->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    notify->fd = PF_DESCRIPTOR(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
     if (notify->fd < 0)
         status = fail_notify(errno, err);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)

@@ -16,7 +16,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,31 +29,34 @@ typedef struct fs_class {
     uint32_t magic;
     bool admitted;
     char name[16];
+    bool local;      /* only this kernel changes it */
     const char *why; /* of a refusal */
 } fs_class;
 
 static const fs_class classes[] = {
-    {0x0000ef53, true, "ext4", NULL}, /* ext2, ext3 and ext4: the mount table tells them apart */
-    {0x58465342, true, "xfs", NULL},
-    {0x9123683e, true, "btrfs", NULL},
-    {0xf2f52010, true, "f2fs", NULL},
-    {0x2fc12fc1, false, "zfs", "its sync can be switched off without a trace (sync=disabled)"},
-    {0x01021994, false, "tmpfs", "it is memory and is lost with the power"},
-    {0x858458f6, false, "ramfs", "it is memory and is lost with the power"},
-    {0x794c7630, false, "overlay", "files change their identity when they are first written"},
-    {0x65735546, false, "fuse", "a program in user space decides what a sync does"},
-    {0x01021997, false, "9p", "it is a network file system"},
-    {0x00006969, false, "nfs", "it is a network file system"},
-    {0x0000517b, false, "smb", "it is a network file system"},
-    {0xff534d42, false, "cifs", "it is a network file system"},
-    {0xfe534d42, false, "smb2", "it is a network file system"},
-    {0x00c36400, false, "ceph", "it is a network file system"},
-    {0x5346414f, false, "afs", "it is a network file system"},
-    {0x7461636f, false, "ocfs2", "it is shared by several machines"},
-    {0x00004d44, false, "fat", "it has no journal, no owners and no permissions"},
-    {0x2011bab0, false, "exfat", "it has no journal, no owners and no permissions"},
-    {0x0000f15f, false, "ecryptfs", "it is stacked on another file system"},
-    {0x73717368, false, "squashfs", "it cannot be written"},
+    {0x0000ef53, true, "ext4", true, NULL}, /* ext2, ext3 and ext4: the mount table tells them apart */
+    {0x58465342, true, "xfs", true, NULL},
+    {0x9123683e, true, "btrfs", true, NULL},
+    {0xf2f52010, true, "f2fs", true, NULL},
+    {0x794c7630, true, "overlay", true, NULL},
+    {0x2fc12fc1, false, "zfs", true, "its sync can be switched off without a trace (sync=disabled)"},
+    {0x01021994, false, "tmpfs", true, "it is memory and is lost with the power"},
+    {0x858458f6, false, "ramfs", true, "it is memory and is lost with the power"},
+    {0x65735546, false, "fuse", false, "a program in user space decides what a sync does"},
+    {0x01021997, false, "9p", false, "it is a network file system"},
+    {0x00006969, false, "nfs", false, "it is a network file system"},
+    {0x0000517b, false, "smb", false, "it is a network file system"},
+    {0xff534d42, false, "cifs", false, "it is a network file system"},
+    {0xfe534d42, false, "smb2", false, "it is a network file system"},
+    {0x00c36400, false, "ceph", false, "it is a network file system"},
+    {0x5346414f, false, "afs", false, "it is a network file system"},
+    {0x7461636f, false, "ocfs2", false, "it is shared by several machines"},
+    {0x00004d44, false, "fat", true, "it has no journal, no owners and no permissions"},
+    {0x2011bab0, false, "exfat", true, "it has no journal, no owners and no permissions"},
+    {0x0000f15f, false, "ecryptfs", true, "it is stacked on another file system"},
+    {0x73717368, false, "squashfs", true, "it cannot be written"},
+    {0xe0f5e1e2, false, "erofs", true, "it cannot be written"},
+    {0x00009660, false, "iso9660", true, "it cannot be written"},
 };
 
 static const struct {
@@ -63,6 +65,8 @@ static const struct {
     {"ro", "read_only", "it is mounted read-only", "rw"},
     {"emergency_ro", "read_only", "the kernel made it read-only after an error", NULL},
     {"shutdown", "read_only", "the kernel shut it down after an error", NULL},
+    {"volatile", "volatile", "it ignores every sync (volatile)", NULL},
+    {"fsync=volatile", "volatile", "it ignores every sync (fsync=volatile)", NULL},
     {"nobarrier", "barriers", "its write barriers are off (nobarrier)", "barrier"},
     {"barrier=0", "barriers", "its write barriers are off (barrier=0)", "barrier=1"},
     {"norecovery", "recovery", "it is mounted without recovery (norecovery)", NULL},
@@ -86,8 +90,8 @@ sluice_status pf_preflight_fail(sluice_error *err, const char *class_name, const
 {
     (void)pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s cannot carry a graph: %s", class_name, what);
     set_details(err, class_name, phase, cause);
-    pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs file system on a fixed disk "
-                 "(findmnt -T DIR shows where a folder lies)");
+    pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs file system on a fixed disk, in a container "
+                 "on a volume (findmnt -T DIR shows where a folder lies); read-only access works anywhere");
     return SLUICE_UNSUPPORTED_FILESYSTEM;
 }
 
@@ -112,6 +116,24 @@ static const fs_class *class_of(long magic)
     for (size_t i = 0; i < sizeof classes / sizeof classes[0]; i++)
         if (classes[i].magic == (uint32_t)(unsigned long)magic)
             return &classes[i];
+    return NULL;
+}
+
+bool pf_filesystem_is_local(long magic)
+{
+    const fs_class *class = class_of(magic);
+
+    return class != NULL && class->local;
+}
+
+const char *pf_mount_refusal(const pf_mount *mount)
+{
+    /* Not the options of this view of it: a service may see the image's directory through a read-only bind mount. */
+    const pf_mount filesystem = {.super_options = mount->super_options};
+
+    for (size_t i = 0; i < sizeof refused_options / sizeof refused_options[0]; i++)
+        if (pf_mount_has(&filesystem, refused_options[i].option))
+            return refused_options[i].cause;
     return NULL;
 }
 
@@ -164,7 +186,7 @@ static sluice_status check_devices(const char *sysfs_root, const char *mountinfo
         break;
     case PF_DEVICE_UNFIT:
         cause = "image";
-        what = "its image lies on a file system that is refused itself";
+        what = "its image or upper layer lies on a file system that is refused itself";
         break;
     case PF_DEVICE_UNKNOWN:
         break;
@@ -190,22 +212,22 @@ sluice_status pf_preflight_decide(long magic, const char *mountinfo, unsigned mo
         fs.read_only = pf_mount_has(&mount, "ro");
         fs.data_writeback = pf_mount_has(&mount, "data=writeback");
     }
+    bool fits = found && class != NULL && class->admitted && type_fits(class, mount.type, fs.class_name);
+    fs.overlay = strcmp(fs.class_name, "overlay") == 0;
+    fs.journal = fits && !fs.overlay &&
+                 (strncmp(fs.class_name, "ext", 3) != 0 ||
+                  (strcmp(fs.class_name, "ext2") != 0 && pf_device_has_journal(sysfs_root, &mount)));
     *ret_filesystem = fs;
+    if (access == PF_READ)
+        return SLUICE_OK;
     if (class == NULL)
         return refuse(err, &fs, type, "unknown_kind", "it is not one of those that are known to keep what they sync");
     if (!class->admitted)
         return refuse(err, &fs, class->name, "kind", class->why);
-    if (!found && access == PF_READ)
-        return SLUICE_OK;
     if (!found)
         return refuse(err, &fs, class->name, "unknown_mount", "the mount table does not list it");
-    if (!type_fits(class, mount.type, fs.class_name))
+    if (!fits)
         return refuse(err, &fs, type, "unknown_kind", "the mount table and the file system name different kinds");
-    fs.journal = strncmp(fs.class_name, "ext", 3) != 0 ||
-                 (strcmp(fs.class_name, "ext2") != 0 && pf_device_has_journal(sysfs_root, &mount));
-    *ret_filesystem = fs;
-    if (access == PF_READ)
-        return SLUICE_OK;
     PF_TRY(check_options(&mount, &fs, err));
     return check_devices(sysfs_root, mountinfo, &mount, &fs, err);
 }
@@ -218,13 +240,13 @@ static sluice_status open_folder(const char *path, int *ret_fd, sluice_error *er
     return *ret_fd >= 0 ? SLUICE_OK : pf_posix_fail_root(errno, path, err);
 }
 
-sluice_status pf_open_nearest(const char *path, int *ret_fd, sluice_error *err)
+sluice_status pf_open_nearest(const char *path, pf_access access, int *ret_fd, sluice_error *err)
 {
     char *copy, *slash;
     size_t length;
     sluice_status status;
 
-    *ret_fd = pf_posix_openat2(AT_FDCWD, path, O_PATH | O_DIRECTORY, RESOLVE_NO_SYMLINKS);
+    *ret_fd = pf_posix_openat2(AT_FDCWD, path, O_PATH | O_DIRECTORY, access == PF_WRITE ? RESOLVE_NO_SYMLINKS : 0);
     if (*ret_fd >= 0)
         return SLUICE_OK;
     if (errno != ENOENT || path[0] == 0)
@@ -250,7 +272,7 @@ static sluice_status read_mountinfo(char **ret_text, sluice_error *err)
 {
     pf_buffer text = {0};
     sluice_status status = SLUICE_OK;
-    int fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+    int fd = PF_DESCRIPTOR(open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC));
     ssize_t n = 0;
 
     if (fd < 0)
@@ -275,14 +297,14 @@ done:
 
 static sluice_status mount_id_of(int fd, unsigned *ret_id, sluice_error *err)
 {
-    struct statx stx;
+    char path[48];
+    uint64_t id = 0;
 
-    if (statx(fd, "", AT_EMPTY_PATH | AT_NO_AUTOMOUNT, STATX_MNT_ID, &stx) != 0)
-        return pf_fail_errno(err, errno, "examining a folder");
-    if ((stx.stx_mask & STATX_MNT_ID) == 0)
-        return pf_preflight_fail(err, "unknown", "classify", "unknown_mount",
-                                 "this kernel does not tell mounts apart (Linux 5.8 or newer is needed)");
-    *ret_id = (unsigned)stx.stx_mnt_id;
+    (void)snprintf(path, sizeof path, "/proc/self/fdinfo/%d", fd);
+    errno = ENODATA;
+    if (!pf_kernel_number(path, "mnt_id:\t", &id))
+        return pf_fail_errno(err, errno, "reading a directory's mount from /proc");
+    *ret_id = (unsigned)id;
     return SLUICE_OK;
 }
 
@@ -311,13 +333,18 @@ sluice_status pf_preflight_classify(const char *path, pf_access access, pf_files
     int fd = -1;
 
     PF_TRY(PF_FAILPOINT(PREFLIGHT_CLASSIFY, err));
-    PF_TRY(pf_open_nearest(path, &fd, err));
+    PF_TRY(pf_open_nearest(path, access, &fd, err));
     if (fstatfs(fd, &fs) != 0) {
         status = pf_fail_errno(err, errno, "examining the file system");
         goto done;
     }
     PF_GOTO(status, done, pf_mount_table_of(fd, &mountinfo, &id, err));
     status = pf_preflight_decide((long)fs.f_type, mountinfo, id, "/sys", access, ret_filesystem, err);
+    if (status == SLUICE_OK && faccessat(fd, ".", W_OK, 0) != 0 && errno == EROFS) { /* a btrfs snapshot, for one */
+        ret_filesystem->read_only = true;
+        if (access == PF_WRITE)
+            status = refuse(err, ret_filesystem, ret_filesystem->class_name, "read_only", "the directory is read-only");
+    }
 done:
     free(mountinfo);
     (void)close(fd);

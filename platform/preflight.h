@@ -4,14 +4,15 @@
  *
  * Admitted: ext2, ext3, ext4, xfs, btrfs, f2fs; local, writable, barriers on, on fixed disks. Decided by statfs magic,
  * then by the mount's entry in mountinfo (type, options), then by the devices below it (platform/blockdevice.h).
- * Readers meet the same kinds, but neither options nor devices are held against them.
+ * An overlay is admitted if it is not volatile, its upper layer is admitted as far as it can be seen, and the probe's
+ * synced file has block extents. Readers are refused nowhere.
  *
  * An error's details name what was held against the place, with no path and no name in it:
  *   {"class": CLASS, "phase": PHASE, "cause": CAUSE}
  * phase: classify, create, write, file_sync, lock, exclusive, replace, dir_sync, map, cleanup. cause of classify: kind
  * (refused by name), unknown_kind, unknown_mount, read_only, barriers, recovery, fsync_mode, checkpoint, removable,
  * volatile, image, unknown_device; of the others: call (the system refused it), bytes, identity, links, not_excluded,
- * not_released, replaced.
+ * not_released, replaced, extents.
  */
 #ifndef PLATFORM_PREFLIGHT_H
 #define PLATFORM_PREFLIGHT_H
@@ -26,13 +27,14 @@ typedef struct pf_filesystem {
     bool journal;          /* false: none, or nobody can tell; a file system check must follow a power loss */
     bool data_writeback;   /* data=writeback */
     bool read_only;
+    bool overlay;
 } pf_filesystem;
 
 /* How the names of the probe's folders begin: what a killed probe left is no content of the folder that it was in. */
 #define PF_PROBE_PREFIX ".sluice-probe-"
 
-/* CLASSIFY of the nearest existing folder of `path` (the folder itself, else its parent). For PF_READ only classifies:
- * read-only mounts and missing barriers are no refusal. */
+/* CLASSIFY of the nearest existing folder of `path` (the folder itself, else its parent). For PF_READ only classifies,
+ * and follows links. */
 sluice_status pf_preflight_classify(const char *path, pf_access access, pf_filesystem *ret_filesystem,
                                     sluice_error *err);
 /* The live probe in a private sibling folder below `parent` (F-01: CREATE, WRITE, FILE_SYNC, LOCK against a forked

@@ -6,13 +6,13 @@
  *   FOLDER/preflight-<mount>-<major>-<minor>:  sluice-preflight/1 boot=... mount=... device=... magic=... sync_us=...
  */
 #include "platform/clock.h"
+#include "platform/digest.h"
 #include "platform/preflight_impl.h"
 #include "platform/volume_posix.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +25,7 @@
 
 static sluice_status read_boot_id(char ret_boot[PF_BOOT_TEXT], sluice_error *err)
 {
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    int fd = PF_DESCRIPTOR(open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC));
     ssize_t n = fd >= 0 ? read(fd, ret_boot, PF_BOOT_TEXT - 1) : -1;
     sluice_status status = SLUICE_OK;
 
@@ -38,9 +38,20 @@ static sluice_status read_boot_id(char ret_boot[PF_BOOT_TEXT], sluice_error *err
     return status;
 }
 
+/* Successive containers get the same mount and device numbers, and an image layer carries evidence from one to the
+ * next. So evidence on an overlay holds for one set of layers and one directory only. */
+static void describe_overlay(int fd, const pf_mount *mount, char *ret_text, size_t size)
+{
+    struct stat st;
+    uint64_t directory = fstat(fd, &st) == 0 ? st.st_ino : pf_random_u64();
+
+    (void)snprintf(ret_text, size, " layers=%" PRIx64 " directory=%" PRIu64,
+                   pf_xxh64_of(mount->super_options.at, mount->super_options.length), directory);
+}
+
 sluice_status pf_place_of(int fd, pf_place *ret_place, sluice_error *err)
 {
-    char boot[PF_BOOT_TEXT];
+    char boot[PF_BOOT_TEXT], layers[64] = "";
     char *mountinfo;
     struct statfs fs;
     pf_mount mount;
@@ -55,9 +66,12 @@ sluice_status pf_place_of(int fd, pf_place *ret_place, sluice_error *err)
         return pf_preflight_fail(err, "unknown", "classify", "unknown_mount", "the mount table does not list it");
     }
     pf_slice_copy(mount.type, ret_place->class_name, sizeof ret_place->class_name);
+    ret_place->overlay = pf_slice_is(mount.type, "overlay");
+    if (ret_place->overlay)
+        describe_overlay(fd, &mount, layers, sizeof layers);
     (void)snprintf(ret_place->key, sizeof ret_place->key,
-                   "sluice-preflight/1 boot=%s mount=%u device=%u:%u magic=%lx sync_us=", boot, id, mount.major,
-                   mount.minor, (unsigned long)fs.f_type);
+                   "sluice-preflight/1 boot=%s mount=%u device=%u:%u magic=%lx%s sync_us=", boot, id, mount.major,
+                   mount.minor, (unsigned long)fs.f_type, layers);
     (void)snprintf(ret_place->file, sizeof ret_place->file, "preflight-%u-%u-%u", id, mount.major, mount.minor);
     free(mountinfo);
     return SLUICE_OK;
@@ -124,7 +138,7 @@ sluice_status pf_preflight_evidence(const char *path, const char *evidence_folde
     uint64_t us;
     int fd;
 
-    PF_TRY(pf_open_nearest(path, &fd, err));
+    PF_TRY(pf_open_nearest(path, PF_READ, &fd, err));
     status = pf_place_of(fd, &place, err);
     (void)close(fd);
     PF_TRY(status);

@@ -1,5 +1,5 @@
 /*
- * Inside the preflight: what preflight.c (classification), preflight_probe.c (the live probe) and preflight_evidence.c
+ * Inside the preflight: what preflight*.c and blockdevice.c
  * share, and the seam at which tests break a probe. Nobody else includes this.
  */
 #ifndef PLATFORM_PREFLIGHT_IMPL_H
@@ -31,17 +31,25 @@ void pf_preflight_spoil(void (*spoil)(void *context, pf_probe_phase phase, int f
 
 /* The mount that a handle lies on, as of now: the mount table (malloc'd) and the id in it. */
 sluice_status pf_mount_table_of(int fd, char **ret_mountinfo, unsigned *ret_id, sluice_error *err);
-/* Opens the nearest existing folder of `path` (itself, else its parent) without following links. */
-sluice_status pf_open_nearest(const char *path, int *ret_fd, sluice_error *err);
+/* Opens the nearest existing folder of `path` (itself, else its parent); follows links for PF_READ only. */
+sluice_status pf_open_nearest(const char *path, pf_access access, int *ret_fd, sluice_error *err);
 /* UNSUPPORTED_FILESYSTEM with the details of the header; the message says `what`, the text too. */
 sluice_status pf_preflight_fail(sluice_error *err, const char *class_name, const char *phase, const char *cause,
                                 const char *what);
 
+/* The cause for which a filesystem's own options are refused to writers; NULL if they are not. */
+const char *pf_mount_refusal(const pf_mount *mount);
+/* Does the file have blocks on a device? Passes through an overlay, and is false above tmpfs. */
+bool pf_has_extents(int fd);
+/* Makes a probed directory on an overlay, and the graph that it may be, safe to write (preflight_overlay.c). */
+sluice_status pf_overlay_prepare(const char *path, int directory, sluice_error *err);
+
 /* What a probe of this place is known by: "boot=... mount=... device=..." and the file that its evidence is kept in. */
 typedef struct pf_place {
-    char key[160];
+    char key[256];
     char file[PF_EVIDENCE_NAME];
     char class_name[16];
+    bool overlay;
 } pf_place;
 sluice_status pf_place_of(int fd, pf_place *ret_place, sluice_error *err);
 /* False when there is none, or it is of another boot, torn or not ours. */

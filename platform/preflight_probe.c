@@ -19,7 +19,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <linux/openat2.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -46,7 +45,7 @@ static struct {
 static bool without_children;
 
 typedef struct probe {
-    const char *class_name;
+    const pf_place *place;
     const char *phase;
     int parent, folder, lock;
     int one, two; /* handles of these files, kept over the phases */
@@ -77,7 +76,7 @@ static void spoil(pf_probe_phase phase, int folder)
 
 static sluice_status refuse(const probe *p, const char *cause, const char *what)
 {
-    return pf_preflight_fail(p->err, p->class_name, p->phase, cause, what);
+    return pf_preflight_fail(p->err, p->place->class_name, p->phase, cause, what);
 }
 
 /* The system refused a call: for want of something, which says nothing about the place, or because it cannot do it. */
@@ -203,7 +202,7 @@ static sluice_status create_once(probe *p, bool *ret_lost)
 
     *ret_lost = false;
     (void)snprintf(p->name, sizeof p->name, PREFIX "%016" PRIx64, pf_random_u64());
-    p->folder = pf_posix_make_folder_at(p->parent, p->name);
+    p->folder = pf_posix_make_folder_at(p->parent, p->name, PF_FOLDER_MODE);
     if (p->folder < 0) {
         *ret_lost = errno == ENOENT;
         return *ret_lost ? SLUICE_OK : refused_call(p, errno, "a folder could not be made");
@@ -270,6 +269,8 @@ static sluice_status sync_file(probe *p)
         return refuse(p, "links", "a new file has more names than one");
     if (after.st_size != CONTENT)
         return refuse(p, "bytes", "a synced file has another size than what was written");
+    if (p->place->overlay && !pf_has_extents(p->one))
+        return refuse(p, "extents", "its upper layer is not on a disk (a synced file has no block extents)");
     return SLUICE_OK;
 }
 
@@ -519,8 +520,7 @@ static sluice_status run(probe *p)
 
 static sluice_status probe_in(int parent, const pf_place *place, uint64_t *ret_sync_us, sluice_error *err)
 {
-    probe p = {
-        .class_name = place->class_name, .parent = parent, .folder = -1, .lock = -1, .one = -1, .two = -1, .err = err};
+    probe p = {.place = place, .parent = parent, .folder = -1, .lock = -1, .one = -1, .two = -1, .err = err};
     sluice_status status;
 
     for (size_t i = 0; i < CONTENT; i++) {
@@ -554,6 +554,8 @@ sluice_status pf_preflight_probe(const char *parent, const char *evidence_folder
     if (evidence_folder != NULL && pf_evidence_read(evidence_folder, &place, &sync_us))
         goto done;
     PF_GOTO(status, done, probe_in(fd, &place, &sync_us, err));
+    if (place.overlay)
+        PF_GOTO(status, done, pf_overlay_prepare(parent, fd, err));
     if (evidence_folder != NULL)
         pf_evidence_write(evidence_folder, &place, sync_us);
 done:

@@ -6,7 +6,9 @@
  * parent that died in between. The shared memory is sealed in this order: size, our mapping, then all further change.
  */
 #include "platform/process.h"
+#include "platform/cgroup.h"
 #include "platform/check.h"
+#include "platform/kernel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/futex.h>
@@ -15,7 +17,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -57,13 +58,13 @@ sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     if (pid < 0)
         return pf_fail_errno(err, fork_error == EAGAIN ? ENOMEM : fork_error, "starting a process");
-    int pidfd = pidfd_open(pid, 0);
+    int pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, pid, 0);
     if (pidfd < 0) {
         int open_error = errno;
         (void)kill(pid, SIGKILL);
         while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
             continue;
-        return pf_fail_errno(err, open_error, "watching a process");
+        return pf_fail_call(err, open_error, "pidfd_open", "watching a process");
     }
     *ret_child = (pf_child){.pid = pid, .pidfd = pidfd};
     *ret_in_child = false;
@@ -115,17 +116,16 @@ sluice_status pf_child_wait(pf_child *child, pf_deadline deadline, bool *ret_end
 
 void pf_child_kill(const pf_child *child)
 {
-    if (child->pidfd >= 0)
-        (void)pidfd_send_signal(child->pidfd, SIGKILL, NULL, 0); /* fails only when it is gone already */
+    pf_signal(child->pidfd, child->pid, SIGKILL);
 }
 
 unsigned pf_processors(void)
 {
-    cpu_set_t set;
-    if (sched_getaffinity(0, sizeof set, &set) != 0)
+    cpu_set_t set[8]; /* the kernel refuses a set that is smaller than its own */
+    if (sched_getaffinity(0, sizeof set, set) != 0)
         return 1;
-    int count = CPU_COUNT(&set);
-    return count > 0 ? (unsigned)count : 1;
+    uint64_t count = (uint64_t)CPU_COUNT_S(sizeof set, set), quota = pf_cgroup(PF_CGROUP_PROCESSORS);
+    return (unsigned)(quota < count ? quota : count);
 }
 
 pid_t pf_parent_pid(void)
@@ -144,9 +144,9 @@ sluice_status pf_shared_memory_make(size_t length, pf_shared_memory *ret_memory,
     int error_number = 0;
     if (length == 0 || length > PF_SHARED_MEMORY_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "shared memory of %zu bytes is beyond the limit", length);
-    int fd = memfd_create("sluice-region", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    int fd = PF_DESCRIPTOR(memfd_create("sluice-region", MFD_CLOEXEC | MFD_ALLOW_SEALING));
     if (fd < 0)
-        return pf_fail_errno(err, errno, "making shared memory");
+        return pf_fail_call(err, errno, "memfd_create", "making shared memory");
     /* Real pages now: a hole would be SIGBUS later. */
     do {
         error_number = posix_fallocate(fd, 0, (off_t)length);

@@ -3,8 +3,7 @@
  */
 #include "platform/terminal.h"
 #include "platform/check.h"
-#include <errno.h>
-#include <fcntl.h>
+#include "platform/kernel.h"
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,12 +12,7 @@
 
 void pf_standard_prepare(void)
 {
-    for (int descriptor = 0; descriptor <= 2; descriptor++) {
-        if (fcntl(descriptor, F_GETFD) >= 0 || errno != EBADF)
-            continue;
-        int opened = open("/dev/null", descriptor == 0 ? O_WRONLY : O_RDONLY);
-        PF_ALWAYS(opened == descriptor); /* the lowest free number */
-    }
+    pf_standard_occupy();
     PF_ALWAYS(signal(SIGPIPE, SIG_IGN) != SIG_ERR);
     PF_ALWAYS(signal(SIGXFSZ, SIG_IGN) != SIG_ERR); /* a file at its limit of size is an error, not an end */
     PF_ALWAYS(signal(SIGCHLD, SIG_DFL) != SIG_ERR); /* an inherited SIG_IGN discards the exit status of children */

@@ -7,9 +7,11 @@
 #include "platform/user_file.h"
 
 #include "platform/check.h"
+#include "platform/kernel.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,17 +21,18 @@
 #define READ_ALL_STEP 65536u
 
 struct pf_input {
-    int fd;
+    int fd;       /* -1 while parked */
+    char *parked; /* then its resolved path */
     bool regular;
-    bool nameless;          /* `name` is for messages only: no file has it */
-    uint64_t device, inode; /* of what is not regular */
-    uint64_t position;      /* of pf_input_read on a regular file */
+    bool nameless; /* `name` is for messages only: no file has it */
+    uint64_t device, inode;
+    uint64_t position; /* of pf_input_read on a regular file */
     char *name;
 };
 
 static sluice_status fail_input(int error_number, const char *name, sluice_error *err)
 {
-    const char *why = strerrordesc_np(error_number);
+    const char *why = pf_errno_text(error_number);
 
     switch (error_number) {
     case ENOENT:
@@ -48,7 +51,7 @@ static sluice_status fail_input(int error_number, const char *name, sluice_error
         return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "an input could not be opened: a limit of the system",
                                "%s: %s", name, why);
     default:
-        return pf_fail_private(err, SLUICE_IO, "reading an input failed", "%s: %s", name, why != NULL ? why : "?");
+        return pf_fail_private(err, SLUICE_IO, "reading an input failed", "%s: %s", name, why);
     }
 }
 
@@ -94,7 +97,7 @@ static int open_input(const char *path, int has, bool standard)
     do {
         fd = has >= 0   ? fcntl(has, F_DUPFD_CLOEXEC, 3)
              : standard ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3)
-                        : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+                        : PF_DESCRIPTOR(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
     } while (fd < 0 && errno == EINTR);
     return fd;
 }
@@ -162,8 +165,53 @@ void pf_input_close(pf_input *input)
         return;
     if (input->fd >= 0)
         (void)close(input->fd);
+    free(input->parked);
     free(input->name);
     free(input);
+}
+
+static bool is_same_file(const pf_input *input, const struct stat *st)
+{
+    return st->st_dev == input->device && st->st_ino == input->inode;
+}
+
+void pf_input_park(pf_input *input)
+{
+    char path[PATH_MAX];
+
+    if (input->nameless || input->parked || !realpath(input->name, path) || !pf_input_is_file(input, path))
+        return;
+    input->parked = strdup(path);
+    if (input->parked == NULL)
+        return;
+    (void)close(input->fd);
+    input->fd = -1;
+}
+
+static sluice_status fail_changed(const pf_input *input, sluice_error *err)
+{
+    return pf_fail_private(err, SLUICE_INPUT_CHANGED, "an input changed while it was read",
+                           "%s changed while it was read", input->name);
+}
+
+/* The input's descriptor, until `release`: a parked one is opened again, and must still be the same file. */
+static sluice_status acquire(const pf_input *input, int *ret_fd, sluice_error *err)
+{
+    struct stat st;
+
+    *ret_fd = input->parked ? open_input(input->parked, -1, false) : input->fd;
+    if (*ret_fd < 0)
+        return errno == ENOENT ? fail_changed(input, err) : fail_input(errno, input->name, err);
+    if (!input->parked || (fstat(*ret_fd, &st) == 0 && is_same_file(input, &st)))
+        return SLUICE_OK;
+    (void)close(*ret_fd);
+    return fail_changed(input, err);
+}
+
+static void release(const pf_input *input, int fd)
+{
+    if (input->parked)
+        (void)close(fd);
 }
 
 bool pf_input_is_regular(const pf_input *input)
@@ -222,10 +270,9 @@ bool pf_path_is_input(const char *path, const char *input)
 
 bool pf_input_is_file(const pf_input *input, const char *path)
 {
-    struct stat mine, named;
+    struct stat named;
 
-    return input->regular && fstat(input->fd, &mine) == 0 && stat(path, &named) == 0 && mine.st_dev == named.st_dev &&
-           mine.st_ino == named.st_ino;
+    return input->regular && stat(path, &named) == 0 && is_same_file(input, &named);
 }
 
 sluice_status pf_input_identify(pf_input *input, pf_input_identity *ret_identity, sluice_error *err)
@@ -235,8 +282,8 @@ sluice_status pf_input_identify(pf_input *input, pf_input_identity *ret_identity
     *ret_identity = (pf_input_identity){0};
     if (!input->regular)
         return SLUICE_OK;
-    if (fstat(input->fd, &st) != 0)
-        return fail_input(errno, input->name, err);
+    if ((input->parked ? stat(input->parked, &st) : fstat(input->fd, &st)) != 0)
+        return errno == ENOENT ? fail_changed(input, err) : fail_input(errno, input->name, err);
     *ret_identity = identity_of(&st);
     return SLUICE_OK;
 }
@@ -255,8 +302,7 @@ sluice_status pf_input_check(pf_input *input, const pf_input_identity *identity,
         named = identity_of(&st);
     if (same_identity(identity, &opened) && same_identity(identity, &named))
         return SLUICE_OK;
-    return pf_fail_private(err, SLUICE_INPUT_CHANGED, "an input changed while it was read",
-                           "%s changed while it was read", input->name);
+    return fail_changed(input, err);
 }
 
 sluice_status pf_input_read_at(pf_input *input, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
@@ -265,21 +311,25 @@ sluice_status pf_input_read_at(pf_input *input, uint64_t offset, void *bytes, si
     uint8_t *to = bytes;
     uint64_t end;
     size_t got = 0;
+    sluice_status status = SLUICE_OK;
+    int fd;
 
     PF_ASSERT(input->regular);
     if (!pf_add_u64(offset, length, &end) || end > INT64_MAX)
         return pf_fail(err, SLUICE_INTERNAL, "an input is read beyond what a file can hold");
-    while (got < length) {
-        ssize_t n = pread(input->fd, to + got, length - got, (off_t)(offset + got));
+    PF_TRY(acquire(input, &fd, err));
+    while (status == SLUICE_OK && got < length) {
+        ssize_t n = pread(fd, to + got, length - got, (off_t)(offset + got));
         if (n == 0)
             break;
         if (n > 0)
             got += (size_t)n;
         else if (errno != EINTR)
-            return fail_input(errno, input->name, err);
+            status = fail_input(errno, input->name, err);
     }
+    release(input, fd);
     *ret_got = got;
-    return SLUICE_OK;
+    return status;
 }
 
 /* A named pipe that nobody has written to yet is neither readable nor hung up; one that has lost its writers is. */

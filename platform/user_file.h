@@ -28,6 +28,9 @@ typedef struct pf_input_identity {
  * open before its writer is there. */
 sluice_status pf_input_open(const char *path, pf_input **ret_input, sluice_error *err);
 void pf_input_close(pf_input *input); /* NULL allowed */
+/* Gives up the descriptor of a regular file, for callers with many inputs: each read then opens the file again
+ * (INPUT_CHANGED if it was replaced), and pf_input_descriptor is -1. Does nothing to inputs without a path. */
+void pf_input_park(pf_input *input);
 /* From here on pf_input_open takes these names as those of open descriptors, which somebody else opened with rights
  * that this process need not have; "-" may be among them. Both lists stay the caller's and must live until the next
  * call; a count of 0 ends it. What is given is known by its descriptor alone: whether its name means another file by

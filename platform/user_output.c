@@ -11,6 +11,7 @@
 
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/kernel.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +42,7 @@ struct pf_output {
 
 static sluice_status fail_output(int error_number, const char *name, sluice_error *err)
 {
-    const char *why = strerrordesc_np(error_number);
+    const char *why = pf_errno_text(error_number);
 
     switch (error_number) {
     case ENOENT:
@@ -68,7 +69,7 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
         return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "writing an output met a limit of the system", "%s: %s",
                                name, why);
     default:
-        return pf_fail_private(err, SLUICE_IO, "writing an output failed", "%s: %s", name, why != NULL ? why : "?");
+        return pf_fail_private(err, SLUICE_IO, "writing an output failed", "%s: %s", name, why);
     }
 }
 
@@ -87,7 +88,7 @@ static int open_unnamed(pf_output *output, const char *folder)
         errno = EOPNOTSUPP;
         return -1;
     }
-    return open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, output->mode);
+    return PF_DESCRIPTOR(open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, output->mode));
 }
 
 /* A file beside the target; without a name where that can be. */
@@ -104,7 +105,8 @@ static int open_beside(pf_output *output)
     if (output->temporary) {
         fd = open_unnamed(output, folder);
         if (fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL)) {
-            fd = open(output->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOCTTY, output->mode);
+            fd = PF_DESCRIPTOR(
+                open(output->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOCTTY, output->mode));
             output->named = fd >= 0;
         }
     } else {
@@ -131,7 +133,7 @@ static int open_swap(pf_output *output)
     }
     if (!S_ISREG(st.st_mode)) {
         output->swap = false;
-        return open(output->name, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+        return PF_DESCRIPTOR(open(output->name, O_WRONLY | O_CLOEXEC | O_NOCTTY));
     }
     if (faccessat(AT_FDCWD, output->name, W_OK, AT_EACCESS) != 0 ||
         (real = pf_adopt_text(realpath(output->name, NULL))) == NULL)
@@ -229,7 +231,7 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     do {
         output->fd = output->standard ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)
                      : output->swap   ? open_swap(output)
-                                      : open(path, flags, output->mode);
+                                      : PF_DESCRIPTOR(open(path, flags, output->mode));
     } while (output->fd < 0 && errno == EINTR);
     if (output->fd < 0) {
         status = fail_output(errno, output->name, err);
@@ -288,7 +290,7 @@ static sluice_status sync_folder_of(const char *name, sluice_error *err)
 
     if (copy == NULL)
         return pf_fail_memory(err);
-    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    fd = PF_DESCRIPTOR(open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (fd < 0 || fsync(fd) != 0)
         status = fail_output(errno, name, err);
     if (fd >= 0)

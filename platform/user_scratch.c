@@ -3,6 +3,7 @@
  * that.
  */
 #include "platform/check.h"
+#include "platform/kernel.h"
 #include "platform/user_file.h"
 
 #include <errno.h>
@@ -19,10 +20,10 @@ struct pf_scratch {
 
 static sluice_status fail_scratch(int error_number, sluice_error *err)
 {
-    const char *why = strerrordesc_np(error_number);
+    const char *why = pf_errno_text(error_number);
     sluice_status status = error_number == ENOSPC ? SLUICE_NO_SPACE : error_number == EDQUOT ? SLUICE_QUOTA : SLUICE_IO;
 
-    (void)pf_fail(err, status, "a temporary file: %s", why != NULL ? why : "?");
+    (void)pf_fail(err, status, "a temporary file: %s", why);
     pf_hint(err, "TMPDIR names the folder for temporary files");
     return status;
 }
@@ -36,7 +37,7 @@ static int open_named(const char *folder)
         errno = ENAMETOOLONG;
         return -1;
     }
-    int fd = mkostemp(path, O_CLOEXEC);
+    int fd = PF_DESCRIPTOR(mkostemp(path, O_CLOEXEC));
     if (fd >= 0)
         (void)unlink(path);
     return fd;
@@ -51,7 +52,7 @@ sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
         return pf_fail_memory(err);
     if (folder == NULL || folder[0] == '\0')
         folder = "/var/tmp";
-    scratch->fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    scratch->fd = PF_DESCRIPTOR(open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
     if (scratch->fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL))
         scratch->fd = open_named(folder);
     if (scratch->fd < 0) {

@@ -269,6 +269,17 @@ sluice_status pf_list(pf_volume *volume, const char *path, pf_list_fn *each, voi
     return volume->ops->list(volume, path, each, context, err);
 }
 
+sluice_status pf_list_if_there(pf_volume *volume, const char *path, pf_list_fn *each, void *context, sluice_error *err)
+{
+    pf_stat stat;
+    sluice_status status = pf_list(volume, path, each, context, err);
+
+    if (status != SLUICE_NOT_FOUND || pf_stat_path(volume, path, &stat, NULL) != SLUICE_NOT_FOUND)
+        return status; /* NOT_FOUND may be the callback's */
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 sluice_status pf_stat_path(pf_volume *volume, const char *path, pf_stat *ret_stat, sluice_error *err)
 {
     PF_TRY(check_folder_path(&path, err));

@@ -4,7 +4,7 @@
  * A pf_volume is a graph's root directory as one process (actor) sees it. Paths are relative to it, made by us from
  * ids, digests and fixed words, never from a caller's text; "" or "." is the root itself. No link is followed anywhere,
  * and the tree below the root is one mount. Two implementations stand behind the same calls: posix (volume_posix.c)
- * real files; files 0600 and folders 0700 whatever the umask; sim   (volume_sim.c)    an in-memory file system that
+ * real files; files 0600 and folders 0700 whatever the umask (0640 and 2750 below a root of mode 2750); sim   (volume_sim.c)    an in-memory file system that
  * knows what has been synced (tests/simdisk/sim.h), for tests.
  *
  * Durability rules that callers live by:
@@ -53,7 +53,7 @@ typedef struct pf_counters {
 
 /* ---- the root ---- */
 
-/* Opens an existing folder as a volume. `path` is the user's; it is resolved component by component without following
+/* Opens an existing folder as a volume. `path` is the user's; for PF_WRITE it is resolved component by component without following
  * links (a link anywhere: UNSUPPORTED_FILESYSTEM with the resolved path in the terminal text). NOT_FOUND when absent.
  * For PF_WRITE the folder must be ours, without group or other write permission: PERMISSION. (Root too is refused a
  * foreign folder: what it wrote there its owner could not read.) A volume opened for PF_READ refuses every change:
@@ -84,7 +84,7 @@ bool pf_volume_is_left(const pf_volume *volume);
 sluice_status pf_create(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err);
 /* A regular file with one link (else CORRUPT: hard links, FIFO, folder, a file as a component), of the root's owner and
  * without group or other write permission (else PERMISSION). A symbolic link or another mount on the way or at the end:
- * UNSUPPORTED_FILESYSTEM. NOT_FOUND when absent. */
+ * UNSUPPORTED_FILESYSTEM. NOT_FOUND when absent. On a read-only mount links, owner and mode are not checked. */
 sluice_status pf_open(pf_volume *volume, const char *path, pf_access access, pf_file **ret_file, sluice_error *err);
 /* Renames without replacing, within one volume: ALREADY_EXISTS when `to` is there, NOT_FOUND when `from` is not.
  * Durable only after pf_sync_dir of both folders. */
@@ -100,6 +100,8 @@ sluice_status pf_sync_dir(pf_volume *volume, const char *path, sluice_error *err
  * returning anything but SLUICE_OK stops the walk and is returned. The folder may change meanwhile. */
 typedef sluice_status pf_list_fn(void *context, const char *name, pf_kind kind, sluice_error *err);
 sluice_status pf_list(pf_volume *volume, const char *path, pf_list_fn *each, void *context, sluice_error *err);
+/* The same, but a missing directory counts as empty. */
+sluice_status pf_list_if_there(pf_volume *volume, const char *path, pf_list_fn *each, void *context, sluice_error *err);
 sluice_status pf_stat_path(pf_volume *volume, const char *path, pf_stat *ret_stat, sluice_error *err);
 /* For whoever acts on an absence: a look that failed is an error, never "no". */
 sluice_status pf_is_there(pf_volume *volume, const char *path, bool *ret_there, sluice_error *err);

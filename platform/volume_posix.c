@@ -12,7 +12,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,17 +24,17 @@ int pf_posix_open_beneath(const pf_posix_volume *volume, const char *path, int f
     return pf_posix_openat2(volume->root, path[0] != 0 ? path : ".", flags, BENEATH);
 }
 
-int pf_posix_make_folder_at(int parent, const char *name)
+int pf_posix_make_folder_at(int parent, const char *name, mode_t mode)
 {
     char link[64];
     int handle, fd = -1, error_number;
 
-    if (mkdirat(parent, name, PF_FOLDER_MODE) != 0)
+    if (mkdirat(parent, name, mode) != 0)
         return -1;
     /* A handle of this kind needs no permission on the folder itself, which has perhaps none yet. */
     handle = pf_posix_openat2(parent, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, BENEATH);
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", handle);
-    if (handle >= 0 && chmod(link, PF_FOLDER_MODE) == 0)
+    if (handle >= 0 && chmod(link, mode) == 0)
         fd = pf_posix_openat2(handle, ".", O_RDONLY | O_DIRECTORY, BENEATH);
     error_number = errno;
     if (handle >= 0)
@@ -136,16 +135,17 @@ static sluice_status make_folder(pf_volume *volume, const char *path, sluice_err
 {
     const char *name;
     sluice_status status = SLUICE_OK;
+    const mode_t mode = pf_posix_of(volume)->group_readable ? PF_GROUP_FOLDER_MODE : PF_FOLDER_MODE;
     int made, folder = open_parent(pf_posix_of(volume), path, &name);
 
     if (folder < 0)
         return pf_volume_fail(err, errno, "making the folder", path);
-    made = pf_posix_make_folder_at(folder, name);
+    made = pf_posix_make_folder_at(folder, name, mode);
     if (made < 0) {
         status = pf_volume_fail(err, errno, "making the folder", path);
         goto done;
     }
-    status = pf_posix_set_mode(made, PF_FOLDER_MODE, path, err);
+    status = pf_posix_set_mode(made, mode, path, err);
     if (status != SLUICE_OK)
         (void)unlinkat(folder, name, AT_REMOVEDIR);
     (void)close(made);

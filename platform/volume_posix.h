@@ -4,6 +4,7 @@
 #ifndef PLATFORM_VOLUME_POSIX_H
 #define PLATFORM_VOLUME_POSIX_H
 
+#include "platform/kernel.h"
 #include "platform/volume_impl.h"
 
 #include <sys/stat.h>
@@ -11,6 +12,9 @@
 
 #define PF_FILE_MODE   0600u
 #define PF_FOLDER_MODE 0700u
+/* Below a root with exactly the second mode, what is created is readable by the root's group. */
+#define PF_GROUP_FILE_MODE   0640u
+#define PF_GROUP_FOLDER_MODE 02750u
 
 typedef struct pf_posix_file pf_posix_file;
 
@@ -21,7 +25,10 @@ typedef struct pf_posix_volume {
     dev_t device;
     ino_t inode;
     uid_t owner;
-    bool guarded; /* volume_posix_fork.c; then listed there, with all of its files: */
+    bool group_readable;
+    bool read_only_mount; /* links, owners and modes are the medium's, and cannot be corrected */
+    bool remote;          /* a file may vanish under a mapping, which would be SIGBUS */
+    bool guarded;         /* volume_posix_fork.c; then listed there, with all of its files: */
     struct pf_posix_volume *next, *previous;
     pf_posix_file *files;
 } pf_posix_volume;
@@ -55,9 +62,11 @@ sluice_status pf_posix_fail_root(int error_number, const char *path, sluice_erro
 /* Gives a folder or file that we just made exactly `mode` and reads it back (umask and default ACLs widen or narrow
  * it). */
 sluice_status pf_posix_set_mode(int fd, mode_t mode, const char *path, sluice_error *err);
-/* Makes a folder in an open one, with mode 0700 although the umask may deny even its owner, and opens it. -1 and errno,
+/* Makes a folder in an open one, with this mode although the umask may deny even its owner, and opens it. -1 and errno,
  * and then nothing is left of it. */
-int pf_posix_make_folder_at(int parent, const char *name);
+int pf_posix_make_folder_at(int parent, const char *name, mode_t mode);
+/* Is this statfs magic that of a filesystem which only this kernel changes? (preflight.c) */
+bool pf_filesystem_is_local(long magic);
 void pf_posix_fill_stat(const struct stat *from, pf_stat *ret_stat);
 /* ---- volume_posix_fork.c ---- */
 

@@ -11,12 +11,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define OPEN_FLAGS   (O_NOFOLLOW | O_NONBLOCK | O_NOCTTY)
@@ -24,6 +27,9 @@
 #define DIRECT_CHUNK (UINT64_C(1) << 20)
 #define ZERO_BLOCK   ((size_t)64 * 1024)
 #define ZERO_BLOCKS  16u
+/* A process may have 65,530 mappings by default. Beyond a quarter of that, small files are read into memory. */
+#define MAPPINGS_MAX 16384u
+#define SMALL_FILE   ((size_t)64 * 1024)
 
 /* ---- handles ---- */
 
@@ -60,7 +66,7 @@ static sluice_status create(pf_volume *volume, const char *path, pf_file **ret_f
 
     if (fd < 0)
         return pf_volume_fail(err, errno, "creating", path);
-    status = pf_posix_set_mode(fd, PF_FILE_MODE, path, err);
+    status = pf_posix_set_mode(fd, pf_posix_of(volume)->group_readable ? PF_GROUP_FILE_MODE : PF_FILE_MODE, path, err);
     if (status == SLUICE_OK && fstat(fd, &st) != 0)
         status = pf_volume_fail(err, errno, "examining", path);
     if (status != SLUICE_OK)
@@ -90,13 +96,25 @@ static sluice_status check_opened(const pf_posix_volume *volume, int fd, const c
         return pf_fail(err, SLUICE_CORRUPT, "opening %s: it is not a regular file", path);
     if (st.st_nlink == 0) /* removed between the walk and here */
         return pf_fail(err, SLUICE_NOT_FOUND, "opening %s: it was removed", path);
-    if (st.st_nlink != 1)
-        return pf_fail(err, SLUICE_CORRUPT, "opening %s: it has %ju names, and must have one", path,
-                       (uintmax_t)st.st_nlink);
-    if (st.st_uid != volume->owner)
-        return pf_fail(err, SLUICE_PERMISSION, "opening %s: it does not belong to the graph's owner", path);
-    if ((st.st_mode & 022) != 0)
-        return pf_fail(err, SLUICE_PERMISSION, "opening %s: its group or others can write it", path);
+    if (volume->read_only_mount)
+        return SLUICE_OK;
+    if (st.st_nlink != 1) {
+        (void)pf_fail(err, SLUICE_CORRUPT, "opening %s: it has %ju names, and must have one", path,
+                      (uintmax_t)st.st_nlink);
+        pf_hint(err, "a copy by hard links (cp -al, rsync --link-dest) shares this file: delete that copy, or use a "
+                     "real one (cp -r GRAPH NEW)");
+        return SLUICE_CORRUPT;
+    }
+    if (st.st_uid != volume->owner) {
+        (void)pf_fail(err, SLUICE_PERMISSION, "opening %s: it does not belong to the graph's owner", path);
+        pf_hint(err, "chown -R %u GRAPH", (unsigned)volume->owner);
+        return SLUICE_PERMISSION;
+    }
+    if ((st.st_mode & 022) != 0) {
+        (void)pf_fail(err, SLUICE_PERMISSION, "opening %s: its group or others can write it", path);
+        pf_hint(err, "chmod -R go-w GRAPH");
+        return SLUICE_PERMISSION;
+    }
     return SLUICE_OK;
 }
 
@@ -155,13 +173,20 @@ sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error 
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
 {
     const pf_posix_file *open_one = pf_posix_file_of(file);
+    const int root = pf_posix_of(file->volume)->root;
     struct statx named_one; /* whatever lies on the way to the name: it leads to this very file, or not */
-    int result = statx(pf_posix_of(file->volume)->root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO, &named_one);
+    struct stat st = {0};
+    int result = statx(root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO, &named_one);
 
+    if (result == 0) {
+        st.st_ino = named_one.stx_ino;
+        st.st_dev = makedev(named_one.stx_dev_major, named_one.stx_dev_minor);
+    } else if (errno == EPERM || errno == ENOSYS) { /* filtered */
+        result = fstatat(root, file->path, &st, AT_SYMLINK_NOFOLLOW);
+    }
     if (result != 0 && errno == ENOMEM)
         return pf_volume_fail(err, errno, "examining", file->path);
-    bool same = result == 0 && named_one.stx_ino == open_one->inode &&
-                makedev(named_one.stx_dev_major, named_one.stx_dev_minor) == open_one->device;
+    bool same = result == 0 && st.st_ino == open_one->inode && st.st_dev == open_one->device;
     return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
 }
 
@@ -197,7 +222,7 @@ static int open_direct(int fd)
     char link[64];
 
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    return open(link, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
+    return PF_DESCRIPTOR(open(link, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK));
 }
 
 /* Copies [offset, offset + length) out of aligned direct reads. *ret_able false: this file cannot be read so. */
@@ -248,11 +273,9 @@ sluice_status pf_posix_read_medium(pf_file *file, uint64_t offset, void *bytes, 
     sluice_status status = SLUICE_OK;
     bool able = false;
 
-    /* Clean cached pages go first, so that whoever reads next through the cache sees the medium too. A range of whole
-     * pages: the kernel keeps pages that are covered in part. */
-    uint64_t start = offset & ~(uint64_t)(DIRECT_ALIGN - 1);
-    (void)posix_fadvise(fd, (off_t)start, (off_t)(((offset + length) | (DIRECT_ALIGN - 1)) + 1 - start),
-                        POSIX_FADV_DONTNEED);
+    /* Clean cached pages go first, so that whoever reads next through the cache sees the medium too. All of the file's:
+     * the kernel keeps a page or large folio that a range covers in part, and their sizes vary. */
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     direct = open_direct(fd);
     if (direct >= 0) {
         status = read_direct(direct, file->path, offset, bytes, length, &able, ret_got, err);
@@ -292,6 +315,11 @@ sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_wri
 
     if (fstat(fd, &st) != 0)
         return pf_volume_fail(err, errno, "examining", file->path);
+    /* A compressing btrfs would store zeros in next to no blocks, but never compresses into preallocated ones. If this
+     * fails for lack of space, so do the writes. */
+    struct statfs fs;
+    if (size > (uint64_t)st.st_size && fstatfs(fd, &fs) == 0 && fs.f_type == BTRFS_SUPER_MAGIC)
+        (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, (off_t)size - st.st_size);
     for (uint64_t at = (uint64_t)st.st_size; at < size;) {
         uint64_t left = size - at;
         int count = 0;
@@ -330,9 +358,41 @@ void pf_posix_write_behind(pf_file *file, uint64_t offset, uint64_t length)
 
 /* ---- mapping ---- */
 
+static atomic_uint mappings; /* of this process */
+
 static void release_map(pf_map *map)
 {
     (void)munmap(map->private_, map->length);
+    mappings--;
+}
+
+static void release_copy(pf_map *map)
+{
+    free(map->private_);
+}
+
+static sluice_status fail_map(int error_number, const pf_file *file, sluice_error *err)
+{
+    sluice_status status = pf_volume_fail(err, error_number, "mapping", file->path);
+
+    if (error_number == ENOMEM)
+        pf_hint(err, "`sluice optimize GRAPH` merges a table's files; or raise vm.max_map_count or the memory limit");
+    return status;
+}
+
+static sluice_status map_by_copy(pf_file *file, size_t size, pf_map *ret_map, sluice_error *err)
+{
+    size_t got = 0;
+    uint8_t *copy = aligned_alloc(64, (size + 63) & ~(size_t)63); /* as Arrow buffers are aligned */
+
+    if (copy == NULL)
+        return fail_map(ENOMEM, file, err);
+    sluice_status status = pf_posix_read(file, 0, copy, size, &got, err);
+    if (status == SLUICE_OK)
+        pf_map_init(ret_map, copy, got, release_copy, copy);
+    else
+        free(copy);
+    return status;
 }
 
 sluice_status pf_posix_map(pf_file *file, pf_map *ret_map, sluice_error *err)
@@ -347,9 +407,12 @@ sluice_status pf_posix_map(pf_file *file, pf_map *ret_map, sluice_error *err)
         pf_map_init(ret_map, NULL, 0, NULL, NULL);
         return SLUICE_OK;
     }
+    if (pf_posix_of(file->volume)->remote || (mappings >= MAPPINGS_MAX && (size_t)st.st_size <= SMALL_FILE))
+        return map_by_copy(file, (size_t)st.st_size, ret_map, err);
     address = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_SHARED, fd, 0);
     if (address == MAP_FAILED)
-        return pf_volume_fail(err, errno, "mapping", file->path);
+        return fail_map(errno, file, err);
+    mappings++;
     pf_map_init(ret_map, address, (size_t)st.st_size, release_map, address);
     return SLUICE_OK;
 }

@@ -2,7 +2,7 @@
  * The root of a volume on real files: found without following a link, kept by its handle, recognised by (device,
  * inode).
  *
- * The user's path is resolved in one openat2 that refuses symbolic links in every component; the absolute path that the
+ * The user's path is resolved in one openat2 that, for writers, refuses symbolic links in every component; the absolute path that the
  * kernel then reports for the handle is kept, so that later identity checks do not depend on the working directory. The
  * parent may be another mount (a volume of a container usually is one); only the tree below the root must be one mount.
  */
@@ -12,12 +12,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define OPEN_AGAIN_MAX 32u
@@ -26,14 +27,31 @@ int pf_posix_openat2(int folder, const char *path, int flags, uint64_t resolve)
 {
     struct open_how how = {.flags = (uint64_t)(unsigned)(flags | O_CLOEXEC), .resolve = resolve};
     unsigned again = 0;
-    long fd;
+    int fd;
 
     if ((flags & O_CREAT) != 0)
         how.mode = PF_FILE_MODE;
     do { /* EAGAIN: a rename raced with the walk; or for good, when somebody holds a lease on the file */
-        fd = syscall(SYS_openat2, folder, path, &how, sizeof how);
+        fd = PF_DESCRIPTOR((int)syscall(PF_SYS_OPENAT2, folder, path, &how, sizeof how));
     } while (fd < 0 && (errno == EINTR || (errno == EAGAIN && again++ < OPEN_AGAIN_MAX)));
-    return (int)fd;
+    return fd;
+}
+
+/* Like realpath, but the last name need not exist yet. */
+static bool resolve_path(const char *path, char ret_path[PATH_MAX])
+{
+    char parent[PATH_MAX], name[PATH_MAX];
+
+    if (realpath(path, ret_path) != NULL)
+        return true;
+    if (lstat(path, &(struct stat){0}) == 0) /* a dangling link */
+        return false;
+    (void)snprintf(parent, sizeof parent, "%s", path);
+    (void)snprintf(name, sizeof name, "%s", path);
+    if (realpath(dirname(parent), ret_path) == NULL)
+        return false;
+    size_t length = strlen(ret_path);
+    return (size_t)snprintf(ret_path + length, PATH_MAX - length, "/%s", basename(name)) < PATH_MAX - length;
 }
 
 /* What the path of a refused root really is, for the user's terminal. */
@@ -42,7 +60,7 @@ static sluice_status fail_link(const char *path, sluice_error *err)
     char resolved[PATH_MAX];
     sluice_status status;
 
-    if (realpath(path, resolved) == NULL)
+    if (!resolve_path(path, resolved))
         resolved[0] = 0;
     status = pf_fail_private(err, SLUICE_UNSUPPORTED_FILESYSTEM, "the graph's path leads through a symbolic link",
                              "%s leads through a symbolic link%s%s", path, resolved[0] != 0 ? "; it resolves to " : "",
@@ -54,6 +72,10 @@ static sluice_status fail_link(const char *path, sluice_error *err)
 
 sluice_status pf_posix_fail_root(int error_number, const char *path, sluice_error *err)
 {
+    /* The real call answers EINVAL to empty arguments; a filter answers as before. */
+    if (error_number == ENOSYS ||
+        (error_number == EPERM && syscall(PF_SYS_OPENAT2, -1, "", NULL, 0L) < 0 && errno == EPERM))
+        return pf_fail_call(err, error_number, "openat2", "opening the graph");
     switch (error_number) {
     case ELOOP:
         return fail_link(path, err);
@@ -66,9 +88,7 @@ sluice_status pf_posix_fail_root(int error_number, const char *path, sluice_erro
     case EACCES:
     case EPERM:
         return pf_fail_private(err, SLUICE_PERMISSION, "the folder may not be opened", "%s may not be opened: %s", path,
-                               strerrordesc_np(error_number));
-    case ENOSYS:
-        return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "this kernel has no openat2 (Linux 5.6 or newer is needed)");
+                               pf_errno_text(error_number));
     default:
         return pf_fail_errno(err, error_number, "opening the graph's folder");
     }
@@ -104,7 +124,7 @@ static sluice_status check_owner(const struct stat *st, const char *path, sluice
         status = pf_fail_private(err, SLUICE_PERMISSION, "the graph's folder can be written by others",
                                  "%s can be written by its group or by others (mode %04o)", path,
                                  (unsigned)(st->st_mode & 07777));
-        pf_hint(err, "chmod 700 %s", path);
+        pf_hint(err, "chmod -R go-w %s", pf_word((char[PF_WORD_BYTES]){0}, path));
         return status;
     }
     return SLUICE_OK;
@@ -115,6 +135,7 @@ static sluice_status volume_from(int fd, const char *path, pf_access access, pf_
 {
     pf_posix_volume *volume = calloc(1, sizeof *volume);
     struct stat st;
+    struct statfs fs;
     sluice_status status = SLUICE_OK;
 
     if (volume == NULL) {
@@ -124,7 +145,7 @@ static sluice_status volume_from(int fd, const char *path, pf_access access, pf_
     volume->base.ops = &pf_posix_ops;
     volume->base.access = access;
     volume->root = fd;
-    if (fstat(fd, &st) != 0) {
+    if (fstat(fd, &st) != 0 || fstatfs(fd, &fs) != 0) {
         status = pf_fail_errno(err, errno, "examining the graph's folder");
         goto done;
     }
@@ -134,6 +155,9 @@ static sluice_status volume_from(int fd, const char *path, pf_access access, pf_
     volume->device = st.st_dev;
     volume->inode = st.st_ino;
     volume->owner = st.st_uid;
+    volume->group_readable = (st.st_mode & 07777) == PF_GROUP_FOLDER_MODE;
+    volume->read_only_mount = access == PF_READ && (fs.f_flags & ST_RDONLY) != 0;
+    volume->remote = !pf_filesystem_is_local((long)fs.f_type);
 done:
     if (status != SLUICE_OK)
         pf_posix_close(&volume->base);
@@ -144,7 +168,7 @@ done:
 
 sluice_status pf_volume_open(const char *path, pf_access access, pf_volume **ret_volume, sluice_error *err)
 {
-    int fd = pf_posix_openat2(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, RESOLVE_NO_SYMLINKS);
+    int fd = pf_posix_openat2(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, access == PF_WRITE ? RESOLVE_NO_SYMLINKS : 0);
 
     if (fd < 0)
         return pf_posix_fail_root(errno, path, err);
@@ -171,7 +195,7 @@ static bool split_user_path(char *path, const char **ret_parent, const char **re
 static sluice_status make_root(int parent, const char *name, const char *path, int *ret_fd, sluice_error *err)
 {
     sluice_status status;
-    int fd = pf_posix_make_folder_at(parent, name);
+    int fd = pf_posix_make_folder_at(parent, name, PF_FOLDER_MODE);
 
     if (fd < 0)
         return pf_posix_fail_root(errno, path, err);

@@ -5,7 +5,9 @@
  * child still has its copy would stay in the epoll set: so children are taken out by name before their pidfd is closed.
  */
 #include "platform/watch.h"
+#include "platform/cgroup.h"
 #include "platform/check.h"
+#include "platform/kernel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -17,7 +19,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -216,17 +217,8 @@ void pf_bell_ring(int bell)
 
 uint64_t pf_memory_kills(void)
 {
-    char line[128];
-    unsigned long long kills = 0;
-    FILE *file = fopen("/proc/vmstat", "re");
-    if (!file)
-        return 0;
-    while (fgets(line, sizeof line, file)) {
-        if (sscanf(line, "oom_kill %llu", &kills) == 1)
-            break;
-    }
-    (void)fclose(file);
-    return kills;
+    uint64_t kills = pf_cgroup(PF_CGROUP_OOM_KILLS);
+    return kills != UINT64_MAX || pf_kernel_number("/proc/vmstat", "oom_kill ", &kills) ? kills : 0;
 }
 
 sluice_status pf_death_pipe_make(pf_death_pipe *ret_pipe, sluice_error *err)
@@ -251,6 +243,17 @@ bool pf_supervisor_is_gone(int worker_end)
     return poll(&end, 1, 0) == 1 && (end.revents & (POLLHUP | POLLERR | POLLNVAL)) != 0;
 }
 
+static void close_descriptors(unsigned first, unsigned last)
+{
+    uint64_t table_size = 0; /* far less than RLIMIT_NOFILE, which is a billion in some containers */
+    if (syscall(PF_SYS_CLOSE_RANGE, first, last, 0) == 0)
+        return;
+    if (!pf_kernel_number("/proc/self/status", "FDSize:\t", &table_size))
+        table_size = (uint64_t)sysconf(_SC_OPEN_MAX);
+    for (uint64_t fd = first; fd <= last && fd < table_size; fd++)
+        (void)close((int)fd);
+}
+
 void pf_close_other_descriptors(const int *keep, uint32_t count)
 {
     unsigned first = 3;
@@ -261,7 +264,7 @@ void pf_close_other_descriptors(const int *keep, uint32_t count)
                 next = (unsigned)keep[i];
         }
         if (next > first)
-            PF_ALWAYS(close_range(first, next == UINT_MAX ? UINT_MAX : next - 1, 0) == 0);
+            close_descriptors(first, next == UINT_MAX ? UINT_MAX : next - 1);
         if (next == UINT_MAX)
             return;
         first = next + 1;
@@ -294,14 +297,13 @@ void pf_drop_interrupts(void)
 
 void pf_child_interrupt(const pf_child *child)
 {
-    if (child->pidfd >= 0)
-        (void)pidfd_send_signal(child->pidfd, SIGINT, NULL, 0); /* fails only when it is gone already */
+    pf_signal(child->pidfd, child->pid, SIGINT);
 }
 
 bool pf_child_is_stopped(const pf_child *child)
 {
     siginfo_t what = {0};
-    return child->pidfd >= 0 && waitid(P_PIDFD, (id_t)child->pidfd, &what, WSTOPPED | WNOHANG | WNOWAIT) == 0 &&
+    return child->pidfd >= 0 && waitid(P_PID, (id_t)child->pid, &what, WSTOPPED | WNOHANG | WNOWAIT) == 0 &&
            what.si_pid == child->pid && what.si_code == CLD_STOPPED;
 }
 

@@ -50,7 +50,7 @@ sluice_status pf_watch_next(pf_watch *watch, pf_deadline deadline, pf_event *ret
 int pf_watch_bell(const pf_watch *watch);
 void pf_bell_ring(int bell);
 
-/* How many processes the kernel has ended on this machine because memory was short (0 when it does not tell): a SIGKILL
+/* How many processes the kernel has ended in this control group (else: on this machine) because memory was short (0 when it does not tell): a SIGKILL
  * with this number unchanged came from somebody else. */
 uint64_t pf_memory_kills(void);
 

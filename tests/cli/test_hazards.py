@@ -145,7 +145,8 @@ class Hazards(ProgramTest):
             with self.subTest(graph=graph):
                 result = self.write_one(graph)
                 self.assertEqual((result.code, result.error["code"]), (7, "UNSUPPORTED_FILESYSTEM"), result.err)
-                self.refused(7, "scan", graph, "P")
+                self.assertIn("without links: " + self.path("a/G"), result.err)
+                self.assertEqual(len(self.rows("P", graph)), 2)
         self.assertEqual(self.write_one("a/G").code, 0)
 
     def test_a_root_that_others_may_write_to_or_own_takes_no_write(self):

@@ -94,7 +94,7 @@ static int work_inside(int opened, bool files, bool calls)
     (void)calls;
     path_of("a/file", from, sizeof from);
     path_of("a/sub/file", to, sizeof to);
-    bool good = opens("a/file", O_RDWR) && opens("a/new", O_RDWR | O_CREAT) && rename(from, to) == 0 &&
+    bool good = opens("a/file", O_RDWR | O_TRUNC) && opens("a/new", O_RDWR | O_CREAT) && rename(from, to) == 0 &&
                 rename(to, from) == 0 && pread(opened, &byte, 1, 0) == 1 && fork() != -1;
     return good ? 0 : 1;
 }
@@ -102,7 +102,6 @@ static int work_inside(int opened, bool files, bool calls)
 static int work_outside(int opened, bool files, bool calls)
 {
     char from[256], to[256];
-    (void)opened;
     (void)calls;
     if (!files)
         return 77;
@@ -111,6 +110,8 @@ static int work_outside(int opened, bool files, bool calls)
     bool held = !opens("b/file", O_RDONLY) && errno == EACCES && !opens("b/file", O_WRONLY) &&
                 !opens("b/new", O_RDWR | O_CREAT) && !opens("../test_confine.c", O_WRONLY | O_CREAT) &&
                 rename(from, to) != 0 && open("/etc/passwd", O_RDONLY) < 0 && open("/proc/self/status", O_RDONLY) >= 0;
+    path_of("b/file", to, sizeof to);
+    held = held && truncate(to, 0) != 0 && !opens("b/file", O_RDONLY | O_TRUNC) && lseek(opened, 0, SEEK_END) == 1;
     return held ? 0 : 1;
 }
 
@@ -136,14 +137,18 @@ static void nothing_outside_can_be_opened(void **state)
 {
     (void)state;
     int outcome = as_confined(work_outside);
-    assert_true(outcome == 0 || outcome == 77);
+    if (outcome == 77)
+        skip();
+    assert_int_equal(outcome, 0);
 }
 
 static void other_programs_and_the_network_are_out_of_reach(void **state)
 {
     (void)state;
     int outcome = as_confined(work_calls);
-    assert_true(outcome == 0 || outcome == 77);
+    if (outcome == 77)
+        skip();
+    assert_int_equal(outcome, 0);
 }
 
 int main(void)

@@ -1,4 +1,5 @@
 /* Memory: limits of control groups of both versions, and a bound that the kernel holds a process to. */
+#include "platform/cgroup.h"
 #include "platform/memory.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
@@ -29,13 +30,43 @@ static void write_file(const char *folder, const char *name, const char *text)
     assert_int_equal(fclose(file), 0);
 }
 
-static uint64_t limit_of(const char *folder, const char *list)
+static uint64_t value_of(const char *folder, const char *list, pf_cgroup_value value)
 {
     char path[512], hierarchies[512];
     write_file(folder, "list", list);
     (void)snprintf(path, sizeof path, "%s/list", folder);
     (void)snprintf(hierarchies, sizeof hierarchies, "%s/sys", folder);
-    return pf_memory_limit_of_groups(path, hierarchies);
+    return pf_cgroup_in(path, hierarchies, value);
+}
+
+static uint64_t limit_of(const char *folder, const char *list)
+{
+    return value_of(folder, list, PF_CGROUP_MEMORY);
+}
+
+static void cpu_quota_throttling_and_kills_come_from_the_own_group(void **state)
+{
+    (void)state;
+    char *folder = test_folder_make();
+
+    write_file(folder, "sys/cpu.max", "max 100000\n");
+    write_file(folder, "sys/a/cpu.max", "125000 50000\n");
+    write_file(folder, "sys/a/b/cpu.max", "800000 100000\n");
+    write_file(folder, "sys/cpu/cpu.cfs_quota_us", "-1\n");
+    write_file(folder, "sys/cpu/x/cpu.cfs_quota_us", "10000\n");
+    write_file(folder, "sys/cpu/x/cpu.cfs_period_us", "100000\n");
+    assert_int_equal(value_of(folder, "0::/a/b\n", PF_CGROUP_PROCESSORS), 3);
+    assert_int_equal(value_of(folder, "2:cpuacct,cpu:/x\n", PF_CGROUP_PROCESSORS), 1);
+    assert_true(value_of(folder, "3:cpuset:/x\n2:cpu:/\n0::/\n", PF_CGROUP_PROCESSORS) == UINT64_MAX);
+    write_file(folder, "sys/a/memory.max", "4194304\n");
+    write_file(folder, "sys/a/memory.high", "1048576\n");
+    assert_int_equal(limit_of(folder, "0::/a/b\n"), MIB);
+    write_file(folder, "sys/a/memory.events", "oom 9\noom_kill 2\n");
+    write_file(folder, "sys/memory/memory.oom_control", "oom_kill_disable 0\noom_kill 0\n");
+    write_file(folder, "sys/memory/x/memory.oom_control", "oom_kill_disable 0\noom_kill 5\n");
+    assert_int_equal(value_of(folder, "0::/a/b\n", PF_CGROUP_OOM_KILLS), 2);
+    assert_int_equal(value_of(folder, "4:memory:/x\n", PF_CGROUP_OOM_KILLS), 5);
+    test_folder_remove(folder);
 }
 
 static void the_least_limit_on_the_way_up_counts(void **state)
@@ -67,7 +98,7 @@ static void what_is_no_list_limits_nothing(void **state)
     write_file(folder, "sys/memory.max", "words\n");
     assert_true(limit_of(folder, "") == PF_MEMORY_UNBOUND);
     assert_true(limit_of(folder, "no colon\n0:one\n::\n0::/\n") == PF_MEMORY_UNBOUND);
-    assert_true(pf_memory_limit_of_groups("/does/not/exist", folder) == PF_MEMORY_UNBOUND);
+    assert_true(pf_cgroup_in("/does/not/exist", folder, PF_CGROUP_MEMORY) == PF_MEMORY_UNBOUND);
     assert_true(pf_memory_available() > 16 * MIB);
     test_folder_remove(folder);
 }
@@ -185,6 +216,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_least_limit_on_the_way_up_counts),
+        cmocka_unit_test(cpu_quota_throttling_and_kills_come_from_the_own_group),
         cmocka_unit_test(what_is_no_list_limits_nothing),
         cmocka_unit_test(a_bound_is_held_by_the_kernel),
         cmocka_unit_test(a_tighter_bound_of_one_job_ends_with_it),

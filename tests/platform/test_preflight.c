@@ -155,7 +155,10 @@ static sluice_status decide(void **state, long magic, const char *device, const 
                    "30 27 %s / /data rw,relatime shared:7 master:2 - %s %s %s\n"
                    "31 27 0:42 / /over rw - overlay overlay rw,lowerdir=/l,upperdir=/u\n"
                    "32 27 0:43 / /fast rw - overlay overlay rw,upperdir=/u,volatile\n"
-                   "33 27 8:17 / /stick rw - ext4 /dev/sdb1 rw\n",
+                   "33 27 8:17 / /stick rw - ext4 /dev/sdb1 rw\n"
+                   "34 27 0:44 / /faster rw - overlay overlay rw,upperdir=/u,fsync=volatile\n"
+                   "35 27 8:0 / /loose rw - ext4 /dev/sda rw,nobarrier\n"
+                   "36 27 0:45 / /live rw - overlay overlay rw,upperdir=/tmp\n",
                    device, type, source, options);
     return pf_preflight_decide(magic, table, 30, *state, access, ret_filesystem, &err);
 }
@@ -239,7 +242,7 @@ static void every_refused_kind_is_refused_by_name(void **state)
     static const struct {
         long magic;
         const char *name;
-    } rows[] = {{0x2fc12fc1, "zfs"},      {0x01021994, "tmpfs"}, {0x858458f6, "ramfs"}, {0x794c7630, "overlay"},
+    } rows[] = {{0x2fc12fc1, "zfs"},      {0x01021994, "tmpfs"}, {0x858458f6, "ramfs"}, {0xe0f5e1e2, "erofs"},
                 {0x65735546, "fuse"},     {0x01021997, "9p"},    {0x6969, "nfs"},       {0x517b, "smb"},
                 {0xff534d42, "cifs"},     {0xfe534d42, "smb2"},  {0x00c36400, "ceph"},  {0x5346414f, "afs"},
                 {0x7461636f, "ocfs2"},    {0x4d44, "fat"},       {0x2011bab0, "exfat"}, {0xf15f, "ecryptfs"},
@@ -251,8 +254,7 @@ static void every_refused_kind_is_refused_by_name(void **state)
                      decide(state, rows[i].magic, "8:1", "anything", "/dev/sda1", "rw", PF_WRITE, &fs));
         assert_refused_for("kind", rows[i].name);
         assert_non_null(strstr(err.text, rows[i].name));
-        ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM,
-                     decide(state, rows[i].magic, "8:1", "anything", "/dev/sda1", "rw", PF_READ, &fs));
+        ASSERT_OK(decide(state, rows[i].magic, "8:1", "anything", "/dev/sda1", "rw", PF_READ, &fs));
     }
 }
 
@@ -443,6 +445,27 @@ static void a_loop_is_followed_to_what_its_image_lies_on(void **state)
     accept_device(state, "7:4"); /* an overlay passes a flush on */
     refuse_device(state, "7:5", "volatile", "loop5");
     refuse_device(state, "7:6", "unknown_device", "loop6");
+    put_loop(root, 7, "/faster/a.img\n");
+    put_loop(root, 8, "/loose/a.img\n");
+    put_loop(root, 9, "/live/a.img\n");
+    refuse_device(state, "7:7", "volatile", "loop7");
+    refuse_device(state, "7:8", "image", "loop8");
+    refuse_device(state, "7:9", "volatile", "upper layer");
+}
+
+static void an_overlay_is_judged_by_its_options_and_its_visible_upper_layer(void **state)
+{
+    static const char *const refused[] = {"rw,upperdir=/usr,volatile", "rw,fsync=volatile", "rw,upperdir=/tmp,x=y"};
+    pf_filesystem fs;
+
+#define OVERLAY_WITH(options) decide(state, 0x794c7630, "0:60", "overlay", "overlay", (options), PF_WRITE, &fs)
+    ASSERT_OK(OVERLAY_WITH("rw,upperdir=/usr"));
+    ASSERT_OK(OVERLAY_WITH("rw,upperdir=/tmp/a/path/of/the/host"));
+    assert_true(fs.overlay && !fs.journal);
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, OVERLAY_WITH(refused[i]));
+        assert_refused_for("volatile", "overlay");
+    }
 }
 
 static void a_loop_on_itself_ends(void **state)
@@ -572,6 +595,7 @@ int main(void)
         ROW(mappings_are_followed_to_their_disks),
         ROW(a_raid_is_as_fixed_as_its_least_member),
         ROW(a_loop_is_followed_to_what_its_image_lies_on),
+        ROW(an_overlay_is_judged_by_its_options_and_its_visible_upper_layer),
         ROW(a_loop_on_itself_ends),
         ROW(disks_in_memory_are_refused),
         ROW(a_device_that_sysfs_does_not_know_is_refused),

@@ -132,8 +132,10 @@ static void a_link_in_the_root_path_is_refused(void **state)
     ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, pf_volume_open(link, PF_WRITE, &volume, &err));
     assert_non_null(strstr(err.text, s->root)); /* shows where it really leads */
     assert_null(strstr(err.message, s->root));
-    ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, pf_volume_open(link, PF_READ, &volume, &err));
-    ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, pf_volume_open(slash, PF_READ, &volume, &err));
+    ASSERT_OK(pf_volume_open(link, PF_READ, &volume, &err)); /* readers resolve it once */
+    ASSERT_OK(pf_volume_check_identity(volume, &err));
+    pf_volume_close(volume);
+    ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, pf_volume_open(slash, PF_WRITE, &volume, &err));
     ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, pf_volume_open(through, PF_WRITE, &volume, &err));
     made = test_path(up, "new");
     ASSERT_FAILS(SLUICE_UNSUPPORTED_FILESYSTEM, pf_volume_make(made, &volume, &err));
