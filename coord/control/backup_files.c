@@ -105,7 +105,7 @@ static sluice_status on_document(void *context, const char *name, pf_kind kind, 
 static sluice_status copy_documents(co_backup_job *job, const char *folder, sluice_error *err)
 {
     folder_copy walk = {job, folder};
-    PF_TRY(pf_list(st_graph_volume(job->source), folder, on_document, &walk, err));
+    PF_TRY(pf_list_if_there(st_graph_volume(job->source), folder, on_document, &walk, err));
     return pf_sync_dir(job->to, folder, err);
 }
 
@@ -176,12 +176,14 @@ static sluice_status on_table(void *context, const char *name, pf_kind kind, slu
 
 sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
 {
+    if (job->there)
+        PF_TRY(st_graph_restore_directories(job->there, err));
     PF_TRY(list_objects(job, err));
     for (size_t i = 0; i < job->objects.count; i++)
         job->report->all_files += job->objects.items[i].named;
     PF_TRY(copy_documents(job, "schema", err));
     PF_TRY(copy_documents(job, "audit", err));
-    PF_TRY(pf_list(st_graph_volume(job->source), "tables", on_table, job, err));
+    PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
     PF_TRY(copy_objects(job, err));
     return pf_sync_dir(job->to, "trash", err);
 }

@@ -502,15 +502,17 @@ static sluice_status settle_intents(const gc_job *gc, sluice_error *err)
     return status;
 }
 
-sluice_status co_gc_with(st_graph *graph, const co_gc_options *options, co_gc_report *ret_report, sluice_error *err)
+/* Adds to the report. */
+static sluice_status collect(st_graph *graph, const co_gc_options *options, co_gc_report *report, sluice_error *err)
 {
     gc_job gc = {.graph = graph,
                  .volume = st_graph_volume(graph),
                  .deadline = pf_deadline_in_ms(CO_WAIT_MS),
-                 .options = options};
-    *ret_report = (co_gc_report){0};
-    if (st_graph_access(graph) != PF_WRITE)
-        return pf_fail(err, SLUICE_PERMISSION, "collection needs a graph that is open for writing");
+                 .options = options,
+                 .report = {.files = report->files,
+                            .bytes = report->bytes,
+                            .attempts = report->attempts,
+                            .segments = report->segments}};
     PF_TRY(lk_lockfile_open(gc.volume, "locks/graph", &gc.graph_locks, err));
     sluice_status status;
     PF_GOTO(status, done, lk_claim_take(gc.volume, LK_CLAIM_RETENTION, gc.deadline, &gc.claim, err));
@@ -528,12 +530,30 @@ sluice_status co_gc_with(st_graph *graph, const co_gc_options *options, co_gc_re
     if (status == SLUICE_OK && !options->dry_run)
         (void)st_reserve_rebuild(graph, NULL); /* when the disk has room again; a graph without one works */
 done:
-    *ret_report = gc.report;
-    if (status == SLUICE_OK && !options->dry_run)
-        co_event_collected(graph, gc.report.files, gc.report.bytes, gc.report.generations);
+    gc.report.generations += report->generations;
+    *report = gc.report;
     st_control_free(&gc.control);
     lk_claim_release(gc.claim);
     lk_lockfile_close(gc.graph_locks);
+    return status;
+}
+
+sluice_status co_gc_with(st_graph *graph, const co_gc_options *options, co_gc_report *ret_report, sluice_error *err)
+{
+    *ret_report = (co_gc_report){0};
+    if (st_graph_access(graph) != PF_WRITE)
+        return pf_fail(err, SLUICE_PERMISSION, "collection needs a graph that is open for writing");
+    sluice_status status = collect(graph, options, ret_report, err);
+    /* Freeing space takes some: for a rename on xfs, for every overwrite on btrfs. */
+    if ((status == SLUICE_NO_SPACE || status == SLUICE_QUOTA) && st_reserve_release(graph, NULL) == SLUICE_OK) {
+        pf_error_clear(err);
+        status = collect(graph, options, ret_report, err);
+    }
+    if (status == SLUICE_NO_SPACE)
+        pf_hint(err, "the graph's reserve was not enough: free a few MiB on this filesystem (a snapshot keeps deleted "
+                     "files), then try again");
+    if (status == SLUICE_OK && !options->dry_run)
+        co_event_collected(graph, ret_report->files, ret_report->bytes, ret_report->generations);
     return status;
 }
 

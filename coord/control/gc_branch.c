@@ -85,10 +85,16 @@ static sluice_status on_branch(void *context, uint64_t incarnation, sluice_error
     return SLUICE_OK;
 }
 
-static sluice_status move_folder(gc_job *job, const char *folder, const char *target, sluice_error *err)
+static sluice_status move_folder(sweeping *gc, const char *folder, const char *target, sluice_error *err)
 {
-    PF_TRY(lk_claim_check(job->claim, err));
-    return pf_publish(job->volume, folder, target, err);
+    bool left = false;
+    PF_TRY(lk_claim_check(gc->job->claim, err));
+    sluice_status status = pf_publish(gc->job->volume, folder, target, err);
+    if (status != SLUICE_UNSUPPORTED_FILESYSTEM || !st_graph_filesystem(gc->job->graph)->overlay)
+        return status;
+    /* An overlay cannot rename a directory of a lower layer. Removed in part, it is like a dead creator's directory. */
+    pf_error_clear(err);
+    return remove_tree(gc, folder, 0, &left, err);
 }
 
 static sluice_status move_dead(sweeping *gc, sluice_error *err)
@@ -103,7 +109,7 @@ static sluice_status move_dead(sweeping *gc, sluice_error *err)
         if (gc->job->options->dry_run)
             PF_TRY(remove_tree(gc, folder, 0, &left, err));
         else
-            PF_TRY(move_folder(gc->job, folder, target, err));
+            PF_TRY(move_folder(gc, folder, target, err));
     }
     if (gc->job->options->dry_run)
         return SLUICE_OK;

@@ -51,7 +51,7 @@ static sluice_status keep_place(const co_retention *plan, uint64_t incarnation, 
 
 /* The lowest byte that somebody holds. Pins that are let go of meanwhile lead astray: to a byte that nobody ever held.
  */
-static sluice_status lowest_pin(pf_file *pins, uint64_t *ret_lowest, sluice_error *err)
+sluice_status co_lowest_pin(pf_file *pins, uint64_t *ret_lowest, sluice_error *err)
 {
     for (;;) {
         uint64_t low = 0, high = INT64_MAX - 1;
@@ -99,7 +99,7 @@ sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t
     (void)snprintf(path, sizeof path, "%s/pins", folder);
     sluice_status status = pf_open(st_graph_volume(graph), path, PF_READ, &pins, &local);
     if (status == SLUICE_OK)
-        status = lowest_pin(pins, &pinned, &local);
+        status = co_lowest_pin(pins, &pinned, &local);
     (void)pf_close(pins, NULL); /* only looked at */
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND) {
         if (err)

@@ -99,5 +99,5 @@ sluice_status co_quarantine_list(st_graph *graph, co_quarantine_fn *each, void *
             *err = stat_error;
         return status;
     }
-    return pf_list(st_graph_volume(graph), FOLDER, on_entry, &walk, err);
+    return pf_list_if_there(st_graph_volume(graph), FOLDER, on_entry, &walk, err);
 }

@@ -151,7 +151,15 @@ void st_output_abandon(st_output *output)
 sluice_status st_sealed_open(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)
 {
     sluice_status status = pf_open(volume, path, PF_READ, ret_file, err);
-    return status == SLUICE_NOT_FOUND ? st_sealed_damaged(err, path, "it is missing") : status;
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    status = st_sealed_damaged(err, path, "it is missing");
+    if (err)
+        pf_hint(
+            err,
+            "%s. If the graph is written through another mount or machine, gc there cannot see this reader: read again",
+            err->hint);
+    return status;
 }
 
 sluice_status st_sealed_map(pf_volume *volume, const char *path, uint64_t bytes, pf_map *ret_map, sluice_error *err)

@@ -86,7 +86,12 @@ void *st_graph_keep(st_graph *graph, st_kept_kind kind, size_t size, void (*rele
 
 /* Entries of the graph's folder that are not ours (kept, never a reason to refuse; counted in status). */
 sluice_status st_graph_unknown_entries(st_graph *graph, uint64_t *ret_count, sluice_error *err);
-/* The reserve: space that recovery lets go of when the disk is full, so that it can always finish. Releasing one that
+/* tables/<table>/ with fragments, lists, keys, deletions, indexes: made (or found), every name synced. For accepting a
+ * type. */
+sluice_status st_table_make_folders(pf_volume *volume, uint64_t table, sluice_error *err);
+/* Recreates the directories that git, and copies like it, drop when they are empty. st_graph_open does it for writers. */
+sluice_status st_graph_restore_directories(st_graph *graph, sluice_error *err);
+/* The reserve: space that recovery and gc release when the disk is full, so that they can always finish. Releasing one that
  * is gone, and rebuilding one that is there, do nothing. */
 sluice_status st_reserve_release(st_graph *graph, sluice_error *err);
 sluice_status st_reserve_rebuild(st_graph *graph, sluice_error *err);

@@ -136,6 +136,14 @@ sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_g
     bool keep = length > 0 && (size_t)length < sizeof(evidence) &&
                 pf_stat_path(volume, "cache", &stat, NULL) == SLUICE_OK && stat.kind == PF_KIND_FOLDER;
     status = pf_preflight_probe(path, keep ? evidence : NULL, err);
+    /* After a reboot on a full disk, gc and recovery must still get past the probe: it borrows the reserve's space. */
+    if ((status == SLUICE_NO_SPACE || status == SLUICE_QUOTA) && st_reserve_release(*ret_graph, NULL) == SLUICE_OK) {
+        pf_error_clear(err);
+        status = pf_preflight_probe(path, NULL, err);
+        (void)st_reserve_rebuild(*ret_graph, NULL); /* else the next gc does */
+    }
+    if (status == SLUICE_OK)
+        status = st_graph_restore_directories(*ret_graph, err);
     if (status != SLUICE_OK) {
         st_graph_close(*ret_graph);
         *ret_graph = NULL;

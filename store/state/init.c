@@ -31,7 +31,7 @@ static sluice_status note_entry(void *context, const char *name, pf_kind kind, s
     (void)err;
     if (strncmp(name, PF_PROBE_PREFIX, sizeof(PF_PROBE_PREFIX) - 1) == 0) /* the next probe takes it away */
         return SLUICE_OK;
-    found->anything = true;
+    found->anything |= strcmp(name, "lost+found") != 0; /* at the root of a fresh mount */
     found->format |= strcmp(name, ST_FORMAT_FILE) == 0;
     found->in_the_making |= strcmp(name, ST_FORMAT_NEW) == 0;
     return SLUICE_OK;

@@ -84,9 +84,6 @@ sluice_status st_edit_decode(const void *bytes, size_t length, st_edit *ret_edit
 /* A name that may stand for a file below tables/<id>/: letters, digits, "-", "_", "."; not first a dot; shorter than
  * `room`. */
 bool st_object_name_is_valid(const char *name, size_t room);
-/* tables/<table>/ with fragments, lists, keys, deletions, indexes: made (or found), every name synced. For accepting a
- * type. */
-sluice_status st_table_make_folders(pf_volume *volume, uint64_t table, sluice_error *err);
 
 /* ---- change sets (K-01): what a commit did, per table and conflict space ---- */
 

@@ -36,6 +36,20 @@ def run(*words):
         raise OSError("%s: %s" % (words[0], done.stderr.decode("utf-8", "replace").strip()))
 
 
+def mount_overlay(folder, layers, lower=None, options=""):
+    """Mounts an overlay whose upper layer lies in the directory `layers`. As in a container, the mount table does not
+    show where that is."""
+    for path in (folder, layers + "/lower", layers + "/upper", layers + "/work"):
+        os.makedirs(path, 0o700, exist_ok=True)
+    hidden = "%s-%s" % (folder, os.urandom(8).hex())
+    os.symlink(layers, hidden)
+    try:
+        run("mount", "-t", "overlay", "overlay", folder, "-o",
+            "lowerdir=%s,upperdir=%s/upper,workdir=%s/work%s" % (lower or layers + "/lower", hidden, hidden, options))
+    finally:
+        os.remove(hidden)
+
+
 class SmallDisk:
     """`folder` is the root of a file system of so many MiB. Raises OSError when it cannot be made or mounted."""
 
