@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import shutil
 import struct
 
 from support.program import ProgramTest, main, some
@@ -34,6 +35,13 @@ class SalvageLog(ProgramTest):
         result = self.run_program("salvage", "G", "P", "--into", into, "--workers", "1", "--json")
         path.write_bytes(intact)
         return json.loads(result.out.splitlines()[0]), {row["id"] for row in self.rows("P", into)}
+
+    def test_a_log_with_gaps_loses_nothing(self):
+        """Version 0.1.0 wrote this log when four threads shared one handle, after a commit of 499 rows."""
+        shutil.unpack_archive(pathlib.Path(__file__).with_name("log-with-gaps.tar.xz"), self.path("G"))
+        self.done("salvage", "G", "P", "--into", "new")
+        acknowledged = [0, 1, 2, 3, 4, 5, 8, 9, 23, 43, 61, 62, 63, 79, 97, 99]
+        self.assertCountEqual([row["id"] for row in self.rows("P", "new")], [*acknowledged, *range(1000, 1499)])
 
     def test_records_around_a_damaged_one_are_recovered_in_every_segment(self):
         self.init({"nodes": {"P": NODE, "Q": NODE}})

@@ -179,7 +179,7 @@ class Histories(ProgramTest):
     def test_merges_and_backups_agree_with_the_model(self):
         seen = collections.Counter()
         replay = os.environ.get("SLUICE_SEED")
-        for seed in [int(replay)] if replay else range(100 if os.environ.get("SLUICE_LONG") else 6):
+        for seed in [int(replay)] if replay else range(100 if os.environ.get("SLUICE_LONG") else 2):
             with self.subTest(seed=seed), sluice.Graph.create(self.path(f"G-{seed}"), SCHEMA) as graph:
                 History(self, graph, seed, seen).run(100, with_gc=seed % 2)
                 self.clean(f"G-{seed}")
