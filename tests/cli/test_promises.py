@@ -2,16 +2,20 @@
 """What the contract promises to everybody who uses the program: no way around the check of the filesystem, no journal that an answer
 depends on, nothing of the user's in what is kept or shown for others."""
 
+import ctypes
 import json
 import os
 import re
 import shutil
+import signal
+import socket
 import uuid
 
 from support.program import ProgramTest, main
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?"}, "unique": [["name"]]}},
           "edges": {"E": {"from": "P", "to": "P", "properties": {}, "key": []}}}
+CLONE_NEWUTS = 0x04000000
 SOURCE = os.environ["SLUICE_SOURCE_DIR"]
 FOLDERS = ("platform", "locks", "shm", "store", "adapters", "worker", "coord", "lib", "cli")
 
@@ -44,7 +48,7 @@ class Promises(ProgramTest):
         self.done("branch", "create", "G", "side")
         self.write("late.csv", "id,name\n900,late\n")
         killed = self.run_program("load", "G", "P=late.csv", env={"SLUICE_FAILPOINT": "arm.after=killpool"})
-        self.assertNotEqual(killed.code, 0)
+        self.assertEqual(killed.code, -signal.SIGKILL)
         self.done("recover", "G")
         before = self.answers("G")
         for folder in ("audit", "cache", "attempts", "trash"):
@@ -84,41 +88,44 @@ class Promises(ProgramTest):
     def test_what_is_kept_and_shown_for_others_names_nothing_of_the_user(self):
         canaries = {"folder": "Kanarienordner", "type": "Geheimtyp", "property": "Geheimfeld", "value": "Geheimwert4711", "key": "8150815",
                     "branch": "Geheimzweig", "message": "Geheimsatz", "variable": "Geheimschluessel", "file": "geheimdatei"}
+        if ctypes.CDLL(None).unshare(CLONE_NEWUTS) == 0:  # else the machine's own name is the canary
+            socket.sethostname("geheimrechner")
         os.mkdir(self.path(canaries["folder"]))
         graph = canaries["folder"] + "/G"
         kind, field = canaries["type"], canaries["property"]
         self.write("s.json", {"nodes": {kind: {"key": "id", "properties": {"id": "int64", field: "string", "n": "int32?"}, "unique": [[field]]}}})
         secret = {"SLUICE_TOKEN": canaries["variable"], "AWS_SECRET_ACCESS_KEY": canaries["variable"]}
+        message = ("--message", canaries["message"])
         self.done("init", graph, "--schema", "s.json", env=secret)
         row = '{"op": "insert", "node": "%s", "set": {"id": %%s, "%s": "%%s"}}\n' % (kind, field)
         self.write(canaries["file"] + ".jsonl", row % (canaries["key"], canaries["value"]))
         self.write(canaries["file"] + ".csv", "id,%s,n\n%s,%s,x\n" % (field, canaries["key"], canaries["value"]))
         self.write("good.csv", "id,%s,n\n1,%s-1,1\n" % (field, canaries["value"]))
         self.write("void.jsonl", '{"op": "delete", "node": "%s", "key": 99%s}\n' % (kind, canaries["key"]))
-        self.done("mutate", graph, canaries["file"] + ".jsonl", env=secret)
+        self.done("mutate", graph, canaries["file"] + ".jsonl", *message, env=secret)
         self.done("branch", "create", graph, canaries["branch"], env=secret)
         shown = []
         for code, words in ((4, ("mutate", graph, canaries["file"] + ".jsonl")), (4, ("load", graph, "%s=%s.csv" % (kind, canaries["file"]))),
                             (8, ("scan", graph, kind, "--branch", canaries["branch"] + "x")), (2, ("scan", graph, kind + "x")),
-                            (2, ("load", graph, "%s=%s-missing.csv" % (kind, canaries["file"]))), (4, ("mutate", graph, "void.jsonl")),
+                            (2, ("load", graph, "%s=%s-missing.csv" % (kind, canaries["file"]))), (8, ("mutate", graph, "void.jsonl")),
                             (8, ("count", canaries["folder"] + "/none")), (8, ("branch", "create", graph, canaries["branch"]))):
-            said = self.run_program(*words, "--json", env=secret)
-            self.assertNotEqual(said.code, 0, words)
+            said = self.refused(code, *words, *(message if words[0] in ("load", "mutate") else ()), "--json", env=secret)
             shown.append(json.dumps(json.loads(said.out.splitlines()[-1])["error"]))
         # what a recovery leaves for operators
-        killed = self.run_program("load", graph, "%s=good.csv" % kind, env={**secret, "SLUICE_FAILPOINT": "arm.after=killpool"})
-        self.assertNotEqual(killed.code, 0)
+        killed = self.run_program("load", graph, "%s=good.csv" % kind, *message, env={**secret, "SLUICE_FAILPOINT": "arm.after=killpool"})
+        self.assertEqual(killed.code, -signal.SIGKILL)
         shown.append(self.done("recover", graph, "--json", env=secret).out)
         audit = self.path(graph + "/audit")
         for name in os.listdir(audit):
             with open(os.path.join(audit, name), encoding="utf-8") as file:
                 shown += [name, file.read()]
         self.assertGreater(len(shown), 10)
-        host = os.uname().nodename
-        words = list(canaries.values()) + [self.folder] + ([host] if len(host) > 5 else [])  # a short one is in many words
+        self.assertEqual(self.done("log", graph, "--json").lines[0]["message"], canaries["message"])
+        words = list(canaries.values()) + [self.folder]
         for text in shown:
             for word in words:
                 self.assertNotIn(word.lower(), text.lower())
+            self.assertNotRegex(text, r"(?<![\w-])%s(?![\w-])" % re.escape(os.uname().nodename))  # a short one is in many words
             self.assertNotRegex(text, r'"pid"')
 
     def test_nothing_asks_for_host_or_user_names_or_passes_the_environment_on(self):

@@ -81,7 +81,7 @@ class OfTheTree(unittest.TestCase):
         self.damaged(lambda m: m["filesystems"]["admitted"].append("zfs"), "zfs")
         self.damaged(lambda m: m["filesystems"]["refused"].remove("tmpfs"), "tmpfs")
         self.edited("platform/preflight.c", '{0x2fc12fc1, false, "zfs"', '{0x2fc12fc1, true, "zfs"', "platform/preflight.c", "zfs")
-        self.edited(gate.CONTRACT, "| admitted | ext4,", "| admitted | zfs, ext4,", gate.CONTRACT, "zfs")
+        self.edited(gate.CONTRACT, "| supported | ext4,", "| supported | zfs, ext4,", gate.CONTRACT, "zfs")
 
     def test_a_failpoint_needs_a_cell(self):
         self.edited("platform/failpoint.h", '    X(ARM_AFTER, "arm.after")', '    X(ARM_LATER, "arm.later")', "arm.later", "is missing")
@@ -148,10 +148,10 @@ class OfTheTree(unittest.TestCase):
         self.edited(gate.TABLE, "](../contract.md)", "](../contracts.md)", gate.TABLE, "contracts.md")
         self.edited(gate.TABLE, "W = `tests/coord/test_write.c`", "W = `tests/coord/test_wrote.c`", gate.TABLE, "test_wrote.c")
         self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "W `a_receipt_names_another_commit`", "OW-085", "a_receipt_names_another_commit")
-        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "it is so", "OW-085", "names no test")
-        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "W, all of it", "OW-085", "names no test")
-        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "later", "OW-085", "names no test")
-        self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "does not apply", "OW-085", "does not say why")
+        self.edited(gate.TABLE, "W `a_delta_that_changed_after_its_preparation_is_refused`", "it is so", "OW-034", "names no test")
+        self.edited(gate.TABLE, "W `a_delta_that_changed_after_its_preparation_is_refused`", "W, all of it", "OW-034", "names no test")
+        self.edited(gate.TABLE, "W `a_delta_that_changed_after_its_preparation_is_refused`", "later", "OW-034", "names no test")
+        self.edited(gate.TABLE, "W `a_delta_that_changed_after_its_preparation_is_refused`", "does not apply", "OW-034", "does not say why")
         self.edited(gate.TABLE, "| OW-085 |", "| OW-084 |", "OW-085", "is missing")
         self.edited(gate.TABLE, "| OD-063 to 065 |", "| OD-063, 065 |", "OD-064", "is missing")
         self.edited(gate.TABLE, "| OD-071 |", "| OD-076 |", "OD-076", "does not belong")

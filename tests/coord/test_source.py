@@ -4,6 +4,7 @@
 import glob
 import os
 import re
+import tempfile
 import unittest
 
 from support.layers import MODULES
@@ -11,14 +12,14 @@ from support.layers import MODULES
 ROOT = os.environ.get("SLUICE_SOURCE_DIR") or os.getcwd()
 
 
-def callers(function):
-    """The files that call a function (not those that only declare or define it)."""
+def callers(function, root=ROOT):
+    """The files that call a function or take its address (not those that only declare or define it)."""
     found = set()
-    call = re.compile(r"(?<![\w.>])%s\s*\(" % re.escape(function))
+    call = re.compile(r"(?<![\w.>])%s\b" % re.escape(function))
     for module in MODULES:
-        for folder, _, names in os.walk(os.path.join(ROOT, module)):
+        for folder, _, names in os.walk(os.path.join(root, module)):
             for name in names:
-                if not name.endswith(".c"):
+                if not name.endswith((".c", ".h")):
                     continue
                 path = os.path.join(folder, name)
                 with open(path, encoding="utf-8") as file:
@@ -26,7 +27,7 @@ def callers(function):
                 for match in call.finditer(text):
                     *lines, before = text[:match.start()].rsplit("\n", 2)
                     if "PF_SABOTAGE(" not in lines[-1] and not re.match(r"(static )?(sluice_status|void) ?$", before):
-                        found.add(os.path.relpath(path, ROOT))
+                        found.add(os.path.relpath(path, root))
     return found
 
 
@@ -37,12 +38,22 @@ class Source(unittest.TestCase):
         self.assertEqual(callers("st_generation_build"), {"coord/stages/append.c"})
         self.assertEqual(callers("co_append_deltas"), {"coord/stages/publish.c", "coord/stages/publish_new.c", "coord/recovery/resolve.c"})
 
+    def test_a_planted_bypass_is_found(self):
+        planted = {"store/call.c": "    st_log_append(log);", "store/pointer.c": "    append = st_log_append;",
+                   "store/macro.h": "#define APPEND st_log_append"}
+        with tempfile.TemporaryDirectory() as root:
+            os.mkdir(os.path.join(root, "store"))
+            for path, line in {**planted, "store/declared.h": "sluice_status st_log_append(st_log *log);"}.items():
+                with open(os.path.join(root, path), "w", encoding="utf-8") as file:
+                    file.write("/* st_log_append() */\n%s\n" % line)
+            self.assertEqual(callers("st_log_append", root), set(planted))
+
     def test_only_finalize_and_recovery_retire_an_intent(self):
         self.assertEqual(callers("co_slot_retire"), {"coord/stages/finalize.c", "coord/recovery/quarantine.c", "coord/recovery/resolve.c"})
 
     def test_each_job_writes_through_the_one_machine(self):
-        jobs = {"load/load_job", "maintain/maintain_job", "merge/merge", "mutate/mutate", "revert/revert", "schema/schema_change"}
-        self.assertEqual(callers("co_write_run"), {"adapters/%s.c" % job for job in jobs})
+        jobs = {"merge/merge", "mutate/mutate", "revert/revert", "schema/schema_change"}
+        self.assertEqual(callers("co_write_run"), {"adapters/%s.c" % job for job in jobs} | {"coord/pool/job.c"})
 
     def test_every_adapter_has_its_truth_table_and_its_line_in_the_registry(self):
         with open(os.path.join(ROOT, "adapters/registry.c"), encoding="utf-8") as file:

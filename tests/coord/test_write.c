@@ -8,6 +8,8 @@
 #include "coord/intent/intent.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
+#include "platform/failpoint.h"
+#include "store/state/lineage.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
 #include <string.h>
@@ -100,7 +102,11 @@ static void a_receipt_names_its_own_commit(void **state)
     toy_writer toy = toy_of("A", 1, 3);
     uint64_t before = head_of(scene->graph, NULL);
     pf_id head;
+    assert_true(toy_holds(scene->graph, "A", NULL, 0)); /* both handles now cache the old view */
+    assert_true(toy_holds(scene->other, "A", NULL, 0));
     ASSERT_OK(toy_write(scene->graph, &toy, NULL, &receipt, &err));
+    assert_true(toy_holds(scene->graph, "A", toy.keys, 3));
+    assert_true(toy_holds(scene->other, "A", toy.keys, 3));
     assert_true(receipt.committed && receipt.acknowledged);
     assert_false(receipt.repeated);
     assert_int_equal(receipt.generation, before + 1);
@@ -470,35 +476,73 @@ static void a_lock_file_replaced_by_hand_is_noticed(void **state)
     assert_int_equal(head_of(scene->other, NULL), head);
 }
 
-static void change_the_delta(void *context)
+typedef struct tampering {
+    toy_writer toy;
+    bool prepared, publishing, finished; /* how far the write has come */
+    bool interrupted, changed, before_publish;
+} tampering;
+
+static void follow_the_stages(void *context, pf_failpoint point)
 {
-    toy_writer *toy = context;
-    toy->write->delta.commit.deleted++;
+    tampering *tamper = context;
+    tamper->prepared |= point == PF_FP_PREPARE_AFTER_PLAN;
+    tamper->publishing |= point == PF_FP_ARM_AFTER;
+    tamper->finished |= point == PF_FP_FINALIZE_AFTER_RETIRE;
 }
 
+static void change_the_delta(void *context)
+{
+    tampering *tamper = context;
+    tamper->interrupted = true;
+    if (!tamper->prepared || tamper->finished)
+        return;
+    tamper->toy.write->delta.commit.deleted++;
+    tamper->changed = true;
+    tamper->before_publish = !tamper->publishing;
+}
+
+static sluice_status expect_no_deletion(void *context, const st_generation *generation, uint32_t index, bool *stop,
+                                        sluice_error *err)
+{
+    (void)err;
+    assert_int_equal(generation->commits[index].deleted, 0);
+    ++*(uint64_t *)context;
+    *stop = false;
+    return SLUICE_OK;
+}
+
+/* OW-034, at every call of the write. Stage G renders the record as it begins, so a later change cannot reach the log. */
 static void a_delta_that_changed_after_its_preparation_is_refused(void **state)
 {
     race_scene *scene = *state;
     sluice_error err = {0};
-    uint64_t head = head_of(scene->graph, NULL);
-    bool refused = false;
-    for (uint64_t k = 10; k < 40 && !refused; k++) { /* from somewhere in the staging to behind the end */
-        toy_writer toy = toy_of("A", (int64_t)k * 10, 1);
+    st_log *log = NULL;
+    uint64_t head = head_of(scene->graph, NULL), refused = 0, late = 0, commits = 0;
+    static tampering tamper; /* the hooks outlive a failed assertion */
+    pf_failpoints_watch(follow_the_stages, &tamper);
+    for (uint64_t k = 1; k == 1 || tamper.interrupted; k++) {
+        tamper = (tampering){.toy = toy_of("A", (int64_t)k, 1)};
         err = (sluice_error){0};
-        pf_sim_interrupt_at(st_graph_volume(scene->graph), k, change_the_delta, &toy);
-        toy.write = &(co_write){0};
-        sluice_status status = toy_write(scene->graph, &toy, NULL, NULL, &err);
+        pf_sim_interrupt_at(st_graph_volume(scene->graph), k, change_the_delta, &tamper);
+        sluice_status status = toy_write(scene->graph, &tamper.toy, NULL, NULL, &err);
         pf_sim_interrupt_at(st_graph_volume(scene->graph), 0, NULL, NULL);
-        refused = status == SLUICE_INTERNAL;
-        if (refused) { /* OW-034 */
+        if (tamper.before_publish) {
+            ASSERT_FAILS(SLUICE_INTERNAL, status);
             assert_int_equal(err.committed, SLUICE_FALSE);
-            assert_int_equal(head_of(scene->graph, NULL), head);
+            refused++;
         } else {
             ASSERT_OK(status);
+            late += tamper.changed;
             head++;
         }
+        assert_int_equal(head_of(scene->graph, NULL), head);
     }
-    assert_true(refused);
+    pf_failpoints_watch(NULL, NULL);
+    assert_true(refused > 0 && late > 0);
+    ASSERT_OK(st_graph_log(scene->other, ST_MAIN_INCARNATION, &log, &err));
+    ASSERT_OK(st_log_refresh(log, &err));
+    ASSERT_OK(st_lineage_each(scene->other, log, expect_no_deletion, &commits, &err));
+    assert_int_equal(commits, head);
 }
 
 static void with_all_slots_taken_an_arming_write_is_refused_before_any_effect(void **state)
