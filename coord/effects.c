@@ -127,7 +127,7 @@ static sluice_status apply_all(st_graph *graph, const ad_effect *effects, uint32
         state now;
         PF_TRY(effect_state(graph, &effects[i], &now, err));
         if (now == STATE_FOREIGN)
-            return pf_fail(err, SLUICE_WRITE_CONFLICT, "the target of effect %u is somebody else's", i);
+            return pf_fail(err, SLUICE_WRITE_CONFLICT, "the target of effect %u belongs to another operation", i);
         PF_TRY(now == STATE_NONE ? apply_one(graph, &effects[i], err) : make_durable(graph, &effects[i], err));
     }
     return SLUICE_OK;

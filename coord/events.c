@@ -66,7 +66,7 @@ void co_event_failure(st_graph *graph, const co_request *request, const char *ki
     static const char *const truths[] = {
         [SLUICE_FALSE] = "false", [SLUICE_TRUE] = "true", [SLUICE_UNKNOWN] = "unknown"};
     pf_note event;
-    if (!begin(&event, graph, level_of(status), "write-failed", "a write ended with an error"))
+    if (!begin(&event, graph, level_of(status), "write-failed", "a write failed"))
         return;
     pf_note_word(&event, "kind", kind);
     pf_note_word(&event, "code", sluice_status_name(status));
@@ -79,7 +79,7 @@ void co_event_failure(st_graph *graph, const co_request *request, const char *ki
 void co_event_recovered(st_graph *graph, const co_recovered *line)
 {
     pf_note event;
-    if (!begin(&event, graph, SLUICE_LEVEL_WARN, "recovered", "what a dead writer left was settled"))
+    if (!begin(&event, graph, SLUICE_LEVEL_WARN, "recovered", "a dead writer's intent was resolved"))
         return;
     pf_note_id(&event, "operation", &line->operation);
     pf_note_word(&event, "classification", line->classification);
@@ -91,7 +91,7 @@ void co_event_recovered(st_graph *graph, const co_recovered *line)
 void co_event_collected(st_graph *graph, uint64_t files, uint64_t bytes, uint64_t generations)
 {
     pf_note event;
-    if (!begin(&event, graph, SLUICE_LEVEL_INFO, "collected", "what nobody needs was removed"))
+    if (!begin(&event, graph, SLUICE_LEVEL_INFO, "collected", "unused files were removed"))
         return;
     pf_note_number(&event, "files", files);
     pf_note_number(&event, "bytes", bytes);

@@ -71,7 +71,7 @@ static sluice_status add(co_roots *roots, uint64_t incarnation, sluice_error *er
 static sluice_status on_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
 {
     if (!name)
-        return pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so nothing can be called unnamed");
+        return pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so unused files cannot be identified");
     return add(context, incarnation, err);
 }
 

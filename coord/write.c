@@ -42,7 +42,7 @@ sluice_status co_run_check(co_run *run, sluice_error *err)
     if (executor->allowed && !executor->allowed(executor->context))
         return pf_fail(err, SLUICE_FENCED, "this process was fenced");
     if (executor->cancelled && executor->cancelled(executor->context))
-        return pf_fail(err, SLUICE_CANCELLED, "cancelled before it was armed; nothing has changed");
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled before its intent was written; nothing has changed");
     return SLUICE_OK;
 }
 
@@ -55,7 +55,7 @@ void co_run_note_litter(co_run *run)
 sluice_status co_fail_other_request(sluice_error *err)
 {
     pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "this operation id was used for another request");
-    pf_hint(err, "that one stands; give this one another id, or none");
+    pf_hint(err, "the earlier request remains in effect; use a new id, or none");
     return SLUICE_IDEMPOTENCY_CONFLICT;
 }
 
@@ -137,7 +137,7 @@ static sluice_status admit(co_run *run, sluice_error *err)
                                : lk_take(run->locks, LK_BYTE_ADMISSION, lock, deadline, &busy);
     run->admitted = status == SLUICE_OK;
     if (status == SLUICE_LIVE_WRITER_CONTENTION && mode == ST_MODE_SINGLE)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "another writer is at work on this branch");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "another writer is active on this branch");
     if (status != SLUICE_OK && err)
         *err = busy;
     return status;
@@ -181,7 +181,7 @@ static sluice_status find_branch(co_run *run, sluice_error *err)
             return SLUICE_OK;
         if (run->incarnation) /* made again under the same name: a write never moves to another branch by itself (B-01)
                                */
-            return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and made again");
+            return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
         sluice_status status = open_branch(run, incarnation, &failed);
         if (status == SLUICE_OK) {
             run->incarnation = incarnation;
@@ -246,7 +246,7 @@ sluice_status co_run_fail_ends(const co_found *found, sluice_error *err)
     sluice_status status = pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit changed what this write relies on");
     pf_details(err, "{\"table\":\"%llu\",\"read\":\"%s\"}", (unsigned long long)found->table,
                co_read_kind_name(found->kind));
-    pf_hint(err, "read again what it goes by, and decide anew");
+    pf_hint(err, "read the current state and decide again");
     return status;
 }
 
@@ -268,7 +268,7 @@ static sluice_status count_restart(co_run *run, sluice_error *err)
     if (met && co_read_kind_ends(run->found.kind))
         return co_run_fail_ends(&run->found, err);
     if (!pf_id_is_nil(&run->request.if_head) && run->finding == CO_MOVED)
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch has another head than the write is conditional on");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
     if (!adapter->replays || run->request.once)
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
@@ -300,7 +300,7 @@ static sluice_status drive(co_run *run, sluice_error *err)
         if (next == CO_AGAIN_AFTER_CONFLICT)
             PF_TRY(count_restart(run, err));
         else if (++run->barriers > CO_BARRIERS_MAX)
-            return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "intents of dead writers keep coming");
+            return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "new intents of dead writers keep appearing");
     }
 }
 

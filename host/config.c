@@ -35,7 +35,7 @@ static sluice_status fault(const config_parser *parser, const st_node *at, const
     (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
     st_node_path(at, path, sizeof path);
-    (void)snprintf(safe, sizeof safe, "a fault in line %llu of the configuration", (unsigned long long)at->line);
+    (void)snprintf(safe, sizeof safe, "error in line %llu of the configuration", (unsigned long long)at->line);
     return pf_fail_private(parser->err, SLUICE_INPUT_SYNTAX, safe, "%s:%llu: %s%s%s", parser->file,
                            (unsigned long long)at->line, path, path[0] ? ": " : "", text);
 }
@@ -79,7 +79,7 @@ static sluice_status read_number(const config_parser *parser, const st_node *obj
     PF_TRY(expect(parser, node, ST_NODE_NUMBER));
     unsigned long long number = node->text[0] == '-' ? 0 : strtoull(node->text, &end, 10);
     if (!end || *end != '\0' || node->length > 19 || number < least || number > most)
-        return fault(parser, node, "%s is not a whole number from %llu to %llu", node->text, (unsigned long long)least,
+        return fault(parser, node, "%s is not an integer from %llu to %llu", node->text, (unsigned long long)least,
                      (unsigned long long)most);
     *value = number;
     return SLUICE_OK;
@@ -115,7 +115,7 @@ static sluice_status read_size(const config_parser *parser, const st_node *objec
         return fault(parser, node, "\"%s\" is not a size such as \"512M\"", node->text);
     *value = (uint64_t)number << shift;
     if (*value < least)
-        return fault(parser, node, "\"%s\" is too little: the least is %lluM", node->text,
+        return fault(parser, node, "\"%s\" is too little: the minimum is %lluM", node->text,
                      (unsigned long long)(least >> 20));
     return SLUICE_OK;
 }
@@ -131,7 +131,7 @@ static sluice_status read_path(const config_parser *parser, const st_node *node,
 {
     PF_TRY(expect(parser, node, ST_NODE_STRING));
     if (node->length == 0 || strlen(node->text) != node->length)
-        return fault(parser, node, "this is no path");
+        return fault(parser, node, "invalid path");
     if (node->text[0] == '/')
         return copy(parser, node->text, ret_path);
     size_t folder = strlen(parser->folder);
@@ -180,7 +180,7 @@ static sluice_status read_users(const config_parser *parser, const st_node *obje
         PF_TRY(expect(parser, item, ST_NODE_NUMBER));
         unsigned long long user = item->text[0] == '-' ? UINT64_MAX : strtoull(item->text, &end, 10);
         if (!end || *end != '\0' || user >= UINT32_MAX)
-            return fault(parser, item, "%s is no user id", item->text);
+            return fault(parser, item, "%s is not a user id", item->text);
         users->uids[users->count++] = (uint32_t)user;
     }
     return SLUICE_OK;
@@ -204,7 +204,8 @@ static sluice_status read_name(const config_parser *parser, const st_node *objec
     if (node) {
         PF_TRY(expect(parser, node, ST_NODE_STRING));
         if (!name_is_valid(node->text, node->length))
-            return fault(parser, node, "a name has 1 to %u bytes, no control characters and no \"/\"", NAME_MAX_BYTES);
+            return fault(parser, node, "a name must have 1 to %u bytes, no control characters and no \"/\"",
+                         NAME_MAX_BYTES);
         return copy(parser, node->text, &graph->name);
     }
     size_t length = strlen(graph->path);
@@ -214,7 +215,7 @@ static sluice_status read_name(const config_parser *parser, const st_node *objec
     while (start > 0 && graph->path[start - 1] != '/')
         start--;
     if (!name_is_valid(graph->path + start, length - start))
-        return fault(parser, object, "the last part of the path is no name: give one with \"name\"");
+        return fault(parser, object, "the last path component is not a valid name: set \"name\"");
     graph->name = strndup(graph->path + start, length - start);
     return graph->name ? SLUICE_OK : pf_fail_memory(parser->err);
 }
@@ -231,11 +232,11 @@ static sluice_status read_branches(const config_parser *parser, const st_node *o
     }
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count == 0 || list->count > HOST_BRANCHES_MAX)
-        return fault(parser, list, "1 to %u branches are looked after", HOST_BRANCHES_MAX);
+        return fault(parser, list, "1 to %u branches were expected", HOST_BRANCHES_MAX);
     for (const st_node *item = list->first; item; item = item->next) {
         PF_TRY(expect(parser, item, ST_NODE_STRING));
         if (item->length == 0 || strlen(item->text) != item->length)
-            return fault(parser, item, "this is no branch");
+            return fault(parser, item, "invalid branch name");
         PF_TRY(copy(parser, item->text, &into->branches[into->branch_count]));
         into->branch_count++;
     }
@@ -253,7 +254,7 @@ static sluice_status read_optimize(const config_parser *parser, const st_node *o
     PF_TRY(read_number(parser, object, "edits", 1, INT32_MAX, &into->edits));
     PF_TRY(read_size(parser, object, "dead_bytes", 1, &into->dead_bytes));
     if (into->fragments + into->edits + into->dead_bytes == 0)
-        return fault(parser, object, "when is not said: \"fragments\", \"edits\" or \"dead_bytes\"");
+        return fault(parser, object, "a threshold is missing: \"fragments\", \"edits\" or \"dead_bytes\"");
     return read_branches(parser, object, into);
 }
 
@@ -265,7 +266,7 @@ static sluice_status read_gc(const config_parser *parser, const st_node *object,
         return SLUICE_OK;
     PF_TRY(expect_members(parser, object, names));
     if (!st_node_member(object, "bytes"))
-        return fault(parser, object, "\"bytes\" is missing: how much it must free to be worth it");
+        return fault(parser, object, "\"bytes\" is missing: the minimum space to free");
     PF_TRY(read_size(parser, object, "bytes", 1, &into->gc_bytes));
     PF_TRY(read_number(parser, object, "keep", 1, INT64_MAX, &into->keep));
     const st_node *older = st_node_member(object, "older_than");
@@ -274,7 +275,7 @@ static sluice_status read_gc(const config_parser *parser, const st_node *object,
     PF_TRY(expect(parser, older, ST_NODE_STRING));
     size_t digits = strspn(older->text, "0123456789");
     if (digits == 0 || digits > 9 || older->length != digits + 1 || !strchr("smhdw", older->text[digits]))
-        return fault(parser, older, "\"%s\" is no duration: a number and s, m, h, d or w, like 30d", older->text);
+        return fault(parser, older, "\"%s\" is not a duration: a number and s, m, h, d or w, like 30d", older->text);
     memcpy(into->older_than, older->text, digits + 2);
     return SLUICE_OK;
 }
@@ -290,7 +291,7 @@ static sluice_status read_maintenance(const config_parser *parser, const st_node
     PF_TRY(read_number(parser, object, "every_seconds", 1, 2592000, &into->every_seconds));
     PF_TRY(read_optimize(parser, st_node_member(object, "optimize"), into));
     PF_TRY(read_gc(parser, st_node_member(object, "gc"), into));
-    return into->optimize || into->gc ? SLUICE_OK : fault(parser, object, "what is not said: \"optimize\" or \"gc\"");
+    return into->optimize || into->gc ? SLUICE_OK : fault(parser, object, "a task is missing: \"optimize\" or \"gc\"");
 }
 
 static sluice_status read_graph(const config_parser *parser, const st_node *object, host_graph_config *graph)
@@ -325,9 +326,9 @@ static sluice_status check_twins(const config_parser *parser, const st_node *lis
     for (uint32_t i = 0; item && i < config->graph_count; i++, item = item->next) {
         for (uint32_t j = 0; j < i; j++) {
             if (strcmp(config->graphs[i].path, config->graphs[j].path) == 0)
-                return fault(parser, item, "this path is the path of graphs[%u], too", j);
+                return fault(parser, item, "this path is already used by graphs[%u]", j);
             if (strcmp(config->graphs[i].name, config->graphs[j].name) == 0)
-                return fault(parser, item, "the name \"%s\" is the name of graphs[%u], too", config->graphs[i].name, j);
+                return fault(parser, item, "the name \"%s\" is already used by graphs[%u]", config->graphs[i].name, j);
         }
     }
     return SLUICE_OK;

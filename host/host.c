@@ -27,7 +27,7 @@ static void drain(host_server *host)
         sluice_error error = {0};
         if (job->state != HOST_WAITING)
             continue;
-        (void)pf_fail(&error, SLUICE_WRITER_BUSY, "the supervisor ended before the job began");
+        (void)pf_fail(&error, SLUICE_WRITER_BUSY, "the supervisor exited before the job started");
         host_job_end(host, job, 0, job->fates > 0 ? &job->failed : &error);
     }
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
@@ -270,7 +270,7 @@ static sluice_status check_socket(const char *path, co_missing_fn *missing, slui
     char *folder = NULL;
     PF_TRY(pf_path_folder(path, &folder, err));
     if (pf_folder_is_missing(folder))
-        missing("the folder of the socket", path);
+        missing("the directory of the socket", path);
     free(folder);
     return SLUICE_OK;
 }

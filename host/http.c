@@ -197,7 +197,7 @@ static enum MHD_Result answer(void *context, struct MHD_Connection *connection, 
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
         return respond_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET\n");
     if (!is_here(host, connection))
-        return respond_text(connection, MHD_HTTP_FORBIDDEN, "ask for 127.0.0.1 or localhost\n");
+        return respond_text(connection, MHD_HTTP_FORBIDDEN, "the Host header must be 127.0.0.1 or localhost\n");
     if (strcmp(url, "/metrics") == 0) {
         host_metrics_put(&page, host);
         return respond(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &page);
@@ -216,7 +216,7 @@ static enum MHD_Result answer(void *context, struct MHD_Connection *connection, 
         return respond(connection, MHD_HTTP_OK, files[i].type, &page);
     }
     if (strcmp(url, "/") != 0)
-        return respond_text(connection, MHD_HTTP_NOT_FOUND, "there are /, /graph/NUMBER, /metrics and /healthz\n");
+        return respond_text(connection, MHD_HTTP_NOT_FOUND, "not found; try /, /graph/NUMBER, /metrics or /healthz\n");
     host_page_put(&page, host);
     return respond(connection, MHD_HTTP_OK, "text/html; charset=utf-8", &page);
 }

@@ -1,5 +1,5 @@
 /*
- * The metrics of a supervisor as Prometheus text (see host/host.h, docs/operations.md "Metrics").
+ * The metrics of a supervisor as Prometheus text (see host/host.h, docs/hosting.md "Metrics").
  *
  * What a graph's processes did comes from its tallies (platform/tally.h), which they add to when it happens; what the
  * supervisor did itself from its own counters. Labels are the numbers of graphs and runners and words of ours: no name,
@@ -72,7 +72,7 @@ static void put_graphs(pf_buffer *page, const host_server *host, const char *nam
 static void put_ends(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_jobs_ended_total";
-    put_head(page, name, "counter", "Jobs that ended, by exit status.");
+    put_head(page, name, "counter", "Finished jobs, by exit status.");
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         for (unsigned exit = 0; exit < HOST_EXITS; exit++) {
             if (graph->exits[exit] > 0 || exit == 0)
@@ -103,17 +103,16 @@ static const struct {
     pf_tally tally;
 } counters[] = {
     {"sluice_commits_total", NULL, NULL, "Commits that were appended and acknowledged.", PF_TALLY_COMMITS},
-    {"sluice_write_restarts_total", NULL, NULL, "Plans that were made again for a newer base.",
-     PF_TALLY_WRITE_RESTARTS},
-    {"sluice_recoveries_total", "outcome", "retired", "Intents of dead writers that were settled, by what was done.",
+    {"sluice_write_restarts_total", NULL, NULL, "Writes replanned on a newer base.", PF_TALLY_WRITE_RESTARTS},
+    {"sluice_recoveries_total", "outcome", "retired", "Recovered intents of dead writers, by outcome.",
      PF_TALLY_RECOVER_RETIRE},
     {"sluice_recoveries_total", "outcome", "published", NULL, PF_TALLY_RECOVER_PUBLISH},
     {"sluice_recoveries_total", "outcome", "discarded", NULL, PF_TALLY_RECOVER_DISCARD},
     {"sluice_recoveries_total", "outcome", "undone", NULL, PF_TALLY_RECOVER_UNDO},
     {"sluice_recoveries_total", "outcome", "quarantined", NULL, PF_TALLY_RECOVER_QUARANTINE},
-    {"sluice_fsyncs_total", "kind", "file", "Syncs of files and of folders.", PF_TALLY_FILE_SYNCS},
+    {"sluice_fsyncs_total", "kind", "file", "File and directory syncs.", PF_TALLY_FILE_SYNCS},
     {"sluice_fsyncs_total", "kind", "folder", NULL, PF_TALLY_FOLDER_SYNCS},
-    {"sluice_read_bytes_total", NULL, NULL, "Bytes read by calls, mapped files aside.", PF_TALLY_BYTES_READ},
+    {"sluice_read_bytes_total", NULL, NULL, "Bytes read, excluding mapped files.", PF_TALLY_BYTES_READ},
     {"sluice_written_bytes_total", NULL, NULL, "Bytes written to the graph.", PF_TALLY_BYTES_WRITTEN},
 };
 #define COUNTERS (sizeof counters / sizeof counters[0])
@@ -135,7 +134,7 @@ static void put_counters(pf_buffer *page, const host_server *host)
 static void put_restarts(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_worker_deaths_total";
-    put_head(page, name, "counter", "Processes that died over their work, and were followed by others.");
+    put_head(page, name, "counter", "Processes that died while working and were replaced.");
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         put_value(page, name, graph, "process", "runner", graph->restarts);
         put_value(page, name, graph, "process", "worker", graph->tallies->counts[PF_TALLY_WORKER_DEATHS]);
@@ -198,17 +197,16 @@ static void put_all_series(pf_buffer *page, const host_server *host)
     static const struct {
         const char *name, *help;
         pf_series series;
-    } all[] = {{"sluice_fsync_seconds", "Syncs of files.", PF_SERIES_SYNC},
-               {"sluice_gate_wait_seconds", "From asking for a write's gates to having them all, or giving up.",
-                PF_SERIES_GATE_WAIT},
-               {"sluice_gate_hold_seconds", "From having a write's gates to letting go of them.", PF_SERIES_GATE_HOLD},
+    } all[] = {{"sluice_fsync_seconds", "Duration of file syncs.", PF_SERIES_SYNC},
+               {"sluice_gate_wait_seconds", "Time spent waiting for a write's gates.", PF_SERIES_GATE_WAIT},
+               {"sluice_gate_hold_seconds", "Time for which a write held its gates.", PF_SERIES_GATE_HOLD},
                {"sluice_publish_group_commits", "Commits that were published by one append.", PF_SERIES_GROUP}};
     for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
         put_head(page, all[i].name, "histogram", all[i].help);
         for (const host_graph *graph = host->graphs; graph; graph = graph->next)
             put_series(page, graph, all[i].name, NULL, all[i].series);
     }
-    put_head(page, "sluice_write_stage_seconds", "histogram", "Stages of the write protocol, each time one was left.");
+    put_head(page, "sluice_write_stage_seconds", "histogram", "Time spent in each stage of the write protocol.");
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         for (int stage = SLUICE_PHASE_BARRIER; stage <= SLUICE_PHASE_FINALIZE; stage++)
             put_series(page, graph, "sluice_write_stage_seconds", sluice_phase_name((sluice_phase)stage),
@@ -219,7 +217,7 @@ static void put_all_series(pf_buffer *page, const host_server *host)
 static void put_maintenance(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_maintenance_runs_total";
-    put_head(page, name, "counter", "Maintenance that ended, by task and outcome.");
+    put_head(page, name, "counter", "Finished maintenance jobs, by task and outcome.");
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         for (unsigned task = 0; task < HOST_TASKS; task++) {
             for (unsigned outcome = 0; outcome < HOST_OUTCOMES; outcome++)
@@ -237,7 +235,7 @@ static void put_gates(pf_buffer *page, const host_server *host)
     for (unsigned waits = 0; waits < 2; waits++) {
         const char *name = waits ? "sluice_gate_waiters" : "sluice_gate_holders";
         put_head(page, name, "gauge",
-                 waits ? "Standing processes that wait for a gate." : "Gates that standing processes hold.");
+                 waits ? "Persistent runners waiting for a gate." : "Gates held by persistent runners.");
         for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
             uint32_t count = graph->seats > 0 ? shm_gates_look(&graph->region, looks, HOST_GATES_SHOWN) : 0;
             uint64_t sum = 0;
@@ -267,8 +265,7 @@ static void put_heaps(pf_buffer *page, const host_server *host)
         for (unsigned i = 0; i < 3; i++)
             PUT("sluice_supervisor_heap_bytes{kind=\"%s\"} %llu\n", heap_kinds[i], (unsigned long long)values[i]);
     }
-    put_head(page, "sluice_runner_heap_bytes", "gauge",
-             "The same of each process at work or waiting for work, when it last ended a job.");
+    put_head(page, "sluice_runner_heap_bytes", "gauge", "Heap memory of each runner, as of its last job.");
     for (uint32_t number = 0; number < HOST_RUNNERS_MAX; number++) {
         const host_runner *runner = &host->runners[number];
         for (unsigned i = 0; is_alive(runner) && i < 3; i++) {
@@ -286,7 +283,7 @@ static void put_processes(pf_buffer *page, const host_server *host)
         [HOST_RUNNER_IDLE] = "idle", [HOST_RUNNER_BUSY] = "busy", [HOST_RUNNER_LEAVING] = "leaving"};
     put_one(page, "sluice_supervisor_memory_bytes", "gauge", "Anonymous memory of the supervisor.",
             (double)pf_memory_of(pf_pid()));
-    put_head(page, "sluice_runner_memory_bytes", "gauge", "Anonymous memory of a process at work or waiting for work.");
+    put_head(page, "sluice_runner_memory_bytes", "gauge", "Anonymous memory of each runner.");
     for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++) {
         const host_runner *runner = &host->runners[i];
         if (is_alive(runner))
@@ -308,21 +305,21 @@ static void put_processes(pf_buffer *page, const host_server *host)
 
 static void put_supervisor(pf_buffer *page, const host_server *host)
 {
-    put_head(page, "sluice_build_info", "gauge", "The version that serves.");
+    put_head(page, "sluice_build_info", "gauge", "Version of the supervisor.");
     PUT("sluice_build_info{version=\"%s\"} 1\n", SLUICE_VERSION);
-    put_one(page, "sluice_start_time_seconds", "gauge", "When the supervisor began, in Unix time.",
+    put_one(page, "sluice_start_time_seconds", "gauge", "Start time of the supervisor, in Unix time.",
             (double)host->began_us / 1e6);
-    put_one(page, "sluice_draining", "gauge", "One while running jobs are waited for before the end.", host->draining);
-    put_one(page, "sluice_workers", "gauge", "Places for work.", host->config.workers);
-    put_head(page, "sluice_workers_busy", "gauge", "Places that are taken, by lane.");
+    put_one(page, "sluice_draining", "gauge", "One while the supervisor is shutting down.", host->draining);
+    put_one(page, "sluice_workers", "gauge", "Worker slots.", host->config.workers);
+    put_head(page, "sluice_workers_busy", "gauge", "Busy worker slots, by lane.");
     PUT("sluice_workers_busy{lane=\"small\"} %u\nsluice_workers_busy{lane=\"pool\"} %u\n", host->used[HOST_SMALL],
         host->used[HOST_POOL]);
-    put_one(page, "sluice_connections", "gauge", "Clients at this moment.", host->client_count);
-    put_one(page, "sluice_connections_accepted_total", "counter", "Clients that came.", (double)host->connections);
-    put_one(page, "sluice_connections_refused_total", "counter", "Clients beyond the bound.",
+    put_one(page, "sluice_connections", "gauge", "Connected clients.", host->client_count);
+    put_one(page, "sluice_connections_accepted_total", "counter", "Accepted connections.", (double)host->connections);
+    put_one(page, "sluice_connections_refused_total", "counter", "Connections refused over the limit.",
             (double)host->refused_connections);
     put_one(page, "sluice_requests_total", "counter", "Requests on the control socket.", (double)host->requests);
-    put_one(page, "sluice_status_renderings_total", "counter", "Answers to `status` that were made anew.",
+    put_one(page, "sluice_status_renderings_total", "counter", "Replies to `status` that were not served from cache.",
             (double)host->renderings);
 }
 
@@ -332,12 +329,12 @@ void host_metrics_put(pf_buffer *page, const host_server *host)
     put_processes(page, host);
     put_heaps(page, host);
     put_graphs(page, host, "sluice_graph_up", "One while the graph is hosted.", up_of);
-    put_graphs(page, host, "sluice_jobs_queued", "Jobs that wait.", queued_of);
-    put_graphs(page, host, "sluice_jobs_running", "Jobs that run.", running_of);
+    put_graphs(page, host, "sluice_jobs_queued", "Waiting jobs.", queued_of);
+    put_graphs(page, host, "sluice_jobs_running", "Running jobs.", running_of);
     put_refusals(page, host);
     put_ends(page, host);
-    put_seconds(page, host, "sluice_job_wait_seconds", "From admission to the start.", true);
-    put_seconds(page, host, "sluice_job_seconds", "From the start to the end.", false);
+    put_seconds(page, host, "sluice_job_wait_seconds", "Time that jobs spent in the queue.", true);
+    put_seconds(page, host, "sluice_job_seconds", "Running time of jobs.", false);
     put_counters(page, host);
     put_restarts(page, host);
     put_failures(page, host, "sluice_conflicts_total", "Writes that ended in a conflict, by code.", true);

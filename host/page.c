@@ -269,7 +269,7 @@ static void put_lineage(pf_buffer *page, const host_server *host, const host_gra
     if (known->branch && strcmp(known->branch, branch) == 0 && known->text.length > 0)
         host_draw_lineage(page, &known->text, host->config.http_names);
     else
-        PUT("<p class=\"none\">%s</p>", known->job ? "They are being read." : "They cannot be read at this moment.");
+        PUT("<p class=\"none\">%s</p>", known->job ? "Loading commits." : "The commits cannot be read right now.");
     PUT("</div>\n");
 }
 

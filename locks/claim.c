@@ -127,8 +127,8 @@ sluice_status lk_claim_take(pf_volume *volume, lk_claim_key key, pf_deadline dea
     lk_order_wait(volume, LK_RANK_CLAIM, (uint64_t)key);
     status = pf_lock(claim->file, (uint64_t)key * LK_CLAIM_SIZE, 1, PF_LOCK_EXCLUSIVE, deadline, &local);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
-        status = pf_fail(err, status, "somebody else holds the %s claim of this graph", keys[key]);
-        pf_hint(err, "another gc or backup is at work; try again when it has ended");
+        status = pf_fail(err, status, "another process holds the %s claim of this graph", keys[key]);
+        pf_hint(err, "another gc or backup is running; try again when it has finished");
         goto failed;
     }
     if (status != SLUICE_OK) {
@@ -167,8 +167,8 @@ sluice_status lk_claim_check(lk_claim *claim, sluice_error *err)
     if (ours || PF_SABOTAGE(term_not_checked))
         return SLUICE_OK;
     sluice_status status =
-        pf_fail(err, SLUICE_FENCED, "the %s claim of this graph was taken over by another", keys[claim->key]);
-    pf_hint(err, "nothing more was done; what the new owner does holds");
+        pf_fail(err, SLUICE_FENCED, "another process took over the %s claim of this graph", keys[claim->key]);
+    pf_hint(err, "this command stopped; the new owner continues the work");
     return status;
 }
 

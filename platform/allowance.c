@@ -30,7 +30,7 @@ sluice_status pf_allowance_take(uint64_t bytes, sluice_error *err)
     __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
     if (fits)
         return SLUICE_OK;
-    (void)pf_fail(err, SLUICE_QUOTA, "the graph has %llu bytes of disk and needs %llu more, and may have %llu",
+    (void)pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk and needs %llu more, but its quota is %llu",
                   (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.limit);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;

@@ -136,7 +136,7 @@ sluice_status pf_failpoints_init(sluice_error *err)
             return pf_fail(err, SLUICE_USAGE, "SLUICE_FAILPOINT: more than %d rules", RULES_MAX);
         if (!parse_rule(text, length, &rules[rule_count])) {
             rule_count = 0;
-            return pf_fail_private(err, SLUICE_USAGE, "SLUICE_FAILPOINT: a rule is not understood",
+            return pf_fail_private(err, SLUICE_USAGE, "SLUICE_FAILPOINT: invalid rule",
                                    "SLUICE_FAILPOINT: \"%.*s\" is not name=action[@n]",
                                    (int)(length < 200 ? length : 200), text);
         }

@@ -30,7 +30,7 @@ static sluice_status fill_address(const char *path, struct sockaddr_un *ret_addr
     *ret_address = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (length == 0 || length > PF_SOCKET_PATH_MAX || length >= sizeof ret_address->sun_path)
         return pf_fail_private(err, SLUICE_USAGE, "the path of a socket is too long",
-                               "%s: the path of a socket has 1 to %u bytes", path, PF_SOCKET_PATH_MAX);
+                               "%s: a socket path must have 1 to %u bytes", path, PF_SOCKET_PATH_MAX);
     memcpy(ret_address->sun_path, path, length + 1);
     return SLUICE_OK;
 }
@@ -51,8 +51,8 @@ static sluice_status clear_path(const char *path, const struct sockaddr_un *addr
     if (lstat(path, &st) != 0)
         return SLUICE_OK;
     if (!S_ISSOCK(st.st_mode))
-        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the path of the socket is something else",
-                               "%s is there and is no socket", path);
+        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the socket path exists and is not a socket",
+                               "%s exists and is not a socket", path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return pf_fail_errno(err, errno, "opening a socket");
@@ -84,7 +84,7 @@ sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listene
     (void)umask(before);
     if (bound != 0)
         status = pf_fail_private(err, bind_error == EACCES ? SLUICE_PERMISSION : SLUICE_USAGE,
-                                 "the socket cannot be made at its path", "%s: %s", path, pf_errno_text(bind_error));
+                                 "cannot create the socket", "%s: %s", path, pf_errno_text(bind_error));
     else if (listen(fd, BACKLOG) != 0 || chmod(path, mode) != 0)
         status = pf_fail_errno(err, errno, "listening at a socket");
     if (status != SLUICE_OK)
@@ -102,7 +102,7 @@ sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluic
     const int on = 1;
     sluice_status status = SLUICE_OK;
     if (!colon)
-        return pf_fail(err, SLUICE_USAGE, "the place of the HTTP server is not understood");
+        return pf_fail(err, SLUICE_USAGE, "invalid HTTP address");
     bool is_six = place[0] == '[';
     uint16_t port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
     four.sin_port = six.sin6_port = port;
@@ -148,7 +148,7 @@ sluice_status pf_socket_accept(int listener, int *ret_fd, pf_peer *ret_peer, slu
     if (*ret_fd < 0) {
         if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED || errno == EPROTO || errno == EPERM)
             return SLUICE_OK;
-        return pf_fail_errno(err, errno, "taking a connection");
+        return pf_fail_errno(err, errno, "accepting a connection");
     }
     if (!find_peer(*ret_fd, ret_peer))
         pf_descriptor_close(ret_fd);
@@ -196,14 +196,14 @@ static sluice_status set_up_ends(int ends[2], sluice_error *err)
 sluice_status pf_socket_pair(int ret_ends[2], sluice_error *err)
 {
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ret_ends) != 0)
-        return pf_fail_errno(err, errno, "making a channel");
+        return pf_fail_errno(err, errno, "creating a channel");
     return set_up_ends(ret_ends, err);
 }
 
 sluice_status pf_pipe_make(int ret_ends[2], sluice_error *err)
 {
     if (pipe2(ret_ends, O_CLOEXEC) != 0)
-        return pf_fail_errno(err, errno, "making a pipe");
+        return pf_fail_errno(err, errno, "creating a pipe");
     return set_up_ends(ret_ends, err);
 }
 
@@ -332,7 +332,7 @@ sluice_status pf_socket_bound(int fd, unsigned milliseconds, sluice_error *err)
 {
     struct timeval most = {.tv_sec = milliseconds / 1000, .tv_usec = (suseconds_t)(milliseconds % 1000) * 1000};
     if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &most, sizeof most) != 0)
-        return pf_fail_errno(err, errno, "bounding the wait at a socket");
+        return pf_fail_errno(err, errno, "setting a socket timeout");
     return SLUICE_OK;
 }
 
@@ -344,12 +344,12 @@ uint32_t pf_user(void)
 sluice_status pf_working_folder(int *ret_fd, sluice_error *err)
 {
     *ret_fd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return *ret_fd >= 0 ? SLUICE_OK : pf_fail_errno(err, errno, "opening the working folder");
+    return *ret_fd >= 0 ? SLUICE_OK : pf_fail_errno(err, errno, "opening the working directory");
 }
 
 sluice_status pf_working_folder_set(int fd, sluice_error *err)
 {
-    return fchdir(fd) == 0 ? SLUICE_OK : pf_fail_errno(err, errno, "entering a working folder");
+    return fchdir(fd) == 0 ? SLUICE_OK : pf_fail_errno(err, errno, "entering a working directory");
 }
 
 sluice_status pf_folder_identity(const char *path, uint64_t *ret_device, uint64_t *ret_inode, bool *ret_open,
@@ -357,9 +357,9 @@ sluice_status pf_folder_identity(const char *path, uint64_t *ret_device, uint64_
 {
     struct stat st;
     if (lstat(path, &st) != 0)
-        return pf_fail_errno(err, errno, "looking at a folder");
+        return pf_fail_errno(err, errno, "examining a directory");
     if (!S_ISDIR(st.st_mode))
-        return pf_fail(err, SLUICE_NOT_FOUND, "a path names no folder");
+        return pf_fail(err, SLUICE_NOT_FOUND, "a path is not a directory");
     *ret_device = st.st_dev;
     *ret_inode = st.st_ino;
     *ret_open = access(path, R_OK | X_OK) == 0;

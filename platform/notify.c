@@ -23,8 +23,8 @@ struct pf_notify {
 static sluice_status fail_notify(int error_number, sluice_error *err)
 {
     if (error_number != ENOSPC && error_number != EMFILE)
-        return pf_fail_errno(err, error_number, "watching a folder");
-    (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "the system has no watch left for a folder");
+        return pf_fail_errno(err, error_number, "watching a directory");
+    (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "the system has no watch left for a directory");
     pf_hint(err, "raise fs.inotify.max_user_watches or max_user_instances");
     return SLUICE_RESOURCE_LIMIT;
 }
@@ -48,7 +48,7 @@ sluice_status pf_notify_open(pf_volume *volume, const char *const *folders, uint
 {
     sluice_status status = SLUICE_OK;
     if (pf_volume_is_sim(volume))
-        return pf_fail(err, SLUICE_USAGE, "a simulated volume tells nobody");
+        return pf_fail(err, SLUICE_USAGE, "a simulated volume has no change notifications");
     pf_notify *notify = malloc(sizeof *notify);
     if (!notify)
         return pf_fail_memory(err);

@@ -40,20 +40,20 @@ static const fs_class classes[] = {
     {0xf2f52010, true, "f2fs", true, NULL},
     {0x794c7630, true, "overlay", true, NULL},
     {0x2fc12fc1, false, "zfs", true, "its sync can be switched off without a trace (sync=disabled)"},
-    {0x01021994, false, "tmpfs", true, "it is memory and is lost with the power"},
-    {0x858458f6, false, "ramfs", true, "it is memory and is lost with the power"},
+    {0x01021994, false, "tmpfs", true, "it is held in memory and does not survive a power loss"},
+    {0x858458f6, false, "ramfs", true, "it is held in memory and does not survive a power loss"},
     {0x65735546, false, "fuse", false, "a program in user space decides what a sync does"},
-    {0x01021997, false, "9p", false, "it is a network file system"},
-    {0x00006969, false, "nfs", false, "it is a network file system"},
-    {0x0000517b, false, "smb", false, "it is a network file system"},
-    {0xff534d42, false, "cifs", false, "it is a network file system"},
-    {0xfe534d42, false, "smb2", false, "it is a network file system"},
-    {0x00c36400, false, "ceph", false, "it is a network file system"},
-    {0x5346414f, false, "afs", false, "it is a network file system"},
+    {0x01021997, false, "9p", false, "it is a network filesystem"},
+    {0x00006969, false, "nfs", false, "it is a network filesystem"},
+    {0x0000517b, false, "smb", false, "it is a network filesystem"},
+    {0xff534d42, false, "cifs", false, "it is a network filesystem"},
+    {0xfe534d42, false, "smb2", false, "it is a network filesystem"},
+    {0x00c36400, false, "ceph", false, "it is a network filesystem"},
+    {0x5346414f, false, "afs", false, "it is a network filesystem"},
     {0x7461636f, false, "ocfs2", false, "it is shared by several machines"},
     {0x00004d44, false, "fat", true, "it has no journal, no owners and no permissions"},
     {0x2011bab0, false, "exfat", true, "it has no journal, no owners and no permissions"},
-    {0x0000f15f, false, "ecryptfs", true, "it is stacked on another file system"},
+    {0x0000f15f, false, "ecryptfs", true, "it is stacked on another filesystem"},
     {0x73717368, false, "squashfs", true, "it cannot be written"},
     {0xe0f5e1e2, false, "erofs", true, "it cannot be written"},
     {0x00009660, false, "iso9660", true, "it cannot be written"},
@@ -88,7 +88,7 @@ static void set_details(sluice_error *err, const char *class_name, const char *p
 sluice_status pf_preflight_fail(sluice_error *err, const char *class_name, const char *phase, const char *cause,
                                 const char *what)
 {
-    (void)pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s cannot carry a graph: %s", class_name, what);
+    (void)pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s cannot store a graph: %s", class_name, what);
     set_details(err, class_name, phase, cause);
     pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs file system on a fixed disk, in a container "
                  "on a volume (findmnt -T DIR shows where a folder lies); read-only access works anywhere");
@@ -102,8 +102,8 @@ static sluice_status refuse(sluice_error *err, const pf_filesystem *filesystem, 
     sluice_error safe = {0};
 
     (void)pf_preflight_fail(&safe, filesystem->class_name, "classify", cause, what);
-    (void)pf_fail_private(err, safe.code, safe.message, "the %s file system mounted at %s cannot carry a graph: %s",
-                          type, filesystem->mount_point[0] != 0 ? filesystem->mount_point : "an unknown place", what);
+    (void)pf_fail_private(err, safe.code, safe.message, "the %s filesystem mounted at %s cannot store a graph: %s",
+                          type, filesystem->mount_point[0] != 0 ? filesystem->mount_point : "an unknown path", what);
     set_details(err, filesystem->class_name, "classify", cause);
     pf_hint(err, "%s", safe.hint);
     return safe.code;
@@ -178,11 +178,11 @@ static sluice_status check_devices(const char *sysfs_root, const char *mountinfo
         return SLUICE_OK;
     case PF_DEVICE_REMOVABLE:
         cause = "removable";
-        what = "it lies on a removable device";
+        what = "it is on a removable device";
         break;
     case PF_DEVICE_VOLATILE:
         cause = "volatile";
-        what = "it lies on memory and is lost with the power";
+        what = "it is backed by memory and does not survive a power loss";
         break;
     case PF_DEVICE_UNFIT:
         cause = "image";
@@ -221,13 +221,13 @@ sluice_status pf_preflight_decide(long magic, const char *mountinfo, unsigned mo
     if (access == PF_READ)
         return SLUICE_OK;
     if (class == NULL)
-        return refuse(err, &fs, type, "unknown_kind", "it is not one of those that are known to keep what they sync");
+        return refuse(err, &fs, type, "unknown_kind", "it is not known to keep synced data");
     if (!class->admitted)
         return refuse(err, &fs, class->name, "kind", class->why);
     if (!found)
         return refuse(err, &fs, class->name, "unknown_mount", "the mount table does not list it");
     if (!fits)
-        return refuse(err, &fs, type, "unknown_kind", "the mount table and the file system name different kinds");
+        return refuse(err, &fs, type, "unknown_kind", "the mount table and the filesystem report different types");
     PF_TRY(check_options(&mount, &fs, err));
     return check_devices(sysfs_root, mountinfo, &mount, &fs, err);
 }
@@ -335,7 +335,7 @@ sluice_status pf_preflight_classify(const char *path, pf_access access, pf_files
     PF_TRY(PF_FAILPOINT(PREFLIGHT_CLASSIFY, err));
     PF_TRY(pf_open_nearest(path, access, &fd, err));
     if (fstatfs(fd, &fs) != 0) {
-        status = pf_fail_errno(err, errno, "examining the file system");
+        status = pf_fail_errno(err, errno, "examining the filesystem");
         goto done;
     }
     PF_GOTO(status, done, pf_mount_table_of(fd, &mountinfo, &id, err));

@@ -59,7 +59,7 @@ sluice_status pf_place_of(int fd, pf_place *ret_place, sluice_error *err)
 
     PF_TRY(read_boot_id(boot, err));
     if (fstatfs(fd, &fs) != 0)
-        return pf_fail_errno(err, errno, "examining the file system");
+        return pf_fail_errno(err, errno, "examining the filesystem");
     PF_TRY(pf_mount_table_of(fd, &mountinfo, &id, err));
     if (!pf_mount_by_id(mountinfo, id, &mount)) {
         free(mountinfo);

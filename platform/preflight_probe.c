@@ -205,9 +205,9 @@ static sluice_status create_once(probe *p, bool *ret_lost)
     p->folder = pf_posix_make_folder_at(p->parent, p->name, PF_FOLDER_MODE);
     if (p->folder < 0) {
         *ret_lost = errno == ENOENT;
-        return *ret_lost ? SLUICE_OK : refused_call(p, errno, "a folder could not be made");
+        return *ret_lost ? SLUICE_OK : refused_call(p, errno, "a directory could not be created");
     }
-    PF_TRY(pf_posix_set_mode(p->folder, PF_FOLDER_MODE, "a folder of the probe", p->err));
+    PF_TRY(pf_posix_set_mode(p->folder, PF_FOLDER_MODE, "a directory of the probe", p->err));
     p->lock = open_in(p, "lock", O_RDWR | O_CREAT | O_EXCL);
     if (p->lock < 0) {
         *ret_lost = errno == ENOENT;
@@ -230,9 +230,9 @@ static sluice_status create(probe *p)
         PF_TRY(create_once(p, &lost));
     }
     if (lost)
-        return pf_fail(p->err, SLUICE_IO, "the probe's folder was taken away again and again");
+        return pf_fail(p->err, SLUICE_IO, "the probe directory was removed repeatedly");
     if (fsync(p->parent) != 0)
-        return refused_call(p, errno, "a folder could not be synced");
+        return refused_call(p, errno, "a directory could not be synced");
     return SLUICE_OK;
 }
 
@@ -266,9 +266,9 @@ static sluice_status sync_file(probe *p)
     if (fstat(p->one, &after) != 0 || after.st_dev != before.st_dev || after.st_ino != before.st_ino)
         return refuse(p, "identity", "a file changed its identity when it was synced");
     if (after.st_nlink != 1)
-        return refuse(p, "links", "a new file has more names than one");
+        return refuse(p, "links", "a new file has more than one hard link");
     if (after.st_size != CONTENT)
-        return refuse(p, "bytes", "a synced file has another size than what was written");
+        return refuse(p, "bytes", "a synced file has the wrong size");
     if (p->place->overlay && !pf_has_extents(p->one))
         return refuse(p, "extents", "its upper layer is not on a disk (a synced file has no block extents)");
     return SLUICE_OK;
@@ -358,7 +358,7 @@ static sluice_status lock_against_child(probe *p, bool *ret_held)
     sluice_status status;
 
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return refused_call(p, errno, "a pipe could not be made");
+        return refused_call(p, errno, "a pipe could not be created");
     fd = open_in(p, "one", O_RDWR);
     if (fd < 0) {
         status = refused_call(p, errno, "a file could not be opened");
@@ -373,7 +373,8 @@ static sluice_status lock_against_child(probe *p, bool *ret_held)
     *ret_held = status == SLUICE_OK;
     pf_child_kill(&child);
     if (pf_child_wait(&child, pf_deadline_in_ms(CHILD_MS), &ended, &wait_status, NULL) != SLUICE_OK || !ended)
-        status = status != SLUICE_OK ? status : pf_fail(p->err, SLUICE_TIMEOUT, "the probe's child does not end");
+        status =
+            status != SLUICE_OK ? status : pf_fail(p->err, SLUICE_TIMEOUT, "the probe's child process did not exit");
     if (status == SLUICE_OK)
         status = check_released(p, fd);
 done:
@@ -443,13 +444,13 @@ static sluice_status replace(probe *p)
     fd = open_in(p, "two", O_RDONLY);
     good = fd >= 0 && same_file(fd, &new_file) && holds(fd, p->content);
     close_if(&fd);
-    return good ? SLUICE_OK : refuse(p, "replaced", "a replaced name does not stand for the new file");
+    return good ? SLUICE_OK : refuse(p, "replaced", "a replaced name does not refer to the new file");
 }
 
 static sluice_status sync_folders(probe *p)
 {
     if (fsync(p->folder) != 0 || fsync(p->parent) != 0)
-        return refused_call(p, errno, "a folder could not be synced");
+        return refused_call(p, errno, "a directory could not be synced");
     return SLUICE_OK;
 }
 
@@ -462,7 +463,7 @@ static sluice_status map_file(probe *p)
         return refused_call(p, errno, "a file could not be mapped");
     equal = memcmp(address, p->content, CONTENT) == 0;
     (void)munmap(address, CONTENT);
-    return equal ? SLUICE_OK : refuse(p, "bytes", "a mapped file shows other bytes than what was written");
+    return equal ? SLUICE_OK : refuse(p, "bytes", "a mapped file differs from what was written");
 }
 
 static sluice_status clean_up(probe *p)
@@ -472,7 +473,7 @@ static sluice_status clean_up(probe *p)
     spoil(PF_PROBE_CLEANUP, p->folder);
     /* Without its lock the empty folder looks like a dead probe's: another process may have taken it away by now. */
     if (unlinkat(p->parent, p->name, AT_REMOVEDIR) != 0 && errno != ENOENT)
-        return refused_call(p, errno, "a folder could not be removed");
+        return refused_call(p, errno, "a directory could not be removed");
     close_if(&p->folder);
     return SLUICE_OK;
 }

@@ -146,7 +146,7 @@ sluice_status pf_shared_memory_make(size_t length, pf_shared_memory *ret_memory,
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "shared memory of %zu bytes is beyond the limit", length);
     int fd = PF_DESCRIPTOR(memfd_create("sluice-region", MFD_CLOEXEC | MFD_ALLOW_SEALING));
     if (fd < 0)
-        return pf_fail_call(err, errno, "memfd_create", "making shared memory");
+        return pf_fail_call(err, errno, "memfd_create", "creating shared memory");
     /* Real pages now: a hole would be SIGBUS later. */
     do {
         error_number = posix_fallocate(fd, 0, (off_t)length);
@@ -165,7 +165,7 @@ fail:
     if (address != MAP_FAILED)
         (void)munmap(address, length);
     (void)close(fd);
-    return pf_fail_errno(err, error_number == ENOSPC ? ENOMEM : error_number, "making shared memory");
+    return pf_fail_errno(err, error_number == ENOSPC ? ENOMEM : error_number, "creating shared memory");
 }
 
 void pf_shared_memory_free(pf_shared_memory *memory)

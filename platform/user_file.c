@@ -38,18 +38,19 @@ static sluice_status fail_input(int error_number, const char *name, sluice_error
     case ENOENT:
     case ENOTDIR:
         (void)pf_fail_private(err, SLUICE_USAGE, "an input file does not exist", "%s: no such file", name);
-        pf_hint(err, "is the path right? it is taken from the folder in which the command is run");
+        pf_hint(err, "check the path; it is relative to the current directory");
         return SLUICE_USAGE;
     case EISDIR:
-        return pf_fail_private(err, SLUICE_USAGE, "an input is a folder", "%s is a folder", name);
+        return pf_fail_private(err, SLUICE_USAGE, "an input is a directory", "%s is a directory", name);
     case EACCES:
     case EPERM:
-        return pf_fail_private(err, SLUICE_PERMISSION, "an input may not be read", "%s may not be read", name);
+        return pf_fail_private(err, SLUICE_PERMISSION, "no permission to read an input", "no permission to read %s",
+                               name);
     case EMFILE:
     case ENFILE:
     case ENOMEM:
-        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "an input could not be opened: a limit of the system",
-                               "%s: %s", name, why);
+        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "cannot open an input: system limit reached", "%s: %s", name,
+                               why);
     default:
         return pf_fail_private(err, SLUICE_IO, "reading an input failed", "%s: %s", name, why);
     }

@@ -47,26 +47,26 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
     switch (error_number) {
     case ENOENT:
     case ENOTDIR:
-        return pf_fail_private(err, SLUICE_USAGE, "the folder of an output does not exist",
-                               "%s: its folder does not exist", name);
+        return pf_fail_private(err, SLUICE_USAGE, "the directory of an output does not exist",
+                               "%s: its directory does not exist", name);
     case EISDIR:
-        return pf_fail_private(err, SLUICE_USAGE, "an output is a folder", "%s is a folder", name);
+        return pf_fail_private(err, SLUICE_USAGE, "an output is a directory", "%s is a directory", name);
     case EEXIST:
-        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "an output exists already", "%s exists already", name);
+        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "an output already exists", "%s already exists", name);
     case EACCES:
     case EPERM:
     case EROFS:
-        return pf_fail_private(err, SLUICE_PERMISSION, "an output may not be written", "%s may not be written", name);
+        return pf_fail_private(err, SLUICE_PERMISSION, "no permission to write an output", "no permission to write %s",
+                               name);
     case ENOSPC:
         return pf_fail_private(err, SLUICE_NO_SPACE, "no space left for an output", "%s: no space left", name);
     case EDQUOT:
-        return pf_fail_private(err, SLUICE_QUOTA, "quota of an output's file system used up", "%s: quota used up",
-                               name);
+        return pf_fail_private(err, SLUICE_QUOTA, "quota of an output's filesystem used up", "%s: quota used up", name);
     case EFBIG:
     case EMFILE:
     case ENFILE:
     case ENOMEM:
-        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "writing an output met a limit of the system", "%s: %s",
+        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "cannot write an output: system limit reached", "%s: %s",
                                name, why);
     default:
         return pf_fail_private(err, SLUICE_IO, "writing an output failed", "%s: %s", name, why);
@@ -171,7 +171,7 @@ sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *
     if (path[0] != '/') {
         here = pf_adopt_text(getcwd(NULL, 0));
         if (here == NULL)
-            return pf_fail_errno(err, errno, "finding the working folder");
+            return pf_fail_errno(err, errno, "finding the working directory");
     }
     length =
         asprintf(ret_folder, "%s%s%.*s", here ? here : "", here ? "/" : "", slash ? (int)(slash - path) + 1 : 0, path);

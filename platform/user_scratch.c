@@ -24,7 +24,7 @@ static sluice_status fail_scratch(int error_number, sluice_error *err)
     sluice_status status = error_number == ENOSPC ? SLUICE_NO_SPACE : error_number == EDQUOT ? SLUICE_QUOTA : SLUICE_IO;
 
     (void)pf_fail(err, status, "a temporary file: %s", why);
-    pf_hint(err, "TMPDIR names the folder for temporary files");
+    pf_hint(err, "TMPDIR names the directory for temporary files");
     return status;
 }
 

@@ -88,15 +88,15 @@ sluice_status pf_volume_fail(sluice_error *err, int error_number, const char *do
     case EXDEV:
         return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s %s: another mount is in the way", doing, path);
     case ENOTDIR:
-        return pf_fail(err, SLUICE_CORRUPT, "%s %s: a file stands where a folder is expected", doing, path);
+        return pf_fail(err, SLUICE_CORRUPT, "%s %s: not a directory", doing, path);
     case EISDIR:
     case ENXIO:
     case ENODEV:
         return pf_fail(err, SLUICE_CORRUPT, "%s %s: it is not a regular file", doing, path);
     case ENOTEMPTY:
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "%s %s: the folder is not empty", doing, path);
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "%s %s: the directory is not empty", doing, path);
     case ENOSYS:
-        return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s %s: the system cannot do this", doing, path);
+        return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s %s: not supported by the system", doing, path);
     default:
         (void)snprintf(what, sizeof what, "%s %s", doing, path);
         return pf_fail_errno(err, error_number, what);
@@ -328,7 +328,7 @@ static sluice_status check_range(uint64_t offset, uint64_t length, sluice_error 
     uint64_t end;
 
     if (!pf_add_u64(offset, length, &end) || end > INT64_MAX)
-        return pf_fail(err, SLUICE_CORRUPT, "a file range lies beyond what a file can hold");
+        return pf_fail(err, SLUICE_CORRUPT, "a file range exceeds the maximum file size");
     return SLUICE_OK;
 }
 
@@ -344,7 +344,7 @@ static sluice_status take_space(pf_file *file, uint64_t end, sluice_error *err)
 
 static sluice_status fail_short(const pf_file *file, sluice_error *err)
 {
-    return pf_fail(err, SLUICE_CORRUPT, "%s is shorter than what it must hold", file->path);
+    return pf_fail(err, SLUICE_CORRUPT, "%s is truncated", file->path);
 }
 
 sluice_status pf_read(pf_file *file, uint64_t offset, void *bytes, size_t length, size_t *ret_got, sluice_error *err)

@@ -139,10 +139,10 @@ static sluice_status make_folder(pf_volume *volume, const char *path, sluice_err
     int made, folder = open_parent(pf_posix_of(volume), path, &name);
 
     if (folder < 0)
-        return pf_volume_fail(err, errno, "making the folder", path);
+        return pf_volume_fail(err, errno, "creating the directory", path);
     made = pf_posix_make_folder_at(folder, name, mode);
     if (made < 0) {
-        status = pf_volume_fail(err, errno, "making the folder", path);
+        status = pf_volume_fail(err, errno, "creating the directory", path);
         goto done;
     }
     status = pf_posix_set_mode(made, mode, path, err);
@@ -160,9 +160,9 @@ static sluice_status sync_dir(pf_volume *volume, const char *path, sluice_error 
     int fd = pf_posix_open_beneath(pf_posix_of(volume), path, O_RDONLY | O_DIRECTORY);
 
     if (fd < 0)
-        return pf_volume_fail(err, errno, "opening the folder", path);
+        return pf_volume_fail(err, errno, "opening the directory", path);
     if (fsync(fd) != 0)
-        status = pf_volume_fail(err, errno, "syncing the folder", path);
+        status = pf_volume_fail(err, errno, "syncing the directory", path);
     (void)close(fd);
     return status;
 }

@@ -99,7 +99,7 @@ static sluice_status check_opened(const pf_posix_volume *volume, int fd, const c
     if (volume->read_only_mount)
         return SLUICE_OK;
     if (st.st_nlink != 1) {
-        (void)pf_fail(err, SLUICE_CORRUPT, "opening %s: it has %ju names, and must have one", path,
+        (void)pf_fail(err, SLUICE_CORRUPT, "opening %s: it has %ju hard links, but must have one", path,
                       (uintmax_t)st.st_nlink);
         pf_hint(err, "a copy by hard links (cp -al, rsync --link-dest) shares this file: delete that copy, or use a "
                      "real one (cp -r GRAPH NEW)");

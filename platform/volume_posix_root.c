@@ -80,17 +80,17 @@ sluice_status pf_posix_fail_root(int error_number, const char *path, sluice_erro
     case ELOOP:
         return fail_link(path, err);
     case ENOENT:
-        return pf_fail_private(err, SLUICE_NOT_FOUND, "no such folder", "%s: no such folder", path);
+        return pf_fail_private(err, SLUICE_NOT_FOUND, "no such directory", "%s: no such directory", path);
     case ENOTDIR:
-        return pf_fail_private(err, SLUICE_NOT_FOUND, "not a folder", "%s is not a folder", path);
+        return pf_fail_private(err, SLUICE_NOT_FOUND, "not a directory", "%s is not a directory", path);
     case EEXIST:
-        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "something is there already", "%s is there already", path);
+        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the path already exists", "%s already exists", path);
     case EACCES:
     case EPERM:
-        return pf_fail_private(err, SLUICE_PERMISSION, "the folder may not be opened", "%s may not be opened: %s", path,
-                               pf_errno_text(error_number));
+        return pf_fail_private(err, SLUICE_PERMISSION, "no permission to open the directory", "cannot open %s: %s",
+                               path, pf_errno_text(error_number));
     default:
-        return pf_fail_errno(err, error_number, "opening the graph's folder");
+        return pf_fail_errno(err, error_number, "opening the graph's directory");
     }
 }
 
@@ -102,9 +102,9 @@ static sluice_status absolute_path(int fd, char **ret_path, sluice_error *err)
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     length = readlink(link, path, sizeof path);
     if (length < 0)
-        return pf_fail_errno(err, errno, "reading the path of the graph's folder from /proc");
+        return pf_fail_errno(err, errno, "reading the path of the graph's directory from /proc");
     if (length == 0 || (size_t)length == sizeof path || path[0] != '/')
-        return pf_fail(err, SLUICE_IO, "the graph's folder has no path in this file system tree");
+        return pf_fail(err, SLUICE_IO, "the graph's directory has no path in this filesystem tree");
     *ret_path = strndup(path, (size_t)length);
     return *ret_path != NULL ? SLUICE_OK : pf_fail_memory(err);
 }
@@ -115,13 +115,13 @@ static sluice_status check_owner(const struct stat *st, const char *path, sluice
 
     if (st->st_uid != geteuid()) {
         status =
-            pf_fail_private(err, SLUICE_PERMISSION, "the graph's folder belongs to another user",
+            pf_fail_private(err, SLUICE_PERMISSION, "the graph's directory belongs to another user",
                             "%s belongs to user %u, this is user %u", path, (unsigned)st->st_uid, (unsigned)geteuid());
         pf_hint(err, "run as its owner (sudo -u '#%u' ...)", (unsigned)st->st_uid);
         return status;
     }
     if ((st->st_mode & 022) != 0) {
-        status = pf_fail_private(err, SLUICE_PERMISSION, "the graph's folder can be written by others",
+        status = pf_fail_private(err, SLUICE_PERMISSION, "the graph's directory can be written by others",
                                  "%s can be written by its group or by others (mode %04o)", path,
                                  (unsigned)(st->st_mode & 07777));
         pf_hint(err, "chmod -R go-w %s", pf_word((char[PF_WORD_BYTES]){0}, path));
@@ -146,7 +146,7 @@ static sluice_status volume_from(int fd, const char *path, pf_access access, pf_
     volume->base.access = access;
     volume->root = fd;
     if (fstat(fd, &st) != 0 || fstatfs(fd, &fs) != 0) {
-        status = pf_fail_errno(err, errno, "examining the graph's folder");
+        status = pf_fail_errno(err, errno, "examining the graph's directory");
         goto done;
     }
     if (access == PF_WRITE)
@@ -199,9 +199,9 @@ static sluice_status make_root(int parent, const char *name, const char *path, i
 
     if (fd < 0)
         return pf_posix_fail_root(errno, path, err);
-    PF_GOTO(status, undo, pf_posix_set_mode(fd, PF_FOLDER_MODE, "the graph's folder", err));
+    PF_GOTO(status, undo, pf_posix_set_mode(fd, PF_FOLDER_MODE, "the graph's directory", err));
     if (fsync(parent) != 0) {
-        status = pf_fail_errno(err, errno, "syncing the folder above the graph");
+        status = pf_fail_errno(err, errno, "syncing the directory above the graph");
         goto undo;
     }
     *ret_fd = fd;
@@ -247,7 +247,7 @@ sluice_status pf_posix_sync_name(pf_volume *base, sluice_error *err)
 
     /* A parent that we may not read can only be synced with everything else. */
     if ((parent >= 0 ? fsync(parent) : syncfs(volume->root)) != 0)
-        status = pf_fail_errno(err, errno, "syncing the folder above the graph");
+        status = pf_fail_errno(err, errno, "syncing the directory above the graph");
     if (parent >= 0)
         (void)close(parent);
     return status;
@@ -260,9 +260,9 @@ sluice_status pf_posix_check_identity(pf_volume *base, sluice_error *err)
     int result = fstatat(AT_FDCWD, volume->path, &st, AT_SYMLINK_NOFOLLOW);
 
     if (result != 0 && errno == ENOMEM)
-        return pf_fail_errno(err, errno, "examining the graph's folder");
+        return pf_fail_errno(err, errno, "examining the graph's directory");
     bool same = result == 0 && st.st_dev == volume->device && st.st_ino == volume->inode;
-    return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "the graph's folder was moved or replaced");
+    return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "the graph's directory was moved or replaced");
 }
 
 void pf_posix_close(pf_volume *base)

@@ -225,7 +225,7 @@ sluice_status pf_death_pipe_make(pf_death_pipe *ret_pipe, sluice_error *err)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
-        return pf_fail_errno(err, errno, "making a pipe");
+        return pf_fail_errno(err, errno, "creating a pipe");
     *ret_pipe = (pf_death_pipe){.supervisor = ends[1], .worker = ends[0]};
     return SLUICE_OK;
 }

@@ -150,7 +150,7 @@ static inline sluice_status latch_as(shm_region *region, const shm_token *token,
     if (shm_token_holds(region, token))
         return SLUICE_OK;
     lk_latch_release(&region->gates->latch, LK_RANK_LATCH_GATES);
-    return pf_fail(err, SLUICE_FENCED, "this worker's token was taken back");
+    return pf_fail(err, SLUICE_FENCED, "this worker's token was revoked");
 }
 
 static void unlatch(shm_region *region)

@@ -94,7 +94,7 @@ static sluice_status latch_as(const shm_publisher *me, sluice_error *err)
     if (shm_token_holds(me->region, &me->token))
         return SLUICE_OK;
     unlatch(me->region);
-    return pf_fail(err, SLUICE_FENCED, "this worker's token was taken back");
+    return pf_fail(err, SLUICE_FENCED, "this worker's token was revoked");
 }
 
 static void begin(shm_region *region, shm_edit *edit, shm_operation operation)

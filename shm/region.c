@@ -248,5 +248,5 @@ sluice_status shm_latch_insist(shm_region *region, lk_latch *latch, lk_rank rank
         shm_region_poison(region);
         break;
     }
-    return pf_fail(err, SLUICE_FENCED, "the shared region is damaged and was given up");
+    return pf_fail(err, SLUICE_FENCED, "the shared region is damaged and was abandoned");
 }

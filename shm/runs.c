@@ -85,7 +85,7 @@ static sluice_status latch_as_conductor(shm_region *region, shm_owner owner, slu
     if (region->tasks->conductor == owner && region->tasks->job == SHM_JOB_RUNNING)
         return SLUICE_OK;
     shm_tasks_unlatch(region);
-    return pf_fail(err, SLUICE_FENCED, "this worker does not conduct the job any more");
+    return pf_fail(err, SLUICE_FENCED, "this worker is no longer the job leader");
 }
 
 sluice_status shm_run_begin(shm_region *region, shm_owner owner, uint32_t phase, uint32_t count, bool anew,

@@ -339,7 +339,7 @@ static sluice_status change_job(shm_region *region, shm_owner owner, shm_job_sta
     }
     shm_tasks_unlatch(region);
     if (!ours)
-        return pf_fail(err, SLUICE_FENCED, "the job is conducted by another worker now");
+        return pf_fail(err, SLUICE_FENCED, "another worker is now the job leader");
     shm_wake(&table->sequence);
     return SLUICE_OK;
 }

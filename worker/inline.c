@@ -43,7 +43,7 @@ static sluice_status run_phase(void *context, uint32_t phase, uint32_t count, sl
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a job has more than %u phases", WK_PHASES_MAX);
     for (uint32_t index = 0; index < count; index++) {
         if (is_cancelled(run))
-            return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write was armed");
+            return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write's intent was written");
         PF_TRY(run->job->task(run->context, phase, index, err));
     }
     if (!anew)

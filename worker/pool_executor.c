@@ -8,12 +8,12 @@
 
 static sluice_status fail_cancelled(sluice_error *err)
 {
-    return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write was armed");
+    return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write's intent was written");
 }
 
 static sluice_status fail_lost(sluice_error *err)
 {
-    return pf_fail(err, SLUICE_FENCED, "this worker has lost its place in the pool");
+    return pf_fail(err, SLUICE_FENCED, "this worker has lost its slot in the pool");
 }
 
 /* Opens the run, once the last tasks of an older one have ended. */

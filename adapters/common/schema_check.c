@@ -94,8 +94,7 @@ static sluice_status check_batch(const schema_check *check, const st_batch *batc
                                          .row = row,
                                          .row_id = batch->row_ids[row],
                                          .text = is_null ? text : fault.text};
-        PF_TRY(refuse(check, &breach,
-                      is_null ? "a row has no value where one is demanded" : "a row breaks a check that is demanded"));
+        PF_TRY(refuse(check, &breach, is_null ? "a row lacks a required value" : "a row fails a new check"));
     }
     return SLUICE_OK;
 }
@@ -191,7 +190,7 @@ static sluice_status tell_twins(const group_check *group, const st_key_row *rows
     PF_GOTO(status, done, pf_buffer_append(&text, "", 1, err));
     for (uint64_t i = 1; i < count; i++)
         PF_GOTO(status, done,
-                refuse_place(group, &rows[i], SLUICE_CONSTRAINT_UNIQUE, "two rows have a value that is to be unique",
+                refuse_place(group, &rows[i], SLUICE_CONSTRAINT_UNIQUE, "two rows violate a new unique constraint",
                              (const char *)text.data));
     status = SLUICE_OK;
 done:
@@ -219,12 +218,12 @@ static sluice_status find_crowds(void *context, const st_key_row *rows, uint64_t
     if (count <= group->most)
         return SLUICE_OK;
     sluice_status status = leave_out(group, rows, count, &left, &left_count, err);
-    (void)snprintf(text, sizeof text, "its %s has %llu of these edges, and may have %llu",
+    (void)snprintf(text, sizeof text, "its %s has %llu of these edges; the limit is %llu",
                    group->pass->columns[0] == 0 ? "from" : "to", (unsigned long long)left_count,
                    (unsigned long long)group->most);
     if (status == SLUICE_OK && left_count > group->most)
-        status = refuse_place(group, &left[group->most], SLUICE_CONSTRAINT_CARDINALITY,
-                              "a node has more edges than it may have", text);
+        status =
+            refuse_place(group, &left[group->most], SLUICE_CONSTRAINT_CARDINALITY, "a node has too many edges", text);
     free(left);
     return status;
 }

@@ -65,7 +65,7 @@ static co_schema_step judge_added(const st_snapshot *base, const st_step *step)
     if (!co_schema_lacks_value(&step->after->properties[step->property_after]) || count_rows(base, step->before) == 0)
         return (co_schema_step){.cost = CO_COST_METADATA};
     return refused(SLUICE_CONSTRAINT_NULL,
-                   "rows that are there would have no value: let it be null (\"?\") or give it a \"default\"");
+                   "existing rows would have no value: make it nullable (\"?\") or give it a \"default\"");
 }
 
 sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err)
@@ -92,9 +92,9 @@ sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_
             break;
         *ret_step = step->kind == ST_STEP_RETYPE_PROPERTY
                         ? refused(SLUICE_CONSTRAINT_TYPE,
-                                  "values would not all fit: export the type, drop it, add it anew, and load it")
-                        : refused(SLUICE_CONSTRAINT_CHECK, "rows are known by what they were written with: export the "
-                                                           "type, drop it, add it anew, and load it");
+                                  "values would not all fit: export the type, drop it, add it again, and load it")
+                        : refused(SLUICE_CONSTRAINT_CHECK, "the identity of existing rows cannot change: export the "
+                                                           "type, drop it, add it again, and load it");
         break;
     case ST_STEP_FORBID_NULL:
     case ST_STEP_TIGHTEN_CHECKS:

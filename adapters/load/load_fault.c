@@ -113,13 +113,12 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
     case WK_RULE_IDENTITY: {
         const char *what = probe->of_names ? "the name" : probe->type->edge ? "the edge" : "the key";
         if (probe->last_counts) {
-            wk_fault_set(fault, SLUICE_KEY_CONFLICT,
-                         "%s %s: %s %s is again on %s, and that row, which counts, is left out", columns, names, what,
-                         values, other);
+            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is superseded by %s, which is skipped", columns,
+                         names, what, values, other);
         } else if (event->other_in_base) {
-            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s exists already in type %s", columns, names, what,
+            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s already exists in type %s", columns, names, what,
                          values, probe->type->name);
-            wk_hint(fault, "--mode upsert updates what is there already, --on-error skip leaves such rows out");
+            wk_hint(fault, "--mode upsert updates existing rows, --on-error skip skips them");
         } else
             wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is already on %s", columns, names, what, values,
                          other);
@@ -127,7 +126,7 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
     }
     case WK_RULE_UNIQUE:
         if (event->other_in_base)
-            wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s %s: the unique value %s exists already in type %s",
+            wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s %s: the unique value %s already exists in type %s",
                          columns, names, values, probe->type->name);
         else
             wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s %s: the unique value %s is already on %s", columns, names,
@@ -207,12 +206,12 @@ sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault
 static const char *hint_of_rule(const load_job *job, const wk_fault *fault)
 {
     static const char *const hints[WK_RULE_END] = {
-        [WK_RULE_ROW] = "--on-error skip leaves bad rows out and names them",
-        [WK_RULE_KEY] = "--on-error skip leaves such rows out: of equal keys the first one stays",
-        [WK_RULE_UNIQUE] = "--on-error skip leaves such rows out: of equal values the first one stays",
-        [WK_RULE_ENDS] = "load its nodes before or along with it; --on-error skip leaves such edges out",
-        [WK_RULE_IDENTITY] = "--on-error skip leaves such edges out: of equal ones the first one stays",
-        [WK_RULE_COUNTS] = "--on-error skip leaves out the edges that are too many",
+        [WK_RULE_ROW] = "--on-error skip skips bad rows and reports them",
+        [WK_RULE_KEY] = "--on-error skip keeps the first row of each key and skips the others",
+        [WK_RULE_UNIQUE] = "--on-error skip keeps the first row with each value and skips the others",
+        [WK_RULE_ENDS] = "load its nodes first or in the same load; --on-error skip skips such edges",
+        [WK_RULE_IDENTITY] = "--on-error skip keeps the first of duplicate edges and skips the others",
+        [WK_RULE_COUNTS] = "--on-error skip skips the excess edges",
     };
 
     if (job->spec->options->skip_bad_rows || fault->rule >= WK_RULE_END)

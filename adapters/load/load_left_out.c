@@ -123,7 +123,7 @@ static sluice_status decode_outcome(const pf_buffer *buffer, uint32_t count, out
             PF_GOTO(status, done, decode_input(item, &ret_outcome->inputs[ret_outcome->count++], err));
     }
     if (ret_outcome->count != count)
-        status = pf_fail(err, SLUICE_CORRUPT, "a load's outcome is not that of its inputs");
+        status = pf_fail(err, SLUICE_CORRUPT, "a load's outcome does not match its inputs");
 done:
     st_json_free(document);
     return status;
@@ -154,18 +154,19 @@ sluice_status load_rejects_open(const load_spec *spec, pf_output **ret_output, s
     if (path == NULL)
         return SLUICE_OK;
     if (strcmp(path, "-") == 0)
-        return pf_fail(err, SLUICE_USAGE, "--rejects names a file; without it, bad rows are named on standard error");
+        return pf_fail(err, SLUICE_USAGE,
+                       "--rejects needs a file; without it, bad rows are reported on standard error");
     for (uint32_t i = 0; i < spec->input_count; i++)
         if (pf_input_is_file(spec->inputs[i].file, path))
-            return pf_fail_private(err, SLUICE_USAGE, "the rejects file is an input, too",
+            return pf_fail_private(err, SLUICE_USAGE, "the rejects file is also an input",
                                    "--rejects %s: this file is an input, too", path);
     if (pf_path_is_inside(path, spec->options->graph_path))
-        return pf_fail_private(err, SLUICE_USAGE, "the rejects file lies in the graph",
-                               "--rejects %s: this is inside the graph, whose files are its own", path);
+        return pf_fail_private(err, SLUICE_USAGE, "the rejects file is inside the graph",
+                               "--rejects %s: this is inside the graph's directory", path);
     if (pf_output_open(path, PF_OUTPUT_SWAP, ret_output, &error) == SLUICE_OK)
         return SLUICE_OK;
     /* Whatever stands in the way: nothing was done yet, and another name helps. */
-    return pf_fail_private(err, SLUICE_USAGE, "the rejects file cannot be made", "--rejects: %s", error.text);
+    return pf_fail_private(err, SLUICE_USAGE, "cannot create the rejects file", "--rejects: %s", error.text);
 }
 
 static sluice_status copy_lines(pf_file *from, pf_output *output, sluice_error *err)

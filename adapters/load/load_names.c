@@ -160,7 +160,7 @@ static void use_space(load_job *job, load_file *file, unsigned which, const st_t
         return;
     wk_fault_set(&file->fault, SLUICE_INPUT_SYNTAX, "the %s of the edges: no input names rows of type %s in a space %s",
                  which == 1 ? "beginnings" : "ends", node->name, wk_shown(space, strlen(space), shown));
-    (void)snprintf(file->fault.hint, sizeof file->fault.hint, "say which as in \":%s(SPACE)\"",
+    (void)snprintf(file->fault.hint, sizeof file->fault.hint, "specify the id space, as in \":%s(SPACE)\"",
                    which == 1 ? "START_ID" : "END_ID");
     file->fault.line = 1;
 }

@@ -121,8 +121,8 @@ sluice_status load_fault_of_stranded(load_job *job, const wk_event *event, wk_fa
     PF_GOTO(status, done, show_key(side, ST_RUN_FROM, event, from, sizeof from, err));
     PF_GOTO(status, done, show_key(side, ST_RUN_TO, event, to, sizeof to, err));
     wk_fault_set(ret_fault, SLUICE_CONSTRAINT_ENDPOINT,
-                 "the edge %s from %s to %s would lose its end: %s %s is not among the new rows", probe->type->name,
-                 from, to, probe->node->name, probe->plan.use == ST_RUN_FROM ? from : to);
+                 "edge %s from %s to %s would lose an endpoint: %s %s is not in the input", probe->type->name, from, to,
+                 probe->node->name, probe->plan.use == ST_RUN_FROM ? from : to);
     (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "overwrite %.200s in the same load, too",
                    probe->type->name);
     ret_fault->rule = probe->rule;

@@ -403,7 +403,7 @@ done:
 static void hint_at_row(const load_job *job, const wk_fault *row, wk_fault *fault)
 {
     if (fault->code == SLUICE_CONSTRAINT_ENDPOINT && row->present && fault->hint[0] == '\0')
-        (void)snprintf(fault->hint, sizeof fault->hint, "%s:%llu is not right either: %.120s",
+        (void)snprintf(fault->hint, sizeof fault->hint, "%s:%llu is also invalid: %.120s",
                        job->spec->inputs[row->argument].path, (unsigned long long)row->line, row->text);
 }
 

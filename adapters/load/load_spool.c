@@ -32,7 +32,7 @@ static sluice_status check_cancelled(const load_job *job, sluice_error *err)
     const wk_executor *executor = job->executor;
 
     if (executor->cancelled && executor->cancelled(executor->context))
-        return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write was armed");
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write's intent was written");
     return SLUICE_OK;
 }
 
@@ -60,9 +60,9 @@ static sluice_status give(void *context, const void *bytes, size_t length, sluic
 
     sluice_status status = wk_spool_append(&s->file, bytes, length, &error);
     if (status == SLUICE_NO_SPACE || status == SLUICE_QUOTA) {
-        (void)pf_fail_private(err, status, "no space for the plain bytes of an input",
-                              "%s: no space left for its plain bytes, which are kept in the graph's folder while it is "
-                              "loaded (%" PRIu64 " so far)",
+        (void)pf_fail_private(err, status, "no space for an uncompressed copy of an input",
+                              "%s: no space left for its uncompressed copy in the graph's directory (%" PRIu64
+                              " bytes so far)",
                               pf_input_name(s->input->file), s->file.length);
         return status;
     }
@@ -85,8 +85,8 @@ static sluice_status begin_stream(load_job *job, const char *name, const load_in
     PF_TRY(wk_spool_put(&job->spool, mark, "", 0, &first, err));
     if (first)
         return SLUICE_OK;
-    (void)pf_fail_private(err, SLUICE_IO, "the worker that read a stream ended before the stream",
-                          "%s: the worker that read it ended too early, and its bytes cannot be had twice",
+    (void)pf_fail_private(err, SLUICE_IO, "the worker reading a stream exited early",
+                          "%s: the worker reading it exited early, and it cannot be read twice",
                           pf_input_name(input->file));
     pf_hint(err, "nothing was changed: start the load again, with the whole input");
     return SLUICE_IO;

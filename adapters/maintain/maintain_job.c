@@ -99,10 +99,10 @@ static sluice_status take_folders(maintain_job *job, const st_schema *schema, sl
         sluice_error busy = {0};
         sluice_status status = lk_take(job->folders, LK_FOLDER + job->tables[i], PF_LOCK_EXCLUSIVE, deadline, &busy);
         if (status == SLUICE_LIVE_WRITER_CONTENTION) {
-            pf_fail_private(err, status, "another optimize or index of a type is at work",
-                            "another optimize or index of %s is at work",
+            pf_fail_private(err, status, "another optimize or index of a type is running",
+                            "another optimize or index of %s is running",
                             st_schema_find_table(schema, job->tables[i])->name);
-            pf_hint(err, "try again when it has ended");
+            pf_hint(err, "try again when it has finished");
             return status;
         }
         if (status != SLUICE_OK) {
@@ -186,7 +186,7 @@ sluice_status maintain_payload(void *context, co_write *write, sluice_error *err
     maintain_job *job = context;
     wk_executor *executor = write->executor;
     if (st_snapshot_view(write->base)->incarnation != job->incarnation)
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and made again");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     PF_TRY(choose(job, write, err));
     PF_TRY(PF_FAILPOINT(MAINTAIN_AFTER_LIST, err));
     if (job->work.item_count == 0)
@@ -323,7 +323,7 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
     if (job->work.item_count == 0 && write->delta.fold_count == 0)
         return SLUICE_OK;
     if (write->delta.edit_count + write->delta.fold_count == 0) {
-        pf_fail(err, SLUICE_WRITE_CONFLICT, "all that was to be replaced has been taken away by another commit");
+        pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit removed all the fragments to be rewritten");
         pf_hint(err, "an overwrite, a revert or another optimize was faster; run it again");
         return SLUICE_WRITE_CONFLICT;
     }

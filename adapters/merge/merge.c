@@ -66,7 +66,7 @@ static sluice_status capture_source(mrg_job *job, sluice_error *err)
     if (job->source.snapshot)
         return now == job->source_incarnation
                    ? SLUICE_OK
-                   : pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch to merge was deleted and made again");
+                   : pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch to merge was deleted and recreated");
     job->source_incarnation = now;
     const co_overlap source = {.incarnation = now};
     PF_TRY(co_recover_until(graph, CO_RECOVER_AUTOMATIC, &source, NULL, NULL, pf_deadline_in_ms(CO_WAIT_MS), err));
@@ -280,8 +280,8 @@ static void tell_deleted(st_graph *graph, const co_merge_options *options, co_me
     result->branch_deleted = !why;
     if (why)
         (void)snprintf(result->not_deleted, sizeof result->not_deleted, "%s: %.200s",
-                       look_for_source(graph, options) == SLUICE_OK ? "it is still there"
-                                                                    : "a loss of power could leave it there",
+                       look_for_source(graph, options) == SLUICE_OK ? "it still exists"
+                                                                    : "it could reappear after a power loss",
                        why);
 }
 
@@ -294,7 +294,7 @@ static void end_source(st_graph *graph, const co_merge_options *options, co_merg
         return;
     if (result->receipt.repeated) {
         tell_deleted(graph, options, result,
-                     look_for_source(graph, options) == SLUICE_NOT_FOUND ? NULL : "the merge was made before");
+                     look_for_source(graph, options) == SLUICE_NOT_FOUND ? NULL : "the merge was already committed");
     } else if (result->receipt.committed) {
         tell_deleted(graph, options, result, result->receipt.followed ? NULL : result->receipt.not_followed);
     } else {
@@ -310,7 +310,7 @@ static sluice_status check_options(const co_merge_options *options, sluice_error
     if (options->delete_source && strcmp(options->source, ST_MAIN_BRANCH) == 0)
         return pf_fail(err, SLUICE_USAGE, "the branch main cannot be deleted");
     if (options->delete_source && options->into && strcmp(options->source, options->into) == 0)
-        return pf_fail(err, SLUICE_USAGE, "a branch that is merged into itself is not deleted");
+        return pf_fail(err, SLUICE_USAGE, "cannot delete a branch that is merged into itself");
     return SLUICE_OK;
 }
 

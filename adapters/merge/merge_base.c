@@ -73,10 +73,9 @@ sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error
     st_reach *commits = NULL;
     uint32_t count = 0;
     PF_TRY(st_history_bases(job->mut.graph, target, &job->source_history, &commits, &count, err));
-    sluice_status status = count > MRG_BASES_MAX
-                               ? pf_fail(err, SLUICE_RESOURCE_LIMIT,
-                                         "the histories of the two branches meet in more than %u places", MRG_BASES_MAX)
-                               : open_ancestors(job, commits, count, err);
+    sluice_status status = count > MRG_BASES_MAX ? pf_fail(err, SLUICE_RESOURCE_LIMIT,
+                                                           "the branches have more than %u merge bases", MRG_BASES_MAX)
+                                                 : open_ancestors(job, commits, count, err);
     job->base_count = job->ancestor_count;
     if (status == SLUICE_OK)
         status = plan_virtual(job, commits, count, &job->base, err);

@@ -205,9 +205,8 @@ static const char *remedy(const co_conflict *conflict)
     case CO_CONFLICT_INSERT:
     case CO_CONFLICT_UPDATE:
     case CO_CONFLICT_DELETE:
-        return "get with --branch shows an object as each branch has it: change one of them, or let --on-conflict ours "
-               "or "
-               "theirs decide where both changed it";
+        return "get with --branch shows each branch's version: change one of them, or resolve with --on-conflict ours "
+               "or theirs";
     case CO_CONFLICT_SCHEMA:
         return conflict->key
                    ? "to keep the values, copy them to a new property; then drop the old one on both branches "

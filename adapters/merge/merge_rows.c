@@ -323,8 +323,8 @@ static sluice_status list_clashes(const comparing *with, const mut_object *objec
         st_column column;
         if (choose(with, i) != CLASH)
             continue;
-        const char *text = inserted                    ? "both branches made it, with other values"
-                           : has_value(&with->base, i) ? "both branches changed it, to other values"
+        const char *text = inserted                    ? "both branches inserted it, with different values"
+                           : has_value(&with->base, i) ? "both branches changed it, to different values"
                                                        : AMBIGUOUS_TEXT;
         PF_TRY(mrg_conflict(with->job, inserted ? CO_CONFLICT_INSERT : CO_CONFLICT_UPDATE, object, type->specs[i].name,
                             &ours, &theirs, text, err));

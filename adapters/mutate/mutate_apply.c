@@ -16,9 +16,9 @@ static void missing(mut_job *job, const mut_object *object, bool deletes)
     mut_key_text(object, key, sizeof key);
     mut_fault(job, job->record, SLUICE_NOT_FOUND, "there is no %s %s", object->type->def->name, key);
     if (deletes)
-        mut_hint(job, "there is nothing to delete: leave this line out");
+        mut_hint(job, "there is nothing to delete: remove this line");
     else if (object->type->key_count > 0)
-        mut_hint(job, "\"op\": \"upsert\" inserts what is not there");
+        mut_hint(job, "\"op\": \"upsert\" inserts a missing row");
 }
 
 /* An object comes to be, or comes back. */
@@ -67,8 +67,8 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
         return SLUICE_OK;
     if (object->exists) {
         mut_key_text(object, key, sizeof key);
-        mut_fault(job, job->record, SLUICE_KEY_CONFLICT, "%s %s is there already", object->type->def->name, key);
-        mut_hint(job, "\"op\": \"upsert\" changes what is there");
+        mut_fault(job, job->record, SLUICE_KEY_CONFLICT, "%s %s already exists", object->type->def->name, key);
+        mut_hint(job, "\"op\": \"upsert\" updates an existing row");
         return SLUICE_OK;
     }
     object->reads_absent = object->reads_absent || (object->named && !object->existed);
@@ -163,9 +163,9 @@ static sluice_status assert_record(mut_job *job, const mut_record *record, sluic
     mut_key_text(object, key, sizeof key);
     mut_fault(job, job->record, SLUICE_WRITE_CONFLICT, "the assertion does not hold: %s %s %s", object->type->def->name,
               key,
-              !object->exists  ? "is not there"
-              : record->absent ? "is there"
-                               : "has other values");
+              !object->exists  ? "does not exist"
+              : record->absent ? "exists"
+                               : "has different values");
     return SLUICE_OK;
 }
 

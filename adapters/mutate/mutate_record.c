@@ -63,14 +63,14 @@ static void hint_at_member(const reading *r, const st_node *node)
     if (nearest.best)
         mut_hint(r->job, "did you mean \"%s\"?", nearest.best);
     else
-        mut_hint(r->job, "properties stand in \"set\", as in \"set\": {\"%.100s\": ...}", node->name);
+        mut_hint(r->job, "properties belong in \"set\", as in \"set\": {\"%.100s\": ...}", node->name);
 }
 
 static bool take_members(reading *r, const st_node *root)
 {
     char shown[WK_SHOWN_ROOM];
     if (root->kind != ST_NODE_OBJECT)
-        return refuse(r, "a mutation is a JSON object");
+        return refuse(r, "a mutation must be a JSON object");
     for (const st_node *node = root->first; node; node = node->next) {
         unsigned at = 0;
         while (at < MEMBERS && (strlen(members[at]) != node->name_length || strcmp(members[at], node->name) != 0))
@@ -91,7 +91,7 @@ static bool take_op(reading *r)
     const st_node *op = r->found[M_OP];
     char shown[WK_SHOWN_ROOM];
     if (!op || op->kind != ST_NODE_STRING)
-        return refuse(r, "\"op\" says what to do: insert, upsert, update, delete or assert");
+        return refuse(r, "\"op\" must be insert, upsert, update, delete or assert");
     unsigned at = 0;
     while (at <= MUT_ASSERT && strcmp(ops[at].name, op->text) != 0)
         at++;
@@ -116,7 +116,7 @@ static bool take_type(reading *r)
     const st_node *name = r->found[M_NODE] ? r->found[M_NODE] : r->found[M_EDGE];
     char shown[WK_SHOWN_ROOM];
     if (!name || (r->found[M_NODE] && r->found[M_EDGE]) || name->kind != ST_NODE_STRING)
-        return refuse(r, "one of \"node\" and \"edge\" names the type");
+        return refuse(r, "exactly one of \"node\" and \"edge\" must give the type");
     r->record->type = mut_type_find(r->job, name->text);
     if (!r->record->type || r->record->type->def->edge != (r->found[M_EDGE] != NULL)) {
         const char *nearest = st_schema_nearest(r->job->schema, name->text);
@@ -135,7 +135,7 @@ static bool take_flag(reading *r, member which, bool *ret_flag)
     if (!node)
         return true;
     if (node->kind != ST_NODE_BOOL) {
-        mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "\"%s\" is true or false", members[which]);
+        mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "\"%s\" must be true or false", members[which]);
         return false;
     }
     *ret_flag = node->boolean;
@@ -147,7 +147,7 @@ static bool take_object(reading *r, member which, const st_node **ret_node)
     *ret_node = r->found[which];
     if (!*ret_node || (*ret_node)->kind == ST_NODE_OBJECT)
         return true;
-    mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "\"%s\" is an object of property names and values",
+    mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "\"%s\" must be an object of property names and values",
               members[which]);
     return false;
 }
@@ -165,8 +165,8 @@ static bool names_key(const reading *r)
 static bool refuse_unnamed(reading *r)
 {
     (void)refuse(r, "\"key\" is missing");
-    mut_hint(r->job, "\"key\" says which one, as in \"key\": 7%s",
-             r->record->type->def->key_count > 1 ? "; of several members a list: [\"a\", 1]" : "");
+    mut_hint(r->job, "\"key\" identifies the row, as in \"key\": 7%s",
+             r->record->type->def->key_count > 1 ? "; a composite key is a list: [\"a\", 1]" : "");
     return false;
 }
 
@@ -199,7 +199,7 @@ static bool check_name(reading *r)
     if (keyless && record->op == MUT_INSERT) {
         if (record->key)
             return refuse(r, "the type has no key: the store gives each object a row id");
-        return !def->edge || ends || refuse(r, "an edge has \"from\" and \"to\"");
+        return !def->edge || ends || refuse(r, "an edge needs \"from\" and \"to\"");
     }
     if (keyless) {
         if (record->from || record->to || (record->key && record->row_id) || (record->key && def->edge) ||
@@ -212,7 +212,7 @@ static bool check_name(reading *r)
     if (def->edge && !ends)
         return refuse(r, "an edge is named by \"from\" and \"to\"");
     if (def->key_count == 0)
-        return !record->key || refuse(r, "edges of this type have no key beside their ends");
+        return !record->key || refuse(r, "edges of this type have no key other than their endpoints");
     return record->key || (makes && names_key(r)) || refuse_unnamed(r);
 }
 

@@ -66,7 +66,7 @@ static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_r
         if (plan->steps[i].cost != CO_COST_REFUSED)
             continue;
         sluice_status status =
-            pf_fail_private(err, plan->steps[i].code, "a step of the schema's change is refused", "%s: %s",
+            pf_fail_private(err, plan->steps[i].code, "a step of the schema change is refused", "%s: %s",
                             plan->evolution.steps[i].text, st_step_name(plan->evolution.steps[i].kind));
         pf_hint(err, "%s", plan->steps[i].why);
         return status;
@@ -78,7 +78,7 @@ static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_r
         sluice_status status =
             pf_fail_private(err, SLUICE_USAGE, "data would be lost", "%s, with %llu %s", plan->evolution.steps[i].text,
                             (unsigned long long)plan->steps[i].rows, rows ? "rows" : "values");
-        pf_hint(err, "--allow-data-loss if that is meant; older commits still have them until they are collected");
+        pf_hint(err, "pass --allow-data-loss to confirm; older commits keep the data until they are collected");
         return status;
     }
     return SLUICE_OK;

@@ -21,8 +21,8 @@ static sluice_status find_blocker(void *context, const co_quarantined *item, slu
     sluice_status status = pf_fail(err, SLUICE_RECOVERY_REQUIRED,
                                    "an intent that cannot be resolved is in the way: quarantine/%s", item->name);
     pf_hint(err,
-            "`sluice recover GRAPH --probe` shows it. It is a write that was never acknowledged; removing the file "
-            "quarantine/%s below the graph gives it up.",
+            "`sluice recover GRAPH --probe` shows it. It is a write that was never acknowledged; to abandon it, remove "
+            "the file quarantine/%s in the graph.",
             item->name);
     return status;
 }
@@ -173,8 +173,7 @@ sluice_status co_source_find(st_graph *graph, const char *from, const char *at, 
     *ret_source = (co_source){0};
     PF_TRY(find_source(graph, from ? from : ST_MAIN_BRANCH, &ret_source->name, &is_place, err));
     if (is_place && at)
-        return pf_fail(err, SLUICE_USAGE,
-                       "a commit or checkpoint, and a place on a branch, are two places to begin at");
+        return pf_fail(err, SLUICE_USAGE, "give one starting point: a commit or checkpoint, or a place on a branch");
     if (is_place || at) {
         ret_source->at = strdup(is_place ? from : at);
         if (!ret_source->at)
@@ -208,7 +207,7 @@ sluice_status co_source_check(st_graph *graph, const co_source *source, sluice_e
     sluice_error local = {0};
     sluice_status status = st_ref_read(graph, source->name, &now, &local);
     if (status == SLUICE_NOT_FOUND || (status == SLUICE_OK && now != source->incarnation))
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch to begin at was deleted meanwhile");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the source branch was deleted concurrently");
     if (status != SLUICE_OK && err)
         *err = local;
     return status;
@@ -247,9 +246,9 @@ sluice_status co_branch_check_free(st_graph *graph, const char *name, sluice_err
     if (status == SLUICE_NOT_FOUND)
         return SLUICE_OK;
     if (status == SLUICE_OK) {
-        pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the branch exists already", "the branch \"%s\" exists already",
+        pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the branch already exists", "the branch \"%s\" already exists",
                         name);
-        pf_hint(err, "give another name, or use that one: `sluice branch list GRAPH` lists them");
+        pf_hint(err, "choose another name, or use the existing branch: `sluice branch list GRAPH` lists them");
         return SLUICE_ALREADY_EXISTS;
     }
     if (err)
@@ -266,7 +265,7 @@ static sluice_status mint(void *context, st_control *control, sluice_error *err)
 {
     minting *made = context;
     if (!pf_mul_u64(control->next_row_block, ST_ROW_BLOCK, &made->row_block))
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has handed out all of its row ids");
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has run out of row ids");
     control->next_row_block++;
     made->incarnation = control->next_incarnation++;
     if (!made->receipt)

@@ -88,8 +88,8 @@ static sluice_status is_still(const deletion *del, uint64_t incarnation, sluice_
     PF_TRY(st_ref_read(del->graph, del->request->name, &now, err));
     if (now == incarnation)
         return SLUICE_OK;
-    return pf_fail_private(err, SLUICE_WRITE_CONFLICT, "the branch was deleted and made again",
-                           "the branch \"%s\" was deleted and made again", del->request->name);
+    return pf_fail_private(err, SLUICE_WRITE_CONFLICT, "the branch was deleted and recreated",
+                           "the branch \"%s\" was deleted and recreated", del->request->name);
 }
 
 static bool is_damage(sluice_status status)
@@ -107,7 +107,7 @@ static void note_head(deletion *del, const st_view *head)
 static sluice_status check_head(const deletion *del, sluice_error *err)
 {
     if (!pf_id_is_nil(&del->request->if_head) && !pf_id_equal(&del->request->if_head, &del->receipt.commit))
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch has another head than its deletion is conditional on");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
     return SLUICE_OK;
 }
 
@@ -243,7 +243,7 @@ static sluice_status find_branch(const deletion *del, uint64_t *ret_incarnation,
     if (strcmp(del->request->name, ST_MAIN_BRANCH) != 0)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "the branch main cannot be deleted");
-    pf_hint(err, "to begin anew, make another graph with sluice init");
+    pf_hint(err, "to start over, create another graph with sluice init");
     return SLUICE_USAGE;
 }
 
@@ -289,7 +289,7 @@ static sluice_status run(deletion *del, sluice_error *err)
         if (status != SLUICE_OK || !del->again)
             return status;
     }
-    return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "intents of dead writers keep coming");
+    return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "new intents of dead writers keep appearing");
 }
 
 sluice_status co_branch_delete(st_graph *graph, const co_branch_request *request, co_branch_receipt *ret_receipt,
@@ -327,8 +327,7 @@ static sluice_status follow_locked(deletion *del, uint64_t incarnation, sluice_e
     lk_lockfile_close(del->locks);
     del->locks = NULL;
     if (status == SLUICE_OK && del->again)
-        status =
-            pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a dead writer's intent of the branch waits to be settled");
+        status = pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a dead writer's intent on this branch needs recovery");
     return status;
 }
 

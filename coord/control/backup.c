@@ -118,9 +118,9 @@ static sluice_status hold(co_backup_job *job, const char *path, uint64_t byte, s
     if (status != SLUICE_LIVE_WRITER_CONTENTION)
         return status == SLUICE_OK ? SLUICE_OK : hand_on(&local, err);
     status = pf_fail(err, SLUICE_WRITER_BUSY,
-                     byte == LK_GRAPH_BACKUP ? "another backup into this folder is at work"
-                                             : "the folder of the backup is being written to");
-    pf_hint(err, "wait for its end and run the same `backup` again");
+                     byte == LK_GRAPH_BACKUP ? "another backup into this directory is running"
+                                             : "the directory of the backup is being written to");
+    pf_hint(err, "wait for it to finish and run the same `backup` again");
     return status;
 }
 
@@ -157,8 +157,8 @@ static sluice_status on_entry(void *context, const char *name, pf_kind kind, slu
 
 static sluice_status not_this_graph(sluice_error *err)
 {
-    pf_fail(err, SLUICE_ALREADY_EXISTS, "the folder holds another graph");
-    pf_hint(err, "back up into a folder of its own");
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory holds another graph");
+    pf_hint(err, "back up into a separate directory");
     return SLUICE_ALREADY_EXISTS;
 }
 
@@ -168,7 +168,7 @@ static sluice_status check_first(co_backup_job *job, const place *found, sluice_
     if (!found->anything)
         return SLUICE_OK;
     if (!found->begun)
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the folder is not empty and holds no backup");
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory is not empty and holds no backup");
     sluice_status status = st_cut_read(job->to, ST_BACKUP_NEW, &begun, err);
     if (status == SLUICE_OK && !pf_id_equal(&begun.graph, st_graph_id(job->source)))
         status = not_this_graph(err);
@@ -204,7 +204,7 @@ static sluice_status begin_first(co_backup_job *job, sluice_error *err)
     PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
     PF_TRY(pf_is_there(job->to, "FORMAT", &there, err));
     if (there)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this folder has just ended");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory has just finished");
     return st_backup_make_layout(st_graph_volume(job->source), job->to, err);
 }
 
@@ -242,7 +242,7 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
     PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
     PF_TRY(pf_is_there(job->to, ST_BACKUP_BEFORE, &there, err));
     if (there)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this folder was cut short a moment ago");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory was just interrupted");
     sluice_error local = {0};
     sluice_status status = lk_claim_take(job->to, LK_CLAIM_RETENTION, PF_AT_ONCE, &job->claim, &local);
     if (status == SLUICE_OK)
@@ -250,7 +250,7 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
     if (status == SLUICE_OK)
         status = cut_folder(job, &local);
     if (status == SLUICE_LIVE_WRITER_CONTENTION)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "the folder of the backup is being written to");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "the directory of the backup is being written to");
     if (status != SLUICE_OK)
         return hand_on(&local, err);
     PF_TRY(hold_branches(job, LK_BYTE_ADMISSION, err));
@@ -346,8 +346,8 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
                   (length > 0 && (size_t)length < sizeof below && pf_path_is_inside(below, graph));
     if (!inside && !pf_path_is_inside(graph, destination))
         return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, inside ? "the backup would lie inside of the graph" : "the graph lies inside of DEST");
-    pf_hint(err, "give a folder elsewhere, best on another disk");
+    pf_fail(err, SLUICE_USAGE, inside ? "the backup would be inside the graph" : "the graph is inside DEST");
+    pf_hint(err, "choose a directory elsewhere, preferably on another disk");
     return SLUICE_USAGE;
 }
 

@@ -80,7 +80,7 @@ static sluice_status copy_file(co_backup_job *job, const char *path, sluice_erro
     job->report->files++;
     job->report->bytes += here.size;
     if (job->progress && !job->progress(job->context, job->report))
-        return pf_fail(err, SLUICE_CANCELLED, "cancelled; the copy is what it was before");
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled; the copy is unchanged");
     return SLUICE_OK;
 }
 
@@ -223,10 +223,9 @@ static sluice_status on_problem(void *context, const char *object, const char *t
     bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/");
     if (check->problems++ == 0) {
         pf_fail(&check->first, SLUICE_CORRUPT, "%s: %s", object, problem);
-        pf_hint(&check->first, derived
-                                   ? "remove that file: `sluice index GRAPH` makes it anew; then take the backup again"
-                                   : "no backup was made of it; `sluice verify GRAPH` shows all damage, sluice "
-                                     "salvage rebuilds a table from what is whole");
+        pf_hint(&check->first, derived ? "remove that file: `sluice index GRAPH` rebuilds it; then run the backup again"
+                                       : "no backup was made; `sluice verify GRAPH` shows all damage, sluice salvage "
+                                         "rebuilds a table from its intact data");
     }
     if (strncmp(object, "tables/", strlen("tables/")) == 0 && !strchr(object, ' '))
         (void)pf_remove(check->job->to, object, NULL); /* the next backup copies it anew */

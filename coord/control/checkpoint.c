@@ -42,10 +42,12 @@ static sluice_status check_name(const char *name, sluice_error *err)
     bool plain = st_place_is_plain(name);
     if (!plain && st_branch_name_is_valid(name, strlen(name)))
         return SLUICE_OK;
-    sluice_status status = pf_fail_private(err, SLUICE_INVALID_NAME, "a name that no checkpoint can have",
+    sluice_status status = pf_fail_private(err, SLUICE_INVALID_NAME, "invalid checkpoint name",
                                            "\"%s\" is not allowed as the name of a checkpoint", name);
-    pf_hint(err, plain ? "it means a place by itself: head, a commit id, a number or a time"
-                       : "1 to 255 bytes of UTF-8 without control characters, \"..\", or \"/\" at an end or twice");
+    pf_hint(
+        err,
+        plain ? "the name must not look like head, a commit id, a number or a time"
+              : "1 to 255 bytes of UTF-8 without control characters, \"..\", or a leading, trailing or doubled \"/\"");
     return status;
 }
 

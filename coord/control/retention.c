@@ -170,7 +170,7 @@ static sluice_status keep_lineage(st_graph *graph, const co_retention *plan, con
         log = parent;
         PF_TRY(st_log_refresh(log, err));
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }
 
 /* ---- places ---- */
@@ -234,7 +234,7 @@ static sluice_status on_ref(void *context, const char *name, uint64_t incarnatio
 {
     name_walk *names = context;
     if (!name)
-        return pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so nothing can be called unnamed");
+        return pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so unused files cannot be identified");
     uint64_t *grown = realloc(names->incarnations, ((size_t)names->count + 1) * sizeof *grown);
     if (!grown)
         return pf_fail_memory(err);

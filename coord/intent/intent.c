@@ -208,7 +208,7 @@ static sluice_status decode_image(const slot_image *image, co_intent *ret_intent
     if (!ret_intent->plan_inline)
         return newest->plan_length == 0 ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "an intent has two plans");
     if (newest->plan_length != ret_intent->plan_length)
-        return pf_fail(err, SLUICE_CORRUPT, "an intent's plan has another length");
+        return pf_fail(err, SLUICE_CORRUPT, "an intent's plan has the wrong length");
     return pf_buffer_append(&ret_intent->plan, body + newest->document_length, newest->plan_length, err);
 }
 

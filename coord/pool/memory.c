@@ -37,10 +37,10 @@ static sluice_status choose(uint64_t given, unsigned asked_workers, unsigned *re
     if (given == 0 && memory < least && least <= available)
         memory = least; /* half is a courtesy to others, not a need */
     if (memory < least) {
-        (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "%lluM of memory are too little for %u worker%s: the least is %lluM",
+        (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "%lluM of memory is too little for %u worker%s: the minimum is %lluM",
                       (unsigned long long)(memory / MIB), *ret_workers, *ret_workers == 1 ? "" : "s",
                       (unsigned long long)(least / MIB));
-        pf_hint(err, "give --memory %lluM or more%s", (unsigned long long)(least / MIB),
+        pf_hint(err, "use --memory %lluM or more%s", (unsigned long long)(least / MIB),
                 *ret_workers > 1 ? ", or fewer --workers" : "");
         return SLUICE_RESOURCE_LIMIT;
     }
@@ -54,7 +54,7 @@ sluice_status co_memory_run(const wk_job *job, uint64_t memory, unsigned workers
     PF_TRY(choose(memory, workers, &pool->workers, &pool->share, err));
     sluice_status status = co_pool_run(job, pool, result, err);
     if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
-        pf_hint(err, "each of %u worker%s may have %lluM: give --memory more, or fewer --workers", pool->workers,
-                pool->workers == 1 ? "" : "s", (unsigned long long)(pool->share / MIB));
+        pf_hint(err, "each of %u worker%s is limited to %lluM: increase --memory, or use fewer --workers",
+                pool->workers, pool->workers == 1 ? "" : "s", (unsigned long long)(pool->share / MIB));
     return status;
 }

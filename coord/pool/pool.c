@@ -76,7 +76,7 @@ static sluice_status interrupt(co_supervisor *supervisor, uint32_t signal, sluic
     (void)pf_fail(err, SLUICE_CANCELLED, "stopped by a second signal %u", signal);
     if (err)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    pf_hint(err, "`sluice log GRAPH` shows whether the write was published; the next writer settles what it left");
+    pf_hint(err, "`sluice log GRAPH` shows whether the write was published; the next writer recovers it");
     return SLUICE_CANCELLED;
 }
 
@@ -261,8 +261,8 @@ sluice_status co_pool_workers(unsigned asked, unsigned *ret_workers, bool *ret_a
         return SLUICE_OK;
     unsigned long value = strtoul(text, &end, 10);
     if (*text < '0' || *text > '9' || *end != '\0' || value == 0 || value > UINT32_MAX)
-        return pf_fail_private(err, SLUICE_USAGE, "SLUICE_WORKERS is no number of workers",
-                               "SLUICE_WORKERS: \"%s\" is no number of workers", text);
+        return pf_fail_private(err, SLUICE_USAGE, "SLUICE_WORKERS is not a valid number of workers",
+                               "SLUICE_WORKERS: \"%s\" is not a valid number of workers", text);
     *ret_workers = (unsigned)value;
     return SLUICE_OK;
 }

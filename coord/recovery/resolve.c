@@ -118,7 +118,7 @@ static sluice_status decide(const co_resolution *how, st_log *log, const co_inte
     PF_TRY(co_make_reliable(how->graph, log, err));
     PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
     if (finding == CO_FOREIGN)
-        return pf_fail(err, SLUICE_CORRUPT, "an intent's commit id stands in its branch with another content");
+        return pf_fail(err, SLUICE_CORRUPT, "an intent's commit id exists in its branch with different content");
     if (finding != CO_HOLDS) {
         *ret_verdict = finding == CO_PUBLISHED ? CO_V_PUBLISHED : CO_V_INVALID;
         return SLUICE_OK;

@@ -67,7 +67,7 @@ static sluice_status place_plan(co_run *run, pf_buffer *side, sluice_error *err)
     } else if (document.length + 1 > CO_FRAME_BYTES - CO_FRAME_HEAD) {
         status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "an intent of %zu bytes does not fit its slot", document.length);
     } else if (!run->write.attempt) {
-        status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "a plan of %zu bytes needs an attempt to lie in", side->length);
+        status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "a plan of %zu bytes needs an attempt directory", side->length);
     }
 done:
     pf_buffer_free(&document);

@@ -24,7 +24,7 @@ sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf
     pf_put_u64(buffer->data + start + 8, reads_end - start - HEAD);
     pf_put_u64(buffer->data + start + 16, buffer->length - reads_end);
     if (buffer->length - start > CO_PLAN_BYTES_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a plan of %zu bytes is larger than an intent may name",
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a plan of %zu bytes is too large for an intent",
                        buffer->length - start);
     return SLUICE_OK;
 }
@@ -34,10 +34,10 @@ sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_
 {
     const uint8_t *at = bytes;
     if (length < HEAD || memcmp(at, magic, sizeof magic) != 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a plan has no head");
+        return pf_fail(err, SLUICE_CORRUPT, "a plan has no header");
     uint64_t reads = pf_get_u64(at + 8), delta = pf_get_u64(at + 16);
     if (reads > length - HEAD || delta != length - HEAD - reads)
-        return pf_fail(err, SLUICE_CORRUPT, "a plan has other lengths than it says");
+        return pf_fail(err, SLUICE_CORRUPT, "a plan has inconsistent lengths");
     PF_TRY(co_read_set_decode(at + HEAD, (size_t)reads, ret_reads, err));
     sluice_status status = st_delta_decode(at + HEAD + reads, (size_t)delta, ret_delta, err);
     if (status != SLUICE_OK)
@@ -66,7 +66,7 @@ static sluice_status check_digest(const pf_buffer *plan, const pf_sha256 *digest
 {
     pf_sha256 found = pf_sha256_of(plan->data, plan->length);
     return pf_sha256_equal(&found, digest) ? SLUICE_OK
-                                           : pf_fail(err, SLUICE_CORRUPT, "the plan of an intent has another digest");
+                                           : pf_fail(err, SLUICE_CORRUPT, "the plan of an intent has the wrong digest");
 }
 
 sluice_status co_plan_fetch(pf_volume *volume, const char *path, uint64_t length, const pf_sha256 *digest,

@@ -239,7 +239,7 @@ static sluice_status pin(co_run *run, sluice_error *err)
     const st_view *view = st_snapshot_view(run->write.base);
     co_attempt *attempt = run->write.attempt;
     if (view->incarnation != run->incarnation && !creates) /* a place to begin at may be of an ancestor */
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and made again");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     if (run->pinned)
         return SLUICE_OK;
     PF_TRY(find_first_base(run, view->generation, err));
@@ -350,8 +350,7 @@ static sluice_status nothing_to_do(co_run *run, sluice_error *err)
         if (status == SLUICE_OK)
             status = st_view_load(run->write.graph, run->log, false, &head, err);
         if (status == SLUICE_OK && !pf_id_equal(&head->head, &run->request.if_head))
-            status =
-                pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch has another head than the write is conditional on");
+            status = pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
         lk_release(run->locks, LK_BYTE_PUBLISH);
         st_view_free(head);
         PF_TRY(status);
@@ -487,7 +486,7 @@ sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err
     PF_TRY(PF_FAILPOINT(PREPARE_AFTER_PIN, err));
     const st_view *view = st_snapshot_view(run->write.base);
     if (!pf_id_is_nil(&run->request.if_head) && !pf_id_equal(&view->head, &run->request.if_head))
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch has another head than the write is conditional on");
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
     PF_TRY(run_payload(run, err));
     *ret_next = CO_DONE;
     if (run->done)

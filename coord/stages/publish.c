@@ -174,7 +174,7 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
         return SLUICE_OK;
     case ST_APPEND_VISIBLE:
         run->committed = SLUICE_TRUE;
-        return pf_fail(err, SLUICE_SUSPECT, "the commit is visible, but its last barrier failed");
+        return pf_fail(err, SLUICE_SUSPECT, "the commit is visible, but its final sync failed");
     case ST_APPEND_UNKNOWN:
         run->committed = run->acknowledged = SLUICE_UNKNOWN;
         return pf_fail(err, SLUICE_CORRUPT, "the branch's log could not be read again after an append failed");

@@ -194,8 +194,8 @@ static sluice_status step_out(const place *at, sluice_status status, sluice_erro
         return status;
     }
     pf_error_clear(err);
-    status = pf_fail(err, SLUICE_RECOVERY_REQUIRED, "another writer has this write in hand and has not decided it");
-    pf_hint(err, "Ask again with the same --op-id: it tells what became of the write.");
+    status = pf_fail(err, SLUICE_RECOVERY_REQUIRED, "another writer is still publishing this write");
+    pf_hint(err, "retry with the same --op-id to learn the outcome");
     return status;
 }
 

@@ -77,7 +77,7 @@ sluice_status co_run_judge(co_run *run, co_next *ret_next, sluice_error *err)
     case CO_MISUSED:
         return co_fail_other_request(err);
     case CO_FOREIGN:
-        return pf_fail(err, SLUICE_CORRUPT, "this write's commit id stands in the branch with another content");
+        return pf_fail(err, SLUICE_CORRUPT, "this write's commit id exists in the branch with different content");
     case CO_FAR:
         break;
     }

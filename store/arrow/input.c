@@ -58,7 +58,7 @@ static sluice_status read_message(walk *w, uint64_t at, st_arrow_message *ret_me
 
     *ret_end = false;
     if (at > size || size - at < 4)
-        return pf_fail(err, SLUICE_CORRUPT, "the data ends in the middle, without the mark of its end");
+        return pf_fail(err, SLUICE_CORRUPT, "truncated stream: the end-of-stream marker is missing");
     PF_TRY(look(w, at, 4, &bytes, err));
     memcpy(&length, bytes, 4);
     if (length == CONTINUATION) {
@@ -131,9 +131,8 @@ static sluice_status add_leaf(st_arrow_input *input, const st_arrow_field *paren
 
 static sluice_status unknown_kind(const st_arrow_field *field, sluice_error *err)
 {
-    return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a column is of a type that is not known",
-                           "column \"%.200s\" is of a type that is not known (Arrow type %u)", field->name,
-                           field->kind);
+    return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a column has an unknown type",
+                           "column \"%.200s\" has an unknown type (Arrow type %u)", field->name, field->kind);
 }
 
 static sluice_status find_leaves(st_arrow_input *input, sluice_error *err)
@@ -227,7 +226,7 @@ static sluice_status step_stream(walk *w, uint64_t *at, bool *ret_end, sluice_er
 
     PF_TRY(read_message(w, *at, &message, &place, ret_end, err));
     if (*ret_end && place.body != w->input->source.size)
-        return pf_fail(err, SLUICE_CORRUPT, "there are bytes behind the end of the stream");
+        return pf_fail(err, SLUICE_CORRUPT, "there are bytes after the end of the stream");
     if (*ret_end)
         return SLUICE_OK;
     if (message.header == ST_ARROW_RECORD_BATCH)
@@ -274,7 +273,7 @@ static sluice_status open_stream(walk *w, sluice_error *err)
     PF_TRY(read_message(w, 0, &message, &place, &end, err));
     if (end || message.header != ST_ARROW_SCHEMA) {
         st_arrow_message_free(&message);
-        return pf_fail(err, SLUICE_CORRUPT, "there is no schema in front");
+        return pf_fail(err, SLUICE_CORRUPT, "the stream does not start with a schema");
     }
     w->input->is_v4 = message.is_v4;
     w->input->schema = message.schema;
@@ -306,7 +305,7 @@ static sluice_status step_file(walk *w, const st_arrow_block *block, uint64_t le
     PF_TRY(read_message(w, block->offset, &message, &place, &end, err));
     uint64_t body = block->offset + block->metadata_length;
     if (end || message.header != wanted)
-        status = pf_fail(err, SLUICE_CORRUPT, "a block of the footer is not what it is said to be");
+        status = pf_fail(err, SLUICE_CORRUPT, "a footer block has the wrong message type");
     else if (place.body > body || place.body_length > footer_at - body)
         status = pf_fail(err, SLUICE_CORRUPT, "a block of the footer does not fit its message");
     else {
@@ -398,10 +397,10 @@ static sluice_status open_file(walk *w, sluice_error *err)
 
     input->is_file = true;
     if (size < ST_IPC_FILE_START + FILE_END)
-        return pf_fail(err, SLUICE_CORRUPT, "the file is cut off");
+        return pf_fail(err, SLUICE_CORRUPT, "the file is truncated");
     PF_TRY(look(w, size - FILE_END, FILE_END, &bytes, err));
     if (memcmp(bytes + 4, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
-        return pf_fail(err, SLUICE_CORRUPT, "the file has no end: it is cut off, or its writer did not close it");
+        return pf_fail(err, SLUICE_CORRUPT, "the file has no footer: it is truncated, or its writer did not close it");
     memcpy(&length, bytes, sizeof length);
     if (length == 0 || length > METADATA_MAX || length > size - ST_IPC_FILE_START - FILE_END)
         return pf_fail(err, SLUICE_CORRUPT, "the footer has no valid length");
@@ -424,13 +423,13 @@ static sluice_status not_arrow(const uint8_t *head, size_t length, sluice_error 
 {
     bool parquet = length >= 4 && memcmp(head, "PAR1", 4) == 0;
     if (length >= 4 && memcmp(head, "FEA1", 4) == 0)
-        (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Feather of version 1, not Arrow");
+        (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Feather version 1, not Arrow");
     else if (parquet)
         (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Parquet, not Arrow");
     else
-        (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is neither a file nor a stream of Arrow IPC");
+        (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is not an Arrow IPC file or stream");
     pf_hint(err,
-            parquet ? ST_PARQUET_HINT : "write it again as Arrow IPC, for instance with pyarrow.feather.write_feather");
+            parquet ? ST_PARQUET_HINT : "write it again as Arrow IPC, for example with pyarrow.feather.write_feather");
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 
@@ -442,7 +441,7 @@ static sluice_status open_any(walk *w, sluice_error *err)
     uint32_t first = 0;
 
     if (size == 0)
-        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is empty: not even a schema is there");
+        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the input is empty: it has no schema");
     PF_TRY(look(w, 0, length, &head, err));
     if (length >= ST_IPC_MAGIC_LENGTH && memcmp(head, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) == 0)
         return open_file(w, err);

@@ -83,7 +83,7 @@ sluice_status st_arrow_check_extent(const st_arrow_batch *batch, uint64_t body_l
     for (uint32_t i = 0; i < batch->buffer_count; i++) {
         const st_arrow_buffer *buffer = &batch->buffers[i];
         if (buffer->offset > body_length || buffer->length > body_length - buffer->offset)
-            return pf_fail(err, SLUICE_CORRUPT, "a buffer lies outside of its batch");
+            return pf_fail(err, SLUICE_CORRUPT, "a buffer is outside its batch");
     }
     return SLUICE_OK;
 }

@@ -23,7 +23,7 @@ sluice_status st_document_read(pf_volume *volume, const char *path, size_t max, 
     PF_TRY(pf_open(volume, path, PF_READ, &file, err));
     PF_GOTO(status, done, pf_file_stat(file, &stat, err));
     if (stat.size > max) {
-        status = pf_fail(err, SLUICE_CORRUPT, "%s has %" PRIu64 " bytes, and may have %zu", path, stat.size, max);
+        status = pf_fail(err, SLUICE_CORRUPT, "%s has %" PRIu64 " bytes; the limit is %zu", path, stat.size, max);
         goto done;
     }
     PF_GOTO(status, done, pf_buffer_reserve(ret_bytes, stat.size, err));
@@ -71,7 +71,7 @@ sluice_status st_document_create(pf_volume *volume, const char *folder, const ch
     int temporary_length = snprintf(temporary, sizeof(temporary), "%s/%s.%s" SUFFIX, folder, name, unique);
     PF_ALWAYS(path_length > 0 && temporary_length > 0 && (size_t)temporary_length < sizeof(temporary));
     if (pf_stat_path(volume, path, &stat, NULL) == SLUICE_OK)
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "%s is already there", path);
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "%s already exists", path);
     PF_GOTO(status, failed, write_temporary(volume, temporary, bytes, length, err));
     status = pf_publish(volume, temporary, path, err);
     if (status != SLUICE_OK && !was_published(volume, temporary, path))

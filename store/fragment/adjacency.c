@@ -31,7 +31,7 @@ static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, 
     uint64_t digests = ST_BLOCK_DIGEST * found->blocks;
     size_t head = found->version == 1 ? offsetof(st_adjacency_footer, packing) : sizeof *found;
     if (length != head + digests + covers + fences + ST_ADJACENCY_TAIL)
-        return st_sealed_damaged(err, adjacency->path, "its footer has another length than it says");
+        return st_sealed_damaged(err, adjacency->path, "its footer has the wrong length");
     adjacency->digests = bytes + head;
     adjacency->covers = malloc(covers + 1);
     adjacency->fences = malloc(fences + 8);
@@ -42,7 +42,7 @@ static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, 
     memcpy(adjacency->fences, adjacency->digests + digests + covers, fences);
     for (uint32_t i = 0; i < found->covers; i++)
         if (!memchr(adjacency->covers[i].fragment, 0, sizeof adjacency->covers[i].fragment))
-            return st_sealed_damaged(err, adjacency->path, "the name of a covered fragment has no end");
+            return st_sealed_damaged(err, adjacency->path, "the name of a covered fragment is not terminated");
     return SLUICE_OK;
 }
 
@@ -71,7 +71,7 @@ static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const 
     memcpy(&adjacency->footer, bytes, sizeof expected);
     const st_adjacency_footer *found = &adjacency->footer;
     if (memcmp(found->magic, st_adjacency_footer_magic, 8) != 0)
-        return st_sealed_damaged(err, adjacency->path, "its footer is none");
+        return st_sealed_damaged(err, adjacency->path, "its footer is invalid");
     if (found->version == 1)
         adjacency->footer.packing = (st_adjacency_packing){.far_bits = 64, .ordinal_bits = 32, .position_bits = 32};
     else if (found->version != ST_ADJACENCY_VERSION)
@@ -225,7 +225,7 @@ sluice_status st_adjacency_get(st_adjacency *adjacency, uint64_t entry, st_adjac
     *ret_adjacent = entry_at(adjacency, entry);
     if (ret_adjacent->ordinal >= adjacency->footer.covers ||
         ret_adjacent->position >= adjacency->covers[ret_adjacent->ordinal].rows)
-        return st_sealed_damaged(err, adjacency->path, "entry %llu is of no edge that it covers",
+        return st_sealed_damaged(err, adjacency->path, "entry %llu refers to an edge that it does not cover",
                                  (unsigned long long)entry);
     return SLUICE_OK;
 }

@@ -1,5 +1,5 @@
 /*
- * Deletion files, format deletions/1, little-endian (docs/format.md has the same byte by byte):
+ * Deletion files, format deletions/1, little-endian (docs/internals/format.md has the same byte by byte):
  *
  *   0    header, 64 bytes: magic, u32 version, u32 parts, u64 table, u64 rows, u64 bytes of the file, XXH3-128 (low,
  * high) of all that follows the header, XXH3-64 of the header up to here 64   per part 16 bytes: u32 high word
@@ -124,7 +124,7 @@ static sluice_status decode_header(const uint8_t *bytes, size_t length, uint64_t
                                    sluice_error *err)
 {
     if (length < HEADER || memcmp(bytes, magic, sizeof magic) != 0)
-        return st_sealed_damaged(err, path, "it is no deletion file");
+        return st_sealed_damaged(err, path, "it is not a deletion file");
     if (pf_get_u32(bytes + 8) != VERSION)
         return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s has format version %u", path, pf_get_u32(bytes + 8));
     pf_xxh128 content = pf_xxh128_of(bytes + HEADER, length - HEADER);

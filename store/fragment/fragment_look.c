@@ -56,10 +56,10 @@ static sluice_status take(const char *path, uint64_t table, const st_arrow_foote
     (void)snprintf(text, sizeof text, "%" PRIu64, table);
     if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT) ||
         !text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_TABLE, text))
-        return st_sealed_damaged(err, path, "it is no fragment of this table");
+        return st_sealed_damaged(err, path, "it is not a fragment of this table");
     const char *rows = st_arrow_pairs_find(&footer->metadata, ST_FRAGMENT_KEY_ROWS, &length);
     if (!rows || !sum_rows(rows, length, &info->rows))
-        return st_sealed_damaged(err, path, "it does not say how many rows it has");
+        return st_sealed_damaged(err, path, "its row count is missing");
     info->explicit_ids =
         has_field(&footer->schema, ST_FRAGMENT_ROW_ID) && has_field(&footer->schema, ST_FRAGMENT_COMMIT);
     const char *said = st_arrow_pairs_find(&footer->metadata, ST_FRAGMENT_KEY_TYPE, &length);
@@ -73,7 +73,7 @@ static sluice_status look(const char *path, uint64_t table, const pf_map *map, s
     st_arrow_footer footer = {0};
     if (map->length < ST_IPC_FILE_START + TAIL ||
         memcmp(bytes + map->length - ST_IPC_MAGIC_LENGTH, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
-        return st_sealed_damaged(err, path, "it is no Arrow file");
+        return st_sealed_damaged(err, path, "it is not an Arrow file");
     uint32_t length = pf_get_u32(bytes + map->length - TAIL);
     if (length > map->length - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, path, "its footer has no valid length");
@@ -97,7 +97,7 @@ sluice_status st_fragment_look(pf_volume *volume, uint64_t table, const char *na
     sluice_status status;
     PF_TRY(st_sealed_path(table, ST_FRAGMENT_FOLDER, name, path, err));
     if (strlen(name) >= sizeof info.name)
-        return st_sealed_damaged(err, path, "no fragment has such a name");
+        return st_sealed_damaged(err, path, "invalid fragment name");
     memcpy(info.name, name, strlen(name) + 1);
     PF_TRY(st_sealed_open(volume, path, &file, err));
     PF_GOTO(status, done, pf_map_file(file, &map, err));

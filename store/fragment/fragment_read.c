@@ -65,7 +65,7 @@ static sluice_status find_footer(st_fragment *fragment, const pf_sha256 *expecte
 
     if (size < ST_IPC_FILE_START + TAIL ||
         memcmp(data + size - ST_IPC_MAGIC_LENGTH, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH) != 0)
-        return st_sealed_damaged(err, fragment->path, "it is no Arrow file");
+        return st_sealed_damaged(err, fragment->path, "it is not an Arrow file");
     *ret_length = pf_get_u32(data + size - TAIL);
     if (*ret_length > size - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, fragment->path, "its footer has no valid length");
@@ -91,7 +91,7 @@ static sluice_status check_identity(const st_fragment *fragment, const st_arrow_
 
     (void)snprintf(text, sizeof text, "%" PRIu64, table);
     if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT))
-        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s is no fragment of a known version", fragment->path);
+        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s is not a fragment of a known version", fragment->path);
     if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_TABLE, text))
         return st_sealed_damaged(err, fragment->path, "it belongs to another table");
     if (footer->dictionary_count)
@@ -131,7 +131,7 @@ static sluice_status take_checksums(const st_fragment *fragment, const st_arrow_
     char digits[PF_XXH128_TEXT] = {0};
 
     if (!text || length % ST_FRAGMENT_HEX || length / ST_FRAGMENT_HEX != count)
-        return st_sealed_damaged(err, fragment->path, "it has not as many checksums as parts");
+        return st_sealed_damaged(err, fragment->path, "it has the wrong number of checksums");
     *ret_sums = calloc(count + 1, sizeof **ret_sums);
     if (!*ret_sums)
         return pf_fail_memory(err);
@@ -182,7 +182,7 @@ static sluice_status take_batches(st_fragment *fragment, const st_arrow_footer *
             return st_sealed_damaged(err, fragment->path, "batch %u is not where it should be", i);
         *into = (stored_batch){.block = *block, .first_row = fragment->rows};
         if (!rows || !take_rows(&rows, &into->rows))
-            return st_sealed_damaged(err, fragment->path, "it does not say how many rows batch %u has", i);
+            return st_sealed_damaged(err, fragment->path, "the row count of batch %u is missing", i);
         fragment->rows += into->rows; /* fewer than 2^31 each: cannot overflow */
         at += block->metadata_length + block->body_length;
     }
@@ -231,7 +231,7 @@ static sluice_status map_content(st_fragment *fragment, const st_fragment_info *
 {
     size_t room;
     if (!info->content || !pf_add_size((size_t)info->bytes, ST_COLUMN_ALIGNMENT, &room))
-        return st_sealed_damaged(err, fragment->path, "its bytes are not at hand");
+        return st_sealed_damaged(err, fragment->path, "its bytes are not available");
     fragment->copy = aligned_alloc(ST_COLUMN_ALIGNMENT, room & ~(size_t)(ST_COLUMN_ALIGNMENT - 1));
     if (!fragment->copy)
         return pf_fail_memory(err);
@@ -423,11 +423,11 @@ static sluice_status decode_layout(const st_fragment *fragment, const stored_bat
 
     PF_TRY(st_ipc_parse_prefix(bytes, &length, err));
     if (length != in->block.metadata_length - ST_IPC_PREFIX)
-        return pf_fail(err, SLUICE_CORRUPT, "a message has another length than the footer says");
+        return pf_fail(err, SLUICE_CORRUPT, "a message's length does not match the footer");
     PF_TRY(st_arrow_decode_message(bytes + ST_IPC_PREFIX, length, message, err));
     if (message->header != ST_ARROW_RECORD_BATCH || message->body_length != in->block.body_length ||
         message->batch.length != in->rows)
-        return pf_fail(err, SLUICE_CORRUPT, "a message is not the batch that the footer says");
+        return pf_fail(err, SLUICE_CORRUPT, "a batch does not match the footer");
     PF_TRY(st_ipc_check_batch(&message->batch, in->block.body_length, fragment->specs, fragment->columns, err));
     if (!layout_is_dense(&message->batch, in->block.body_length))
         return pf_fail(err, SLUICE_CORRUPT, "the buffers of a batch leave gaps");

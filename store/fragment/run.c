@@ -1,5 +1,5 @@
 /*
- * Reading runs, format run/3 and older (docs/format.md has all byte by byte). Version 3:
+ * Reading runs, format run/3 and older (docs/internals/format.md has all byte by byte). Version 3:
  *
  *   0       header, 64 bytes: magic, u32 version, u32 entries of a packet, u64 table, u64 entries, zeros
  *   64      packets of 256 entries, the last one of what is left (run_packet.h)
@@ -135,7 +135,7 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
         return st_sealed_damaged(err, run->path, "its footer is not the one that was written");
     memcpy(&run->footer, bytes, RUN_FOOTER_PLAIN);
     if (memcmp(run->footer.magic, RUN_FOOTER_MAGIC, 8) != 0)
-        return st_sealed_damaged(err, run->path, "its footer is none");
+        return st_sealed_damaged(err, run->path, "its footer is invalid");
     if (run->footer.version < RUN_VERSION_PLAIN || run->footer.version > RUN_VERSION)
         return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s has format version %u", run->path, run->footer.version);
     run->footer_size = RUN_FOOTER_PLAIN;
@@ -221,7 +221,7 @@ static sluice_status open_packet(st_run *run, uint64_t number, st_packet *ret_pa
         PF_TRY(touch(run, block, err));
     if (!st_packet_open(run->map.data + from, to - from, (unsigned)(end_of(run, number) - number * ST_RUN_PACKET),
                         (unsigned)run->footer.position_bits, has_words(run), run->fences[number], ret_packet))
-        return st_sealed_damaged(err, run->path, "packet %llu is none", (unsigned long long)number);
+        return st_sealed_damaged(err, run->path, "packet %llu is invalid", (unsigned long long)number);
     return SLUICE_OK;
 }
 
@@ -389,7 +389,7 @@ static sluice_status verify_packets(st_run *run, sluice_error *err)
     }
     if (run->offsets &&
         bits >> (run->footer.position_bits ? run->footer.position_bits - 1 : 0) != (run->footer.position_bits ? 1 : 0))
-        return st_sealed_damaged(err, run->path, "its positions have another width");
+        return st_sealed_damaged(err, run->path, "its positions have the wrong width");
     return SLUICE_OK;
 }
 

@@ -53,7 +53,7 @@ static sluice_status decode_kept(const cJSON *item, st_boundary *boundary, sluic
         PF_TRY(st_json_get_u64(range, "last", &to->last, err));
         if (to->last < to->first || to->last >= boundary->below ||
             (boundary->kept_count > 0 && to->first <= to[-1].last))
-            return pf_fail(err, SLUICE_CORRUPT, "control: the kept ranges are not as we write them");
+            return pf_fail(err, SLUICE_CORRUPT, "control: the kept ranges are malformed");
         boundary->kept_count++;
     }
     return SLUICE_OK;
@@ -196,6 +196,6 @@ sluice_status st_fail_collected(uint64_t incarnation, uint64_t generation, sluic
                 (unsigned long long)generation);
     pf_details(err, "{\"collected\":true,\"incarnation\":\"%llu\",\"generation\":\"%llu\"}",
                (unsigned long long)incarnation, (unsigned long long)generation);
-    pf_hint(err, "gc let it go; a checkpoint keeps what is to stay, and so does a larger --keep");
+    pf_hint(err, "gc expired it; use a checkpoint or a larger --keep to retain history");
     return status;
 }

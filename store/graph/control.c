@@ -176,7 +176,7 @@ static sluice_status take_row_block(void *context, st_control *control, sluice_e
 {
     uint64_t *first = context;
     if (!pf_mul_u64(control->next_row_block, ST_ROW_BLOCK, first))
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has handed out all of its row ids");
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has run out of row ids");
     control->next_row_block++;
     return SLUICE_OK;
 }
@@ -198,7 +198,7 @@ static sluice_status take_ids(void *context, st_control *control, sluice_error *
     wanted->property = control->next_property;
     if (!pf_add_u64(control->next_table, wanted->tables, &control->next_table) ||
         !pf_add_u64(control->next_property, wanted->properties, &control->next_property))
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has handed out all of its numbers");
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has run out of ids");
     return SLUICE_OK;
 }
 

@@ -103,7 +103,7 @@ static sluice_status decode_voided(const cJSON *document, st_control *control, s
             return pf_fail(err, SLUICE_CORRUPT, "control: a voided epoch is not an id");
         pf_id_text(&epoch, text);
         if (strcmp(text, item->valuestring) != 0 || control->voided_count == ST_VOIDED_MAX)
-            return pf_fail(err, SLUICE_CORRUPT, "control: the voided epochs are not as we write them");
+            return pf_fail(err, SLUICE_CORRUPT, "control: the voided epochs are malformed");
         PF_TRY(st_control_add_voided(control, &epoch, err));
     }
     return SLUICE_OK;
@@ -130,7 +130,7 @@ static sluice_status decode_receipts(const cJSON *document, st_control *control,
         PF_TRY(st_json_get_u64(item, "time", &time, err));
         if (strlen(kind) >= sizeof(receipt.kind) || index > UINT32_MAX ||
             control->receipt_count == ST_CONTROL_RECEIPTS_MAX)
-            return pf_fail(err, SLUICE_CORRUPT, "control: the receipts are not as we write them");
+            return pf_fail(err, SLUICE_CORRUPT, "control: the receipts are malformed");
         memcpy(receipt.kind, kind, strlen(kind) + 1);
         receipt.index = (uint32_t)index;
         receipt.time_us = (int64_t)time;
@@ -162,7 +162,7 @@ static sluice_status decode_checkpoints(const cJSON *document, st_control *contr
         } borrowed = {.from = name};
         checkpoint.name = borrowed.name;
         if (index > UINT32_MAX || st_control_find_checkpoint(control, name))
-            return pf_fail(err, SLUICE_CORRUPT, "control: the checkpoints are not as we write them");
+            return pf_fail(err, SLUICE_CORRUPT, "control: the checkpoints are malformed");
         PF_TRY(st_control_add_checkpoint(control, &checkpoint, err));
     }
     return SLUICE_OK;
@@ -300,7 +300,7 @@ sluice_status st_control_add_checkpoint(st_control *control, const st_checkpoint
     uint32_t at = checkpoint_bound(control, checkpoint->name);
     if (st_control_find_checkpoint(control, checkpoint->name))
         return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "a checkpoint of this name exists",
-                               "there is a checkpoint \"%s\" already", checkpoint->name);
+                               "the checkpoint \"%s\" already exists", checkpoint->name);
     if (control->checkpoint_count == ST_CHECKPOINTS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a graph has at most %u checkpoints", ST_CHECKPOINTS_MAX);
     st_checkpoint *grown = realloc(control->checkpoints, ((size_t)control->checkpoint_count + 1) * sizeof(*grown));

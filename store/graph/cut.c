@@ -119,7 +119,7 @@ static sluice_status decode_refs(const cJSON *array, st_cut *cut, sluice_error *
         PF_TRY(st_json_get_text(item, "name", &name, err));
         PF_TRY(st_json_get_u64(item, "incarnation", &incarnation, err));
         if (!st_branch_name_is_valid(name, strlen(name)) || incarnation == 0)
-            return pf_fail(err, SLUICE_CORRUPT, "a backup's document holds what is no branch");
+            return pf_fail(err, SLUICE_CORRUPT, "a backup's metadata lists an invalid branch");
         PF_TRY(st_cut_add_ref(cut, name, incarnation, err));
     }
     return SLUICE_OK;
@@ -189,7 +189,7 @@ static sluice_status add_end(st_graph *graph, uint64_t incarnation, st_cut *cut,
     PF_TRY(graph->access == PF_WRITE ? st_log_settle(log, err) : st_log_refresh(log, err));
     sluice_status status = st_log_check_suspect(log, err);
     if (status == SLUICE_SUSPECT)
-        pf_hint(err, "`sluice recover GRAPH` looks at the medium and heals the log; then take the backup again");
+        pf_hint(err, "`sluice recover GRAPH` checks the disk and repairs the log; then run the backup again");
     PF_TRY(status);
     st_log_cut end = st_log_cut_of(log);
     return st_cut_add_log(cut, &end, err);
@@ -251,7 +251,7 @@ static sluice_status take_reading(st_graph *graph, const uint64_t *incarnations,
         if (same || status != SLUICE_OK)
             return status;
     }
-    return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "the graph does not stand still long enough to be copied");
+    return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "the graph changes too often to be copied");
 }
 
 sluice_status st_cut_take(st_graph *graph, const uint64_t *incarnations, uint32_t count, pf_deadline deadline,
@@ -287,9 +287,8 @@ sluice_status st_graph_at(pf_volume *volume, const st_cut *cut, st_graph **ret_g
 
 static sluice_status diverged(sluice_error *err)
 {
-    pf_fail(err, SLUICE_ALREADY_EXISTS,
-            "the folder holds a copy of this graph that was written to since, or a newer one");
-    pf_hint(err, "it is a graph of its own now; back up into another folder");
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory holds a modified or newer copy of this graph");
+    pf_hint(err, "it is now a separate graph; back up into another directory");
     return SLUICE_ALREADY_EXISTS;
 }
 

@@ -132,7 +132,8 @@ static sluice_status remove_entry(void *context, const char *name, pf_kind kind,
     char path[320];
     int length = snprintf(path, sizeof(path), "%s/%s", walk->folder, name);
     if (kind == PF_KIND_OTHER || length < 0 || (size_t)length >= sizeof(path) || walk->depth == DEPTH_MAX)
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the folder %s holds what no backup left there", walk->folder);
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory %s holds files that are not part of a backup",
+                       walk->folder);
     return kind == PF_KIND_FOLDER ? remove_tree(walk->volume, path, walk->depth + 1, err)
                                   : pf_remove(walk->volume, path, err);
 }

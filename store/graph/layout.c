@@ -1,5 +1,5 @@
 /*
- * Which folders and files a graph has, and how they are made (docs/format.md "Directory layout").
+ * Which folders and files a graph has, and how they are made (docs/internals/format.md "Directory layout").
  *
  * Everything here is made before FORMAT exists, so nothing of it is a graph yet; an init that was cut short is taken up
  * again by making afresh what is made once. Unknown entries are kept, always.
@@ -58,7 +58,7 @@ sluice_status st_layout_check_format(pf_volume *volume, sluice_error *err)
         status =
             pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the graph has a format version that this program does not know");
     else
-        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is not a graph's");
+        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is invalid");
 done:
     pf_buffer_free(&bytes);
     return status;
@@ -134,8 +134,7 @@ static sluice_status note_file(void *context, const char *name, pf_kind kind, sl
     if (kind != PF_KIND_FILE)
         return SLUICE_OK;
     if (found->count == LITTER_MAX || strlen(name) >= NAME_MAX_BYTES)
-        return pf_fail(err, SLUICE_ALREADY_EXISTS,
-                       "the folder holds more than an init that was cut short leaves behind");
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory holds more than the files of an interrupted init");
     memcpy(found->names[found->count++], name, strlen(name) + 1);
     return SLUICE_OK;
 }

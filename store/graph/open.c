@@ -18,12 +18,11 @@ static sluice_status no_graph(pf_volume *volume, sluice_status status, const slu
             *err = *why;
         return status;
     }
-    pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the folder is not a graph: it has no file FORMAT");
+    pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the directory is not a graph: it has no file FORMAT");
     if (pf_stat_path(volume, ST_BACKUP_NEW, &stat, NULL) == SLUICE_OK)
-        pf_hint(err, "it holds a `backup` that was cut short: run the same `backup` again");
+        pf_hint(err, "it holds an interrupted `backup`: run the same `backup` again");
     else
-        pf_hint(err,
-                "give the folder that `init` made; an `init` that was cut short is finished by the same `init` again");
+        pf_hint(err, "use the directory that `init` created; if `init` was interrupted, run the same `init` again");
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 
@@ -37,7 +36,7 @@ static sluice_status put_back(st_graph *graph, sluice_error *err)
     sluice_status status = lk_take(lock, LK_GRAPH_BACKUP, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &local);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
         status = pf_fail(err, SLUICE_WRITER_BUSY, "a backup is being written into this graph");
-        pf_hint(err, "wait for its end; until then the graph can be read as it was before");
+        pf_hint(err, "wait for it to finish; the previous state remains readable");
         goto done;
     }
     if (status == SLUICE_OK)
@@ -121,7 +120,7 @@ sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_g
      */
     sluice_status status = pf_volume_open(path, access, &volume, err);
     if (status == SLUICE_NOT_FOUND && err && !err->hint[0])
-        pf_hint(err, "sluice init GRAPH --schema FILE makes one there; is the path right?");
+        pf_hint(err, "check the path; sluice init GRAPH --schema FILE creates a graph");
     PF_TRY(status);
     status = pf_preflight_classify(path, access, &filesystem, err);
     if (status != SLUICE_OK) {

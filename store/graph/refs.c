@@ -110,11 +110,10 @@ static sluice_status check_name(const char *name, sluice_error *err)
 {
     if (st_branch_name_is_valid(name, strlen(name)))
         return SLUICE_OK;
-    return pf_fail_private(
-        err, SLUICE_INVALID_NAME, "a branch name is not allowed",
-        "\"%s\" is not a branch name: 1 to 255 bytes of UTF-8, no control characters, no \"/\" at an "
-        "end or twice, no \"..\"",
-        name);
+    return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid branch name",
+                           "\"%s\" is not a branch name: 1 to 255 bytes of UTF-8, no control characters, no leading, "
+                           "trailing or doubled \"/\", no \"..\"",
+                           name);
 }
 
 static sluice_status no_such_branch(const char *name, sluice_error *err)
@@ -220,9 +219,9 @@ sluice_status st_ref_create(st_graph *graph, const char *name, uint64_t incarnat
     } else if (status == SLUICE_ALREADY_EXISTS) {
         PF_GOTO(status, done, st_ref_read(graph, name, &holds, err));
         if (holds != incarnation) {
-            status = pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the branch exists already",
-                                     "the branch \"%s\" exists already", name);
-            pf_hint(err, "give another name, or use that one: `sluice branch list GRAPH` lists them");
+            status = pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the branch already exists",
+                                     "the branch \"%s\" already exists", name);
+            pf_hint(err, "choose another name, or use the existing branch: `sluice branch list GRAPH` lists them");
             goto done;
         }
         /* Ours, from before a lost answer: incarnations are minted once. */
@@ -248,8 +247,8 @@ sluice_status st_ref_remove(st_graph *graph, const char *name, uint64_t incarnat
 
     PF_TRY(st_ref_read(graph, name, &holds, err));
     if (holds != incarnation)
-        return pf_fail_private(err, SLUICE_WRITE_CONFLICT, "the branch was deleted and made again",
-                               "the branch \"%s\" was deleted and made again", name);
+        return pf_fail_private(err, SLUICE_WRITE_CONFLICT, "the branch was deleted and recreated",
+                               "the branch \"%s\" was deleted and recreated", name);
     st_ref_file_name(name, file_name);
     (void)snprintf(path, sizeof(path), ST_REFS_FOLDER "/%s", file_name);
     sluice_status status = pf_remove(graph->volume, path, &local);

@@ -164,7 +164,7 @@ static sluice_status copy_segment(const st_segment *segment, pf_volume *to, cons
     }
     if (there) {
         if (!pf_sha256_equal(&segment->opening, &have->opening))
-            return pf_fail(err, SLUICE_CORRUPT, "the copy's segment %s is another one", path);
+            return pf_fail(err, SLUICE_CORRUPT, "the copy's segment %s does not match", path);
         from = had_until(segment, have);
         copied->reused_bytes += from;
         if (from == segment->end) {
@@ -336,7 +336,7 @@ sluice_status st_log_put_back(pf_volume *volume, const char *folder, const st_lo
             st_segment_open_until(volume, folder, cut->segment, cut->incarnation, &cut->opening, cut->number, PF_WRITE,
                                   &segment, err));
     if (!pf_sha256_equal(st_segment_end_digest(&segment), &cut->digest)) {
-        status = pf_fail(err, SLUICE_CORRUPT, "the log in %s is not the one that it was", folder);
+        status = pf_fail(err, SLUICE_CORRUPT, "the log in %s was replaced", folder);
         goto done;
     }
     PF_GOTO(status, done, clear_rest(segment.file, segment.end, segment.size, err));

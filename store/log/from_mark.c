@@ -284,7 +284,7 @@ sluice_status st_segment_index_back(st_segment *segment, uint64_t number, sluice
     if (list.count > 0)
         PF_GOTO(status, done, put_in_front(segment, &list, &parent, err));
     if (have > number || (have == st_segment_first(segment) && !is_joined(segment)))
-        status = st_segment_corrupt(segment, "a record is damaged, its successor whole", err);
+        status = st_segment_corrupt(segment, "a damaged record is followed by a valid one", err);
 done:
     free(bytes);
     free(list.items);

@@ -1,6 +1,6 @@
 /*
- * What stays of a segment that collection took: F/lineage/<number>, one file a segment, immutable (docs/format.md
- * "Lineage").
+ * What stays of a segment that collection took: F/lineage/<number>, one file a segment, immutable
+ * (docs/internals/format.md "Lineage").
  *
  * Head (256 bytes, little-endian): 0 magic "SLUICEL1" · 8 u64 version · 16 u64 incarnation · 24 u64 segment · 32 u64
  * base · 40 base digest[32] · 72 opening digest[32] · 104 u64 oldest · 112 u64 repeats · 120 u64 earlier count · 128
@@ -193,7 +193,7 @@ static sluice_status put_entry(const st_segment *segment, const st_entry *entry,
     PF_GOTO(status, done, compact(context, &record, &manifest, err));
     if (manifest.length > MANIFEST_MAX) {
         status =
-            pf_fail(err, SLUICE_RESOURCE_LIMIT, "what would stay of generation %" PRIu64 " is too long", entry->number);
+            pf_fail(err, SLUICE_RESOURCE_LIMIT, "the lineage of generation %" PRIu64 " is too long", entry->number);
         goto done;
     }
     pf_put_u64(head, entry->number);
@@ -222,7 +222,7 @@ static sluice_status encode(const st_segment *segment, uint64_t last, st_log_com
     uint64_t length = ret_file->length - HEAD_SIZE;
     pf_sha256 digest = pf_sha256_of(head + HEAD_SIZE, length);
     if (length > BODY_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "what would stay of a segment is too long");
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the lineage of a segment is too long");
     memcpy(head, magic, sizeof(magic));
     pf_put_u64(head + 8, VERSION);
     pf_put_u64(head + 16, segment->incarnation);

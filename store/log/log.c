@@ -20,7 +20,7 @@ static sluice_status log_corrupt(const st_log *log, const char *what, sluice_err
                                    log->incarnation, what, log->mark.number, st_segment_end_number(&log->active));
     pf_details(err, "{\"incarnation\":\"%" PRIu64 "\",\"segment\":\"%" PRIu64 "\",\"acknowledged\":\"%" PRIu64 "\"}",
                log->incarnation, log->active.number, log->mark.number);
-    pf_hint(err, "`sluice verify GRAPH` names what is damaged; nothing was changed");
+    pf_hint(err, "`sluice verify GRAPH` lists the damage; nothing was changed");
     return status;
 }
 
@@ -151,7 +151,7 @@ static sluice_status look(st_log *log, sluice_error *err)
         st_log_adopt(log, &next);
     }
     if (st_segment_end_number(&log->active) < log->mark.number)
-        return log_corrupt(log, "its end is below what was acknowledged", err);
+        return log_corrupt(log, "its tail is below the durable watermark", err);
     if (log->active.number < log->mark.segment)
         return log_corrupt(log, "CURRENT names an older segment than was acknowledged", err);
     return SLUICE_OK;
@@ -203,7 +203,7 @@ static sluice_status open_log(pf_volume *volume, const char *folder, uint64_t in
     }
     PF_GOTO(status, failed, st_log_refresh(log, err));
     if (until && !pf_sha256_equal(st_segment_end_digest(&log->active), &until->digest)) {
-        status = log_corrupt(log, "it is not the log that it was", err);
+        status = log_corrupt(log, "the log was replaced", err);
         goto failed;
     }
     *ret_log = log;
@@ -277,7 +277,7 @@ sluice_status st_log_read_whole(st_log *log, sluice_error *err)
                            log->access, ST_FROM_CACHE, &whole, err));
     if (st_segment_end_number(&whole) < st_segment_end_number(&log->active)) {
         st_segment_close(&whole);
-        return log_corrupt(log, "a record before its end is damaged", err);
+        return log_corrupt(log, "a record before its tail is damaged", err);
     }
     st_segment_close(&log->active);
     log->active = whole;
@@ -344,8 +344,7 @@ static uint32_t choose_earlier(const st_segment *segment, uint64_t number)
 
 static sluice_status not_retained(const st_log *log, uint64_t number, sluice_error *err)
 {
-    pf_fail(err, SLUICE_NOT_FOUND, "generation %" PRIu64 " of this branch is not there, or not retained any more",
-            number);
+    pf_fail(err, SLUICE_NOT_FOUND, "generation %" PRIu64 " of this branch does not exist or is not retained", number);
     pf_details(err, "{\"generation\":\"%" PRIu64 "\",\"incarnation\":\"%" PRIu64 "\"}", number, log->incarnation);
     pf_hint(err, "`sluice log GRAPH` lists the commits");
     return SLUICE_NOT_FOUND;

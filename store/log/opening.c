@@ -1,6 +1,6 @@
 /*
- * The first line of an opening record's manifest: what the log itself has to say there (docs/format.md "Opening
- * record"). The caller's own manifest is the second line.
+ * The first line of an opening record's manifest: what the log itself has to say there (docs/internals/format.md
+ * "Opening record"). The caller's own manifest is the second line.
  *
  * It names the earlier segments, so that old generations are found without listing names: at most ST_EARLIER_MAX of
  * them, the newest; older ones are named by the opening record of the oldest in the list.
@@ -83,7 +83,7 @@ sluice_status st_opening_line_decode(const char *manifest, size_t length, st_seg
     PF_ASSERT(end); /* a whole record's manifest ends with LF */
     size_t line = (size_t)(end - manifest) + 1;
     if (line == length)
-        return pf_fail(err, SLUICE_CORRUPT, "an opening record says nothing about the state");
+        return pf_fail(err, SLUICE_CORRUPT, "an opening record has no state");
     PF_GOTO(status, done, st_json_parse(manifest, line, &document, err));
     PF_GOTO(status, done, st_json_check_format(document, FORMAT, err));
     PF_GOTO(status, done, st_json_get_u64(document, "segment", &number, err));
@@ -93,7 +93,7 @@ sluice_status st_opening_line_decode(const char *manifest, size_t length, st_seg
     PF_GOTO(status, done, decode_earlier(list, &segment->earlier, &segment->earlier_count, err));
     if (number != segment->number ||
         (segment->earlier_count > 0 && segment->earlier[segment->earlier_count - 1].number >= number)) {
-        status = pf_fail(err, SLUICE_CORRUPT, "an opening record is that of another segment");
+        status = pf_fail(err, SLUICE_CORRUPT, "an opening record belongs to another segment");
         goto done;
     }
     st_opening_line decoded = {.repeats = segment->repeats,

@@ -1,5 +1,5 @@
 /*
- * One record of a log, in memory (docs/format.md "Log record").
+ * One record of a log, in memory (docs/internals/format.md "Log record").
  *
  * The own digest covers the head with salt, digest and check set to zero, then the body: it does not depend on the
  * segment, so that a record written again into another segment stays the same link of the chain. The check (XXH3-64)

@@ -104,7 +104,7 @@ sluice_status st_segment_corrupt(const st_segment *segment, const char *what, sl
     sluice_status status = pf_fail(err, SLUICE_CORRUPT, "log segment %" PRIu64 ": %s", segment->number, what);
     pf_details(err, "{\"incarnation\":\"%" PRIu64 "\",\"segment\":\"%" PRIu64 "\",\"generation\":\"%" PRIu64 "\"}",
                segment->incarnation, segment->number, st_segment_end_number(segment));
-    pf_hint(err, "`sluice verify GRAPH` names what is damaged; nothing was changed");
+    pf_hint(err, "`sluice verify GRAPH` lists the damage; nothing was changed");
     return status;
 }
 
@@ -290,8 +290,8 @@ static sluice_status judge_rest(st_segment *segment, uint8_t *bytes, st_source s
             PF_TRY(advance(segment, &zero, err));
         if (segment->end == before)
             return st_segment_corrupt(
-                segment, lacking ? "the record that it repeats is damaged" : "a record is damaged, its successor whole",
-                err);
+                segment,
+                lacking ? "the record that it repeats is damaged" : "a damaged record is followed by a valid one", err);
         PF_TRY(read_at(segment, source, segment->end, bytes, segment->size - segment->end, err));
     }
 }
@@ -350,7 +350,7 @@ static sluice_status take_opening(st_segment *segment, uint8_t *bytes, uint64_t 
     }
     if (head.kind != ST_RECORD_OPENING || head.incarnation != segment->incarnation ||
         !pf_sha256_equal(&head.own, opening))
-        return st_segment_corrupt(segment, "its opening record is another one", err);
+        return st_segment_corrupt(segment, "its opening record does not match", err);
     if (st_head_record_size(&head) > length || !st_record_body_is_whole(&head, bytes))
         return st_segment_corrupt(segment, "its opening record is damaged", err);
     return st_segment_take_manifest(segment, &head, bytes, err);

@@ -95,9 +95,9 @@ sluice_status st_log_check_suspect(st_log *log, sluice_error *err)
         }
     }
     pf_fail(err, SLUICE_SUSPECT,
-            "the log of branch incarnation %" PRIu64 " met an I/O error and is read-only until it is healed",
+            "the log of branch incarnation %" PRIu64 " had an I/O error and is read-only until it is repaired",
             log->incarnation);
-    pf_hint(err, "the next writer heals it when the disk works again, or run `sluice recover GRAPH`");
+    pf_hint(err, "the next writer repairs it when the disk works again, or run `sluice recover GRAPH`");
     return SLUICE_SUSPECT;
 }
 

@@ -69,7 +69,7 @@ static sluice_status empty(st_attached_index *index, uint64_t rows, sluice_error
     uint32_t count = FIRST_SLOTS;
 
     if (rows > UINT32_MAX / 8)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "too many rows lie in records");
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "too many rows are stored in log records");
     while (count < 3 * rows)
         count *= 2;
     slot *slots = calloc(count, sizeof *slots);

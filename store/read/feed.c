@@ -39,8 +39,8 @@ static sluice_status fail_gap(uint64_t generation, sluice_error *err)
     (void)pf_fail(err, SLUICE_NOT_FOUND, "a gap: changes up to generation %llu were collected",
                   (unsigned long long)generation);
     pf_details(err, "{\"gap\":true,\"generation\":\"%llu\"}", (unsigned long long)generation);
-    pf_hint(err, "begin again with the whole: `sluice log GRAPH -n 1` names a commit, sluice export GRAPH DIR --at "
-                 "COMMIT writes its rows, sluice changes GRAPH --since COMMIT goes on behind it");
+    pf_hint(err, "restart from a full export: `sluice log GRAPH -n 1` shows a commit, sluice export GRAPH DIR --at "
+                 "COMMIT writes its rows, sluice changes GRAPH --since COMMIT continues after it");
     return SLUICE_NOT_FOUND;
 }
 
@@ -96,14 +96,14 @@ static sluice_status from_cursor(st_feed *feed, const st_cursor *cursor, sluice_
 {
     sluice_error local = {0};
     if (cursor->incarnation != feed->incarnation) {
-        (void)pf_fail(err, SLUICE_NOT_FOUND, "the cursor is of another branch, or of one that was deleted");
-        pf_hint(err, "give the --branch that it came from");
+        (void)pf_fail(err, SLUICE_NOT_FOUND, "the cursor belongs to another branch, or to a deleted one");
+        pf_hint(err, "pass the --branch that it came from");
         return SLUICE_NOT_FOUND;
     }
     sluice_status status = load_generation(feed, cursor->generation, true, &local);
     if (status == SLUICE_OK &&
         (cursor->index >= feed->commits || !pf_id_equal(&feed->generation.commits[cursor->index].id, &cursor->commit)))
-        return pf_fail(err, SLUICE_NOT_FOUND, "the cursor's commit is none of this branch: it is of another graph");
+        return pf_fail(err, SLUICE_NOT_FOUND, "the cursor's commit is not on this branch: it belongs to another graph");
     if (status == SLUICE_NOT_FOUND && cursor->generation <= st_log_end(feed->log).number)
         return fail_gap(cursor->generation, err);
     if (status != SLUICE_OK) {
@@ -141,7 +141,7 @@ static sluice_status open_feed(st_feed *feed, const char *since, sluice_error *e
     } else if (whole) {
         PF_TRY(from_cursor(feed, &cursor, err));
     } else {
-        return pf_fail(err, SLUICE_USAGE, "this is no whole cursor");
+        return pf_fail(err, SLUICE_USAGE, "the cursor is invalid or truncated");
     }
     const st_view *view = st_snapshot_view(feed->at);
     feed->cursor = (st_cursor){.incarnation = feed->incarnation,

@@ -88,7 +88,7 @@ static sluice_status far_end(st_links *links, uint32_t fragment, uint64_t positi
     if (*at < 0)
         *at = st_layout_find(links->edge, opened, links->in ? 0 : 1);
     if (*at < 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an end",
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
                        (unsigned long long)links->edge->table);
     st_fragment_locate(opened, position, &batch, ret_row);
     return st_fragment_column(opened, batch, (uint32_t)*at, ret_column, err);

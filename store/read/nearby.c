@@ -125,7 +125,7 @@ static sluice_status match_fragments(const st_nearby *nearby, pair *covering, co
         uint32_t ordinal = add->index.ordinal;
         if (ordinal >= covering->count || strcmp(covers[ordinal].fragment, add->fragment.name) != 0 ||
             covers[ordinal].rows != add->fragment.rows)
-            return pf_fail(err, SLUICE_CORRUPT, "an index covers another fragment than the list says");
+            return pf_fail(err, SLUICE_CORRUPT, "an index does not match the fragment list");
         fragments[ordinal] = i;
         live += list->dead_count[i] == 0;
     }

@@ -296,7 +296,7 @@ static sluice_status take_end(const edge_table *table, const st_nearby_edge *edg
     PF_TRY(st_table_reader_fragment(table->reader, edge->fragment, &fragment, err));
     int at = st_layout_find(table->edge, fragment, to);
     if (at < 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an end",
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
                        (unsigned long long)table->edge->table);
     st_fragment_locate(fragment, edge->position, &batch, ret_row);
     return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);

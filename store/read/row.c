@@ -99,7 +99,7 @@ sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_ta
         int at = st_layout_find(type, opened, column);
         st_column values;
         if (at < 0 && column < ends)
-            return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an end",
+            return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
                            (unsigned long long)type->table);
         if (at < 0) {
             PF_TRY(st_value_append(&type->properties[column - ends].initial, builders[column], err));
@@ -107,7 +107,7 @@ sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_ta
         }
         PF_TRY(st_fragment_column(opened, batch, (uint32_t)at, &values, err));
         if (!st_type_reads_as(values.type, builders[column]->type))
-            return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu is of another type than its property",
+            return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                            (unsigned long long)type->table);
         PF_TRY(st_append_from(builders[column], &values, row, err));
     }

@@ -123,7 +123,7 @@ static sluice_status apply_rest(st_salvage *salvage, st_list *list, st_bound_edi
     bool deletes = bound->edit.deletes.present || bound->edit.delete_count > 0 || bound->edit.out_count > 0;
     salvage->deletions_unknown |= deletes;
     PF_TRY(st_salvage_lose(salvage, object, err, "a change that cannot be applied (%s): %s", why,
-                           deletes ? "rows that it deleted may be there again"
+                           deletes ? "rows that it deleted may reappear"
                                    : "its rows are added as far as they can be read"));
     if (bound->edit.out_count > 0 || bound->edit.replace)
         return SLUICE_OK;
@@ -151,8 +151,7 @@ static sluice_status apply_edits(st_salvage *salvage, st_list *list, const st_ta
             salvage->deletions_unknown = true;
             status = st_salvage_lose(
                 salvage, object, err,
-                "a change of the table: the rows that it added are lost, those that it deleted may be there "
-                "again (%s)",
+                "a change to the table: the rows that it added are lost, those that it deleted may reappear (%s)",
                 local.message);
         } else if (status == SLUICE_OK) {
             status = st_list_apply(list, &bound, &local);
@@ -231,9 +230,8 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
         take->salvage->deletions_unknown = true;
         (void)snprintf(object, sizeof(object), "tables/%llu/deletions/%s", (unsigned long long)take->list->table,
                        item->add.dead.name);
-        status =
-            st_salvage_lose(take->salvage, object, err, "which %llu rows of %s were deleted: all of them are taken",
-                            (unsigned long long)item->add.dead.rows, item->add.fragment.name);
+        status = st_salvage_lose(take->salvage, object, err, "which %llu rows of %s were deleted: all rows are kept",
+                                 (unsigned long long)item->add.dead.rows, item->add.fragment.name);
     }
     if (status != SLUICE_OK)
         return local.code ? hand_on(&local, err) : status;
@@ -290,16 +288,15 @@ static sluice_status take_files(taking *take, sluice_error *err)
     salvage->files_taken = true;
     (void)snprintf(object, sizeof(object), "tables/%llu/fragments", (unsigned long long)take->list->table);
     PF_TRY(st_salvage_guess(salvage, object, err,
-                            "%u files that no list names any more are taken, the newest first: rows that were deleted, "
-                            "or that no branch, or another one, had may be among theirs; of rows with one key the "
-                            "first is",
+                            "using %u unreferenced files, newest first: they may hold deleted or uncommitted rows, or "
+                            "rows of other branches; the first row of each key is kept",
                             take->taken));
     if (take->blind == 0)
         return SLUICE_OK;
-    return st_salvage_guess(salvage, object, err,
-                            "%u of these say no row ids: rows without a key may be there more than once, and edges of "
-                            "such nodes are left out",
-                            take->blind);
+    return st_salvage_guess(
+        salvage, object, err,
+        "%u of these have no row ids: rows without a key may be duplicated, and edges of such nodes are skipped",
+        take->blind);
 }
 
 /* The bytes by which the list falls short of the state's total; 0 if no row is missing. */

@@ -346,9 +346,9 @@ static sluice_status put_type(st_salvage *salvage, st_type_def *def, const sourc
     const st_type_def *to = def->edge ? st_schema_find_table(schema, ends->to) : NULL;
     (void)snprintf(object, sizeof(object), "tables/%llu", (unsigned long long)def->table);
     if (st_schema_find(schema, def->name))
-        return st_salvage_guess(salvage, object, err, "it is left out: a newer type has its name");
+        return st_salvage_guess(salvage, object, err, "it is skipped: a newer type has its name");
     if (def->edge && (!from || !to))
-        return st_salvage_guess(salvage, object, err, "it is left out: a type that its edges end at is");
+        return st_salvage_guess(salvage, object, err, "it is skipped, because one of its endpoint types is");
     if (def->edge) {
         def->from = (uint32_t)(from - schema->types);
         def->to = (uint32_t)(to - schema->types);

@@ -87,18 +87,15 @@ static sluice_status find_nameless(st_salvage *salvage, const char *branch, uint
         return hand_on(&local, err);
     *ret_incarnation = found.receipt_there ? found.receipt : found.count == 1 ? found.only : 0;
     if (found.receipt_there)
-        return st_salvage_guess(salvage, "refs", err,
-                                "the branch has no ref: branches/%llu is what a receipt says that it was",
+        return st_salvage_guess(salvage, "refs", err, "the branch has no ref: a receipt identifies it as branches/%llu",
                                 (unsigned long long)*ret_incarnation);
     if (found.count == 1)
-        return st_salvage_guess(salvage, "refs", err,
-                                "the branch has no ref: branches/%llu is the only one that none names",
+        return st_salvage_guess(salvage, "refs", err, "the branch has no ref: branches/%llu is the only unnamed branch",
                                 (unsigned long long)*ret_incarnation);
     if (found.folders == 0)
         return SLUICE_OK;
-    status =
-        pf_fail(err, SLUICE_NOT_FOUND, "there is no branch of this name, and %zu that no name stands for", found.count);
-    pf_hint(err, "without --branch, what main holds is salvaged");
+    status = pf_fail(err, SLUICE_NOT_FOUND, "there is no branch of this name, and %zu without a name", found.count);
+    pf_hint(err, "omit --branch to salvage main");
     return status;
 }
 
@@ -165,18 +162,17 @@ static sluice_status tell_view(st_salvage *salvage, bool described, sluice_error
     salvage->older = salvage->generation < salvage->newest;
     if (salvage->older) {
         salvage->deletions_unknown = true;
-        PF_TRY(st_salvage_lose(
-            salvage, "log", err,
-            "generation %llu and what came behind cannot be read: what was inserted since is lost, or found without "
-            "its list, what was deleted or changed since is as it was before",
-            (unsigned long long)salvage->generation + 1));
+        PF_TRY(st_salvage_lose(salvage, "log", err,
+                               "generation %llu and later cannot be read: later inserts are lost or found without "
+                               "their list; later deletes and updates are lost",
+                               (unsigned long long)salvage->generation + 1));
     }
     if (!st_graph_has_substitute(salvage->graph))
         return SLUICE_OK;
     PF_TRY(st_salvage_lose(salvage, "schema", err, "the schema of this state cannot be read"));
     return st_salvage_guess(salvage, "schema", err, "the types are as %s",
                             described ? "the newest fragments of each describe them"
-                                      : "in the fullest other schema that is whole");
+                                      : "in the fullest other intact schema");
 }
 
 /* ---- without a state ---- */
@@ -200,9 +196,8 @@ static sluice_status take_schema(st_salvage *salvage, st_schema *described, slui
         view->schema = stored;
         stored = NULL;
     }
-    status =
-        st_salvage_guess(salvage, "schema", err, "the types are as %s",
-                         own ? "the newest fragments of each describe them" : "in the fullest schema that is whole");
+    status = st_salvage_guess(salvage, "schema", err, "the types are as %s",
+                              own ? "the newest fragments of each describe them" : "in the fullest intact schema");
 done:
     st_schema_free(stored);
     pf_buffer_free(&copy);
@@ -217,16 +212,16 @@ static sluice_status go_by_files(st_salvage *salvage, st_schema *described, cons
     st_graph_fullest_schema(salvage->graph, &stored, &count);
     st_schema_free(stored);
     if (!described && count == 0) {
-        pf_fail(err, SLUICE_CORRUPT, "nothing says any more what types there were: %s", why->message);
-        pf_hint(err, "fragments are Arrow files: what lies in tables/*/fragments can be read by any Arrow reader");
+        pf_fail(err, SLUICE_CORRUPT, "no record of the types remains: %s", why->message);
+        pf_hint(err, "any Arrow reader can open the files in tables/*/fragments");
         return SLUICE_CORRUPT;
     }
     salvage->from_files = true;
     salvage->deletions_unknown = true;
     salvage->generation = 0;
     PF_TRY(st_salvage_lose(salvage, "log", err,
-                           "no state of the branch can be read (%s): what small writes left in records is lost, and "
-                           "which rows were deleted, changed or ever committed, in which branch, is not known",
+                           "no state of the branch can be read (%s): rows of small writes are lost, and it is unknown "
+                           "which rows were deleted, changed or committed, and on which branch",
                            why->message));
     return take_schema(salvage, described, err);
 }

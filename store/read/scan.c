@@ -211,7 +211,7 @@ static sluice_status fill_lacking(st_scan *scan, uint32_t i, uint64_t rows, slui
     scan_column *column = &scan->columns[i];
     uint32_t ends = scan->type->edge ? 2 : 0;
     if (column->layout < ends)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an end",
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
                        (unsigned long long)scan->type->table);
     const st_value *value = &scan->type->properties[column->layout - ends].initial;
     PF_TRY(own_builder(column, &scan->specs[i], err));
@@ -234,7 +234,7 @@ static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, cons
     PF_TRY(st_fragment_column(scan->fragment, batch, (uint32_t)column->at, &scan->views[i], err));
     bool widens = scan->views[i].type != scan->specs[i].type; /* the property's type was made wider */
     if (!st_type_reads_as(scan->views[i].type, scan->specs[i].type))
-        return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu is of another type than its property",
+        return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                        (unsigned long long)scan->type->table);
     scan->borrowed[i] = !rows->keep && !widens;
     if (scan->borrowed[i])

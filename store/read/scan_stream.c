@@ -64,11 +64,11 @@ static sluice_status add_column(scan_stream *scan, const st_type_def *type, cons
         if (strcmp(scan->layout[i].name, name) != 0)
             continue;
         if (scan->given == scan->layout_count)
-            return pf_fail(err, SLUICE_USAGE, "a column is asked for twice");
+            return pf_fail(err, SLUICE_USAGE, "a column is requested twice");
         scan->scanned[scan->given++] = i;
         return SLUICE_OK;
     }
-    pf_fail_private(err, SLUICE_USAGE, "an unknown column is asked for", "%s has no column \"%s\"", type->name,
+    pf_fail_private(err, SLUICE_USAGE, "an unknown column is requested", "%s has no column \"%s\"", type->name,
                     name ? name : "");
     if (nearest.best)
         pf_hint(err, "did you mean %s?", nearest.best);

@@ -301,7 +301,7 @@ sluice_status st_snapshot_type(const st_snapshot *snapshot, const char *name, co
     if (*ret_type)
         return SLUICE_OK;
     sluice_status status =
-        pf_fail_private(err, SLUICE_USAGE, "a type that the schema does not have", "there is no type \"%s\"", name);
+        pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", name);
     const char *nearest = st_schema_nearest(schema, name);
     if (nearest)
         pf_hint(err, "did you mean \"%s\"?", nearest);

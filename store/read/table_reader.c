@@ -49,7 +49,8 @@ sluice_status st_table_reader_column(st_table_reader *reader, st_fragment *fragm
     if (at >= 0)
         return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
     if (column < ends)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an end", (unsigned long long)reader->table);
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
+                       (unsigned long long)reader->table);
     return initial_column(reader, column - ends, ret_column, err);
 }
 

@@ -159,9 +159,9 @@ static sluice_status check_page(branch_walk *walk, const void *bytes, size_t len
     pf_sha256 digest = pf_sha256_of(bytes, length);
     sluice_status status = pf_sha256_equal(&digest, &page->digest)
                                ? st_state_page_decode(bytes, length, &entries, &count, &found)
-                               : pf_fail(&found, SLUICE_CORRUPT, "a state page has another digest");
+                               : pf_fail(&found, SLUICE_CORRUPT, "a state page has the wrong digest");
     if (status == SLUICE_OK && count != page->entries)
-        status = pf_fail(&found, SLUICE_CORRUPT, "a state page has another number of entries");
+        status = pf_fail(&found, SLUICE_CORRUPT, "a state page has the wrong number of entries");
     sluice_status judged = st_verify_judge(walk->verify, walk->object, status, &found, err);
     for (uint32_t i = 0; i < count; i++) {
         if (judged == SLUICE_OK)
@@ -265,7 +265,7 @@ static sluice_status check_generation(branch_walk *walk, const st_record *record
     if (status != SLUICE_OK)
         return st_verify_judge(walk->verify, walk->object, status, &found, err);
     if (generation.incarnation != walk->incarnation)
-        PF_GOTO(status, done, st_verify_report(walk->verify, walk->object, err, "it is of another branch"));
+        PF_GOTO(status, done, st_verify_report(walk->verify, walk->object, err, "it belongs to another branch"));
     PF_GOTO(status, done, check_skips(walk, &generation, err));
     if (st_boundary_dropped(walk->boundary, generation.number)) {
         status = note_digest(walk, record, err);
@@ -331,7 +331,7 @@ static sluice_status check_record(void *context, const st_record *record, sluice
     walk->verify->checked++;
     (void)snprintf(walk->object, sizeof(walk->object), "branches/%llu/log/%llu.seg, %s %llu",
                    (unsigned long long)walk->incarnation, (unsigned long long)record->segment,
-                   record->kind == ST_RECORD_OPENING ? "opening record behind generation" : "generation",
+                   record->kind == ST_RECORD_OPENING ? "opening record after generation" : "generation",
                    (unsigned long long)record->number);
     return record->kind == ST_RECORD_OPENING ? check_opening(walk, record, err) : check_generation(walk, record, err);
 }
@@ -383,7 +383,7 @@ static sluice_status guarded_record(void *context, const st_record *record, slui
 {
     log_walk *walk = context;
     walk->failed = check_record(walk->branch, record, walk->err);
-    return walk->failed == SLUICE_OK ? SLUICE_OK : pf_fail(err, SLUICE_CANCELLED, "verify was ended");
+    return walk->failed == SLUICE_OK ? SLUICE_OK : pf_fail(err, SLUICE_CANCELLED, "verify was cancelled");
 }
 
 static sluice_status verify_held(st_verify *verify, const char *name, uint64_t incarnation, sluice_error *err)

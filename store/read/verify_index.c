@@ -30,7 +30,7 @@ static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction di
     uint64_t rows = st_fragment_batch_rows(fragment, batch);
     for (int i = 0; i < 2; i++) {
         if (ends[i] < 0)
-            return pf_fail(err, SLUICE_CORRUPT, "%s covers a fragment that has no ends", path);
+            return pf_fail(err, SLUICE_CORRUPT, "%s covers a fragment that has no endpoints", path);
         PF_TRY(st_fragment_column(fragment, batch, (uint32_t)ends[i], &columns[i], err));
     }
     uint64_t *hashes = malloc((2 * rows + 1) * sizeof(*hashes));
@@ -85,8 +85,7 @@ static sluice_status check_cover(st_verify *verify, uint64_t table, const st_edi
     sluice_status status = SLUICE_OK;
     if (ordinal >= count || strcmp(covers[ordinal].fragment, add->fragment.name) != 0 ||
         covers[ordinal].rows != add->fragment.rows)
-        return pf_fail(err, SLUICE_CORRUPT, "%s covers another fragment as number %u than the list says", path,
-                       ordinal);
+        return pf_fail(err, SLUICE_CORRUPT, "%s: covered fragment %u does not match the list", path, ordinal);
     PF_TRY(get_sums(verify, info, direction, adjacency, &sums, err));
     PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, &add->fragment, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {

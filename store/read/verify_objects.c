@@ -84,7 +84,7 @@ static sluice_status check_columns(const st_verify *verify, uint64_t table, cons
         int at = st_fragment_find_property(fragment, type->properties[i].id);
         st_type stored = at >= 0 ? st_fragment_spec(fragment, (uint32_t)at)->type : type->properties[i].type;
         if (!st_type_reads_as(stored, type->properties[i].type))
-            return pf_fail(err, SLUICE_CORRUPT, "%s: column %d is of another type than its property", path, at);
+            return pf_fail(err, SLUICE_CORRUPT, "%s: column %d does not match its property type", path, at);
     }
     return SLUICE_OK;
 }
@@ -122,7 +122,7 @@ static sluice_status check_dead(const st_verify *verify, uint64_t table, const s
     PF_TRY(st_deletion_read(st_graph_volume(verify->graph), table, ref, &set, err));
     bool fits = st_row_set_count(set) == ref->rows && st_row_set_count_range(set, 0, rows) == ref->rows;
     st_row_set_free(set);
-    return fits ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "%s names rows that are not there", path);
+    return fits ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "%s refers to rows that do not exist", path);
 }
 
 static sluice_status verify_dead(st_verify *verify, uint64_t table, const st_dead_ref *ref, uint64_t rows,

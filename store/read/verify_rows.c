@@ -37,7 +37,7 @@ static sluice_status report_group(void *context, const st_key_row *rows, uint64_
             continue;
         fragment_path(check->pass.reader, rows[i].fragment, path);
         fragment_path(check->pass.reader, rows[i - 1].fragment, other);
-        PF_TRY(st_verify_report(check->verify, path, err, "row %u: %s is that of row %u of %s", rows[i].position,
+        PF_TRY(st_verify_report(check->verify, path, err, "row %u: %s duplicates row %u of %s", rows[i].position,
                                 check->what, rows[i - 1].position, other));
     }
     return SLUICE_OK;
@@ -59,8 +59,8 @@ static sluice_status report_end(end_check *check, uint32_t fragment, uint64_t po
     if (++check->problems > NAMED_MAX)
         return SLUICE_OK;
     fragment_path(check->edges, fragment, path);
-    return st_verify_report(check->verify, path, err, "row %" PRIu64 ": the node at its %s end does not exist",
-                            position, check->column == 0 ? "from" : "to");
+    return st_verify_report(check->verify, path, err, "row %" PRIu64 ": its %s endpoint does not exist", position,
+                            check->column == 0 ? "from" : "to");
 }
 
 static sluice_status check_end(void *context, uint32_t fragment, uint64_t position, uint64_t hash, sluice_error *err)
@@ -164,8 +164,7 @@ static sluice_status report_more_ends(rows_check *check, const uint64_t *problem
     uint32_t slot = 0;
     for (uint32_t t = 0; t < schema->type_count; t++)
         for (uint32_t column = 0; column < 2 && schema->types[t].edge; column++, slot++)
-            PF_TRY(
-                report_more(check->verify, schema->types[t].table, problems[slot], "an end that does not exist", err));
+            PF_TRY(report_more(check->verify, schema->types[t].table, problems[slot], "a missing endpoint", err));
     return SLUICE_OK;
 }
 
@@ -197,7 +196,7 @@ static sluice_status check_columns(rows_check *check, st_table_reader *reader, s
         status = check_ends_of(check, pass, true, problems, err);
     }
     if (status == SLUICE_OK)
-        status = report_more(check->verify, reader->table, columns.problems, "a value that stands twice", err);
+        status = report_more(check->verify, reader->table, columns.problems, "a duplicate value", err);
     if (status == SLUICE_OK)
         status = report_more_ends(check, problems, err);
     st_key_pass_free(pass);

@@ -72,9 +72,8 @@ typedef enum part {
     PART_ENUMERATION,
     PARTS
 } part;
-static const char *const part_names[PARTS] = {"name",        "type",           "right to be null", "default",
-                                              "least value", "greatest value", "least length",     "greatest length",
-                                              "pattern",     "enumeration"};
+static const char *const part_names[PARTS] = {"name",    "type",           "nullability",    "default", "minimum",
+                                              "maximum", "minimum length", "maximum length", "pattern", "enumeration"};
 
 /* Also between an integer or float and the same one made wide. */
 static bool same_constant(const st_value *a, const st_value *b)
@@ -600,13 +599,13 @@ static sluice_status check_names(merging *m)
         for (uint32_t k = 0; k < i; k++) {
             PF_ASSERT(type->name && m->types[k].def.name);
             if (strcmp(type->name, m->types[k].def.name) == 0)
-                PF_TRY(clash(m, type->name, NULL, "each branch has a type of its own under this name"));
+                PF_TRY(clash(m, type->name, NULL, "each branch has a different type with this name"));
         }
         for (uint32_t p = 0; p < type->property_count; p++)
             for (uint32_t q = 0; q < p; q++)
                 if (strcmp(type->properties[p].name, type->properties[q].name) == 0)
                     PF_TRY(clash(m, type->name, type->properties[p].name,
-                                 "each branch has a property of its own under this name"));
+                                 "each branch has a different property with this name"));
     }
     return SLUICE_OK;
 }
@@ -634,7 +633,7 @@ static sluice_status place_type(merging *m, merged_type *type)
         if (!place_ids(def, &type->uniques[i], def->uniques[i].properties))
             PF_TRY(clash(m, def->name, NULL, "a unique value needs a property that one of the branches dropped"));
     if (def->edge && (!find_end(m, type->ends[0], &def->from) || !find_end(m, type->ends[1], &def->to)))
-        PF_TRY(clash(m, def->name, NULL, "its ends are of a type that one of the branches dropped"));
+        PF_TRY(clash(m, def->name, NULL, "one branch dropped the type of an endpoint"));
     return SLUICE_OK;
 }
 
@@ -666,7 +665,7 @@ static sluice_status make_schema(merging *m, st_schema **ret_merged)
             *m->err = error;
         return status;
     }
-    return clash(m, NULL, NULL, "what the branches made of the schema does not go together");
+    return clash(m, NULL, NULL, "the schema changes of the branches are incompatible");
 }
 
 static void free_types(merging *m)

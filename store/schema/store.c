@@ -35,7 +35,7 @@ static sluice_status read_stored(pf_volume *volume, const pf_sha256 *identity, p
     }
     pf_sha256 found = pf_sha256_of(buffer->data, buffer->length);
     if (!pf_sha256_equal(&found, identity))
-        return pf_fail(err, SLUICE_CORRUPT, "%s does not have the digest that it is named by", path);
+        return pf_fail(err, SLUICE_CORRUPT, "%s does not match its digest", path);
     return SLUICE_OK;
 }
 

@@ -78,7 +78,7 @@ static sluice_status add_lineage(st_history *history, st_graph *graph, st_log *l
         PF_TRY(stand(graph, parent, number, last, &place, &log, err));
         PF_TRY(add(history, &place, err));
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }
 
 /* ---- merges ---- */
@@ -99,7 +99,7 @@ static sluice_status add_generation(st_history *history, st_graph *graph, st_log
 done:
     st_generation_free(&generation);
     st_record_free(&record);
-    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_CORRUPT, "the history behind generation %llu is missing",
+    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_CORRUPT, "the history before generation %llu is missing",
                                                 (unsigned long long)number)
                                       : status;
 }

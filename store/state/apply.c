@@ -111,7 +111,7 @@ static sluice_status add_totals(st_table_entry *entry, const st_edit *edit, slui
     fits = fits && pf_add_u64(entry->rows, edit->out_count > 0 ? 0 : rows, &entry->rows) &&
            pf_add_u64(entry->bytes, bytes, &entry->bytes);
     return fits ? SLUICE_OK
-                : pf_fail(err, SLUICE_CORRUPT, "an edit of table %llu takes away more than there is",
+                : pf_fail(err, SLUICE_CORRUPT, "an edit of table %llu removes more than the table holds",
                           (unsigned long long)entry->id);
 }
 

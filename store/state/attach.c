@@ -36,7 +36,7 @@ sluice_status st_attachment_get(const st_record *record, const st_attachments *l
     const st_attachment *item = &list->items[number];
     if (item->offset % ST_ATTACHMENT_ALIGN != 0 || !pf_add_u64(item->offset, item->length, &end) ||
         end > record->attachments_length)
-        return pf_fail(err, SLUICE_CORRUPT, "attachment %u of record %llu lies outside of it", (unsigned)number,
+        return pf_fail(err, SLUICE_CORRUPT, "attachment %u of record %llu is outside it", (unsigned)number,
                        (unsigned long long)record->number);
     const uint8_t *bytes = record->attachments + item->offset;
     if (!pf_xxh128_equal(pf_xxh128_of(bytes, (size_t)item->length), item->check))

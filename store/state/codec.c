@@ -8,7 +8,7 @@
 
 static sluice_status damaged(const char *name, sluice_error *err)
 {
-    return pf_fail(err, SLUICE_CORRUPT, "a control document: \"%s\" is not what it has to be", name);
+    return pf_fail(err, SLUICE_CORRUPT, "a control document: \"%s\" is invalid", name);
 }
 
 void st_put_id(st_json *json, const char *name, const pf_id *id)

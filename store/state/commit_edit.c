@@ -13,13 +13,13 @@ static sluice_status decode_edit(const void *bytes, size_t length, const st_comm
 {
     pf_sha256 digest = pf_sha256_of(bytes, length);
     if (!pf_sha256_equal(&digest, &edit->digest))
-        return pf_fail(err, SLUICE_CORRUPT, "an edit of generation %llu has another digest than its commit says",
+        return pf_fail(err, SLUICE_CORRUPT, "an edit of generation %llu does not match its digest",
                        (unsigned long long)number);
     PF_TRY(st_edit_decode(bytes, length, ret_edit, err));
     if (ret_edit->table == edit->table)
         return SLUICE_OK;
     st_edit_free(ret_edit);
-    return pf_fail(err, SLUICE_CORRUPT, "an edit of generation %llu is of another table than its commit says",
+    return pf_fail(err, SLUICE_CORRUPT, "an edit of generation %llu belongs to the wrong table",
                    (unsigned long long)number);
 }
 
@@ -35,7 +35,7 @@ static sluice_status take_fragments(const st_record *record, const st_attachment
             continue;
         PF_TRY(st_attachment_get(record, attachments, ++attachment, &bytes, &length, err));
         if (length != fragment->bytes)
-            return pf_fail(err, SLUICE_CORRUPT, "an attached fragment of generation %llu has another length",
+            return pf_fail(err, SLUICE_CORRUPT, "an attached fragment of generation %llu has the wrong length",
                            (unsigned long long)record->number);
         fragment->content = malloc(length + 1);
         if (!fragment->content)

@@ -151,7 +151,7 @@ static sluice_status check_digest(const struct st_delta_edit *edit, sluice_error
     if (status == SLUICE_OK) {
         pf_sha256 digest = pf_sha256_of(bytes.data, bytes.length);
         if (!pf_sha256_equal(&digest, &edit->digest))
-            status = pf_fail(err, SLUICE_CORRUPT, "a delta is damaged: an edit has another digest");
+            status = pf_fail(err, SLUICE_CORRUPT, "a delta is damaged: an edit has the wrong digest");
     }
     pf_buffer_free(&bytes);
     return status;

@@ -1,5 +1,6 @@
 /*
- * Edits: what one write does to one table (state.h, docs/format.md "Edit"). Canonical JSON, attached to a record or
+ * Edits: what one write does to one table (state.h, docs/internals/format.md "Edit"). Canonical JSON, attached to a
+ * record or
  * staged under tables/<id>/lists/; its digest stands in the commit. First row ids and the commit id are bound in G and
  * stand in the commit, so an edit is the same whoever publishes in between; only ids that the plan took itself are part
  * of it ("given").
@@ -187,7 +188,7 @@ static sluice_status read_add(const cJSON *object, st_edit_add *add, sluice_erro
     PF_TRY(st_runs_read(object, &add->runs, &add->run_count, err));
     PF_TRY(st_index_read(object, &add->index, err));
     PF_TRY(st_dead_read(object, "dead", &add->dead, err));
-    return add->dead.rows <= add->fragment.rows ? SLUICE_OK : damaged("more rows left out than there are", err);
+    return add->dead.rows <= add->fragment.rows ? SLUICE_OK : damaged("more deleted rows than rows", err);
 }
 
 static sluice_status read_delete(const cJSON *object, st_edit *edit, sluice_error *err)

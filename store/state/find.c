@@ -97,7 +97,7 @@ sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, 
         last = fork.generation;
         last_index = fork.index;
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }
 
 /* The newest commit of the generation that is not later; *ret_found false when all are. */
@@ -148,10 +148,10 @@ sluice_status st_commit_find_time(st_graph *graph, st_log *log, int64_t us, uint
         if (gone)
             return pf_fail(err, SLUICE_NOT_FOUND, "the commits of that time are not retained");
         if (fork.incarnation == 0)
-            return pf_fail(err, SLUICE_NOT_FOUND, "there is no commit of that time or before");
+            return pf_fail(err, SLUICE_NOT_FOUND, "there is no commit at or before that time");
         PF_TRY(st_graph_log(graph, fork.incarnation, &log, err));
         last = fork.generation;
         last_index = fork.index;
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }

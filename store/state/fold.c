@@ -72,7 +72,7 @@ sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_e
         return pf_fail_memory(err);
     if (entry->bytes < fold->bytes_out || !pf_add_u64(entry->bytes - fold->bytes_out, fold->bytes_in, &bytes)) {
         free(pages);
-        return pf_fail(err, SLUICE_CORRUPT, "a fold of table %llu takes away more than there is",
+        return pf_fail(err, SLUICE_CORRUPT, "compaction of table %llu removes more than the table holds",
                        (unsigned long long)entry->id);
     }
     entry->bytes = bytes;

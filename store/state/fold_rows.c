@@ -186,11 +186,11 @@ static sluice_status build_column(fold_rows *fold, uint32_t column, sluice_error
             continue;
         }
         if (from->columns[column] < 0)
-            return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an end",
+            return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
                            (unsigned long long)fold->list->table);
         PF_TRY(value_at(from, from->columns[column], fold->rows[i].position, &values, &row, err));
         if (!st_type_reads_as(values.type, builder->type))
-            return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu is of another type than its property",
+            return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                            (unsigned long long)fold->list->table);
         PF_TRY(st_append_from(builder, &values, row, err));
     }
@@ -412,7 +412,7 @@ static sluice_status move(fold_rows *rows, st_fold *fold, sluice_error *err)
     sluice_error cause = {0};
     sluice_status status = put_in(rows, &fold->made.adds[0], &commit, &cause);
     if (status == SLUICE_CORRUPT && is_collected(rows, &fold->made.adds[0]))
-        return pf_fail(err, SLUICE_NOT_FOUND, "what a fold had staged was collected");
+        return pf_fail(err, SLUICE_NOT_FOUND, "files staged by incremental compaction were collected");
     if (status != SLUICE_OK && err)
         *err = cause;
     return status;

@@ -1,5 +1,5 @@
 /*
- * Generation manifests (manifest.h, docs/format.md "Manifest"): what one record of a branch's log publishes.
+ * Generation manifests (manifest.h, docs/internals/format.md "Manifest"): what one record of a branch's log publishes.
  */
 #include "platform/check.h"
 #include "store/state/change.h"

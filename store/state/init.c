@@ -39,8 +39,8 @@ static sluice_status note_entry(void *context, const char *name, pf_kind kind, s
 
 static sluice_status exists_already(sluice_error *err)
 {
-    pf_fail(err, SLUICE_ALREADY_EXISTS, "there is a graph already");
-    pf_hint(err, "give another folder; a graph that is not wanted any more goes with its folder");
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph already exists here");
+    pf_hint(err, "choose another directory, or remove this one to delete the graph");
     return SLUICE_ALREADY_EXISTS;
 }
 
@@ -51,7 +51,7 @@ static sluice_status check_place(pf_volume *volume, sluice_error *err)
     if (found.format)
         return exists_already(err);
     if (found.anything && !found.in_the_making)
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the folder is not empty and not a graph in the making");
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory is not empty and is not an unfinished graph");
     return SLUICE_OK;
 }
 
@@ -83,7 +83,7 @@ static sluice_status begin(pf_volume *volume, sluice_error *err)
     PF_TRY(open_or_create(volume, ST_FORMAT_NEW, &file, err));
     PF_GOTO(status, done, pf_file_stat(file, &stat, err));
     if (stat.size > sizeof(ST_FORMAT_TEXT) - 1) {
-        status = pf_fail(err, SLUICE_ALREADY_EXISTS, "the folder holds a FORMAT.new that is not ours");
+        status = pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory holds a FORMAT.new that Sluice did not write");
         goto done;
     }
     PF_GOTO(status, done, pf_write(file, 0, ST_FORMAT_TEXT, sizeof(ST_FORMAT_TEXT) - 1, err));
@@ -201,7 +201,7 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
     if (status != SLUICE_OK && err) {
         err->committed = SLUICE_TRUE;
         err->acknowledged = SLUICE_FALSE;
-        pf_hint(err, "the graph is there; the next command that writes makes its name durable");
+        pf_hint(err, "the graph was created; the next write makes its name durable");
     }
     return status;
 }

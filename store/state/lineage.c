@@ -42,7 +42,7 @@ sluice_status st_lineage_log(st_graph *graph, st_log *log, uint64_t number, st_l
         *ret_last = number == fork ? last : ST_INDEX_LAST;
         log = parent;
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }
 
 static sluice_status each_of_generation(st_log *log, uint64_t number, uint32_t last, st_lineage_fn *each, void *context,
@@ -83,5 +83,5 @@ sluice_status st_lineage_each(st_graph *graph, st_log *log, st_lineage_fn *each,
         end = fork;
         last = fork_last;
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }

@@ -25,7 +25,7 @@ sluice_status st_list_open(st_graph *graph, uint64_t table, const st_list_ref *p
     for (uint32_t i = 0; i < count; i++) {
         if (pages[i].level > ST_LIST_LEVEL_MAX || (i > 0 && pages[i].level > pages[i - 1].level)) {
             st_list_free(&list);
-            return pf_fail(err, SLUICE_CORRUPT, "the folded list of table %llu is out of order",
+            return pf_fail(err, SLUICE_CORRUPT, "the compacted list of table %llu is out of order",
                            (unsigned long long)table);
         }
         list.root.children[list.root.count++] = (st_list_node){.ref = pages[i], .level = pages[i].level};

@@ -1,6 +1,6 @@
 /*
- * Pages of folded lists (list.h, docs/format.md "List page"): tables/<id>/lists/<file>, immutable, named with their
- * SHA-256 by the page or the table entry above.
+ * Pages of folded lists (list.h, docs/internals/format.md "List page"): tables/<id>/lists/<file>, immutable, named with
+ * their SHA-256 by the page or the table entry above.
  */
 #include "platform/check.h"
 #include "store/format/document.h"
@@ -143,7 +143,7 @@ static sluice_status read_dead(const cJSON *object, st_item *item, sluice_error 
     if (!cJSON_IsArray(st_json_field(object, "dead"))) {
         PF_TRY(st_dead_read(object, "dead", &item->add.dead, err));
         item->dead_loaded = !item->add.dead.present;
-        return item->add.dead.rows <= item->add.fragment.rows ? SLUICE_OK : damaged("more rows deleted than are", err);
+        return item->add.dead.rows <= item->add.fragment.rows ? SLUICE_OK : damaged("more deleted rows than rows", err);
     }
     PF_TRY(st_json_get_array(object, "dead", &list, err));
     PF_TRY(st_row_set_new(&item->dead, err));
@@ -229,7 +229,7 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
     PF_TRY(st_json_get_u64(document, "table", &table, err));
     PF_TRY(st_take_small(document, "level", &level, err));
     if (table != into->table || level != into->node->level)
-        return damaged("it is of another table or level", err);
+        return damaged("it belongs to another table or level", err);
     PF_TRY(level == 0 ? read_items(document, into->node, err) : read_children(document, into->node, err));
     into->node->capacity = into->node->count;
     return into->node->count > 0 ? SLUICE_OK : damaged("it is empty", err);
@@ -259,7 +259,7 @@ static sluice_status check_ref(const st_list_node *node, sluice_error *err)
         within = within && low >= node->ref.low && high <= node->ref.high &&
                  pf_add_u64(fragments, node->level == 0 ? 1 : node->children[i].ref.fragments, &fragments);
     }
-    return within && fragments == node->ref.fragments ? SLUICE_OK : damaged("it is not what its reference says", err);
+    return within && fragments == node->ref.fragments ? SLUICE_OK : damaged("it does not match its reference", err);
 }
 
 sluice_status st_list_node_read(pf_volume *volume, uint64_t table, st_list_node *node, sluice_error *err)

@@ -56,7 +56,7 @@ static leaving *find_out(const substitution *sub, const char *name)
 
 static sluice_status does_not_hold(const char *why, sluice_error *err)
 {
-    return pf_fail(err, SLUICE_WRITE_CONFLICT, "a substitution does not hold any more: %s", why);
+    return pf_fail(err, SLUICE_WRITE_CONFLICT, "a substitution is no longer valid: %s", why);
 }
 
 static sluice_status prepare(substitution *sub, sluice_error *err)

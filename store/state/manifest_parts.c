@@ -42,11 +42,11 @@ sluice_status st_merged_read(const cJSON *object, st_commit *commit, sluice_erro
         PF_TRY(st_json_get_u64(item, "generation", &reach->generation, err));
         PF_TRY(st_take_small(item, "index", &reach->index, err));
         if (reach->incarnation == 0 || reach->generation == 0)
-            return pf_fail(err, SLUICE_CORRUPT, "a merge's ancestry names no place");
+            return pf_fail(err, SLUICE_CORRUPT, "a merge's ancestry is invalid");
     }
     return !pf_id_is_nil(&commit->parents[1]) && commit->merged_count > 0
                ? SLUICE_OK
-               : pf_fail(err, SLUICE_CORRUPT, "an ancestry of no merge");
+               : pf_fail(err, SLUICE_CORRUPT, "an ancestry without a merge");
 }
 
 static sluice_status damaged(const char *what, sluice_error *err)

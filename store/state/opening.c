@@ -1,6 +1,6 @@
 /*
- * Opening records (manifest.h, docs/format.md "Opening record"): the state that a segment continues, whole, with the
- * table of receipts; so that older segments are needed for nothing that is read every day, and can go.
+ * Opening records (manifest.h, docs/internals/format.md "Opening record"): the state that a segment continues, whole,
+ * with the table of receipts; so that older segments are needed for nothing that is read every day, and can go.
  *
  * State pages keep the addresses under which generations know them; the opening record says where it repeats each. A
  * new branch's first opening record is where its pages are, so it gives them addresses of its own: (branch, continued
@@ -111,10 +111,10 @@ sluice_status st_opening_decode(const st_record *record, st_opening *ret_opening
     manifest_parts parts = {&opening, &attachments};
     sluice_status status;
     if (record->kind != ST_RECORD_OPENING)
-        return pf_fail(err, SLUICE_CORRUPT, "record %llu is no opening record", (unsigned long long)record->number);
+        return pf_fail(err, SLUICE_CORRUPT, "record %llu is not an opening record", (unsigned long long)record->number);
     status = st_document_decode(record->manifest, record->manifest_length, read_document, write_document, &parts, err);
     if (status == SLUICE_OK && opening.number != record->number)
-        status = pf_fail(err, SLUICE_CORRUPT, "an opening record says that it continues another generation");
+        status = pf_fail(err, SLUICE_CORRUPT, "an opening record continues the wrong generation");
     if (status == SLUICE_OK) {
         *ret_opening = opening;
         *ret_attachments = attachments;

@@ -1,5 +1,5 @@
 /*
- * State pages (page.h, docs/format.md "Table entry").
+ * State pages (page.h, docs/internals/format.md "Table entry").
  */
 #include "store/state/page.h"
 #include "platform/check.h"

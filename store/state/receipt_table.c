@@ -1,5 +1,6 @@
 /*
- * The table of receipts in an opening record (manifest.h, docs/format.md "Receipt table"): op id -> commit for the
+ * The table of receipts in an opening record (manifest.h, docs/internals/format.md "Receipt table"): op id -> commit
+ * for the
  * commits of earlier segments, in publication order, at most ST_RECEIPTS_MAX and none older than ST_RECEIPTS_AGE_US.
  * Fixed fields, little-endian: a look-up compares ids where they lie and parses nothing.
  *

@@ -178,11 +178,11 @@ static sluice_status read_page(page_source *source, st_state_page *page, bool op
     }
     pf_sha256 digest = pf_sha256_of(bytes, length);
     if (!pf_sha256_equal(&digest, &page->digest))
-        return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has another digest",
+        return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has the wrong digest",
                        (unsigned long long)page->generation);
     PF_TRY(st_state_page_decode(bytes, length, &entries->items, &entries->count, err));
     if (entries->count - before != page->entries)
-        return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has another number of entries",
+        return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has the wrong number of entries",
                        (unsigned long long)page->generation);
     return SLUICE_OK;
 }
@@ -273,7 +273,7 @@ static sluice_status load_state(page_source *source, st_view *view, uint64_t num
     if (status != SLUICE_OK)
         return hand_on(&probe, err);
     if (source->read->generation.incarnation != view->incarnation)
-        return pf_fail(err, SLUICE_CORRUPT, "generation %llu is of another branch", (unsigned long long)number);
+        return pf_fail(err, SLUICE_CORRUPT, "generation %llu belongs to another branch", (unsigned long long)number);
     PF_TRY(take_generation(view, &source->read->generation, &source->read->record, err));
     return read_pages(source, view, false, err);
 }
@@ -484,5 +484,5 @@ sluice_status st_view_load_at(st_graph *graph, st_log *log, uint64_t generation,
             index = fork.index;
         PF_TRY(st_graph_log(graph, fork.incarnation, &log, err));
     }
-    return pf_fail(err, SLUICE_CORRUPT, "branches that fork from each other without end");
+    return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
 }

@@ -193,7 +193,7 @@ static void other_numbers_versions_and_open_ends_are_refused(void **state)
     } cases[] = {{4, 1, SLUICE_UNSUPPORTED_FORMAT, "big-endian"},
                  {2, 0, SLUICE_UNSUPPORTED_FORMAT, "other than V4 and V5"},
                  {5, 0, SLUICE_UNSUPPORTED_FORMAT, "other than V4 and V5"},
-                 {4, 0, SLUICE_CORRUPT, "without the mark of its end"}};
+                 {4, 0, SLUICE_CORRUPT, "the end-of-stream marker is missing"}};
     sluice_error err = {0};
     pf_buffer text = {0};
 

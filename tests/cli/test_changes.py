@@ -256,7 +256,7 @@ class Changes(ProgramTest):
         self.mutate(self.person(1))
         cursor = self.changes().lines[0]["cursor"]
         for bad in (cursor[:-1], cursor + "A", cursor[:20] + ("A" if cursor[20] != "A" else "B") + cursor[21:], cursor[:-1] + "/"):
-            self.assertIn("no whole cursor", self.refused(2, "changes", "G", "--since", bad).err)
+            self.assertIn("the cursor is invalid or truncated", self.refused(2, "changes", "G", "--since", bad).err)
         self.done("init", "H", "--schema", "schema.json")
         for i in range(3):
             self.write("m.jsonl", json.dumps(self.person(i)) + "\n")

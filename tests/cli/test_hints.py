@@ -79,7 +79,7 @@ class Hints(ProgramTest):
         self.write("q.csv", "id,n\n900,1\n")
         self.done("load", GRAPH, "P=q.csv", "--op-id", OPERATION)
         self.write("q.csv", "id,n\n901,1\n")
-        self.assertIn("another id, or none", self.hint_of("IDEMPOTENCY_CONFLICT", "load", GRAPH, "P=q.csv", "--op-id", OPERATION))
+        self.assertIn("a new id, or none", self.hint_of("IDEMPOTENCY_CONFLICT", "load", GRAPH, "P=q.csv", "--op-id", OPERATION))
         self.done("load", GRAPH, "P=q.csv")
         self.write("q.csv", "id,n\n902,1\n")
         least = re.search(r"--memory (\S+)", self.hint_of("RESOURCE_LIMIT", "load", GRAPH, "P=q.csv", "--memory", "1M", "--workers", "2")).group(1)

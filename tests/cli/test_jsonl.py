@@ -77,7 +77,7 @@ class Jsonl(ProgramTest):
         cat.stdout.close()
         cat.wait(TIMEOUT)
         self.assertEqual(said.error["code"], "KEY_CONFLICT")
-        self.assertIn("/dev/stdin:1: column id: the key \"30\" exists already", said.err)
+        self.assertIn("/dev/stdin:1: column id: the key \"30\" already exists", said.err)
         self.assertEqual(self.done("count", "G", "--json").document, {"P": 90})
         self.clean()
 

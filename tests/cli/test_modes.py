@@ -205,7 +205,7 @@ class Modes(ProgramTest):
         before = self.content(graph)
         said = self.refused(4, "load", graph, "P=over.csv", "K=kover.csv", "--mode", "overwrite", "--json")
         self.assertEqual((said.error["code"], said.error["committed"]), ("CONSTRAINT_ENDPOINT", False))
-        self.assertIn("over.csv: the edge M from \"0\", \"b,1\" to \"1\" would lose its end: P \"1\"", said.err)
+        self.assertIn("over.csv: edge M from \"0\", \"b,1\" to \"1\" would lose an endpoint: P \"1\"", said.err)
         self.assertIn("hint: overwrite M in the same load", said.err)
         self.assertEqual(self.content(graph), before)
 

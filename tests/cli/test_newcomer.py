@@ -114,10 +114,10 @@ class Asked(ProgramTest):
         return self.hint(code, "mutate", "G", "m.jsonl")
 
     def test_mutations_that_name_things_wrongly_are_told_how(self):
-        self.assertIn("leave this line out", self.mutation(8, '{"op": "delete", "node": "Person", "key": 77}'))
-        self.assertIn("leave this line out", self.mutation(8, '{"op": "delete", "edge": "KNOWS", "from": 2, "to": 1}'))
+        self.assertIn("remove this line", self.mutation(8, '{"op": "delete", "node": "Person", "key": 77}'))
+        self.assertIn("remove this line", self.mutation(8, '{"op": "delete", "edge": "KNOWS", "from": 2, "to": 1}'))
         self.assertIn('"upsert"', self.mutation(8, '{"op": "update", "node": "Person", "key": 77, "set": {"age": 1}}'))
-        self.assertIn('properties stand in "set", as in "set": {"age": ...}', self.mutation(4, '{"op": "upsert", "node": "Person", "key": 1, "age": 1}'))
+        self.assertIn('properties belong in "set", as in "set": {"age": ...}', self.mutation(4, '{"op": "upsert", "node": "Person", "key": 1, "age": 1}'))
         self.assertIn('did you mean "detach"?', self.mutation(4, '{"op": "delete", "node": "Person", "key": 1, "detatch": true}'))
         self.assertIn('"key": 7', self.mutation(4, '{"op": "delete", "node": "Person"}'))
         hint = self.mutation(4, '{"op": "delete", "edge": "SAW", "from": 1, "to": 2}')
@@ -126,7 +126,7 @@ class Asked(ProgramTest):
         self.write("m.jsonl", '{"op": "delete", "edge": "SAW", "_row_id": %d}\n' % row)
         self.done("mutate", "G", "m.jsonl")
         for words in (("mutate", "G", "nowhere.jsonl"), ("load", "G", "Person=nowhere.csv")):
-            self.assertIn("is the path right?", self.hint(2, *words))
+            self.assertIn("check the path", self.hint(2, *words))
 
     def test_what_other_stores_call_it_leads_to_what_it_is_called_here(self):
         for word, said in (("query", "`neighbors`"), ("insert", "`mutate`"), ("import", "`load`"), ("ls", "`describe`"), ("dump", "`export`"), ("vacuum", "`optimize`"),
@@ -186,7 +186,7 @@ class Asked(ProgramTest):
     def test_the_check_of_a_configuration_warns_of_missing_folders(self):
         self.write("c.json", {"socket": "/nowhere/s", "graphs": [{"path": "G"}, {"path": "/nowhere/H"}]})
         self.assertEqual(self.done("serve", "--config", "c.json", "--check").err.splitlines(),
-                         ["sluice: warning: the graph /nowhere/H is not there", "sluice: warning: the folder of the socket /nowhere/s is not there"])
+                         ["sluice: warning: the graph /nowhere/H is not there", "sluice: warning: the directory of the socket /nowhere/s is not there"])
 
     def test_slips_and_guesses_are_led_on(self):
         self.done("branch", "create", "G", "draft")

@@ -220,7 +220,7 @@ class SchemaChange(ProgramTest):
         self.person["unique"].append(["age"])
         self.apply_refused(4, "Person 4: it has the unique value of Person 1")
         self.schema["edges"]["KNOWS"]["cardinality"] = {"out": "0..1"}
-        self.apply_refused(4, "KNOWS 1 -> 3: its from has 2 of these edges, and may have 1")
+        self.apply_refused(4, "KNOWS 1 -> 3: its from has 2 of these edges; the limit is 1")
 
     def test_what_cannot_be_done_is_refused_with_a_way_out(self):
         self.person["properties"]["rank"] = "int32"

@@ -131,7 +131,7 @@ class Skip(ProgramTest):
         result = self.done("load", graph, "P=more.csv", *SKIP, "--rejects", "bad.jsonl", "--json").document
         self.assertEqual((result["rows"], result["rejected"]), ({"P": 1}, 2))
         self.assertEqual([(r["line"], r["code"]) for r in self.rejects()], [(2, "KEY_CONFLICT"), (4, "CONSTRAINT_UNIQUE")])
-        self.assertIn("exists already", self.rejects()[0]["message"])
+        self.assertIn("already exists", self.rejects()[0]["message"])
         self.clean(graph)
 
     def test_of_max_errors_the_next_one_fails_the_load(self):

@@ -235,7 +235,7 @@ class SkipUpsert(ProgramTest):
         moved = [{"id": i, "n": "n%d" % (i + 1)} for i in range(count - 1)]
         model, messages = self.check([("p.jsonl", "P", moved)], base, {})
         self.assertEqual(len(messages), count - 1)
-        self.assertIn('column n: the unique value "n1" exists already in type P', messages[0])
+        self.assertIn('column n: the unique value "n1" already exists in type P', messages[0])
         self.assertEqual(self.done("count", "G", "P", "--json").document, {"P": count})
         self.check([("p.jsonl", "P", moved + [{"id": count - 1, "n": "n0"}])], base, {})
         self.assertEqual({row["n"] for row in self.rows("P")}, {"n%d" % i for i in range(count)})
@@ -251,7 +251,7 @@ class SkipUpsert(ProgramTest):
         ])], base, {})
         self.assertEqual(model.rejects(), [("p.jsonl", 2, "CONSTRAINT_TYPE"), ("p.jsonl", 4, "CONSTRAINT_NULL"), ("p.jsonl", 7, "KEY_CONFLICT"),
                                            ("p.jsonl", 8, "KEY_CONFLICT"), ("p.jsonl", 9, "CONSTRAINT_UNIQUE")])
-        self.assertEqual(messages[2], 'column id: the key "2" is again on line 9, and that row, which counts, is left out')
+        self.assertEqual(messages[2], 'column id: the key "2" is superseded by line 9, which is skipped')
         self.assertEqual(messages[1], "column a: the key is new, and there is no value for this column, which may not be null")
         self.assertEqual({row["id"]: row["n"] for row in self.rows("P")}, {1: "eins", 2: "two", 3: None, 4: None})
 

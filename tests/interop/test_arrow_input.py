@@ -476,8 +476,8 @@ class ArrowInput(ProgramTest):
     # ---- damage ----
 
     def test_what_is_no_arrow_is_told_apart(self):
-        for name, content, text in (("a.arrow", b"id,text\n1,x\n", "neither a file nor a stream"), ("b.arrow", b"", "empty"),
-                                    ("c.arrow", b"PAR1" + bytes(60), "Parquet"), ("d.feather", b"FEA1" + bytes(60), "Feather of version 1")):
+        for name, content, text in (("a.arrow", b"id,text\n1,x\n", "not an Arrow IPC file or stream"), ("b.arrow", b"", "empty"),
+                                    ("c.arrow", b"PAR1" + bytes(60), "Parquet"), ("d.feather", b"FEA1" + bytes(60), "Feather version 1")):
             self.write(name, content)
             self.refuse(None, text, 7, name)
 
@@ -493,9 +493,9 @@ class ArrowInput(ProgramTest):
                 said = self.refuse(None, bad + ":", 7 if length == 1 else 4, bad)
                 self.assertIn("hint: write it again" if length == 1 else "write it again, and close its writer", said)
         self.write("more.arrows", content + content)
-        self.refuse(None, "more.arrows:101: there are bytes behind the end of the stream", 4, "more.arrows")
+        self.refuse(None, "more.arrows:101: there are bytes after the end of the stream", 4, "more.arrows")
         self.write("open.arrows", content[:-8])
-        self.refuse(None, "open.arrows:101: the data ends", 4, "open.arrows")
+        self.refuse(None, "open.arrows:101: truncated stream", 4, "open.arrows")
 
 
 if __name__ == "__main__":

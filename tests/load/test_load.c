@@ -122,12 +122,12 @@ static void a_key_of_the_base_is_refused(void **state)
     load_fixture_load(f, "P=p.csv");
     load_fixture_text(f, "q.csv", "id\nc\nb\na\n");
     load_fixture_refuse(f, "P=q.csv", SLUICE_KEY_CONFLICT,
-                        "@q.csv:3: column id: the key \"b\" exists already in type P");
+                        "@q.csv:3: column id: the key \"b\" already exists in type P");
     load_fixture_text(f, "i.csv", "id\n1\n2\n");
     load_fixture_load(f, "I=i.csv");
     load_fixture_text(f, "j.csv", "id\n3\n2\n");
     load_fixture_refuse(f, "I=j.csv", SLUICE_KEY_CONFLICT,
-                        "@j.csv:3: column id: the key \"2\" exists already in type I");
+                        "@j.csv:3: column id: the key \"2\" already exists in type I");
     load_fixture_expect(f, "P", "[a][-]\n[b][-]\n");
 }
 
@@ -159,14 +159,14 @@ static void an_edge_of_a_keyed_type_is_there_once(void **state)
     load_fixture_text(f, "k.csv", "from,to\na,b\nb,a\n");
     load_fixture_load(f, "K=k.csv");
     load_fixture_refuse(f, "K=k.csv", SLUICE_KEY_CONFLICT,
-                        "@k.csv:2: columns from, to: the edge \"a\", \"b\" exists already in type K");
+                        "@k.csv:2: columns from, to: the edge \"a\", \"b\" already exists in type K");
     /* with a property in its key, ends may meet again; without a key they always may */
     load_fixture_text(f, "i.csv", "id\n1\n2\n");
     load_fixture_text(f, "e.csv", "from,to,k\n1,2,x\n1,2,y\n2,1,x\n");
     load_fixture_load(f, "I=i.csv E=e.csv");
     load_fixture_text(f, "e2.csv", "k,from,to\ny,2,1\ny,1,2\n");
     load_fixture_refuse(f, "E=e2.csv", SLUICE_KEY_CONFLICT,
-                        "@e2.csv:3: columns from, to, k: the edge \"1\", \"2\", \"y\" exists already in type E");
+                        "@e2.csv:3: columns from, to, k: the edge \"1\", \"2\", \"y\" already exists in type E");
     load_fixture_text(f, "l.csv", "from,to\na,1\na,1\n");
     load_fixture_load(f, "L=l.csv");
     load_fixture_load(f, "L=l.csv");
@@ -180,13 +180,13 @@ static void unique_tuples_collide_unless_they_hold_a_null(void **state)
     load_fixture_load(f, "I=i.csv");
     load_fixture_text(f, "j.csv", "id,mail\n5,y\n6,x\n");
     load_fixture_refuse(f, "I=j.csv", SLUICE_CONSTRAINT_UNIQUE,
-                        "@j.csv:3: column mail: the unique value \"x\" exists already in type I");
+                        "@j.csv:3: column mail: the unique value \"x\" already exists in type I");
     load_fixture_text(f, "j.csv", "id,mail,b,a\n5,,3,4\n6,,4,4\n7,,3,4\n");
     load_fixture_refuse(f, "I=j.csv", SLUICE_CONSTRAINT_UNIQUE,
                         "@j.csv:4: columns a, b: the unique value \"4\", \"3\" is already on line 2");
     load_fixture_text(f, "j.csv", "id,mail\n5,\"\"\n");
     load_fixture_refuse(f, "I=j.csv", SLUICE_CONSTRAINT_UNIQUE,
-                        "@j.csv:2: column mail: the unique value \"\" exists already in type I");
+                        "@j.csv:2: column mail: the unique value \"\" already exists in type I");
 }
 
 static void a_node_has_no_more_edges_than_its_type_allows(void **state)
@@ -238,7 +238,7 @@ static void an_edge_that_lost_its_node_to_a_bad_row_says_so(void **state)
     load_fixture_text(f, "k.csv", "from,to\na,b\n");
     load_fixture_text(f, "p.csv", "id\na\nb,c\n");
     ASSERT_FAILS(SLUICE_CONSTRAINT_ENDPOINT, load_fixture_try(f, f->graph, "K=k.csv P=p.csv", NULL, &result, &err));
-    assert_non_null(strstr(err.hint, "p.csv:3 is not right either: there are 2 values for 1 column"));
+    assert_non_null(strstr(err.hint, "p.csv:3 is also invalid: there are 2 values for 1 column"));
 }
 
 static void a_quote_that_is_never_closed_names_where_it_opened(void **state)

@@ -10,7 +10,7 @@ WORD = (1 << 64) - 1
 
 
 def key_of(value):
-    """The int64 whose hash (docs/format.md) is `value`: each step of the hash undone."""
+    """The int64 whose hash (docs/internals/format.md) is `value`: each step of the hash undone."""
     value ^= value >> 31 ^ value >> 62
     value = value * pow(0x94D049BB133111EB, -1, 1 << 64) & WORD
     value ^= value >> 27 ^ value >> 54

@@ -159,7 +159,7 @@ class Memory(ProgramTest):
         said = self.refused(10, "load", "G", "P=p.csv", "--memory", "10M", "--workers", "2", "--json")
         self.assertEqual(said.error["code"], "RESOURCE_LIMIT")
         self.assertIs(said.error["committed"], False)
-        least = said.err.split("the least is ")[1].split()[0]
+        least = said.err.split("the minimum is ")[1].split()[0]
         self.done("load", "G", "P=p.csv", "--memory", least, "--workers", "2")
         self.assertEqual(self.done("count", "G", "--json").document, {"P": 1, "K": 0})
         self.assertIn("--memory", self.refused(2, "load", "G", "P=p.csv", "--memory", "0").err)

@@ -122,8 +122,8 @@ static void a_stranded_edge_ends_it_and_is_named(void **state)
     load_fixture *f = *state;
     make_people(f);
     refuse(f, "P=without2.csv", SLUICE_CONSTRAINT_ENDPOINT,
-           "without2.csv: the edge K from \"2\" to \"2\" would lose its end: P \"2\" is not among the new rows");
-    refuse(f, "P=none.csv", SLUICE_CONSTRAINT_ENDPOINT, "the edge K from \"1\" to \"2\"");
+           "without2.csv: edge K from \"2\" to \"2\" would lose an endpoint: P \"2\" is not in the input");
+    refuse(f, "P=none.csv", SLUICE_CONSTRAINT_ENDPOINT, "edge K from \"1\" to \"2\"");
     /* the edges replaced in the same load need other nodes */
     load_fixture_text(f, "k9.csv", "from,to,w\n9,1,1\n");
     replace(f, "P=without2.csv K=k9.csv");
@@ -144,7 +144,7 @@ static void keys_of_several_members_and_row_ids_are_ends_too(void **state)
     replace(f, "Q=q1.csv");
     load_fixture_text(f, "q2.csv", "a,b\n1,x\n");
     refuse(f, "Q=q2.csv", SLUICE_CONSTRAINT_ENDPOINT,
-           "the edge M from \"1\" to \"1\", \"y\" would lose its end: Q \"1\", \"y\"");
+           "edge M from \"1\" to \"1\", \"y\" would lose an endpoint: Q \"1\", \"y\"");
     /* nodes without a key get other ids */
     load_fixture_text(f, "n.csv", "t\nhello\n");
     assert_int_not_equal(load_fixture_load(f, "N=n.csv"), 0);

@@ -218,7 +218,7 @@ static void unique_values_can_be_swapped_and_taken_over(void **state)
     put_p(f, "id,a\n1,2\n2,3\n3,4\n");     /* tuples of a and d move on */
     load_fixture_expect(f, "P", "[9][three][9][x][-]\n[1][two][2][x][1.5]\n[2][one][3][x][-]\n[3][-][4][y][-0.0]\n");
     refuse_p(f, "id,n\n1,three\n", SLUICE_CONSTRAINT_UNIQUE,
-             "input.csv:2: column n: the unique value \"three\" exists already in type P");
+             "input.csv:2: column n: the unique value \"three\" already exists in type P");
     refuse_p(f, "id,n\n2,q\n1,q\n", SLUICE_CONSTRAINT_UNIQUE,
              "input.csv:3: column n: the unique value \"q\" is already on line 2");
     refuse_p(f, "id,n,a\n10,q,1\n1,r,2\n2,q,4\n", SLUICE_CONSTRAINT_UNIQUE,

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* Computed by another program from docs/format.md. */
+/* Computed by another program from docs/internals/format.md. */
 #define GOLDEN_OWN "b65aba01263331adfced943501e5c3273ec845e3d30736725db6c8ceb4c1fe58"
 #define GOLDEN_ALL "276e08eedbaaddc002f9d119ce292d9d51981db2d864c3fd9c1e8ae2fc779778"
 
@@ -33,7 +33,7 @@ static pf_buffer encode(const st_expected *at, pf_sha256 *ret_own)
     return bytes;
 }
 
-/* A record written by the first version stays readable, byte by byte (docs/format.md). */
+/* A record written by the first version stays readable, byte by byte (docs/internals/format.md). */
 static void the_form_of_a_record_is_fixed(void **state)
 {
     (void)state;

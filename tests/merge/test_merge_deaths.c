@@ -332,7 +332,7 @@ static bool merge_on_full(const merge_fixture *fixture, uint64_t k, bool quota, 
         assert_false(result.branch_deleted && there);
         if (!result.branch_deleted)
             assert_non_null(
-                strstr(result.not_deleted, there ? "it is still there: " : "a loss of power could leave it there: "));
+                strstr(result.not_deleted, there ? "it still exists: " : "it could reappear after a power loss: "));
     } else if (err.committed != SLUICE_UNKNOWN) {
         assert_int_equal(err.committed == SLUICE_TRUE, merged);
     }

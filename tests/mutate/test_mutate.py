@@ -227,7 +227,7 @@ class Mutate(ProgramTest):
         self.mutate(person(1, email="a@x"), person(2), {"op": "insert", "node": "Place", "key": ["N", "O"]})
         update = {"op": "update", "node": "Person", "key": 1}
         cells = [
-            (4, "KEY_CONFLICT", person(1), "is there already"),
+            (4, "KEY_CONFLICT", person(1), "already exists"),
             (8, "NOT_FOUND", {"op": "update", "node": "Person", "key": 9, "set": {"age": 1}}, "no Person 9"),
             (8, "NOT_FOUND", {"op": "delete", "node": "Person", "key": 9}, "no Person 9"),
             (8, "NOT_FOUND", knows(1, 2, "delete"), "KNOWS 1,2"),
@@ -257,9 +257,9 @@ class Mutate(ProgramTest):
             (4, "INPUT_SYNTAX", {"op": "delete", "node": "Place", "key": ["N"]}, "the key of Place"),
             (4, "INPUT_SYNTAX", {"op": "upsert", "node": "Event", "set": {}}, "has none"),
             (4, "INPUT_SYNTAX", {"op": "delete", "node": "Person", "_row_id": 3}, "by their key"),
-            (3, "WRITE_CONFLICT", {"op": "assert", "node": "Person", "key": 9, "present": True}, "is not there"),
-            (3, "WRITE_CONFLICT", {"op": "assert", "node": "Person", "key": 1, "absent": True}, "is there"),
-            (3, "WRITE_CONFLICT", {"op": "assert", "node": "Person", "key": 1, "equals": {"age": 1}}, "other values"),
+            (3, "WRITE_CONFLICT", {"op": "assert", "node": "Person", "key": 9, "present": True}, "does not exist"),
+            (3, "WRITE_CONFLICT", {"op": "assert", "node": "Person", "key": 1, "absent": True}, "exists"),
+            (3, "WRITE_CONFLICT", {"op": "assert", "node": "Person", "key": 1, "equals": {"age": 1}}, "different values"),
         ]
         before = self.state()
         for status, code, record, says in cells:

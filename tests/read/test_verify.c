@@ -272,11 +272,11 @@ static void rows_that_break_rules_are_found(void **state)
     add_rows(fixture, KNOWS, rows_knows(fixture, from, to, 1));     /* the same edge again */
     add_rows(fixture, ABOUT, rows_about(fixture, notes, about, 2)); /* no note has row id 4 */
     all = verify(fixture->graph, false);
-    assert_non_null(strstr(all.text, "row 0: its key is that of row 2 of tables/64/fragments/"));
-    assert_non_null(strstr(all.text, "row 0: its key is that of row 0 of tables/66/fragments/"));
-    assert_non_null(strstr(all.text, "row 2: the node at its from end does not exist"));
-    assert_non_null(strstr(all.text, "row 1: the node at its to end does not exist"));
-    assert_non_null(strstr(all.text, "row 1: the node at its from end does not exist"));
+    assert_non_null(strstr(all.text, "row 0: its key duplicates row 2 of tables/64/fragments/"));
+    assert_non_null(strstr(all.text, "row 0: its key duplicates row 0 of tables/66/fragments/"));
+    assert_non_null(strstr(all.text, "row 2: its from endpoint does not exist"));
+    assert_non_null(strstr(all.text, "row 1: its to endpoint does not exist"));
+    assert_non_null(strstr(all.text, "row 1: its from endpoint does not exist"));
     assert_int_equal(all.count, 5);
     all = verify(fixture->graph, true);
     assert_string_equal(all.text, ""); /* quick looks at no rows */

@@ -216,7 +216,7 @@ class PageTest(ServeTest):
         self.start_serving(failpoint="read.before_pin=stop@1")
         code, _, body = self.get("/graph/2")
         self.assertEqual(code, 200)
-        self.assertIn("They are being read.", body)
+        self.assertIn("Loading commits.", body)
         self.assertEqual(self.get("/healthz")[0], 200)
         os.kill(self.stopped(), signal.SIGCONT)
         self.until("they are read", lambda: "<circle" in self.get("/graph/2")[2])

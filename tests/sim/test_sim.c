@@ -1,5 +1,5 @@
 /*
- * Histories of several processes on the simulated disk, one for each seed (docs/simulation.md).
+ * Histories of several processes on the simulated disk, one for each seed (docs/internals/testing.md).
  *
  *   SLUICE_SIM_SEED=N       runs that history alone and shows its trace
  *   SLUICE_SIM_HISTORIES=N  so many; SLUICE_SIM_FIRST=N from this seed on

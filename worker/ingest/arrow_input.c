@@ -30,7 +30,7 @@ bool wk_arrow_is_content(sluice_status status, sluice_error *error)
         pf_hint(error, "the file is damaged or not complete: write it again, and close its writer");
     if (status == SLUICE_UNSUPPORTED_FORMAT && !error->hint[0])
         pf_hint(error,
-                "write it again with a present version of Arrow, for instance with pyarrow.feather.write_feather");
+                "write it again with a current version of Arrow, for example with pyarrow.feather.write_feather");
     return status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_RESOURCE_LIMIT;
 }
 

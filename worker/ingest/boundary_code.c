@@ -87,7 +87,7 @@ static sluice_status decode(const cJSON *document, wk_boundaries *ret_boundaries
     {
         if (ret_boundaries->digest_count == WK_CHUNK_DIGESTS || !cJSON_IsString(digest) ||
             !pf_xxh128_parse(digest->valuestring, &ret_boundaries->digests[ret_boundaries->digest_count++]))
-            return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+            return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
     }
     PF_TRY(st_json_get_array(document, "lanes", &lanes, err));
     cJSON_ArrayForEach(lane, lanes)
@@ -97,7 +97,7 @@ static sluice_status decode(const cJSON *document, wk_boundaries *ret_boundaries
         count++;
     }
     if (count != WK_LEX_STATES)
-        return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+        return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
     return SLUICE_OK;
 }
 

@@ -58,11 +58,10 @@ static sluice_status find_format(const char *format, const char *path, const ext
     if (format != NULL) {
         *ret_extension = find_extension(format, take_packing(format, ret_packing));
         if (*ret_extension == NULL)
-            return pf_fail_private(
-                err, SLUICE_USAGE, "unknown input format",
-                "\"%s\" is no input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather; with .gz "
-                "or .zst behind it when it is compressed)",
-                format);
+            return pf_fail_private(err, SLUICE_USAGE, "unknown input format",
+                                   "\"%s\" is not an input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather; "
+                                   "append .gz or .zst if compressed)",
+                                   format);
         return SLUICE_OK;
     }
     size_t dot = length;
@@ -70,10 +69,10 @@ static sluice_status find_format(const char *format, const char *path, const ext
         dot--;
     *ret_extension = dot <= 1 ? &extensions[0] : find_extension(name + dot, length - dot);
     if (*ret_extension == NULL) {
-        (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file",
-                              "%s: the format of a file with this extension is not known", path);
+        (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file", "%s: unknown file extension",
+                              path);
         pf_hint(err,
-                ends_with(name, length, ".parquet") ? ST_PARQUET_HINT : "give the format, for instance --format csv");
+                ends_with(name, length, ".parquet") ? ST_PARQUET_HINT : "specify the format, for example --format csv");
         return SLUICE_USAGE;
     }
     return SLUICE_OK;
@@ -89,7 +88,8 @@ static sluice_status check_bytes(const wk_dialect *dialect, sluice_error *err)
 {
     if (!can_structure(dialect->delimiter) || !can_structure(dialect->quote) ||
         (dialect->escape != 0 && !can_structure(dialect->escape)))
-        return pf_fail(err, SLUICE_USAGE, "delimiter, quote and escape are one ASCII character each, and no line end");
+        return pf_fail(err, SLUICE_USAGE,
+                       "delimiter, quote and escape must each be one ASCII character other than a line ending");
     if (dialect->delimiter == dialect->quote || dialect->delimiter == dialect->escape)
         return pf_fail(err, SLUICE_USAGE, "the delimiter is also the quote or the escape");
     return SLUICE_OK;
@@ -98,7 +98,7 @@ static sluice_status check_bytes(const wk_dialect *dialect, sluice_error *err)
 static sluice_status check_flags(const wk_dialect *dialect, sluice_error *err)
 {
     if (dialect->no_header && dialect->header_first_only)
-        return pf_fail(err, SLUICE_USAGE, "--no-header and --header first exclude each other");
+        return pf_fail(err, SLUICE_USAGE, "--no-header and --header first cannot be combined");
     if (dialect->columns != NULL && !dialect->no_header)
         return pf_fail(err, SLUICE_USAGE, "--columns goes with --no-header");
     if (dialect->columns != NULL && !st_utf8_is_valid(dialect->columns, strlen(dialect->columns)))

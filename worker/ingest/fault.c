@@ -99,13 +99,13 @@ static const char *safe_text(sluice_status code)
     case SLUICE_CONSTRAINT_CARDINALITY:
         return "the input gives a node more edges than its type allows";
     case SLUICE_CONSTRAINT_CHECK:
-        return "a value of the input breaks a check";
+        return "a value of the input fails a check";
     case SLUICE_NOT_FOUND:
         return "an object that the input names does not exist";
     case SLUICE_WRITE_CONFLICT:
-        return "what the input asserts does not hold";
+        return "an assertion in the input failed";
     case SLUICE_INPUT_SYNTAX:
-        return "the input is not well formed";
+        return "the input is malformed";
     case SLUICE_RESOURCE_LIMIT:
         return "the input exceeds a limit";
     default:

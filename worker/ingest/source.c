@@ -40,8 +40,9 @@ sluice_status wk_source_skip_mark(const wk_source *source, uint64_t *ret_offset,
     if (got >= 3 && head[0] == 0xef && head[1] == 0xbb && head[2] == 0xbf)
         *ret_offset = 3;
     else if (got >= 2 && ((head[0] == 0xff && head[1] == 0xfe) || (head[0] == 0xfe && head[1] == 0xff))) {
-        (void)pf_fail(err, SLUICE_INPUT_SYNTAX, "an input is not UTF-8: it begins with the mark of UTF-16 or UTF-32");
-        pf_hint(err, "convert it first, for instance: iconv -f UTF-16 -t UTF-8");
+        (void)pf_fail(err, SLUICE_INPUT_SYNTAX,
+                      "an input is not UTF-8: it starts with a UTF-16 or UTF-32 byte order mark");
+        pf_hint(err, "convert it first, for example: iconv -f UTF-16 -t UTF-8");
         return SLUICE_INPUT_SYNTAX;
     }
     return SLUICE_OK;

@@ -178,7 +178,7 @@ static sluice_status decode_add(const char *line, size_t length, wk_staged *stag
 static sluice_status decode_bad(const char *bytes, size_t length, wk_staged *staged, sluice_error *err)
 {
     if (length != staged->bad_count * sizeof *staged->bad)
-        return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+        return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
     if (length == 0)
         return SLUICE_OK;
     staged->bad = malloc(length);
@@ -198,7 +198,7 @@ sluice_status wk_staged_decode(const void *bytes, size_t length, wk_staged *ret_
 
     memset(ret_staged, 0, sizeof *ret_staged);
     if (second == NULL)
-        return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+        return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
     PF_TRY(st_json_parse(text, (size_t)(first + 1 - text), &head, err));
     PF_GOTO(status, done, decode_head(head, ret_staged, err));
     PF_GOTO(status, done, decode_add(first + 1, (size_t)(second - first), ret_staged, err));

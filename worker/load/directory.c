@@ -81,7 +81,7 @@ sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_place
     for (directory->at = at; at < count && entries[at].hash == hash; at++) {
         wk_place place = {directory->side, (uint32_t)(entries[at].row >> 32), (uint32_t)entries[at].row};
         if (place.fragment >= wk_side_count(place.side))
-            return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+            return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
         PF_TRY(wk_places_add(places, &place, err));
     }
     return SLUICE_OK;

@@ -125,7 +125,7 @@ static sluice_status open_list(const wk_spool *spool, const char *name, list *re
     *ret_found = true;
     PF_TRY(pf_file_stat(ret_list->file, &stat, err));
     if (stat.size % sizeof(entry) != 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a list of refused rows is not whole");
+        return pf_fail(err, SLUICE_CORRUPT, "a list of rejected rows is incomplete");
     ret_list->count = stat.size / sizeof(entry);
     return SLUICE_OK;
 }

@@ -96,5 +96,5 @@ sluice_status wk_gone_get(const wk_spool *spool, const char *stem, const st_type
     }
     return whole && at * sizeof *head == ret_gone->bytes.length
                ? SLUICE_OK
-               : pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+               : pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
 }

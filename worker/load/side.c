@@ -134,7 +134,7 @@ static sluice_status record_of(const wk_staged *staged, const pf_buffer *order, 
     uint32_t offset;
 
     if (position >= order->length / sizeof offset)
-        return pf_fail(err, SLUICE_CORRUPT, "a task's result is not whole");
+        return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
     memcpy(&offset, order->data + position * sizeof offset, sizeof offset);
     *ret_record = staged->first_record + offset;
     return SLUICE_OK;

@@ -109,7 +109,7 @@ static void give_up(staging *s, wk_fault *fault, uint64_t record, uint64_t line)
     fault->line = line;
     fault->rule = 0;
     if (fault->hint[0] == '\0')
-        wk_hint(fault, "mend the file, or make it again: the rest of it cannot be read");
+        wk_hint(fault, "repair or recreate the file: the rest of it cannot be read");
     s->out->damaged = true;
     s->out->damage = *fault;
     wk_fault_least(&s->out->least, fault);

@@ -16,7 +16,7 @@ static sluice_status add_batch(wk_texts *texts, sluice_error *err)
     PF_TRY(wk_side_key(texts->side, texts->plan, texts->fragment, texts->rows, &key, err));
     const st_column *column = key.columns[0];
     if (key.count != 1 || !column->offsets || key.row >= column->length)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment has no text for a key that is one");
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks the value of a string key");
     text_batch batch = {texts->rows, texts->rows + column->length - key.row, column->offsets + key.row, column->data};
     PF_TRY(pf_buffer_append(&texts->batches, &batch, sizeof batch, err));
     texts->rows = batch.end;

@@ -118,7 +118,7 @@ void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_faul
 void wk_upsert_fault_too_long(const st_type_def *type, uint32_t tuple, wk_fault *ret_fault)
 {
     wk_fault_set(ret_fault, SLUICE_RESOURCE_LIMIT,
-                 "column %s: the unique value, completed by what is stored, is longer than the limit of %u bytes",
+                 "column %s: the unique value, including its stored columns, is longer than the limit of %u bytes",
                  type->properties[type->uniques[tuple].properties[0]].name, ST_KEY_BYTES_MAX);
     ret_fault->column = UINT32_MAX;
 }

@@ -222,7 +222,7 @@ static sluice_status count_rows(const merge *m, const source *from, uint64_t lim
     *ret_rows = rows;
     return rows > 0 ? SLUICE_OK
                     : pf_fail(err, SLUICE_CORRUPT,
-                              "tables/%" PRIu64 "/fragments/%s is damaged: a row id stands twice, or out of order",
+                              "tables/%" PRIu64 "/fragments/%s is damaged: a row id appears twice, or out of order",
                               m->compaction->type->table, m->list->fragments[from->fragment].fragment.name);
 }
 

@@ -31,7 +31,7 @@ static sluice_status end_column(st_fragment *fragment, uint32_t batch, const cha
 {
     int at = st_fragment_find_name(fragment, name);
     if (at < 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %" PRIu64 " lacks an end", table);
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %" PRIu64 " lacks an endpoint", table);
     return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
 }
 
