@@ -7,7 +7,7 @@ import socket
 import time
 
 from serve.serving import ServeTest, insert, workers
-from support.program import main
+from support.program import TIMEOUT, main
 
 ROWS = "id,v\n" + "".join(f"{key},{'x' * 1000}\n" for key in range(4000))
 SCAN = {"graph": "G", "command": "scan", "words": ["G", "P", "--format", "csv"]}
@@ -102,14 +102,16 @@ class Output(ServeTest):
         self.assertTrue(rest(client)[0] == ROWS)
         self.end()
 
-    def test_a_client_that_cannot_print_does_not_deny_the_commit(self):
-        self.host()
-        with open("/dev/full", "wb") as full:
-            result = self.finish(self.start("mutate", "G", self.write("m.jsonl", insert(-1)), stdout=full))
-        self.assertIn(-1, self.keys())
-        self.assertNotEqual(result.code, 0)
-        self.assertNotIn("committed: no", result.err)
-        self.end()
+    def test_an_unreadable_answer_leaves_the_outcome_unknown(self):
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(self.socket_path)
+            listener.listen()
+            listener.settimeout(TIMEOUT)
+            client = self.mutate(insert(1), env={"SLUICE_SOCKET": self.socket_path})
+            with listener.accept()[0] as connection:
+                connection.sendall(b"nonsense\n")
+                error = self.say(client).error
+        self.assertEqual((error["code"], error["committed"]), ("IO", None))
 
     def test_request_envelopes(self):
         self.host()
