@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PIECE_DEFAULT ((size_t)1 << 20)
+#define OPEN_INPUTS_MAX 32u /* further files hold no descriptor between reads */
+#define PIECE_DEFAULT   ((size_t)1 << 20)
 
 void co_load_result_free(co_load_result *result)
 {
@@ -77,6 +78,8 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
     input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file);
     spec->spooled_count += input->spooled;
     PF_TRY(pf_input_identify(input->file, &input->identity, err));
+    if (number >= OPEN_INPUTS_MAX)
+        pf_input_park(input->file);
     spec->descriptors[number] = pf_input_descriptor(input->file);
     return SLUICE_OK;
 }

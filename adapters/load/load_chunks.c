@@ -85,7 +85,6 @@ void load_files_close(load_job *job)
         if (input->format && input->format->release)
             input->format->release(input);
         free(job->files[i].places);
-        (void)pf_close(job->files[i].spool, NULL); /* only read */
     }
     free(job->files);
     job->files = NULL;

@@ -67,7 +67,8 @@ typedef struct load_spec {
 
 typedef struct load_file { /* an input, once its chunks are known */
     uint32_t chunks, first_task;
-    pf_file *spool; /* NULL: the input itself is read */
+    pf_volume *volume; /* with the plain bytes of a spooled input, at: */
+    char spool[WK_SPOOL_PATH];
     wk_input input;
     void *state; /* of its format: see wk_input */
     wk_chunk *places;

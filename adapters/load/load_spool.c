@@ -145,20 +145,25 @@ sluice_status load_spool_task(load_job *job, uint32_t task, sluice_error *err)
 static sluice_status read_spool(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                 sluice_error *err)
 {
-    return pf_read(context, offset, bytes, length, ret_got, err);
+    const load_file *file = context;
+    pf_file *opened = NULL; /* for each read: reads are large, and there may be more inputs than descriptors */
+
+    PF_TRY(pf_open(file->volume, file->spool, PF_READ, &opened, err));
+    sluice_status status = pf_read(opened, offset, bytes, length, ret_got, err);
+    (void)pf_close(opened, NULL); /* only read */
+    return status;
 }
 
 sluice_status load_spool_open(load_job *job, uint32_t input, sluice_error *err)
 {
     load_file *file = &job->files[input];
-    char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
+    char name[WK_SPOOL_NAME];
     pf_stat stat = {0};
 
     input_name(input, name);
-    wk_spool_path(&job->spool, name, path);
-    if (file->spool == NULL)
-        PF_TRY(pf_open(job->spool.volume, path, PF_READ, &file->spool, err));
-    PF_TRY(pf_file_stat(file->spool, &stat, err));
-    file->input.source = (wk_source){.context = file->spool, .size = stat.size, .read = read_spool};
+    file->volume = job->spool.volume;
+    wk_spool_path(&job->spool, name, file->spool);
+    PF_TRY(pf_stat_path(file->volume, file->spool, &stat, err));
+    file->input.source = (wk_source){.context = file, .size = stat.size, .read = read_spool};
     return SLUICE_OK;
 }

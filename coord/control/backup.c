@@ -147,7 +147,7 @@ static sluice_status on_entry(void *context, const char *name, pf_kind kind, slu
     place *found = context;
     (void)kind;
     (void)err;
-    if (strncmp(name, PF_PROBE_PREFIX, sizeof PF_PROBE_PREFIX - 1) == 0)
+    if (strncmp(name, PF_PROBE_PREFIX, sizeof PF_PROBE_PREFIX - 1) == 0 || strcmp(name, "lost+found") == 0)
         return SLUICE_OK;
     found->anything |= strcmp(name, "backup.next") != 0; /* one that was killed before its first name */
     found->format |= strcmp(name, "FORMAT") == 0;

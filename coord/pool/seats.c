@@ -37,7 +37,8 @@ static void note_fork_failure(co_supervisor *supervisor, co_seat *seat, const sl
     seat->start_at_ns = now + seat->backoff_ms * 1000000;
     if (supervisor->fork_failing_ns == 0)
         supervisor->fork_failing_ns = now;
-    if (co_seats_taken(supervisor) || now - supervisor->fork_failing_ns < CO_FORK_MS * INT64_C(1000000))
+    bool may_pass = cause->code != SLUICE_UNSUPPORTED_FILESYSTEM; /* a filtered system call stays filtered */
+    if (co_seats_taken(supervisor) || (may_pass && now - supervisor->fork_failing_ns < CO_FORK_MS * INT64_C(1000000)))
         return;
     shm_error_put(&supervisor->region, supervisor->region.config.workers, cause);
     (void)shm_job_fail(&supervisor->region, cause->code, NULL); /* a busy latch: at the next failure */

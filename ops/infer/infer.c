@@ -42,20 +42,28 @@ static sluice_status read_input(void *context, uint64_t offset, void *bytes, siz
 static sluice_status read_scratch(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                   sluice_error *err)
 {
-    return pf_scratch_read_at(context, offset, bytes, length, ret_got, err);
+    const infer_input *input = context;
+    uint64_t left = offset < input->size ? input->size - offset : 0;
+
+    return pf_scratch_read_at(input->scratch, input->start + offset, bytes, length < left ? length : (size_t)left,
+                              ret_got, err);
 }
 
-static sluice_status open_source(const load_input *input, infer_input *to, sluice_error *err)
+static sluice_status open_source(infer_job *job, const load_input *input, infer_input *to, sluice_error *err)
 {
     if (!input->spooled) {
         to->input.source = (wk_source){.context = input->file, .size = input->identity.size, .read = read_input};
         return SLUICE_OK;
     }
-    PF_TRY(pf_scratch_open(&to->scratch, err));
+    if (job->unpacked == NULL)
+        PF_TRY(pf_scratch_open(&job->unpacked, err));
+    to->scratch = job->unpacked;
+    to->start = pf_scratch_bytes(to->scratch);
     unpacking u = {.from = input->file, .to = to->scratch};
     wk_flow flow = {.context = &u, .name = pf_input_name(input->file), .take = take, .give = give};
     PF_TRY(wk_unpack(input->packing, &flow, err));
-    to->input.source = (wk_source){.context = to->scratch, .size = pf_scratch_bytes(to->scratch), .read = read_scratch};
+    to->size = pf_scratch_bytes(to->scratch) - to->start;
+    to->input.source = (wk_source){.context = to, .size = to->size, .read = read_scratch};
     return SLUICE_OK;
 }
 
@@ -80,7 +88,7 @@ static sluice_status open_input(infer_job *job, uint32_t number, sluice_error *e
                                                      .edge = known && known->edge,
                                                      .keyed = known && known->key_count > 0};
     }
-    PF_TRY(open_source(input, to, err));
+    PF_TRY(open_source(job, input, to, err));
     /* The mark of another encoding is told by the survey. */
     if (wk_source_skip_mark(&to->input.source, &to->input.mark, NULL) != SLUICE_OK)
         to->input.mark = 0;
@@ -127,13 +135,13 @@ static void close_job(infer_job *job)
         infer_input *input = &job->inputs[i];
         if (input->input.format && input->input.format->release)
             input->input.format->release(&input->input);
-        pf_scratch_close(input->scratch);
         free(input->headings);
     }
     for (uint32_t i = 0; i < job->type_count; i++) {
         wk_infer_free(&job->types[i].infer);
         free(job->types[i].properties);
     }
+    pf_scratch_close(job->unpacked);
     free(job->inputs);
     free(job->types);
     st_snapshot_close(job->snapshot);

@@ -10,8 +10,9 @@
 
 typedef struct infer_input {
     wk_input input;
-    void *state;         /* of its format */
-    pf_scratch *scratch; /* its plain bytes; NULL: the file itself is read */
+    void *state;          /* of its format */
+    pf_scratch *scratch;  /* the job's; NULL: the file itself is read */
+    uint64_t start, size; /* of its plain bytes there */
     uint32_t type;
     uint32_t *headings; /* see wk_survey */
     uint32_t heading_count;
@@ -34,6 +35,7 @@ typedef struct infer_type {
 
 typedef struct infer_job {
     load_spec spec;
+    pf_scratch *unpacked; /* the plain bytes of all compressed inputs and pipes */
     infer_input *inputs;
     infer_type *types; /* of the command, in its order */
     uint32_t type_count;
