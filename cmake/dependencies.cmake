@@ -1,5 +1,6 @@
 # The libraries that Sluice stands on (all packaged in Debian 12), gathered behind one interface target.
 find_package(PkgConfig REQUIRED)
+find_package(Threads REQUIRED) # a library of its own before glibc 2.34
 pkg_check_modules(CJSON REQUIRED IMPORTED_TARGET libcjson)
 pkg_check_modules(UUID REQUIRED IMPORTED_TARGET uuid)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
@@ -13,7 +14,7 @@ find_package(roaring REQUIRED CONFIG) # the one that Debian ships without a pkg-
 
 add_library(sluice_external INTERFACE)
 target_link_libraries(sluice_external INTERFACE PkgConfig::CJSON PkgConfig::UUID PkgConfig::XXHASH PkgConfig::CRYPTO
-  PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::LZ4 PkgConfig::PCRE2 roaring::roaring m ${CMAKE_DL_LIBS})
+  PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::LZ4 PkgConfig::PCRE2 roaring::roaring Threads::Threads m ${CMAKE_DL_LIBS})
 target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS}) # loaded when needed: host/http.c
 # The allocator is the program's: a library never chooses one for the process that it is in.
 add_library(sluice_allocator INTERFACE)

@@ -50,13 +50,19 @@ foreach(word "sluice.1=help --man" "sluice=completion bash" "_sluice=completion 
   string(REGEX MATCH "^([^=]+)=([^ ]+) (.+)$" _ ${word})
   set(file ${words}/${CMAKE_MATCH_1})
   add_custom_command(OUTPUT ${file} COMMAND ${CMAKE_COMMAND} -E make_directory ${words}
-    COMMAND $<TARGET_FILE:sluice> ${CMAKE_MATCH_2} ${CMAKE_MATCH_3} > ${file} DEPENDS sluice)
+    COMMAND sluice ${CMAKE_MATCH_2} ${CMAKE_MATCH_3} > ${file} DEPENDS sluice)
   list(APPEND word_files ${file})
 endforeach()
 add_custom_target(sluice_words ALL DEPENDS ${word_files})
 install(FILES ${words}/sluice.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${words}/sluice DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
-install(FILES ${words}/_sluice DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)
+# Below /usr, Debian's zsh does not search site-functions. The prefix is known only when installing or packaging.
+install(CODE [[
+  set(zsh_functions site-functions)
+  if(CMAKE_INSTALL_PREFIX MATCHES "/usr/?$" AND EXISTS /etc/debian_version)
+    set(zsh_functions vendor-completions)
+  endif()]])
+install(FILES ${words}/_sluice DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/\${zsh_functions})
 install(FILES ${words}/sluice.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
 # The service names the program where it is installed.
@@ -65,3 +71,4 @@ string(REPLACE /usr/bin/sluice ${CMAKE_INSTALL_FULL_BINDIR}/sluice unit "${unit}
 file(WRITE ${PROJECT_BINARY_DIR}/sluice.service "${unit}")
 install(FILES ${PROJECT_BINARY_DIR}/sluice.service DESTINATION lib/systemd/system)
 install(FILES README.md CHANGELOG.md packaging/serve.json DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR})

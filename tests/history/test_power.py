@@ -35,6 +35,29 @@ def as_told(before, after):
     return writes
 
 
+class OverlayDisk(disk.SmallDisk):
+    """The disk holds the layers of an overlay, and `folder` is that overlay."""
+
+    def mount(self, image):
+        self.layers = self.folder + ".layers"
+        os.makedirs(self.layers, exist_ok=True)
+        disk.run("mount", "-o", "loop", image, self.layers)
+        disk.mount_overlay(self.folder, self.layers)
+
+    def unmount(self):
+        disk.run("umount", self.folder, self.layers)
+
+    def commit_layer(self):
+        """As an image build does: all that was written becomes the lower layer."""
+        disk.run("cp", "-a", self.folder, self.layers + "/next")
+        disk.run("umount", self.folder)
+        for name in ("lower", "upper", "work"):
+            shutil.rmtree(os.path.join(self.layers, name))
+        os.rename(self.layers + "/next", self.layers + "/lower")
+        disk.run("sync", "-f", self.layers)
+        disk.mount_overlay(self.folder, self.layers)
+
+
 class Power(ProgramTest):
     def setUp(self):
         super().setUp()
@@ -48,12 +71,12 @@ class Power(ProgramTest):
             self.skipTest("no disk that clones files: %s" % error)
         self.addCleanup(below.unmount)
 
-    def goes(self, mebibytes, *make, instants=INSTANTS, without=None):
+    def goes(self, mebibytes, *make, instants=INSTANTS, without=None, kind=disk.SmallDisk, from_layer=False):
         """Storms on a disk of this kind, and looks at what each instant left; `without`: a library that takes something away from who
         works in the storm. How many instants had lost something."""
         image, chance = self.path("below/disk.image"), random.Random(int(os.environ.get("SLUICE_SEED", "12")))
         try:
-            self.disk = disk.SmallDisk(image, self.path("disk"), mebibytes, make)
+            self.disk = kind(image, self.path("disk"), mebibytes, make)
         except OSError as error:
             self.skipTest(str(error))
         self.addCleanup(self.disk.unmount)
@@ -61,6 +84,8 @@ class Power(ProgramTest):
         for number in range(ROUNDS):
             storm = Storm(self, chance.randrange(1 << 20))
             storm.prepare()
+            if from_layer:
+                self.disk.commit_layer()
             if without:
                 os.sync()
                 self.environment["LD_PRELOAD"] = without
@@ -127,6 +152,12 @@ class Power(ProgramTest):
 
     def test_on_btrfs(self):
         self.goes(512, "/sbin/mkfs.btrfs", "-q", "-f")
+
+    def test_on_an_overlay(self):
+        self.goes(128, "/sbin/mkfs.ext4", "-q", "-F", "-m", "0", kind=OverlayDisk)
+
+    def test_on_an_overlay_with_the_graph_in_its_lower_layer(self):
+        self.goes(512, "/sbin/mkfs.xfs", "-q", "-f", kind=OverlayDisk, from_layer=True)
 
     def test_a_program_that_does_not_flush_is_seen(self):
         library = self.path("no_flush.so")

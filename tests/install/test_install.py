@@ -103,6 +103,9 @@ def check_package(top):
     whole = os.path.join(top, "package")
     run("dpkg-deb", "--raw-extract", packages[0], whole)
     assert "sluice-graph/1" in run(os.path.join(whole, "usr/bin/sluice"), "version")
+    for name in ("doc/sluice/docs/loading.md", "doc/sluice/docs/internals/format.md", "zsh/vendor-completions/_sluice",
+                 "bash-completion/completions/sluice", "fish/vendor_completions.d/sluice.fish", "man/man1/sluice.1"):
+        assert os.path.getsize(os.path.join(whole, "usr/share", name)) > 0, name
     with open(find(whole, "sluice.service"), encoding="utf-8") as unit:
         text = unit.read()
     for path in re.findall(r"^Exec(?:Start|StartPre)=(\S+)", text, re.M):

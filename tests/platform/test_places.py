@@ -9,7 +9,7 @@ import stat
 import subprocess
 
 from support import disk
-from support.program import SANITIZED, ProgramTest, Result, main
+from support.program import ProgramTest, Result, main
 
 SCHEMA = {"nodes": {name: {"key": "id", "properties": {"id": "int64", "v": "string?"}} for name in "PQ"}}
 MKFS = {
@@ -31,6 +31,12 @@ class Places(ProgramTest):
 
     def shell(self, command):
         subprocess.run(command, shell=True, check=True, cwd=self.folder, stdout=subprocess.DEVNULL)
+
+    def beside(self, *words):
+        """Like done, while another command is running."""
+        said = self.finish(self.start(*words))
+        self.assertEqual(said.code, 0, said.err)
+        return said
 
     def check_reads(self, graph):
         self.assertEqual(self.keys(graph), [1, 2])
@@ -54,6 +60,31 @@ class Copies(Places):
         self.load("Q=p.csv")
         self.done("gc", "G", "--keep", "1")
         self.assertEqual(self.keys("G", "Q"), [1, 2])
+
+    def test_files_of_different_times_or_graphs_are_not_mixed_silently(self):
+        self.make()
+        self.make("other")
+        self.shell("cp -r G earlier")
+        self.load("P=" + self.write("more.csv", "id\n3\n"))
+        for part in ("earlier/tables", "earlier/branches/1/log", "other/branches/1/log", "other/branches/1/CURRENT"):
+            inside = part.partition("/")[2]
+            self.shell(f"rm -rf mixed; cp -r G mixed; rm -r mixed/{inside}; cp -r {part} mixed/{inside}")
+            with self.subTest(part):
+                self.refused(6, "scan", "mixed", "P")
+                self.refused(6, "verify", "mixed")
+
+    def test_a_reader_whose_pin_is_not_seen_gets_an_error(self):
+        self.init(SCHEMA)
+        for part in (0, 1):  # each is more than a pipe holds
+            self.load("P=" + self.write("p.csv", "id,v\n" + "".join(f"{i},{'x' * 9000}\n" for i in range(part, 600, 2))))
+        reader = self.start("scan", "G", "P", "--json")
+        reader.stdout.peek(1)
+        self.shell("cp -p G/branches/1/pins pins; mv pins G/branches/1/pins")
+        self.beside("load", "G", "P=" + self.write("p.csv", "id\n1\n"), "--mode", "overwrite")
+        self.beside("gc", "G", "--keep", "1")
+        said = self.finish(reader)
+        self.assertEqual(said.code, 6)
+        self.assertIn("cannot see this reader", said.err)
 
     def test_hints_name_the_cure(self):
         self.make()
@@ -129,21 +160,27 @@ class Mounts(Places):
         self.addCleanup(disk.run, "umount", self.path(name))
 
     def disk(self, kind, image="image", name="disk"):
-        small = disk.SmallDisk(self.path(image), self.path(name), *MKFS[kind])
+        try:
+            small = disk.SmallDisk(self.path(image), self.path(name), *MKFS[kind])
+        except OSError as error:
+            self.skipTest(str(error))
         self.addCleanup(small.unmount)
         return small
 
     def overlay(self, name, layers, lower=None, options=""):
-        disk.mount_overlay(self.path(name), self.path(layers), lower and self.path(lower), options)
+        try:
+            disk.mount_overlay(self.path(name), self.path(layers), lower and self.path(lower), options)
+        except OSError as error:
+            self.skipTest(str(error))
         self.addCleanup(disk.run, "umount", self.path(name))
 
-    def test_storage_that_keeps_no_flush_is_read_but_not_written(self):
+    def test_tmpfs_and_overlays_that_keep_no_flush_are_read_but_not_written(self):
         self.disk("ext4")
         self.make("disk")  # beside lost+found
         self.mount("memory", "-t", "tmpfs", "tmpfs")
         self.shell("cp -r disk memory/G; mkdir lower; cp -r disk lower/G")
-        self.disk("xfs", "xfs.image", "xfs")
-        self.overlay("volatile", "xfs/layers", "lower", ",volatile")
+        self.disk("ext4", "upper.image", "upper")
+        self.overlay("volatile", "upper/layers", "lower", ",volatile")
         self.overlay("live", "memory/layers", "lower")
         for place, cause in (("memory", "kind"), ("volatile", "volatile"), ("live", "extents")):
             self.check_reads(place + "/G")
@@ -157,7 +194,7 @@ class Mounts(Places):
         self.mount("medium", "-o", "bind,ro", self.path("G"))
         self.check_reads("medium")
 
-    def test_a_graph_of_an_image_layer_is_copied_up_and_written(self):
+    def test_a_graph_in_a_lower_overlay_layer_is_copied_up_and_written(self):
         self.disk("ext4")
         self.overlay("build", "disk/first")
         self.make("build/G")
@@ -185,24 +222,31 @@ class Mounts(Places):
         self.check_reads("disk/snapshot/G")
         self.assertEqual(self.refused(7, "gc", "disk/snapshot/G", "--json").error["details"]["cause"], "read_only")
 
-    def test_gc_frees_a_full_disk(self):
-        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (i, os.urandom(1000).hex()) for i in range(3, 1500)))
-        for kind in ["btrfs"] if SANITIZED else MKFS:
-            small, graph = self.disk(kind, kind + ".image", kind), kind + "/G"
-            self.make(graph)
-            self.shell("fallocate -l %d %s/bulk" % (max(shutil.disk_usage(small.folder).free - (12 << 20), 1), kind))
-            for rebooted in (False, True):
-                with self.subTest(kind=kind, rebooted=rebooted):
-                    self.load("P=wide.csv", graph=graph)
-                    self.load("P=p.csv", "--mode", "overwrite", graph=graph)
-                    if rebooted:  # the probe has to run again
-                        self.shell("rm %s/cache/preflight*" % graph)
-                    small.fill()
-                    self.done("gc", graph, "--keep", "1")
-                    self.assertEqual(len(os.listdir(self.path(graph + "/tables/64/fragments"))), 1)
-                    self.assertTrue(os.path.exists(self.path(graph + "/reserve")))
-                    self.clean(graph)
-                small.give_back()
+    def check_gc_when_full(self, kind):
+        small = self.disk(kind)
+        self.write("wide.csv", "id,v\n" + "".join(f"{i},{os.urandom(1000).hex()}\n" for i in range(3, 1500)))
+        self.make("disk/G")
+        self.shell(f"fallocate -l {max(shutil.disk_usage(small.folder).free - (12 << 20), 1)} disk/bulk")
+        for rebooted in (False, True):
+            self.load("P=wide.csv", graph="disk/G")
+            self.load("P=p.csv", "--mode", "overwrite", graph="disk/G")
+            if rebooted:  # the probe has to run again
+                self.shell("rm disk/G/cache/preflight*")
+            small.fill()
+            self.done("gc", "disk/G", "--keep", "1")
+            self.assertEqual(len(os.listdir(self.path("disk/G/tables/64/fragments"))), 1)
+            self.assertTrue(os.path.exists(self.path("disk/G/reserve")))
+            self.clean("disk/G")
+            small.give_back()
+
+    def test_gc_frees_a_full_ext4(self):
+        self.check_gc_when_full("ext4")
+
+    def test_gc_frees_a_full_xfs(self):
+        self.check_gc_when_full("xfs")
+
+    def test_gc_frees_a_full_btrfs(self):
+        self.check_gc_when_full("btrfs")
 
 
 if __name__ == "__main__":

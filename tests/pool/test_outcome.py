@@ -42,6 +42,7 @@ class Outcome(ProgramTest):
 
     def run_traced(self, words, failpoint, *faults):
         """Checks the command's claim against the log, and returns it: "ok", True, False or None."""
+        self.require_ptrace()
         command = ["strace", "-o", "trace", *[f"--inject={fault}" for fault in faults], self.program, *words]
         result = self.finish(subprocess.Popen(
             [*command, "--workers", "1", "--json"], cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE,

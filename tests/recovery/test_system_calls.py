@@ -18,6 +18,7 @@ CALL = re.compile(r"(\w+)\((\d+<[^>]*>)")
 class SystemCalls(ProgramTest):
     def setUp(self):
         super().setUp()
+        self.require_ptrace()
         if self.done("version", "--json").document["build"]["sanitizers"]:
             self.skipTest("the leak checker cannot work in a process that is traced")
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}})

@@ -140,6 +140,10 @@ class ProgramTest(unittest.TestCase):
         if not self.leaks:
             self.environment.update(self.no_leaks)
 
+    def require_ptrace(self):
+        if subprocess.run(["strace", "-o", os.devnull, "true"], capture_output=True).returncode != 0:
+            self.skipTest("ptrace is not permitted")
+
     def path(self, name):
         return os.path.join(self.folder, name)
 
