@@ -1,5 +1,6 @@
 /*
- * The write protocol: one state machine, stages A to H, for every graph-visible write (DESIGN 4, docs/protocol.md).
+ * The write protocol: one state machine, stages A to H, for every graph-visible write (DESIGN 4,
+ * docs/internals/protocol.md).
  *
  * The caller (a job's conductor) gives a co_adapter: the payload half (parse, encode, stage; depends on the base only
  * through its types' schema and survives restarts) and the plan half (constraint probes, delta, read set; made again

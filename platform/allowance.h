@@ -22,7 +22,7 @@ typedef struct pf_allowance {
 
 /* What makes room. */
 #define PF_QUOTA_HINT                                                                                                  \
-    "`sluice gc GRAPH` removes what nothing needs, `sluice gc GRAPH --keep 1` also what only older generations need; " \
+    "`sluice gc GRAPH` removes unused files, `sluice gc GRAPH --keep 1` also expires history; "                        \
     "or give the graph a larger \"quota\" in the supervisor's configuration"
 
 /* Copied, but not what it points to; NULL: no bound. */

@@ -90,8 +90,8 @@ sluice_status pf_preflight_fail(sluice_error *err, const char *class_name, const
 {
     (void)pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s cannot store a graph: %s", class_name, what);
     set_details(err, class_name, phase, cause);
-    pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs file system on a fixed disk, in a container "
-                 "on a volume (findmnt -T DIR shows where a folder lies); read-only access works anywhere");
+    pf_hint(err, "put the graph on a local ext4, xfs, btrfs or f2fs filesystem on a fixed disk, in a container on a "
+                 "volume (findmnt -T DIR shows a directory's filesystem); read-only access works anywhere");
     return SLUICE_UNSUPPORTED_FILESYSTEM;
 }
 
@@ -186,7 +186,7 @@ static sluice_status check_devices(const char *sysfs_root, const char *mountinfo
         break;
     case PF_DEVICE_UNFIT:
         cause = "image";
-        what = "its image or upper layer lies on a file system that is refused itself";
+        what = "its image or upper layer is on an unsupported filesystem";
         break;
     case PF_DEVICE_UNKNOWN:
         break;

@@ -199,7 +199,7 @@ sluice_status pf_publish(pf_volume *volume, const char *from, const char *to, sl
     PF_TRY(check_path(from, err));
     PF_TRY(check_path(to, err));
     if (is_below(to, from))
-        return pf_fail(err, SLUICE_INTERNAL, "a folder was to be moved into itself");
+        return pf_fail(err, SLUICE_INTERNAL, "cannot move a directory into itself");
     PF_TRY(begin_change(volume, &volume->counters.renames, err));
     PF_TRY(PF_FAILPOINT(VOLUME_PUBLISH, err));
     return volume->ops->publish(volume, from, to, err);
@@ -314,7 +314,7 @@ void pf_file_drop(pf_file *file)
 static sluice_status begin_file_change(pf_file *file, uint64_t *counter, sluice_error *err)
 {
     if (file->access != PF_WRITE)
-        return pf_fail(err, SLUICE_INTERNAL, "a file opened for reading was to be written");
+        return pf_fail(err, SLUICE_INTERNAL, "cannot write a file that is open for reading");
     PF_TRY(allow_change(file->volume, err));
     if (file->abandoned)
         return pf_fail(err, SLUICE_IO, "a file whose sync failed is not written again");

@@ -125,7 +125,7 @@ static sluice_status judge_refused(walk *w, uint64_t position, wk_record *record
         PF_TRY(fault_of(w, &w->events.items[w->event_at], record, &fault, err));
         wk_fault_least(ret_fault, &fault);
     }
-    return ret_fault->present ? SLUICE_OK : pf_fail(err, SLUICE_INTERNAL, "a row was left out for no reason");
+    return ret_fault->present ? SLUICE_OK : pf_fail(err, SLUICE_INTERNAL, "a row was skipped without a reason");
 }
 
 static sluice_status judge_bad(walk *w, wk_record *record, wk_fault *ret_fault, sluice_error *err)

@@ -115,7 +115,7 @@ static sluice_status take_list(maintain_work *work, const pf_buffer *bytes, slui
     items = head.item_count * sizeof *work->items;
     fragments = head.fragment_count * sizeof *work->fragments;
     if (bytes->length != sizeof head + items + fragments)
-        return pf_fail(err, SLUICE_INTERNAL, "a work list has another length than it says");
+        return pf_fail(err, SLUICE_INTERNAL, "a work list has the wrong length");
     work->items = malloc(items + 1);
     work->fragments = malloc(fragments + 1);
     if (!work->items || !work->fragments)

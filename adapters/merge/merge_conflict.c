@@ -208,11 +208,10 @@ static const char *remedy(const co_conflict *conflict)
         return "get with --branch shows each branch's version: change one of them, or resolve with --on-conflict ours "
                "or theirs";
     case CO_CONFLICT_SCHEMA:
-        return conflict->key
-                   ? "to keep the values, copy them to a new property; then drop the old one on both branches "
-                     "with `sluice schema apply` and merge again"
-                   : "change one branch with `sluice schema apply`, then merge again: rename or drop a name "
-                     "that both added, otherwise make the definitions agree";
+        return conflict->key ? "to keep the values, copy them to a new property; then drop the old one on both "
+                               "branches with `schema apply` and merge again"
+                             : "change one branch with `schema apply`, then merge again: rename or drop a name that "
+                               "both added, otherwise make the definitions agree";
     case CO_CONFLICT_EDGE:
     case CO_CONFLICT_UNIQUE:
     case CO_CONFLICT_CARDINALITY:

@@ -183,7 +183,7 @@ static sluice_status apply(mut_job *job, const mut_record *record, sluice_error 
     case MUT_ASSERT:
         return assert_record(job, record, err);
     }
-    return pf_fail(err, SLUICE_INTERNAL, "an op that nobody knows");
+    return pf_fail(err, SLUICE_INTERNAL, "unknown op");
 }
 
 sluice_status mut_apply(mut_input *input, sluice_error *err)

@@ -29,10 +29,10 @@ static void write_cause(co_supervisor *supervisor, uint32_t number, const shm_lo
     char how[32];
     describe_end(supervisor->seats[number].wait_status, how, sizeof how);
     if (loss->job_fails)
-        (void)pf_fail(&cause, SLUICE_INTERNAL,
-                      "the job's conductor ended %u times without progress, the last time by %s", loss->times, how);
+        (void)pf_fail(&cause, SLUICE_INTERNAL, "the job leader died %u times without progress, the last time by %s",
+                      loss->times, how);
     else
-        (void)pf_fail(&cause, SLUICE_INTERNAL, "task %u of phase %u ended its worker %u times, the last time by %s",
+        (void)pf_fail(&cause, SLUICE_INTERNAL, "task %u of phase %u killed its worker %u times, the last time by %s",
                       loss->index, loss->phase, loss->times, how);
     pf_details(&cause, "{\"phase\":%u,\"task\":%u,\"times\":%u}", loss->phase, loss->index, loss->times);
     shm_error_put(&supervisor->region, number, &cause);
@@ -102,7 +102,7 @@ static void judge_start_failure(co_supervisor *supervisor, uint32_t number)
         fail_job(supervisor, &cause);
     } else if (supervisor->start_failures >= CO_START_FAILURES(supervisor->seat_count)) {
         describe_end(seat->wait_status, how, sizeof how);
-        (void)pf_fail(&cause, SLUICE_INTERNAL, "workers end before they can work: %u in a row, the last one by %s",
+        (void)pf_fail(&cause, SLUICE_INTERNAL, "workers die at startup: %u in a row, the last one by %s",
                       supervisor->start_failures, how);
         fail_job(supervisor, &cause);
     }

@@ -167,7 +167,7 @@ typedef struct cursor {
 static sluice_status take_bytes(cursor *from, void *to, size_t length, sluice_error *err)
 {
     if (length > from->left)
-        return pf_fail(err, SLUICE_INTERNAL, "a write in the region ends too early");
+        return pf_fail(err, SLUICE_INTERNAL, "a write in the region is truncated");
     if (length > 0)
         memcpy(to, from->at, length);
     from->at += length;
@@ -222,7 +222,7 @@ static sluice_status get_fold(cursor *from, st_fold *fold, sluice_error *err)
     fold->pages = pages;
     PF_TRY(status);
     if (head.made_length > from->left)
-        return pf_fail(err, SLUICE_INTERNAL, "a write in the region ends too early");
+        return pf_fail(err, SLUICE_INTERNAL, "a write in the region is truncated");
     if (head.made_length > 0)
         PF_TRY(st_edit_decode(from->at, (size_t)head.made_length, &fold->made, err));
     from->at += head.made_length;

@@ -81,7 +81,7 @@ sluice_status co_run_judge(co_run *run, co_next *ret_next, sluice_error *err)
     case CO_FAR:
         break;
     }
-    return pf_fail(err, SLUICE_INTERNAL, "a finding of arbitration that nobody handles");
+    return pf_fail(err, SLUICE_INTERNAL, "unhandled arbitration result");
 }
 
 sluice_status co_stage_revalidate(co_run *run, co_next *ret_next, sluice_error *err)

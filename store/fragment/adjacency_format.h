@@ -1,5 +1,5 @@
 /*
- * Adjacency files, format adjacency/2, all numbers little-endian (docs/format.md has the same byte by byte):
+ * Adjacency files, format adjacency/2, all numbers little-endian (docs/internals/format.md has the same byte by byte):
  *
  *   0   header, 64 bytes: magic, u32 version, u32 direction, u64 table, u64 edges, u64 nodes, zeros
  *   64  entries, packed (packed.h): far end, ordinal, position; by near hash, then ordinal, then position

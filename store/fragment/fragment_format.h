@@ -1,5 +1,5 @@
 /*
- * What the writer and the reader of fragments agree on beside Arrow itself (docs/format.md has it in full).
+ * What the writer and the reader of fragments agree on beside Arrow itself (docs/internals/format.md has it in full).
  *
  * Schema metadata: sluice.format, sluice.table. Footer metadata: sluice.rows, the rows of each batch, decimal, each
  * followed by a comma; and, each a row of 32 hexadecimal digits per item, in file order, sluice.messages (XXH3-128 of

@@ -1,5 +1,5 @@
 /*
- * Packets: up to 256 entries of a run, packed (docs/format.md, "Run").
+ * Packets: up to 256 entries of a run, packed (docs/internals/format.md, "Run").
  *
  *   0   u8 width h of a number, u8 form, u16 number of different hashes d, u32 0
  *   8   a bit for each entry: it is the first of its hash; zeros up to a whole 64-bit word

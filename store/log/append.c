@@ -220,7 +220,7 @@ static sluice_status check_ready(st_log *log, sluice_error *err)
     if (log->suspect)
         return st_log_check_suspect(log, err);
     if (!st_log_is_settled(log))
-        return pf_fail(err, SLUICE_INTERNAL, "an append on a log whose end is not acknowledged");
+        return pf_fail(err, SLUICE_INTERNAL, "an append to a log whose tail is not acknowledged");
     PF_TRY(pf_file_check_identity(log->active.file, err));
     return pf_file_check_identity(log->current_file, err);
 }

@@ -7,7 +7,7 @@
  * opening record) F/acknowledged      one sector: highest acknowledged number, written before the publish lock is
  * released, synced lazily F/suspect           exists while an I/O error in the log has not been healed F/locks
  * byte-range locks (locks/oslock.h); never mapped, never authority Record head (256 bytes) and opening records:
- * DECISIONS "Log record", docs/format.md.
+ * DECISIONS "Log record", docs/internals/format.md.
  *
  * CURRENT-the-authority is the last whole record of the chain that begins at the active segment's opening record. Only
  * the holder of the publish lock appends, at the end of the chain. A record is whole when head check, SHA-256, length,

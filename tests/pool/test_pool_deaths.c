@@ -165,7 +165,7 @@ static void a_conductor_that_always_crashes_fails_the_job(void **state)
     toy_make(&toy, 1, 2);
     toy.at_conduct = crash_while_conducting;
     ASSERT_FAILS(SLUICE_INTERNAL, toy_run(&toy, 3, &result, &err));
-    assert_non_null(strstr(err.message, "conductor"));
+    assert_non_null(strstr(err.message, "job leader"));
     assert_non_null(strstr(err.message, "signal 11"));
     /* The first life finished tasks; then a bounded number of lives without any. */
     assert_in_range(toy.shared->conductors, WK_TASK_TRIES, WK_TASK_TRIES + 1);

@@ -1,5 +1,5 @@
 /*
- * The nine invariants of the write protocol (docs/protocol.md), each a check with its number in its message:
+ * The nine invariants of the write protocol (docs/internals/protocol.md), each a check with its number in its message:
  *
  *   1  recovery before the base       no writer pins a base while an intent of an owner that died before its barrier,
  *                                     and overlaps, is unresolved

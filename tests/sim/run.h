@@ -1,6 +1,6 @@
 /*
  * A simulated history: the processes of a plan on one simulated disk, what strikes them, and what is checked meanwhile
- * and in the end (oracle.h). Real code above the volume port; docs/simulation.md says what is modelled.
+ * and in the end (oracle.h). Real code above the volume port; docs/internals/testing.md says what is modelled.
  */
 #ifndef TESTS_SIM_RUN_H
 #define TESTS_SIM_RUN_H

@@ -69,8 +69,8 @@ static sluice_status find_format(const char *format, const char *path, const ext
         dot--;
     *ret_extension = dot <= 1 ? &extensions[0] : find_extension(name + dot, length - dot);
     if (*ret_extension == NULL) {
-        (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file", "%s: unknown file extension",
-                              path);
+        (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file",
+                              "%s: cannot determine the format from the file extension", path);
         pf_hint(err,
                 ends_with(name, length, ".parquet") ? ST_PARQUET_HINT : "specify the format, for example --format csv");
         return SLUICE_USAGE;

@@ -7,7 +7,7 @@
 
 #include "worker/ingest/header.h"
 
-#define WK_HINT_UNCLOSED "close the quote; one that is part of a text stands in quotes and is written twice"
+#define WK_HINT_UNCLOSED "close the quote; to include a quote in a value, quote the value and write the quote twice"
 
 /* Sets the hint of a fault; what it shows of the input must be printable already (wk_shown). */
 void wk_hint(wk_fault *fault, const char *fmt, ...) PF_PRINTF(2, 3);
