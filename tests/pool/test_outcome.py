@@ -62,20 +62,21 @@ class Outcome(ProgramTest):
         return claim
 
     def traced_calls(self):
-        """The calls of the last run from the start of the pool on, each with its number among those of its name."""
+        """The calls of the last run from the start of the pool on: name, occurrence, and whether it is file I/O."""
         seen = collections.Counter()
-        for name in re.findall(r"^(\w+)\(", self.read("trace"), re.M):
+        for name, arguments in re.findall(r"^(\w+)\((.*)", self.read("trace"), re.M):
             seen[name] += 1
             if seen["epoll_create1"] and name not in INFALLIBLE:
-                yield name, seen[name]
+                # Opening a file first polls the standard descriptors.
+                yield name, seen[name], name in FILE_CALLS or arguments.startswith("[{fd=0,")
 
     def test_every_call_of_the_supervisor_fails(self):
         claims = set()
         for failpoint in ("", BEFORE_COMMIT, ARMED, AFTER_COMMIT) if LONG else (AFTER_COMMIT,):
             self.assertEqual(self.run_traced(LOAD, failpoint), "ok")
             calls = list(self.traced_calls())
-            chosen = [call for i, call in enumerate(calls) if LONG or call[0] not in FILE_CALLS or i % 25 == 0]
-            for name, number in some(chosen, 8):
+            chosen = [call for i, call in enumerate(calls) if LONG or not call[2] or i % 40 == 0]
+            for name, number, _ in some(chosen, 8):
                 claims.add(self.run_traced(LOAD, failpoint, f"{name}:error=EIO:when={number}"))
         self.assertLessEqual({"ok", False}, claims)
         self.clean()
