@@ -232,4 +232,4 @@ if __name__ == "__main__":
         for name in sys.argv[2:]:
             write_anew(name)
     else:
-        unittest.main()
+        unittest.main(verbosity=2)

@@ -85,9 +85,6 @@ def check_guide():
 
 def check_package(top):
     """The Debian package has what it needs and says what it depends on; made twice it is the same."""
-    if not shutil.which("dpkg-shlibdeps"):
-        print("no dpkg-shlibdeps: the Debian package is not tried")
-        return
     packages = []
     for name in ("first", "second"):
         folder = os.path.join(top, name)
