@@ -1,217 +1,77 @@
 /*
- * The strict JSON reader. A scanner walks the text first and admits exactly RFC 8259 in UTF-8, without U+0000 and no
- * deeper than ST_JSON_DEPTH; cJSON's own parser is lenient (raw control characters, "01", a byte order mark, bytes
- * behind the document) and allocates every node and text by itself. json_tree.c then builds cJSON's tree in one piece
- * of memory, and looks for duplicate names where escapes are gone.
+ * Reading control documents. cJSON builds the tree. It is lenient (raw control characters, "01", a byte order mark,
+ * duplicate names), so the tokenizer validates the text first and names are checked afterwards.
+ *
+ * cJSON is thread-safe as long as cJSON_GetErrorPtr is not used, and it never is here.
  */
-#include "store/format/json_tree.h"
-
 #include "platform/check.h"
+#include "store/format/json.h"
+#include "store/format/tokens.h"
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define EXACT_INTEGER 9007199254740992.0 /* 2^53: up to here a double holds every integer */
+#define FEW_NAMES     32                 /* compared pairwise; more are sorted */
 
-typedef struct scanner {
-    const uint8_t *bytes;
-    size_t length, at;
-    size_t values; /* so many were met */
-    uint32_t depth;
-    uint8_t closing[ST_JSON_DEPTH]; /* the bracket that each open container waits for */
-} scanner;
+_Static_assert(ST_JSON_DEPTH == ST_TOKENS_DEPTH, "the tokenizer bounds the depth");
 
-static uint8_t peek(const scanner *scan)
+static int compare_names(const void *a, const void *b)
 {
-    return scan->at < scan->length ? scan->bytes[scan->at] : 0; /* a NUL in the text is refused wherever it stands */
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static bool take(scanner *scan, uint8_t byte)
+static sluice_status check_names(const cJSON *node, sluice_error *err)
 {
-    if (peek(scan) != byte || scan->at >= scan->length)
-        return false;
-    scan->at++;
-    return true;
-}
+    size_t count = 0;
+    bool distinct = true, object = cJSON_IsObject(node);
 
-static void skip_space(scanner *scan)
-{
-    if (peek(scan) > ' ')
-        return;
-    while (peek(scan) == ' ' || peek(scan) == '\t' || peek(scan) == '\n' || peek(scan) == '\r')
-        scan->at++;
-}
-
-static bool scan_hex4(scanner *scan, uint32_t *ret_unit)
-{
-    uint32_t unit = 0;
-    for (int i = 0; i < 4; i++) {
-        uint8_t c = peek(scan);
-        uint32_t digit = c >= '0' && c <= '9'   ? (uint32_t)(c - '0')
-                         : c >= 'a' && c <= 'f' ? (uint32_t)(c - 'a' + 10)
-                         : c >= 'A' && c <= 'F' ? (uint32_t)(c - 'A' + 10)
-                                                : 16;
-        if (digit == 16)
-            return false;
-        unit = unit * 16 + digit;
-        scan->at++;
+    for (const cJSON *child = node->child; child; child = child->next) {
+        if (object && ++count <= FEW_NAMES)
+            distinct &= st_json_field(node, child->string) == child;
+        if (child->child)
+            PF_TRY(check_names(child, err));
     }
-    *ret_unit = unit;
-    return true;
-}
-
-static bool scan_escape(scanner *scan)
-{
-    uint32_t unit, low;
-    uint8_t c = peek(scan);
-
-    if (c != 'u') {
-        scan->at++;
-        return c != 0 && strchr("\"\\/bfnrt", c) != NULL;
+    if (count > FEW_NAMES) {
+        const char **names = calloc(count, sizeof *names), **next = names;
+        if (!names)
+            return pf_fail_memory(err);
+        for (const cJSON *child = node->child; child; child = child->next)
+            *next++ = child->string;
+        qsort(names, count, sizeof *names, compare_names);
+        for (size_t i = 1; i < count; i++)
+            distinct &= compare_names(&names[i - 1], &names[i]) != 0;
+        free(names);
     }
-    scan->at++;
-    if (!scan_hex4(scan, &unit) || unit == 0)
-        return false;
-    if (unit >= 0xDC00 && unit <= 0xDFFF)
-        return false;
-    if (unit < 0xD800 || unit > 0xDBFF)
-        return true;
-    return take(scan, '\\') && take(scan, 'u') && scan_hex4(scan, &low) && low >= 0xDC00 && low <= 0xDFFF;
-}
-
-static bool scan_string(scanner *scan)
-{
-    if (!take(scan, '"'))
-        return false;
-    for (;;) {
-        scan->at += st_plain_length(scan->bytes + scan->at, scan->length - scan->at);
-        if (scan->at >= scan->length)
-            return false;
-        uint8_t c = scan->bytes[scan->at];
-        if (c < 0x20)
-            return false;
-        if (c == '"') {
-            scan->at++;
-            return true;
-        }
-        if (c == '\\') {
-            scan->at++;
-            if (!scan_escape(scan))
-                return false;
-            continue;
-        }
-        size_t size = st_utf8_sequence(scan->bytes + scan->at, scan->length - scan->at);
-        if (size == 0)
-            return false;
-        scan->at += size;
-    }
-}
-
-static bool scan_digits(scanner *scan)
-{
-    size_t start = scan->at;
-    while (peek(scan) >= '0' && peek(scan) <= '9')
-        scan->at++;
-    return scan->at > start;
-}
-
-static bool scan_number(scanner *scan)
-{
-    (void)take(scan, '-');
-    if (!take(scan, '0') && !scan_digits(scan))
-        return false;
-    if (take(scan, '.') && !scan_digits(scan))
-        return false;
-    if (peek(scan) == 'e' || peek(scan) == 'E') {
-        scan->at++;
-        if (!take(scan, '+'))
-            (void)take(scan, '-');
-        return scan_digits(scan);
-    }
-    return true;
-}
-
-static bool scan_word(scanner *scan, const char *word)
-{
-    size_t length = strlen(word);
-    if (scan->length - scan->at < length || memcmp(scan->bytes + scan->at, word, length) != 0)
-        return false;
-    scan->at += length;
-    return true;
-}
-
-/* A value up to its first inner one: scalars wholly, containers only their opening bracket. */
-static bool scan_value_start(scanner *scan, bool *ret_opened)
-{
-    uint8_t c = peek(scan);
-    scan->values++;
-    *ret_opened = c == '{' || c == '[';
-    if (*ret_opened) {
-        if (scan->depth == ST_JSON_DEPTH)
-            return false;
-        scan->closing[scan->depth++] = c == '{' ? '}' : ']';
-        scan->at++;
-        return true;
-    }
-    if (c == '"')
-        return scan_string(scan);
-    if (c == 't')
-        return scan_word(scan, "true");
-    if (c == 'f')
-        return scan_word(scan, "false");
-    if (c == 'n')
-        return scan_word(scan, "null");
-    return scan_number(scan);
-}
-
-static bool scan_name(scanner *scan)
-{
-    skip_space(scan);
-    if (!scan_string(scan))
-        return false;
-    skip_space(scan);
-    return take(scan, ':');
-}
-
-static bool scan_document(scanner *scan)
-{
-    for (;;) {
-        bool opened;
-        skip_space(scan);
-        if (!scan_value_start(scan, &opened))
-            return false;
-        if (opened) {
-            skip_space(scan);
-            if (peek(scan) != scan->closing[scan->depth - 1]) {
-                if (scan->closing[scan->depth - 1] == '}' && !scan_name(scan))
-                    return false;
-                continue;
-            }
-        }
-        /* A value is complete: close what ends here, then go on behind a comma. */
-        for (;;) {
-            skip_space(scan);
-            if (scan->depth == 0)
-                return scan->at == scan->length;
-            if (!take(scan, scan->closing[scan->depth - 1]))
-                break;
-            scan->depth--;
-        }
-        if (!take(scan, ','))
-            return false;
-        if (scan->closing[scan->depth - 1] == '}' && !scan_name(scan))
-            return false;
-    }
+    return distinct ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "a JSON object has two members of one name");
 }
 
 sluice_status st_json_parse(const void *bytes, size_t length, cJSON **ret_document, sluice_error *err)
 {
-    scanner scan = {.bytes = bytes, .length = length};
+    const char *text = length ? bytes : "";
+    st_tokens tokens;
+    st_token token;
 
     *ret_document = NULL;
-    if (!scan_document(&scan))
-        return pf_fail(err, SLUICE_CORRUPT, "a JSON document is not well formed at byte %zu", scan.at);
-    return st_json_build(bytes, length, scan.values, ret_document, err);
+    st_tokens_begin(&tokens, text, length);
+    if (tokens.at != text || !st_tokens_next(&tokens, &token) || !st_tokens_skip(&tokens, &token) ||
+        !st_tokens_next(&tokens, &token))
+        return pf_fail(err, SLUICE_CORRUPT, "a JSON document is not well formed at byte %zu",
+                       (size_t)(tokens.at - text));
+    cJSON *document = cJSON_ParseWithLength(text, length);
+    if (!document)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a JSON document could not be held in memory");
+    sluice_status status = check_names(document, err);
+    if (status == SLUICE_OK)
+        *ret_document = document;
+    else
+        cJSON_Delete(document);
+    return status;
+}
+
+void st_json_free(cJSON *document)
+{
+    cJSON_Delete(document);
 }
 
 /* ---- fields ---- */

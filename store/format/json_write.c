@@ -299,7 +299,13 @@ void st_json_double(st_json *json, double value)
         if (strtod(text, NULL) == value)
             break;
     }
-    st_json_raw(json, text, (size_t)length);
+    /* The locale's decimal point may be any bytes. Request digests cover this text, so its layout stays printf's. */
+    size_t point = strspn(text, "0123456789+-e"), width = strcspn(text + point, "0123456789");
+    if (width > 0) {
+        text[point] = '.';
+        memmove(text + point + 1, text + point + width, (size_t)length + 1 - point - width);
+    }
+    st_json_raw(json, text, strlen(text));
 }
 
 /* Room for a quoted text of so many plain bytes, behind its opening quote; NULL after an error. */

@@ -140,6 +140,8 @@ static bool read_escape(const char *p, const char *end, uint32_t *ret_point, siz
 static bool read_string(st_tokens *tokens, st_token *ret_token)
 {
     const char *begin = ++tokens->at;
+    tokens->at += st_plain_length((const uint8_t *)begin, (size_t)(tokens->end - begin));
+    const char *rest = tokens->at; /* most strings end here */
     while (tokens->at < tokens->end && *tokens->at != '"') {
         if ((unsigned char)*tokens->at < 0x20)
             return fault(tokens, *tokens->at == '\n' ? "the line ends inside a string"
@@ -160,8 +162,7 @@ static bool read_string(st_tokens *tokens, st_token *ret_token)
         return fault(tokens, "the text ends inside a string");
     ret_token->text = begin;
     ret_token->length = (size_t)(tokens->at - begin);
-    tokens->at++;
-    return st_utf8_is_valid(ret_token->text, ret_token->length) || fault(tokens, "not UTF-8");
+    return tokens->at++ == rest || st_utf8_is_valid(ret_token->text, ret_token->length) || fault(tokens, "not UTF-8");
 }
 
 static size_t digits(const char *p, const char *end)

@@ -2,7 +2,7 @@
  * Keys as text (see store/read/key_text.h).
  */
 #include "store/read/key_text.h"
-#include "store/format/json.h"
+#include "store/format/tree.h"
 #include <string.h>
 
 static const st_column_spec row_id_spec = {.name = NULL, .type = ST_ROW_ID};
@@ -51,42 +51,23 @@ static sluice_status fail_members(const st_type_def *type, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-/* Behind the JSON string that begins at `at`, which has been parsed and found good. */
-static const char *behind_string(const char *at)
-{
-    for (at++; *at != '"'; at++)
-        at += *at == '\\';
-    return at + 1;
-}
-
-/* Numbers are taken by their digits, since cJSON keeps them as doubles. */
-static sluice_status add_element(const st_type_def *type, st_key_values *key, const cJSON *item, const char **at,
-                                 sluice_error *err)
-{
-    *at += strspn(*at, " \t\r\n[,");
-    const char *start = *at;
-    if (cJSON_IsString(item)) {
-        *at = behind_string(start);
-        return add_member(type, key, item->valuestring, strlen(item->valuestring), err);
-    }
-    if (cJSON_IsArray(item) || cJSON_IsObject(item) || cJSON_IsNull(item))
-        return pf_fail(err, SLUICE_USAGE, "a key's members are texts, numbers, true or false");
-    *at += strcspn(start, " \t\r\n,]");
-    return add_member(type, key, start, (size_t)(*at - start), err);
-}
-
 static sluice_status parse_array(const st_type_def *type, const char *text, st_key_values *key, sluice_error *err)
 {
-    cJSON *document = NULL;
-    const char *at = text;
-    int members = type->key_count > 0 ? (int)type->key_count : 1;
-    sluice_status status = st_json_parse(text, strlen(text), &document, err);
-    if (status != SLUICE_RESOURCE_LIMIT &&
-        (status != SLUICE_OK || !cJSON_IsArray(document) || cJSON_GetArraySize(document) != members))
+    st_tree *tree = NULL;
+    const char *problem;
+    uint64_t line;
+    sluice_status status = st_tree_parse(text, strlen(text), ST_SCHEMA_VALUES_MAX, &tree, &problem, &line, err);
+    if (status != SLUICE_OK)
+        return status == SLUICE_RESOURCE_LIMIT ? status : fail_members(type, err);
+    const st_node *root = st_tree_root(tree);
+    if (root->kind != ST_NODE_ARRAY || root->count != (type->key_count > 0 ? type->key_count : 1))
         status = fail_members(type, err);
-    for (const cJSON *item = document ? document->child : NULL; item && status == SLUICE_OK; item = item->next)
-        status = add_element(type, key, item, &at, err);
-    st_json_free(document);
+    for (const st_node *item = root->first; item && status == SLUICE_OK; item = item->next) {
+        const char *member = item->kind != ST_NODE_BOOL ? item->text : item->boolean ? "true" : "false";
+        status = member ? add_member(type, key, member, strlen(member), err)
+                        : pf_fail(err, SLUICE_USAGE, "a key's members are texts, numbers, true or false");
+    }
+    st_tree_free(tree);
     return status;
 }
 
