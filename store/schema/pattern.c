@@ -1,6 +1,7 @@
 /*
  * Patterns (pattern.h). Compiled once, with machine code where PCRE2 can; a match block is kept with the pattern, so
- * that matching allocates nothing.
+ * that matching a short value allocates nothing. The work allowed grows with the value. Where the machine code gives up,
+ * the interpreter decides, so a value that is valid without JIT is valid with it.
  */
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include "store/schema/pattern.h"
@@ -9,9 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MATCH_LIMIT    100000u /* calls of the matcher for one value */
-#define DEPTH_LIMIT    10000u
-#define HEAP_LIMIT_KIB 4096u
+#define MATCH_LIMIT    100000u      /* steps for one value, */
+#define STEPS_PER_BYTE 64u          /* and for each of its bytes */
+#define MEMORY_MAX     (256u << 20) /* for backtracking */
+#define FIRST_STACK    (256u << 10)
 
 struct st_pattern {
     pcre2_code *code;
@@ -43,9 +45,7 @@ sluice_status st_pattern_compile(const char *text, st_pattern **ret_pattern, slu
         st_pattern_free(pattern);
         return pf_fail_memory(err);
     }
-    (void)pcre2_set_match_limit(pattern->context, MATCH_LIMIT);
-    (void)pcre2_set_depth_limit(pattern->context, DEPTH_LIMIT);
-    (void)pcre2_set_heap_limit(pattern->context, HEAP_LIMIT_KIB);
+    (void)pcre2_set_heap_limit(pattern->context, MEMORY_MAX >> 10);
     *ret_pattern = pattern;
     return SLUICE_OK;
 }
@@ -60,11 +60,28 @@ void st_pattern_free(st_pattern *pattern)
     free(pattern);
 }
 
+static int run(const st_pattern *pattern, const void *value, size_t length, uint32_t options)
+{
+    return pcre2_match(pattern->code, length ? value : "", length, 0, PCRE2_NO_UTF_CHECK | options, pattern->data,
+                       pattern->context);
+}
+
 st_match st_pattern_match(const st_pattern *pattern, const void *value, size_t length)
 {
-    static const uint8_t nothing[1];
-    int got = pcre2_match(pattern->code, length ? (PCRE2_SPTR)value : nothing, length, 0, PCRE2_NO_UTF_CHECK,
-                          pattern->data, pattern->context);
+    uint64_t steps = MATCH_LIMIT + (uint64_t)STEPS_PER_BYTE * length;
+    (void)pcre2_set_match_limit(pattern->context, steps < INT32_MAX ? (uint32_t)steps : INT32_MAX);
+    int got = run(pattern, value, length, 0);
+    for (size_t size = FIRST_STACK; got == PCRE2_ERROR_JIT_STACKLIMIT && size <= MEMORY_MAX; size *= 4) {
+        pcre2_jit_stack *stack = pcre2_jit_stack_create(size, size, NULL);
+        if (!stack)
+            break;
+        pcre2_jit_stack_assign(pattern->context, NULL, stack);
+        got = run(pattern, value, length, 0);
+        pcre2_jit_stack_assign(pattern->context, NULL, NULL);
+        pcre2_jit_stack_free(stack);
+    }
+    if (got < PCRE2_ERROR_NOMATCH)
+        got = run(pattern, value, length, PCRE2_NO_JIT);
     if (got >= 0)
         return ST_MATCH_YES;
     return got == PCRE2_ERROR_NOMATCH ? ST_MATCH_NO : ST_MATCH_LIMIT;

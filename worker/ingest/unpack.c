@@ -71,6 +71,7 @@ static sluice_status copy(unpacking *u, sluice_error *err)
 typedef struct gzip {
     z_stream stream; /* total_in counts from the beginning of the member */
     gz_header header;
+    bool padded; /* zeros followed the last member, as on a tape; nothing else may follow them */
 } gzip;
 
 /* Every member is asked for its header, because that alone tells "no gzip at all" from "damaged". */
@@ -100,6 +101,13 @@ static sluice_status fail_inflate(const unpacking *u, const gzip *g, int code, s
 
 static sluice_status inflate_piece(unpacking *u, gzip *g, sluice_error *err)
 {
+    if (g->padded || (u->members > 0 && g->stream.total_in == 0 && *g->stream.next_in == 0)) {
+        g->padded = true;
+        for (; g->stream.avail_in > 0; g->stream.avail_in--)
+            if (*g->stream.next_in++ != 0)
+                return fail_junk(u, "gzip", err);
+        return SLUICE_OK;
+    }
     g->stream.next_out = u->out;
     g->stream.avail_out = (uInt)OUT_ROOM;
     int code = inflate(&g->stream, Z_NO_FLUSH);
