@@ -8,6 +8,7 @@
 #include "platform/user_file.h"
 #include "store/format/tree.h"
 #include "store/schema/nearest.h"
+#include "store/schema/scalar.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,12 +74,11 @@ static sluice_status read_number(const config_parser *parser, const st_node *obj
                                  uint64_t most, uint64_t *value)
 {
     const st_node *node = st_node_member(object, name);
-    char *end = NULL;
     if (!node)
         return SLUICE_OK;
     PF_TRY(expect(parser, node, ST_NODE_NUMBER));
-    unsigned long long number = node->text[0] == '-' ? 0 : strtoull(node->text, &end, 10);
-    if (!end || *end != '\0' || node->length > 19 || number < least || number > most)
+    uint64_t number;
+    if (st_parse_u64(node->text, node->length, &number) != ST_PARSE_OK || number < least || number > most)
         return fault(parser, node, "%s is not an integer from %llu to %llu", node->text, (unsigned long long)least,
                      (unsigned long long)most);
     *value = number;
@@ -98,22 +98,14 @@ static sluice_status read_u32(const config_parser *parser, const st_node *object
 static sluice_status read_size(const config_parser *parser, const st_node *object, const char *name, uint64_t least,
                                uint64_t *value)
 {
-    static const char units[] = "KMGT";
     const st_node *node = st_node_member(object, name);
-    char *end = NULL;
     if (!node)
         return SLUICE_OK;
     if (node->kind == ST_NODE_NUMBER)
         return read_number(parser, object, name, least, INT64_MAX, value);
     PF_TRY(expect(parser, node, ST_NODE_STRING));
-    bool digit = node->text[0] >= '0' && node->text[0] <= '9';
-    unsigned long long number = digit && node->length < 19 ? strtoull(node->text, &end, 10) : 0;
-    const char *unit = end && *end ? strchr(units, *end) : NULL;
-    unsigned shift = unit ? 10 * (unsigned)(unit - units + 1) : 0;
-    bool good = end && (*end == '\0' || (unit && end[1] == '\0')) && number <= (uint64_t)INT64_MAX >> shift;
-    if (!good)
+    if (!st_parse_size(node->text, value))
         return fault(parser, node, "\"%s\" is not a size such as \"512M\"", node->text);
-    *value = (uint64_t)number << shift;
     if (*value < least)
         return fault(parser, node, "\"%s\" is too little: the minimum is %lluM", node->text,
                      (unsigned long long)(least >> 20));

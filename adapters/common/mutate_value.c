@@ -7,6 +7,7 @@
 #include "adapters/common/mutate_job.h"
 #include "platform/check.h"
 #include "store/schema/nearest.h"
+#include "store/schema/value.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,38 +44,28 @@ void mut_hint(mut_job *job, const char *fmt, ...)
 
 /* ---- JSON ---- */
 
-static bool takes_numbers(st_type type)
-{
-    return type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_FLOAT32 || type == ST_FLOAT64 ||
-           type == ST_ROW_ID;
-}
-
-static const char *type_name(const st_column_spec *spec)
-{
-    return spec->type == ST_STRUCT ? "key" : st_type_name(spec->type);
-}
-
 static void misfit(mut_job *job, const st_column_spec *spec, const char *name, const char *what)
 {
-    mut_fault(job, job->record, SLUICE_CONSTRAINT_TYPE, "column %s: %s is no %s", name, what, type_name(spec));
+    mut_fault(job, job->record, SLUICE_CONSTRAINT_TYPE, "column %s: %s is no %s", name, what,
+              spec->type == ST_STRUCT ? "key" : st_type_name(spec->type));
 }
 
 /* One value that is not null and no key of several members. */
 static sluice_status add_scalar(mut_job *job, const st_column_spec *spec, const wk_check *check, const char *name,
                                 const st_node *node, st_column_builder *builder, sluice_error *err)
 {
-    const char *text = node->kind == ST_NODE_BOOL ? (node->boolean ? "true" : "false") : node->text;
-    size_t length = node->kind == ST_NODE_BOOL ? strlen(text) : node->length;
+    st_datum_room room = {0};
+    st_datum value;
     sluice_error error; /* both are filled by whoever fails: clearing them would cost more than the value */
     wk_fault fault;
-    bool fits = node->kind == ST_NODE_STRING || (node->kind == ST_NODE_NUMBER && takes_numbers(spec->type)) ||
-                (node->kind == ST_NODE_BOOL && spec->type == ST_BOOL);
-
-    if (!fits) {
+    if (!st_type_accepts(spec->type, node->kind)) {
         misfit(job, spec, name, st_node_kind_name(node->kind));
         return SLUICE_OK;
     }
-    sluice_status status = st_value_parse(spec, text, length, builder, &error);
+    sluice_status status = st_datum_from_node(spec->type, node, &room, &value, &error);
+    if (status == SLUICE_OK)
+        status = st_append_datum(builder, value, &error);
+    pf_buffer_free(&room.buffer);
     if (status == SLUICE_CONSTRAINT_TYPE) {
         mut_fault(job, job->record, status, "column %s: %s", name, error.text);
         return SLUICE_OK;

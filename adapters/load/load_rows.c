@@ -33,6 +33,22 @@ static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *e
     return SLUICE_OK;
 }
 
+static sluice_status check_spaces(load_job *job, sluice_error *err)
+{
+    uint32_t count = job->spec->input_count;
+    wk_mapped *inputs = calloc((size_t)count + 1, sizeof *inputs);
+
+    if (!inputs)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < count; i++)
+        inputs[i] = (wk_mapped){job->files[i].columns.type, &job->files[i].columns.mapping};
+    for (uint32_t i = 0; i < count; i++)
+        wk_mapping_check_spaces(job->payload.schema, inputs[i].type, inputs[i].mapping, inputs, count,
+                                &job->files[i].fault);
+    free(inputs);
+    return SLUICE_OK;
+}
+
 /* Nodes first: what edges name depends on how nodes are named. */
 static sluice_status map_all(load_job *job, sluice_error *err)
 {
@@ -45,6 +61,7 @@ static sluice_status map_all(load_job *job, sluice_error *err)
             load_names_name_ends(job, i);
             PF_TRY(map_columns(job, i, err));
         }
+    PF_TRY(check_spaces(job, err));
     return load_names_spaces(job, err);
 }
 

@@ -3,6 +3,7 @@
  * told.
  */
 #include "ops/infer/infer_job.h"
+#include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/key_text.h"
 #include <inttypes.h>
@@ -156,7 +157,7 @@ static bool may_be_key(const wk_infer_column *column)
 static uint32_t find_named(const infer_type *type, const char *name)
 {
     for (uint32_t i = 0; i < type->property_count; i++)
-        if (strcasecmp(type->infer.columns[type->properties[i]].name, name) == 0)
+        if (st_ascii_is(name, strlen(name), type->infer.columns[type->properties[i]].name))
             return type->properties[i];
     return UINT32_MAX;
 }

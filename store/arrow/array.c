@@ -46,6 +46,19 @@ bool st_arrow_field_is_flat(const st_arrow_field *field)
     }
 }
 
+bool st_arrow_field_is_list(const st_arrow_field *field)
+{
+    return (field->kind == ST_ARROW_LIST || field->kind == ST_ARROW_LARGE_LIST ||
+            field->kind == ST_ARROW_FIXED_SIZE_LIST) &&
+           field->width <= INT32_MAX && !field->has_dictionary && field->child_count == 1 &&
+           !field->children->has_dictionary && st_arrow_field_is_flat(field->children);
+}
+
+bool st_arrow_field_is_readable(const st_arrow_field *field)
+{
+    return st_arrow_field_is_flat(field) || st_arrow_field_is_list(field);
+}
+
 st_arrow_class st_arrow_field_class(const st_arrow_field *field)
 {
     switch ((unsigned)field->kind) {
@@ -71,7 +84,7 @@ st_arrow_class st_arrow_field_class(const st_arrow_field *field)
     case ST_ARROW_TIMESTAMP:
         return ST_CLASS_MOMENT;
     default:
-        return ST_CLASS_NOTHING;
+        return st_arrow_field_is_list(field) ? ST_CLASS_LIST : ST_CLASS_NOTHING;
     }
 }
 
@@ -121,6 +134,9 @@ const char *st_arrow_field_text(const st_arrow_field *field, char ret_text[ST_AR
                        field->timezone ? ", " : "", field->timezone ? field->timezone : "");
     else if (field->kind == ST_ARROW_DECIMAL)
         (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%sdecimal%u", before, field->width);
+    else if (field->child_count == 1 && strstr(kind_text(field->kind), "list"))
+        (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%s%.20s<%.56s>", before, kind_text(field->kind),
+                       st_arrow_field_text(field->children, (char[ST_ARROW_TYPE_TEXT]){0}));
     else
         (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%s%s", before, kind_text(field->kind));
     return ret_text;
@@ -260,6 +276,27 @@ static bool find_text(const st_arrow_array *array, uint64_t row, const uint8_t *
     return true;
 }
 
+/* ---- lists ---- */
+
+uint64_t st_arrow_list_start(const st_arrow_array *array, uint64_t row)
+{
+    uint64_t width = array->field->kind == ST_ARROW_LARGE_LIST ? 8 : 4;
+
+    if (array->field->kind == ST_ARROW_FIXED_SIZE_LIST)
+        return array->first_item + row * array->field->width;
+    return number_at(array->values + (array->offset + row) * width, width);
+}
+
+/* Which rows of array->items a list has; false when they are not all there. */
+static bool find_items(const st_arrow_array *array, uint64_t row, uint64_t *ret_first, uint64_t *ret_count)
+{
+    uint64_t from = st_arrow_list_start(array, row), to = st_arrow_list_start(array, row + 1);
+
+    *ret_first = from - array->first_item;
+    *ret_count = to - from;
+    return array->first_item <= from && from <= to && to - array->first_item <= array->items->length;
+}
+
 /* ---- checking ---- */
 
 static bool is_null(const st_arrow_array *array, uint64_t row)
@@ -285,12 +322,14 @@ uint64_t st_arrow_first_bad(const st_arrow_array *array)
     bool texts =
         st_arrow_field_class(array->field) == ST_CLASS_TEXT || st_arrow_field_class(array->field) == ST_CLASS_BYTES;
 
-    if (!array->dictionary && !texts)
+    if (!array->dictionary && !array->items && !texts)
         return array->length;
     for (uint64_t row = 0; row < array->length; row++) {
         if (is_null(array, row)) /* what stands behind a null means nothing */
             continue;
-        if (array->dictionary ? !index_of(array, row, &index) : !find_text(array, row, &bytes, &length))
+        if (array->items        ? !find_items(array, row, &index, &length)
+            : array->dictionary ? !index_of(array, row, &index)
+                                : !find_text(array, row, &bytes, &length))
             return row;
     }
     return array->length;
@@ -364,6 +403,11 @@ static sluice_status get_plain(const st_arrow_array *array, uint64_t row, st_arr
     case ST_CLASS_BYTES:
         if (!find_text(array, row, &value->bytes, &value->length))
             return pf_fail(err, SLUICE_CORRUPT, "a text leads out of its buffer");
+        break;
+    case ST_CLASS_LIST:
+        value->items = array->items;
+        if (!find_items(array, row, &value->u64, &value->length))
+            return pf_fail(err, SLUICE_CORRUPT, "a list leads out of its items");
         break;
     case ST_CLASS_DAY:
         return get_day(array, row, value, err);

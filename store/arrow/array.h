@@ -7,7 +7,7 @@
  *
  * The supported kinds are the flat ones that a property can come from: null, bool, integers of 8 to 64 bits, floats of
  * 16 to 64, decimals of 32 to 128, text and bytes of every layout, dates, timestamps; each of them also by a
- * dictionary.
+ * dictionary. Lists, large lists and fixed-size lists of these are supported without dictionaries.
  */
 #ifndef STORE_ARROW_ARRAY_H
 #define STORE_ARROW_ARRAY_H
@@ -29,6 +29,8 @@ typedef struct st_arrow_array {
     const st_arrow_part *parts;
     uint32_t part_count;
     const struct st_arrow_dictionary *dictionary;
+    const struct st_arrow_array *items; /* of lists: their items from number `first_item` on */
+    uint64_t first_item;
 } st_arrow_array;
 
 typedef struct st_arrow_dictionary { /* its values, as they came: one array, and one more with each delta */
@@ -48,7 +50,8 @@ typedef enum st_arrow_class {
     ST_CLASS_TEXT,
     ST_CLASS_BYTES,
     ST_CLASS_DAY,
-    ST_CLASS_MOMENT
+    ST_CLASS_MOMENT,
+    ST_CLASS_LIST
 } st_arrow_class;
 
 typedef struct st_arrow_value {
@@ -62,11 +65,16 @@ typedef struct st_arrow_value {
     uint64_t length;
     __int128 digits; /* EXACT: digits * 10^-scale */
     int32_t scale;
+    const st_arrow_array *items; /* LIST: `length` rows of it, from row `u64` */
 } st_arrow_value;
 
-/* Can values of this field be read? */
+/* Can values of this field be read: as single values, as lists of such, as either? */
 bool st_arrow_field_is_flat(const st_arrow_field *field);
-/* What its values are, once they are no nulls; NOTHING for the null type and for a field that is not flat. */
+bool st_arrow_field_is_list(const st_arrow_field *field);
+bool st_arrow_field_is_readable(const st_arrow_field *field);
+/* The number of the first item of a list's row, unchecked; `row` may be the array's length. */
+uint64_t st_arrow_list_start(const st_arrow_array *array, uint64_t row);
+/* What its values are, once they are no nulls; NOTHING for the null type and for a field that is not readable. */
 st_arrow_class st_arrow_field_class(const st_arrow_field *field);
 /* "int64", "timestamp[ns, UTC]", "dictionary of utf8": for messages. */
 #define ST_ARROW_TYPE_TEXT 96u

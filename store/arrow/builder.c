@@ -14,11 +14,6 @@
 #define FIRST_BYTES  512u
 #define LONG_STRETCH 64u /* rows between two that are masked, from which on they are copied together */
 
-static bool has_offsets(st_type type)
-{
-    return type == ST_STRING || type == ST_BYTES;
-}
-
 static uint64_t value_bytes(st_type type, uint64_t rows)
 {
     return type == ST_BOOL ? (rows + 7) / 8 : rows * st_type_width(type);
@@ -113,7 +108,7 @@ static sluice_status grow_rows(st_column_builder *builder, uint64_t needed, slui
      */
     uint64_t capacity = (doubled(old, FIRST_ROWS, needed, ST_COLUMN_ROWS_MAX + 1) + 63) & ~(uint64_t)63;
 
-    if (has_offsets(builder->type)) {
+    if (st_type_has_offsets(builder->type)) {
         uint64_t used = builder->offsets ? (builder->length + 1) * sizeof(int32_t) : 0;
         int32_t *offsets = regrow(builder->offsets, used, (capacity + 1) * sizeof(int32_t));
         if (!offsets)
@@ -148,7 +143,7 @@ sluice_status st_builder_reserve(st_column_builder *builder, uint64_t rows, uint
                        (unsigned long long)ST_COLUMN_ROWS_MAX);
     if (builder->length + rows > builder->capacity)
         PF_TRY(grow_rows(builder, builder->length + rows, err));
-    if (!has_offsets(builder->type))
+    if (!st_type_has_offsets(builder->type))
         return SLUICE_OK;
     if (bytes > ST_COLUMN_BYTES_MAX - builder->data_length)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a column would have more than %llu bytes of text",
@@ -180,7 +175,7 @@ static sluice_status make_validity(st_column_builder *builder, sluice_error *err
 static sluice_status append_zero_slots(st_column_builder *builder, uint64_t count, sluice_error *err)
 {
     PF_TRY(st_builder_reserve(builder, count, 0, err));
-    if (has_offsets(builder->type)) {
+    if (st_type_has_offsets(builder->type)) {
         for (uint64_t i = 1; i <= count; i++)
             builder->offsets[builder->length + i] = (int32_t)builder->data_length;
     } else if (builder->type != ST_STRUCT && builder->type != ST_BOOL && count) {
@@ -250,6 +245,20 @@ sluice_status st_append_values(st_column_builder *builder, const void *values, u
     return SLUICE_OK;
 }
 
+sluice_status st_append_datum(st_column_builder *builder, st_datum value, sluice_error *err)
+{
+    if (!value.bytes)
+        return st_append_null(builder, err);
+    if (builder->type == ST_BOOL)
+        return st_append_bool(builder, *(const uint8_t *)value.bytes != 0, err);
+    if (st_type_has_offsets(builder->type))
+        return st_append_bytes(builder, value.bytes, value.length, err);
+    PF_ASSERT(value.length == st_type_width(builder->type));
+    PF_TRY(st_builder_room_(builder, err));
+    memcpy(builder->values + builder->length++ * value.length, value.bytes, value.length);
+    return SLUICE_OK;
+}
+
 static sluice_status append_text_slice(st_column_builder *builder, const st_column *from, uint64_t first,
                                        uint64_t count, sluice_error *err)
 {
@@ -272,7 +281,7 @@ static sluice_status append_text_slice(st_column_builder *builder, const st_colu
 static sluice_status append_slots(st_column_builder *builder, const st_column *from, uint64_t first, uint64_t count,
                                   sluice_error *err)
 {
-    if (has_offsets(builder->type))
+    if (st_type_has_offsets(builder->type))
         return append_text_slice(builder, from, first, count, err);
     if (builder->type == ST_BOOL) {
         PF_TRY(st_builder_reserve(builder, count, 0, err));
@@ -290,6 +299,8 @@ static sluice_status append_widened(st_column_builder *builder, const st_column 
     for (uint64_t row = first; row < first + count; row++) {
         if (st_column_is_null(from, row))
             PF_TRY(st_append_null(builder, err));
+        else if (st_type_kind(from->type) == ST_DECIMAL)
+            PF_TRY(st_append_datum(builder, st_column_datum(from, row), err));
         else if (from->type == ST_INT32)
             PF_TRY(st_append_i64(builder, ((const int32_t *)from->values)[row], err));
         else
@@ -380,7 +391,7 @@ static void truncate_slots(st_column_builder *builder, uint64_t length)
     }
     if (builder->type == ST_BOOL)
         st_bits_fill(builder->values, length, dropped, false);
-    if (has_offsets(builder->type))
+    if (st_type_has_offsets(builder->type))
         builder->data_length = (uint64_t)builder->offsets[length];
     builder->length = length;
 }
@@ -402,7 +413,7 @@ static void view_flat(const st_column_builder *builder, st_column *ret_column)
         .nulls = builder->nulls,
         .validity = builder->nulls ? builder->validity : NULL,
         .values = builder->values,
-        .offsets = has_offsets(builder->type) && !builder->offsets ? no_offsets : builder->offsets,
+        .offsets = st_type_has_offsets(builder->type) && !builder->offsets ? no_offsets : builder->offsets,
         .data = builder->data,
     };
 }

@@ -52,7 +52,7 @@ static bool parse_decimal(const char *text, st_arrow_field *field)
     char *end = NULL;
     long bits = 128;
 
-    (void)strtol(text, &end, 10);
+    field->precision = (uint32_t)strtol(text, &end, 10);
     if (*end != ',')
         return false;
     long scale = strtol(end + 1, &end, 10);
@@ -95,15 +95,14 @@ static bool parse_kind(const char *format, st_arrow_field *field, sluice_error *
         return parse_moment(format + 2, field, err, status);
     if (begins(format, "d:"))
         return parse_decimal(format + 2, field);
-    if (begins(format, "w:")) {
+    if (begins(format, "w:") || begins(format, "+w:")) {
         char *end = NULL;
-        unsigned long width = strtoul(format + 2, &end, 10);
-        field->kind = ST_ARROW_FIXED_SIZE_BINARY;
+        unsigned long width = strtoul(strchr(format, ':') + 1, &end, 10);
+        field->kind = format[0] == '+' ? ST_ARROW_FIXED_SIZE_LIST : ST_ARROW_FIXED_SIZE_BINARY;
         field->width = (uint32_t)width;
-        return end != format + 2 && *end == '\0' && width <= INT32_MAX;
+        return end[-1] != ':' && *end == '\0' && width <= INT32_MAX;
     }
-    field->kind = begins(format, "+w:")  ? ST_ARROW_FIXED_SIZE_LIST
-                  : begins(format, "+u") ? ST_ARROW_UNION
+    field->kind = begins(format, "+u")   ? ST_ARROW_UNION
                   : begins(format, "tD") ? ST_ARROW_DURATION
                   : begins(format, "ti") ? ST_ARROW_INTERVAL
                   : begins(format, "tt") ? ST_ARROW_TIME
@@ -116,6 +115,27 @@ static sluice_status malformed(sluice_error *err)
     return pf_fail(err, SLUICE_CORRUPT, "a producer's schema is malformed");
 }
 
+/* Metadata is a count of pairs, then each key and value after its length; all three are int32. */
+static st_extension find_extension(const char *at)
+{
+    int32_t pairs, key, value;
+
+    memcpy(&pairs, at, sizeof pairs);
+    for (at += sizeof pairs; pairs > 0; pairs--, at += value) {
+        const char *name = at + sizeof key;
+        memcpy(&key, at, sizeof key);
+        if (key < 0)
+            break;
+        memcpy(&value, name + key, sizeof value);
+        at = name + key + sizeof value;
+        if (value < 0)
+            break;
+        if ((size_t)key == strlen(ST_ARROW_EXTENSION_KEY) && memcmp(name, ST_ARROW_EXTENSION_KEY, (size_t)key) == 0)
+            return st_arrow_extension(at, (size_t)value);
+    }
+    return ST_EXTENSION_NONE;
+}
+
 static sluice_status take_flat(const struct ArrowSchema *schema, st_arrow_field *field, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
@@ -123,6 +143,8 @@ static sluice_status take_flat(const struct ArrowSchema *schema, st_arrow_field 
     st_arrow_field index = {0};
 
     *field = (st_arrow_field){.nullable = (schema->flags & ARROW_FLAG_NULLABLE) != 0};
+    if (schema->metadata)
+        field->extension = find_extension(schema->metadata);
     field->name = strdup(schema->name ? schema->name : "");
     if (!field->name)
         return pf_fail_memory(err);

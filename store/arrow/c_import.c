@@ -23,6 +23,7 @@ typedef struct in_column {
     st_arrow_array dictionary_values; /* the one chunk */
     uint64_t first;                   /* 0: its number */
     st_arrow_dictionary dictionary;
+    st_arrow_array items; /* of a list; `parts` are theirs */
 } in_column;
 
 #define NO_MEMBER UINT32_MAX
@@ -199,6 +200,8 @@ static uint32_t buffers_of(const st_arrow_field *field)
 
     if (class == ST_CLASS_NOTHING)
         return 0;
+    if (field->kind == ST_ARROW_FIXED_SIZE_LIST)
+        return 1;
     return (class == ST_CLASS_TEXT || class == ST_CLASS_BYTES) && field->kind != ST_ARROW_FIXED_SIZE_BINARY ? 3 : 2;
 }
 
@@ -240,7 +243,7 @@ static sluice_status take_text(const struct ArrowArray *array, uint64_t end, uin
     return SLUICE_OK;
 }
 
-/* Rows [from, from + length) of a flat array. */
+/* Rows [from, from + length) of an array, without its children. */
 static sluice_status take_array(const struct ArrowArray *array, const st_arrow_field *field, uint64_t from,
                                 uint64_t length, st_arrow_array *into, st_arrow_part **ret_parts, sluice_error *err)
 {
@@ -254,6 +257,8 @@ static sluice_status take_array(const struct ArrowArray *array, const st_arrow_f
     if (buffers == 0)
         return SLUICE_OK;
     into->validity = validity_of(array);
+    if (buffers == 1)
+        return SLUICE_OK;
     into->values = array->buffers[1];
     if (length > 0 && !into->values && !(field->kind == ST_ARROW_FIXED_SIZE_BINARY && field->width == 0))
         return malformed(err);
@@ -282,6 +287,19 @@ static sluice_status take_dictionary(in_column *column, const struct ArrowArray 
     return SLUICE_OK;
 }
 
+static sluice_status take_items(in_column *column, const struct ArrowArray *array, st_arrow_array *into,
+                                sluice_error *err)
+{
+    if (array->n_children != 1 || !array->children || !pf_mul_u64(into->offset, into->field->width, &into->first_item))
+        return malformed(err);
+    into->first_item = st_arrow_list_start(into, 0);
+    PF_TRY(take_array(array->children[0], into->field->children, into->first_item,
+                      st_arrow_list_start(into, into->length) - into->first_item, &column->items, &column->parts, err));
+    column->items.length = st_arrow_first_bad(&column->items);
+    into->items = &column->items;
+    return SLUICE_OK;
+}
+
 static sluice_status take_column(st_c_input *input, uint32_t i, sluice_error *err)
 {
     const struct ArrowArray *batch = &input->batch, *array = batch->children[input->columns[i].top];
@@ -291,7 +309,7 @@ static sluice_status take_column(st_c_input *input, uint32_t i, sluice_error *er
     const struct ArrowArray *parent = NULL;
 
     *into = (st_arrow_array){.field = column->field};
-    if (!st_arrow_field_is_flat(column->field))
+    if (!st_arrow_field_is_readable(column->field))
         return SLUICE_OK;
     if (column->member != NO_MEMBER) {
         if (!is_possible(array, from, rows) || column->member >= array->n_children || !array->children)
@@ -305,6 +323,8 @@ static sluice_status take_column(st_c_input *input, uint32_t i, sluice_error *er
         into->parent = validity_of(parent);
         into->parent_offset = from;
     }
+    if (rows > 0 && st_arrow_field_is_list(column->field))
+        PF_TRY(take_items(column, array, into, err));
     if (column->field->has_dictionary)
         PF_TRY(take_dictionary(column, array, into, err));
     if (st_arrow_first_bad(into) < into->length)

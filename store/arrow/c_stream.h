@@ -50,7 +50,7 @@ void st_c_input_close(st_c_input *input); /* NULL allowed */
 uint32_t st_c_input_columns(const st_c_input *input);
 const st_arrow_field *st_c_input_field(const st_c_input *input, uint32_t i, const char **ret_name);
 /* One array per column, valid until the next call, and how many rows they have; *ret_arrays NULL at the end. Columns
- * that are not flat are empty arrays. An index that leads out of its dictionary is CORRUPT. */
+ * that are not readable are empty arrays. An index that leads out of its dictionary is CORRUPT. */
 sluice_status st_c_input_next(st_c_input *input, const st_arrow_array **ret_arrays, uint64_t *ret_rows,
                               sluice_error *err);
 

@@ -2,12 +2,14 @@
  * Column specifications: deep copies and their release.
  */
 #include "store/arrow/column.h"
+#include "store/arrow/bits.h"
 
 #include <stdlib.h>
 
 static sluice_status copy_flat(const st_column_spec *from, st_column_spec *ret_to, sluice_error *err)
 {
-    *ret_to = (st_column_spec){.type = from->type, .nullable = from->nullable, .property = from->property};
+    *ret_to = (st_column_spec){
+        .type = from->type, .nullable = from->nullable, .property = from->property, .extension = from->extension};
     ret_to->name = strdup(from->name);
     return ret_to->name ? SLUICE_OK : pf_fail_memory(err);
 }
@@ -52,4 +54,24 @@ void st_column_spec_free(st_column_spec *spec)
     free(spec->children);
     free(spec->name);
     *spec = (st_column_spec){0};
+}
+
+st_column st_column_slice(const st_column *column, uint64_t first, uint64_t count)
+{
+    st_column slice = *column;
+
+    PF_ASSERT(first % 8 == 0 && first + count <= column->length);
+    if (count == column->length)
+        return slice;
+    slice.length = count;
+    if (slice.validity) {
+        slice.validity += first / 8;
+        slice.nulls = count - st_bits_count(slice.validity, 0, count);
+    }
+    if (slice.offsets)
+        slice.offsets += first;
+    else if (slice.values)
+        slice.values =
+            (const uint8_t *)slice.values + (slice.type == ST_BOOL ? first / 8 : first * st_type_width(slice.type));
+    return slice;
 }

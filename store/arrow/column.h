@@ -38,6 +38,31 @@ static inline bool st_column_is_null(const st_column *column, uint64_t row)
     return column->validity && !((column->validity[row >> 3] >> (row & 7)) & 1);
 }
 
+/* Rows [first, first + count), borrowed; `first` is a multiple of 8. Members of a struct are not sliced with it. */
+st_column st_column_slice(const st_column *column, uint64_t first, uint64_t count);
+
+/* One value of any type but struct, as a column holds it (a bool as one byte). Borrowed; possibly unaligned. */
+typedef struct st_datum {
+    const void *bytes; /* NULL: null */
+    size_t length;
+} st_datum;
+
+/* Of a row that is not null. */
+static inline st_datum st_column_datum(const st_column *column, uint64_t row)
+{
+    const uint8_t *values = column->values;
+    size_t width = st_type_width(column->type);
+    if (width > 0)
+        return (st_datum){values + row * width, width};
+    if (column->type == ST_BOOL)
+        return (st_datum){values[row >> 3] >> (row & 7) & 1 ? "\1" : "", 1};
+    return (st_datum){column->data ? (const char *)column->data + column->offsets[row] : "",
+                      (size_t)(column->offsets[row + 1] - column->offsets[row])};
+}
+
+/* Arrow's canonical extension types that mean something here. */
+typedef enum st_extension { ST_EXTENSION_NONE, ST_EXTENSION_BOOL8, ST_EXTENSION_UUID, ST_EXTENSION_JSON } st_extension;
+
 /* What a column is called and which property it stands for. */
 typedef struct st_column_spec {
     char *name; /* physical name in the fragment at the time of writing (owned) */
@@ -46,6 +71,7 @@ typedef struct st_column_spec {
     uint64_t property;               /* stable property id (0 for from, to, _row_id, _commit) */
     struct st_column_spec *children; /* struct: members, 1 to ST_KEY_MEMBERS_MAX, none of them a struct */
     uint32_t child_count;
+    st_extension extension; /* of foreign data that passes through */
 } st_column_spec;
 
 sluice_status st_column_spec_copy(const st_column_spec *from, st_column_spec *ret_to, sluice_error *err);
@@ -90,6 +116,7 @@ static inline sluice_status st_append_f64(st_column_builder *builder, double val
 /* string, bytes; commit id: exactly 16 bytes. UTF-8 of strings is the caller's to check. */
 static inline sluice_status st_append_bytes(st_column_builder *builder, const void *bytes, size_t length,
                                             sluice_error *err);
+sluice_status st_append_datum(st_column_builder *builder, st_datum value, sluice_error *err);
 /* For a struct column: the builder of member i (append to each member once per row, then call st_append_struct). */
 st_column_builder *st_builder_child(st_column_builder *builder, uint32_t member);
 sluice_status st_append_struct(st_column_builder *builder, sluice_error *err);
@@ -167,7 +194,7 @@ static inline sluice_status st_append_bytes(st_column_builder *builder, const vo
         PF_ASSERT(length == 16);
         return st_append_values(builder, bytes, 1, err);
     }
-    PF_ASSERT(builder->type == ST_STRING || builder->type == ST_BYTES);
+    PF_ASSERT(st_type_has_offsets(builder->type));
     if (builder->length == builder->capacity || builder->data_capacity - builder->data_length < length)
         PF_TRY(st_builder_reserve(builder, 1, length, err));
     if (length)

@@ -71,7 +71,7 @@ void st_arrow_input_close(st_arrow_input *input); /* NULL allowed */
 /* ---- rows ---- */
 
 typedef struct st_arrow_reader st_arrow_reader;
-/* Reads these leaves, whose fields are flat. The input must outlive it. */
+/* Reads these leaves, whose fields are readable. The input must outlive it. */
 sluice_status st_arrow_reader_new(const st_arrow_input *input, const uint32_t *leaves, uint32_t count,
                                   st_arrow_reader **ret_reader, sluice_error *err);
 void st_arrow_reader_free(st_arrow_reader *reader); /* NULL allowed */

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define SLICE_BYTES  (UINT64_C(8) << 20)
+#define SLICE_ITEMS  (UINT64_C(1) << 18)
 #define UNPACKED_MAX (UINT64_C(4) << 30)
 #define RATIO_MAX    65536u /* beyond what LZ4 and zstd can reach */
 #define VIEW_BYTES   16u
@@ -167,6 +168,9 @@ void st_column_room_free(st_column_room *room)
     pf_buffer_free(&room->text);
     for (uint32_t i = 0; i < room->part_room; i++)
         pf_buffer_free(&room->part_bytes[i]);
+    if (room->item_room)
+        st_column_room_free(room->item_room);
+    free(room->item_room);
     free(room->parts);
     free(room->part_bytes);
     *room = (st_column_room){0};
@@ -205,7 +209,8 @@ static sluice_status check_node(const slice *s, uint32_t number, sluice_error *e
 {
     const st_arrow_node *node = &s->batch->batch.nodes[number];
 
-    if (node->length != s->batch->batch.length || node->nulls > node->length)
+    if ((s->place->items ? node->length > UINT32_MAX : node->length != s->batch->batch.length) ||
+        node->nulls > node->length)
         return damaged(err, "a column has impossible counts");
     return SLUICE_OK;
 }
@@ -328,11 +333,63 @@ static sluice_status read_views(slice *s, uint32_t buffer, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Items [first_item, end) of a slice of lists, or as many of them as fit and are intact. */
+static sluice_status read_items(slice *s, uint64_t end, bool whole, sluice_error *err)
+{
+    const st_arrow_field *field = s->place->field;
+    st_column_place place = {.field = field->children,
+                             .node = s->place->node + 1,
+                             .buffer = s->place->buffer + (field->kind == ST_ARROW_FIXED_SIZE_LIST ? 1 : 2),
+                             .views = s->place->views,
+                             .whole = whole,
+                             .items = true};
+    uint64_t count = end - s->array->first_item;
+
+    s->room->items = (st_arrow_array){.field = place.field};
+    if (!s->room->item_room && !(s->room->item_room = calloc(1, sizeof *s->room)))
+        return pf_fail_memory(err);
+    if (count > 0)
+        PF_TRY(
+            st_column_read(s->batch, &place, s->array->first_item, &count, s->room->item_room, &s->room->items, err));
+    s->room->items.length = st_arrow_first_bad(&s->room->items);
+    return SLUICE_OK;
+}
+
+/* Rows whose items were not all read are cut off by the reader's check (st_arrow_first_bad). */
+static sluice_status read_list(slice *s, uint32_t buffer, sluice_error *err)
+{
+    st_arrow_array *array = s->array;
+    uint64_t width = array->field->kind == ST_ARROW_LARGE_LIST ? 8 : 4, rows = 0;
+
+    if (array->field->kind == ST_ARROW_FIXED_SIZE_LIST)
+        array->first_item = (s->base + array->offset) * array->field->width;
+    else
+        PF_TRY(
+            fetch(s->batch, buffer, s->base * width, (rows_of(s) + 1) * width, &s->room->values, &array->values, err));
+    uint64_t end = array->first_item = st_arrow_list_start(array, 0);
+    for (; rows < *s->count; rows++) {
+        uint64_t next = st_arrow_list_start(array, rows + 1);
+        if (next < end || next > s->batch->batch.nodes[s->place->node + 1].length ||
+            (rows > 0 && next - array->first_item > SLICE_ITEMS))
+            break;
+        end = next;
+    }
+    if (rows == 0)
+        return damaged(err, "the offsets of a list do not ascend, or lead out of its items");
+    *s->count = rows;
+    array->items = &s->room->items;
+    PF_TRY(read_items(s, end, false, err));
+    end = st_arrow_list_start(array, 1);
+    return end - array->first_item > array->items->length ? read_items(s, end, true, err) : SLUICE_OK;
+}
+
 static sluice_status read_values(slice *s, uint32_t buffer, sluice_error *err)
 {
     const st_arrow_field *field = s->place->field;
     uint64_t width = st_arrow_field_width(field);
 
+    if (st_arrow_field_is_list(field))
+        return read_list(s, buffer, err);
     if (!field->has_dictionary) {
         switch ((unsigned)field->kind) {
         case ST_ARROW_BOOL:
@@ -367,7 +424,7 @@ sluice_status st_column_read(st_open_batch *batch, const st_column_place *place,
                .count = count};
     uint64_t wanted = *count;
 
-    PF_ASSERT(*count > 0 && first < batch->batch.length && *count <= batch->batch.length - first);
+    PF_ASSERT(*count > 0 && (place->items || (first < batch->batch.length && *count <= batch->batch.length - first)));
     *ret_array = (st_arrow_array){.field = place->field, .offset = first & 7};
     if (place->member) {
         uint32_t number = buffer_number(&batch->batch, place->parent_buffer, place->parent_views);

@@ -31,6 +31,7 @@ typedef struct st_column_place {
     const st_arrow_field *field;
     uint32_t node, buffer, views;
     bool whole;  /* all rows or none, however long the texts are */
+    bool items;  /* of a list: they have a length of their own */
     bool member; /* of a struct, whose place is: */
     uint32_t parent_node, parent_buffer, parent_views;
 } st_column_place;
@@ -41,6 +42,8 @@ typedef struct st_column_room {
     st_arrow_part *parts;
     pf_buffer *part_bytes;
     uint32_t part_room;
+    struct st_column_room *item_room; /* of a list */
+    st_arrow_array items;
 } st_column_room;
 void st_column_room_free(st_column_room *room); /* safe on a zeroed one */
 

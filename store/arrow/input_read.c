@@ -87,7 +87,7 @@ sluice_status st_arrow_reader_new(const st_arrow_input *input, const uint32_t *l
     for (uint32_t i = 0; i < count; i++) {
         const st_arrow_leaf *leaf = &input->leaves[leaves[i]];
         column *c = &reader->columns[i];
-        PF_ASSERT(leaves[i] < input->leaf_count && st_arrow_field_is_flat(leaf->field));
+        PF_ASSERT(leaves[i] < input->leaf_count && st_arrow_field_is_readable(leaf->field));
         c->leaf = leaves[i];
         c->place = (st_column_place){.field = leaf->field,
                                      .node = leaf->node,

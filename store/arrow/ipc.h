@@ -26,6 +26,7 @@ typedef enum st_ipc_part { ST_IPC_MESSAGE, ST_IPC_BUFFER, ST_IPC_FOOTER } st_ipc
 typedef struct st_ipc_options {
     bool file;     /* with magic and footer; else a stream */
     bool compress; /* zstd */
+    bool packed;   /* lists and vectors stay packed (list.h), as in fragments; else they become Arrow's nested types */
     void *context;
     sluice_status (*put)(void *context, const void *bytes, size_t length, sluice_error *err);
     /* Sees each message (prefix to padding), each buffer as it is stored (also empty ones) and the footer. NULL
@@ -38,7 +39,7 @@ typedef struct st_ipc_writer st_ipc_writer;
 sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_spec *specs, uint32_t count,
                                 const st_arrow_pairs *metadata, st_ipc_writer **ret_writer, sluice_error *err);
 /* Puts one record batch: columns in the order of the specs, each of `rows` values of its type (INTERNAL
- * otherwise). There may be rows without any column. */
+ * otherwise). There may be rows without any column. Unpacking vectors may split it into several. */
 sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err);
 /* Puts the end of the stream and, for a file, the footer with this custom metadata (NULL for none). */
 sluice_status st_ipc_finish(st_ipc_writer *writer, const st_arrow_pairs *metadata, sluice_error *err);

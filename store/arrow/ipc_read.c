@@ -56,7 +56,7 @@ static void *own(st_ipc_owned *owned, uint64_t size)
 
 static uint32_t flat_buffers(st_type type)
 {
-    return type == ST_STRUCT ? 1 : type == ST_STRING || type == ST_BYTES ? 3 : 2;
+    return type == ST_STRUCT ? 1 : st_type_has_offsets(type) ? 3 : 2;
 }
 
 void st_ipc_count(const st_column_spec *spec, uint32_t *ret_nodes, uint32_t *ret_buffers)
@@ -195,7 +195,7 @@ static sluice_status read_flat(reader *in, const st_column_spec *spec, st_column
     }
     if (spec->type == ST_STRUCT)
         return SLUICE_OK;
-    if (spec->type == ST_STRING || spec->type == ST_BYTES)
+    if (st_type_has_offsets(spec->type))
         return read_text(in, column, err);
     if (spec->type == ST_BOOL)
         size = bits;

@@ -6,6 +6,7 @@
  * writer, which is kept from batch to batch.
  */
 #include "store/arrow/ipc.h"
+#include "store/arrow/list.h"
 
 #include <stdlib.h>
 #include <zstd.h>
@@ -37,6 +38,7 @@ struct st_ipc_writer {
     uint64_t offset;         /* bytes put */
     st_arrow_batch batch;    /* arrays of `nodes` and `buffers` */
     piece *pieces;
+    st_column_builder **unpacked; /* per node: the offsets of a list, its items; kept until the next batch */
     pf_buffer scratch, message;
     ZSTD_CCtx *zstd;
     st_arrow_block *blocks;
@@ -88,6 +90,11 @@ static sluice_status begin_message(st_ipc_writer *writer, sluice_error *err)
 
 /* ---- beginning ---- */
 
+static bool unpacks(const st_ipc_writer *writer, st_type type)
+{
+    return !writer->options.packed && st_type_has_items(type);
+}
+
 static sluice_status copy_specs(st_ipc_writer *writer, const st_column_spec *specs, uint32_t count, sluice_error *err)
 {
     writer->specs = calloc(count ? count : 1, sizeof *writer->specs);
@@ -98,6 +105,12 @@ static sluice_status copy_specs(st_ipc_writer *writer, const st_column_spec *spe
         PF_TRY(st_column_spec_copy(&specs[i], &writer->specs[i], err));
         writer->count = i + 1;
         st_ipc_count(&specs[i], &nodes, &buffers);
+        if (unpacks(writer, specs[i].type)) {
+            st_column_spec item = st_items_spec(specs[i].type);
+            st_ipc_count(&item, &nodes, &buffers);
+            nodes++;
+            buffers += st_vector_length(specs[i].type) ? 1 : 2;
+        }
         writer->nodes += nodes;
         writer->buffers += buffers;
     }
@@ -110,6 +123,8 @@ static sluice_status allocate(st_ipc_writer *writer, sluice_error *err)
     writer->batch.buffers = calloc(writer->buffers + 1, sizeof *writer->batch.buffers);
     writer->pieces = calloc(writer->buffers + 1, sizeof *writer->pieces);
     if (!writer->batch.nodes || !writer->batch.buffers || !writer->pieces)
+        return pf_fail_memory(err);
+    if (!writer->options.packed && !(writer->unpacked = calloc(writer->nodes + 1, sizeof(st_column_builder *))))
         return pf_fail_memory(err);
     if (!writer->options.compress)
         return SLUICE_OK;
@@ -138,6 +153,9 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
     PF_GOTO(status, failed, copy_specs(writer, specs, count, err));
     PF_GOTO(status, failed, allocate(writer, err));
     PF_GOTO(status, failed, st_arrow_schema_from_specs(specs, count, &writer->schema, err));
+    for (uint32_t i = 0; i < count; i++)
+        if (unpacks(writer, specs[i].type))
+            PF_GOTO(status, failed, st_arrow_field_unpack(&writer->schema.fields[i], &specs[i], err));
     for (uint32_t i = 0; metadata && i < metadata->count; i++)
         PF_GOTO(status, failed,
                 st_arrow_pairs_add(&writer->schema.metadata, metadata->items[i].key, metadata->items[i].value,
@@ -165,6 +183,9 @@ void st_ipc_writer_free(st_ipc_writer *writer)
     free(writer->specs);
     st_arrow_schema_free(&writer->schema);
     st_arrow_batch_free(&writer->batch);
+    for (uint32_t i = 0; writer->unpacked && i < writer->nodes; i++)
+        st_column_builder_free(writer->unpacked[i]);
+    free(writer->unpacked);
     free(writer->pieces);
     free(writer->blocks);
     pf_buffer_free(&writer->scratch);
@@ -213,57 +234,59 @@ static sluice_status add_offsets(st_ipc_writer *writer, layout *at, const st_col
     return SLUICE_OK;
 }
 
-static sluice_status lay_out_flat(st_ipc_writer *writer, layout *at, const st_column *column,
-                                  const st_column_spec *spec, uint64_t length, sluice_error *err)
+/* Rows [first, first + count) of a column that must have `total`. */
+typedef struct row_range {
+    uint64_t first, count, total;
+} row_range;
+
+static sluice_status lay_out_column(st_ipc_writer *writer, layout *at, const st_column *from,
+                                    const st_column_spec *spec, row_range rows, sluice_error *err)
 {
-    if (column->type != spec->type || column->length != length || column->child_count != spec->child_count ||
-        (column->nulls && (!spec->nullable || !column->validity)))
+    if (from->type != spec->type || from->length != rows.total || from->child_count != spec->child_count ||
+        (from->nulls && (!spec->nullable || !from->validity)))
         return pf_fail(err, SLUICE_INTERNAL, "a column does not fit its fragment");
-    writer->batch.nodes[at->node++] = (st_arrow_node){length, column->nulls};
-    if (column->nulls)
-        PF_TRY(add_bits(writer, at, column->validity, length, err));
+    st_column column = st_column_slice(from, rows.first, rows.count);
+    writer->batch.nodes[at->node++] = (st_arrow_node){rows.count, column.nulls};
+    if (column.nulls)
+        PF_TRY(add_bits(writer, at, column.validity, rows.count, err));
     else
         add_bytes(writer, at, NULL, 0);
-    switch (column->type) {
-    case ST_STRUCT:
-        break;
-    case ST_BOOL:
-        return add_bits(writer, at, column->values, length, err);
-    case ST_STRING:
-    case ST_BYTES:
-        PF_TRY(add_offsets(writer, at, column, err));
-        add_bytes(writer, at, column->data ? column->data + column->offsets[0] : NULL,
-                  (size_t)(column->offsets[length] - column->offsets[0]));
-        break;
-    case ST_INT32:
-    case ST_INT64:
-    case ST_UINT64:
-    case ST_FLOAT32:
-    case ST_FLOAT64:
-    case ST_DATE:
-    case ST_TIMESTAMP:
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-        add_bytes(writer, at, column->values, (size_t)length * st_type_width(column->type));
-        break;
+
+    if (unpacks(writer, column.type)) {
+        st_column_builder **offsets = &writer->unpacked[at->node - 1], **items = offsets + 1;
+        st_column_spec item = st_items_spec(column.type);
+        st_column_builder_free(*offsets);
+        st_column_builder_free(*items);
+        PF_TRY(st_items_unpack(&column, offsets, items, err));
+        if (!st_vector_length(column.type))
+            add_bytes(writer, at, (*offsets)->values, (rows.count + 1) * sizeof(int32_t));
+        st_builder_view(*items, &column);
+        return lay_out_column(writer, at, &column, &item, (row_range){0, column.length, column.length}, err);
     }
+    if (column.type == ST_BOOL)
+        return add_bits(writer, at, column.values, rows.count, err);
+    if (st_type_has_offsets(column.type)) {
+        PF_TRY(add_offsets(writer, at, &column, err));
+        add_bytes(writer, at, column.data ? column.data + column.offsets[0] : NULL,
+                  (size_t)(column.offsets[rows.count] - column.offsets[0]));
+    } else if (column.type != ST_STRUCT) {
+        add_bytes(writer, at, column.values, rows.count * st_type_width(column.type));
+    }
+    for (uint32_t m = 0; m < spec->child_count; m++)
+        PF_TRY(lay_out_column(writer, at, &from->children[m], &spec->children[m], rows, err));
     return SLUICE_OK;
 }
 
-static sluice_status lay_out(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
+static sluice_status lay_out(st_ipc_writer *writer, const st_column *columns, row_range rows, sluice_error *err)
 {
     layout at = {0};
 
     writer->scratch.length = 0;
-    writer->batch.length = rows;
+    writer->batch.length = rows.count;
     writer->batch.node_count = writer->nodes;
     writer->batch.buffer_count = writer->buffers;
-    for (uint32_t i = 0; i < writer->count; i++) {
-        const st_column_spec *spec = &writer->specs[i];
-        PF_TRY(lay_out_flat(writer, &at, &columns[i], spec, writer->batch.length, err));
-        for (uint32_t m = 0; m < spec->child_count; m++)
-            PF_TRY(lay_out_flat(writer, &at, &columns[i].children[m], &spec->children[m], writer->batch.length, err));
-    }
+    for (uint32_t i = 0; i < writer->count; i++)
+        PF_TRY(lay_out_column(writer, &at, &columns[i], &writer->specs[i], rows, err));
     PF_ASSERT(at.node == writer->nodes && at.piece == writer->buffers);
     return SLUICE_OK;
 }
@@ -327,7 +350,7 @@ static sluice_status add_block(st_ipc_writer *writer, const st_arrow_block *bloc
     return SLUICE_OK;
 }
 
-sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
+static sluice_status write_batch(st_ipc_writer *writer, const st_column *columns, row_range rows, sluice_error *err)
 {
     st_arrow_block block = {.offset = writer->offset};
 
@@ -344,6 +367,15 @@ sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint
     block.metadata_length = (uint32_t)writer->message.length;
     PF_TRY(put_body(writer, err));
     return writer->options.file ? add_block(writer, &block, err) : SLUICE_OK;
+}
+
+sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
+{
+    uint64_t step = writer->options.packed ? rows : st_items_batch_rows(writer->specs, writer->count), first = 0;
+
+    for (; rows - first > step; first += step)
+        PF_TRY(write_batch(writer, columns, (row_range){first, step, rows}, err));
+    return write_batch(writer, columns, (row_range){first, rows - first, rows}, err);
 }
 
 /* ---- ending ---- */

@@ -2,13 +2,14 @@
  * Arrow schemas as structs: their release, custom metadata, and what they mean as columns.
  */
 #include "store/arrow/metadata.h"
+#include "store/arrow/list.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define KEY_PROPERTY "sluice.property"
-#define KEY_TYPE     "sluice.type" /* tells a row id from a uint64: both are Int(64, unsigned) */
+#define KEY_TYPE     "sluice.type" /* where Arrow's type is not enough: row ids, packed lists and vectors */
 #define TYPE_ROW_ID  "row_id"
 
 /* ---- release ---- */
@@ -108,6 +109,17 @@ const char *st_arrow_pairs_find(const st_arrow_pairs *pairs, const char *key, ui
 
 /* ---- columns and fields ---- */
 
+static const char *const extensions[] = {
+    [ST_EXTENSION_BOOL8] = "arrow.bool8", [ST_EXTENSION_UUID] = "arrow.uuid", [ST_EXTENSION_JSON] = "arrow.json"};
+
+st_extension st_arrow_extension(const char *name, size_t length)
+{
+    for (st_extension known = ST_EXTENSION_BOOL8; known <= ST_EXTENSION_JSON; known++)
+        if (length == strlen(extensions[known]) && memcmp(name, extensions[known], length) == 0)
+            return known;
+    return ST_EXTENSION_NONE;
+}
+
 static void set_kind(st_arrow_field *field, st_type type)
 {
     static const st_arrow_field kinds[] = {
@@ -124,8 +136,16 @@ static void set_kind(st_arrow_field *field, st_type type)
         [ST_ROW_ID] = {.kind = ST_ARROW_INT, .width = 64},
         [ST_COMMIT_ID] = {.kind = ST_ARROW_FIXED_SIZE_BINARY, .width = 16},
         [ST_STRUCT] = {.kind = ST_ARROW_STRUCT},
+        [ST_JSON] = {.kind = ST_ARROW_UTF8},
+        [ST_DECIMAL] = {.kind = ST_ARROW_DECIMAL, .width = 128},
+        [ST_LIST] = {.kind = ST_ARROW_BINARY},
+        [ST_VECTOR] = {.kind = ST_ARROW_BINARY},
     };
-    *field = kinds[type];
+    *field = kinds[st_type_kind(type)];
+    if (st_type_kind(type) == ST_DECIMAL) {
+        field->precision = st_decimal_precision(type);
+        field->scale = (int32_t)st_decimal_scale(type);
+    }
 }
 
 static sluice_status field_from_spec(const st_column_spec *spec, st_arrow_field *field, sluice_error *err)
@@ -141,6 +161,12 @@ static sluice_status field_from_spec(const st_column_spec *spec, st_arrow_field 
         return pf_fail_memory(err);
     if (spec->type == ST_ROW_ID)
         PF_TRY(st_arrow_pairs_add(&field->metadata, KEY_TYPE, TYPE_ROW_ID, strlen(TYPE_ROW_ID), err));
+    const char *name = st_type_name(spec->type),
+               *extension = extensions[spec->type == ST_JSON ? ST_EXTENSION_JSON : spec->extension];
+    if (st_type_has_items(spec->type))
+        PF_TRY(st_arrow_pairs_add(&field->metadata, KEY_TYPE, name, strlen(name), err));
+    if (extension)
+        PF_TRY(st_arrow_pairs_add(&field->metadata, ST_ARROW_EXTENSION_KEY, extension, strlen(extension), err));
     if (!spec->property)
         return SLUICE_OK;
     int length = snprintf(text, sizeof text, "%" PRIu64, spec->property);
@@ -177,6 +203,18 @@ failed:
     return status;
 }
 
+sluice_status st_arrow_field_unpack(st_arrow_field *field, const st_column_spec *spec, sluice_error *err)
+{
+    st_column_spec item = st_items_spec(spec->type);
+
+    item.extension = spec->extension;
+    st_arrow_pairs_free(&field->metadata);
+    field->width = st_vector_length(spec->type);
+    field->kind = field->width ? ST_ARROW_FIXED_SIZE_LIST : ST_ARROW_LIST;
+    PF_TRY(make_fields(1, &field->children, &field->child_count, err));
+    return field_from_spec(&item, field->children, err);
+}
+
 static bool pair_equals(const st_arrow_pairs *pairs, const char *key, const char *expected)
 {
     uint32_t length;
@@ -184,11 +222,29 @@ static bool pair_equals(const st_arrow_pairs *pairs, const char *key, const char
     return value && length == strlen(expected) && memcmp(value, expected, length) == 0;
 }
 
+bool st_arrow_decimal_type(const st_arrow_field *field, st_type *ret_type)
+{
+    if (field->precision < 1 || field->precision > ST_DECIMAL_DIGITS_MAX || (uint32_t)field->scale > field->precision)
+        return false;
+    *ret_type = ST_DECIMAL_OF(field->precision, field->scale);
+    return true;
+}
+
 /* False when no column type stands for the field. */
 static bool type_of(const st_arrow_field *field, st_type *ret_type)
 {
     if (field->has_dictionary || (field->child_count && field->kind != ST_ARROW_STRUCT))
         return false;
+    uint32_t length;
+    const char *name = st_arrow_pairs_find(&field->metadata, KEY_TYPE, &length);
+    if (field->kind == ST_ARROW_BINARY && name)
+        return st_type_parse(name, ret_type) && st_type_has_items(*ret_type);
+    if (field->kind == ST_ARROW_DECIMAL)
+        return field->width == 128 && st_arrow_decimal_type(field, ret_type);
+    if (field->kind == ST_ARROW_UTF8 && field->extension == ST_EXTENSION_JSON) {
+        *ret_type = ST_JSON;
+        return true;
+    }
     for (st_type type = ST_BOOL; type <= ST_STRUCT; type++) {
         st_arrow_field expected;
         set_kind(&expected, type);

@@ -63,11 +63,13 @@ typedef struct st_arrow_pairs {
 typedef struct st_arrow_field {
     char *name;
     bool nullable;
-    uint8_t kind;        /* an st_arrow_kind, or another number of the union */
-    uint32_t width;      /* Int, Decimal: bits; FixedSizeBinary: bytes */
-    bool is_signed;      /* Int */
-    uint16_t unit;       /* FloatingPoint, Date, Timestamp; Union: 1 is dense */
-    int32_t scale;       /* Decimal: digits behind the point */
+    uint8_t kind;       /* an st_arrow_kind, or another number of the union */
+    uint32_t width;     /* Int, Decimal: bits; FixedSizeBinary: bytes; FixedSizeList: items */
+    bool is_signed;     /* Int */
+    uint16_t unit;      /* FloatingPoint, Date, Timestamp; Union: 1 is dense */
+    int32_t scale;      /* Decimal: digits behind the point */
+    uint32_t precision; /* Decimal */
+    st_extension extension;
     char *timezone;      /* Timestamp; NULL: none */
     bool has_dictionary; /* the values are indexes into dictionary `dictionary` */
     uint64_t dictionary;
@@ -161,10 +163,17 @@ sluice_status st_arrow_pairs_add(st_arrow_pairs *pairs, const char *key, const c
 /* The value of the first pair with this key; NULL when there is none. */
 const char *st_arrow_pairs_find(const st_arrow_pairs *pairs, const char *key, uint32_t *ret_length);
 
+/* The decimal(P,S) of a Decimal field; false when no property can have its precision and scale. */
+bool st_arrow_decimal_type(const st_arrow_field *field, st_type *ret_type);
+#define ST_ARROW_EXTENSION_KEY "ARROW:extension:name"
+st_extension st_arrow_extension(const char *name, size_t length);
+
 /* The fields that Sluice writes for columns, and back. A kind that no column type stands for is UNSUPPORTED_FORMAT with
  * the field's name in the terminal text. The property id is metadata "sluice.property". */
 sluice_status st_arrow_schema_from_specs(const st_column_spec *specs, uint32_t count, st_arrow_schema *ret_schema,
                                          sluice_error *err);
+/* Turns the field of a packed list or vector into Arrow's nested type. */
+sluice_status st_arrow_field_unpack(st_arrow_field *field, const st_column_spec *spec, sluice_error *err);
 sluice_status st_arrow_specs_from_schema(const st_arrow_schema *schema, st_column_spec **ret_specs, uint32_t *ret_count,
                                          sluice_error *err);
 

@@ -113,9 +113,11 @@ static void decode_type(decoder *in, const st_fb_table *table, st_arrow_field *f
             field->timezone = take_text(in, &type, 1, &length);
         break;
     case ST_ARROW_FIXED_SIZE_BINARY:
+    case ST_ARROW_FIXED_SIZE_LIST:
         field->width = st_fb_u32(&type, 0, 0);
         break;
     case ST_ARROW_DECIMAL:
+        field->precision = st_fb_u32(&type, 0, 0);
         field->scale = (int32_t)st_fb_u32(&type, 1, 0);
         field->width = st_fb_u32(&type, 2, 128);
         break;
@@ -150,6 +152,10 @@ static void decode_field(decoder *in, const st_fb_table *table, unsigned depth, 
     }
     decode_fields(in, table, 5, depth + 1, &field->children, &field->child_count);
     decode_pairs(in, table, 6, &field->metadata);
+    if (in->view.bad || in->no_memory)
+        return;
+    const char *extension = st_arrow_pairs_find(&field->metadata, ST_ARROW_EXTENSION_KEY, &length);
+    field->extension = st_arrow_extension(extension, length);
 }
 
 static void decode_fields(decoder *in, const st_fb_table *table, uint32_t slot, unsigned depth,

@@ -58,9 +58,15 @@ static st_fb_ref put_type(st_fb_builder *fb, const st_arrow_field *field)
         st_fb_put_u16(fb, 0, field->unit, ST_ARROW_MILLISECONDS_OF_DATE);
     else if (field->kind == ST_ARROW_TIMESTAMP)
         st_fb_put_u16(fb, 0, field->unit, ST_ARROW_SECOND);
-    else if (field->kind == ST_ARROW_FIXED_SIZE_BINARY)
+    else if (field->kind == ST_ARROW_FIXED_SIZE_BINARY || field->kind == ST_ARROW_FIXED_SIZE_LIST)
         st_fb_put_u32(fb, 0, field->width, 0);
-    st_fb_put_ref(fb, 1, timezone);
+    if (field->kind == ST_ARROW_DECIMAL) {
+        st_fb_put_u32(fb, 0, field->precision, 0);
+        st_fb_put_u32(fb, 1, (uint32_t)field->scale, 0);
+        st_fb_put_u32(fb, 2, field->width, 128);
+    } else {
+        st_fb_put_ref(fb, 1, timezone);
+    }
     return st_fb_table_end(fb);
 }
 

@@ -4,6 +4,7 @@
  */
 #include "store/format/tree.h"
 #include "platform/check.h"
+#include "store/format/json.h"
 #include "store/format/tokens.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,6 +193,8 @@ static sluice_status read_nodes(st_tree *tree, st_tokens *tokens, const char **r
             continue;
         }
         st_node *node = NULL;
+        if (tree->nodes == tree->max_nodes)
+            *ret_line = token.line;
         PF_TRY(new_node(tree, &token, stack[depth].parent, &node, err));
         hang_in(tree, &stack[depth], node, name, name_length);
         if (node->kind == ST_NODE_OBJECT || node->kind == ST_NODE_ARRAY)
@@ -244,6 +247,42 @@ const st_node *st_node_member(const st_node *object, const char *name)
         if (member->name_length == length && memcmp(member->name, name, length) == 0)
             return member;
     return NULL;
+}
+
+static bool write_node(const st_node *node, int depth, st_json *json)
+{
+    bool object = node->kind == ST_NODE_OBJECT;
+
+    if (node->kind == ST_NODE_STRING) {
+        st_json_bytes_text(json, node->text, node->length);
+    } else if (node->kind == ST_NODE_NUMBER) {
+        st_json_raw(json, node->text, node->length);
+    } else if (node->kind == ST_NODE_BOOL) {
+        st_json_bool(json, node->boolean);
+    } else if (node->kind == ST_NODE_NULL) {
+        st_json_null(json);
+    } else {
+        if (json->depth == depth)
+            return false;
+        (object ? st_json_object : st_json_array)(json);
+        for (const st_node *child = node->first; child; child = child->next) {
+            if (object)
+                st_json_name(json, child->name);
+            if (!write_node(child, depth, json))
+                return false;
+        }
+        (object ? st_json_object_end : st_json_array_end)(json);
+    }
+    return true;
+}
+
+sluice_status st_node_write(const st_node *node, int depth, pf_buffer *buffer, sluice_error *err)
+{
+    st_json json;
+    st_json_begin(&json, buffer);
+    if (!write_node(node, depth, &json))
+        return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "the value is nested deeper than the limit of %d levels", depth);
+    return st_json_end(&json, false, err);
 }
 
 const char *st_node_kind_name(st_node_kind kind)

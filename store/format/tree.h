@@ -34,13 +34,17 @@ typedef struct st_node {
 
 typedef struct st_tree st_tree;
 
-/* INPUT_SYNTAX with *ret_problem (no text of the input) and *ret_line set, RESOURCE_LIMIT over `max_nodes`. */
+/* INPUT_SYNTAX with *ret_problem (no text of the input) and *ret_line set, RESOURCE_LIMIT with *ret_line set
+ * over `max_nodes`. */
 sluice_status st_tree_parse(const char *text, size_t length, uint32_t max_nodes, st_tree **ret_tree,
                             const char **ret_problem, uint64_t *ret_line, sluice_error *err);
 void st_tree_free(st_tree *tree); /* NULL allowed */
 const st_node *st_tree_root(const st_tree *tree);
 /* The member of an object; NULL when absent. */
 const st_node *st_node_member(const st_node *object, const char *name);
+/* Appends the value as compact JSON: members in their order, numbers as written. CONSTRAINT_TYPE when it has more than
+ * `depth` levels of arrays and objects. */
+sluice_status st_node_write(const st_node *node, int depth, pf_buffer *buffer, sluice_error *err);
 /* "an object", "a string", ... for messages; static storage. */
 const char *st_node_kind_name(st_node_kind kind);
 /* The way from the root, "nodes.Person.key[1]"; names with dots or odd characters in quotes. Always terminated. */

@@ -136,3 +136,16 @@ size_t st_plain_length(const uint8_t *bytes, size_t length)
         at++;
     return at;
 }
+
+static int lower(char c)
+{
+    return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c;
+}
+
+bool st_ascii_is(const char *text, size_t length, const char *word)
+{
+    size_t i = 0;
+    while (i < length && word[i] && lower(text[i]) == lower(word[i]))
+        i++;
+    return i == length && !word[i];
+}

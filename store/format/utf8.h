@@ -21,5 +21,7 @@ size_t st_utf8_get(const void *bytes, size_t length, uint32_t *ret_code_point);
 /* How many bytes from here on stand for themselves inside a JSON text: ASCII from the space on but quote and backslash.
  */
 size_t st_plain_length(const uint8_t *bytes, size_t length);
+/* Is the text this word, in any case of ASCII letters? Unlike strncasecmp, the same in every locale. */
+bool st_ascii_is(const char *text, size_t length, const char *word);
 
 #endif

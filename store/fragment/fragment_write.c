@@ -69,7 +69,8 @@ static bool has_column(const st_column_spec *specs, uint32_t count, const char *
 static sluice_status begin(st_fragment_writer *writer, uint64_t table, const st_column_spec *specs, uint32_t count,
                            bool compress, sluice_error *err)
 {
-    st_ipc_options options = {.file = true, .compress = compress, .context = writer, .put = put, .see = see};
+    st_ipc_options options = {
+        .file = true, .packed = true, .compress = compress, .context = writer, .put = put, .see = see};
     st_arrow_pairs metadata = {0};
     sluice_status status;
     char text[24];

@@ -60,24 +60,8 @@ static inline bool leaf_is_null(const leaf *member, uint64_t row)
 
 static inline bool is_integer_like(st_type type)
 {
-    switch (type) {
-    case ST_BOOL:
-    case ST_INT32:
-    case ST_INT64:
-    case ST_UINT64:
-    case ST_DATE:
-    case ST_TIMESTAMP:
-    case ST_ROW_ID:
-        return true;
-    case ST_FLOAT32:
-    case ST_FLOAT64:
-    case ST_STRING:
-    case ST_BYTES:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
-    }
-    return false;
+    return type == ST_BOOL || type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_DATE ||
+           type == ST_TIMESTAMP || type == ST_ROW_ID;
 }
 
 static inline uint64_t float_bits(double value)
@@ -107,10 +91,7 @@ static inline uint64_t word_at(const st_column *column, uint64_t row)
         return float_bits((double)((const float *)column->values)[row]);
     case ST_FLOAT64:
         return float_bits(((const double *)column->values)[row]);
-    case ST_STRING:
-    case ST_BYTES:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
+    default:
         break;
     }
     PF_NEVER("a value of 64 bits");
@@ -121,11 +102,11 @@ static inline uint64_t word_at(const st_column *column, uint64_t row)
 static inline const uint8_t *value_at(const st_column *column, uint64_t row, uint8_t scratch[WORD_BYTES],
                                       uint32_t *ret_length)
 {
-    if (column->type == ST_STRING || column->type == ST_BYTES) {
+    if (st_type_has_offsets(column->type)) {
         *ret_length = (uint32_t)(column->offsets[row + 1] - column->offsets[row]);
         return *ret_length ? column->data + column->offsets[row] : scratch;
     }
-    if (column->type == ST_COMMIT_ID) {
+    if (st_type_width(column->type) == 16) {
         *ret_length = 16;
         return (const uint8_t *)column->values + row * 16;
     }

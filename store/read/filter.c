@@ -3,20 +3,23 @@
  */
 #include "store/read/filter.h"
 #include "platform/check.h"
+#include "store/arrow/list.h"
+#include "store/format/utf8.h"
 #include "store/schema/nearest.h"
+#include "store/schema/value.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define CLAUSES_MAX 32u
 
-typedef enum filter_relation { EQUAL, NOT_EQUAL, LESS, LESS_EQUAL, GREATER, GREATER_EQUAL } filter_relation;
+typedef enum filter_relation { EQUAL, NOT_EQUAL, LESS, LESS_EQUAL, GREATER, GREATER_EQUAL, CONTAINS } filter_relation;
 
 typedef struct filter_clause {
     uint32_t column;
     filter_relation relation;
     bool null;                /* compared with null */
     st_column_builder *value; /* of one row */
-    st_column view;
+    st_datum datum;           /* in `value` */
 } filter_clause;
 
 struct st_filter {
@@ -49,7 +52,7 @@ static bool is_blank(char c)
 static bool is_word(const char *at, const char *word)
 {
     size_t length = strlen(word);
-    return strncasecmp(at, word, length) == 0 && (at[length] == '\0' || is_blank(at[length]) || at[length] == '(');
+    return st_ascii_is(at, length, word) && (at[length] == '\0' || is_blank(at[length]) || at[length] == '(');
 }
 
 static sluice_status fail_at(const char *at, const char *wanted, sluice_error *err)
@@ -216,13 +219,19 @@ static sluice_status set_value(filter_clause *clause, const st_column_spec *spec
                    : pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
     if (spec->type == ST_STRUCT)
         return pf_fail(err, SLUICE_USAGE, "filter: an end with a key of several members cannot be compared");
-    PF_TRY(st_column_builder_new(spec, &clause->value, err));
-    sluice_status status = st_value_parse(spec, text, literal->length - 1, clause->value, err);
+    st_column_spec wide = *spec; /* a bound may have more digits than any value */
+    if (st_type_kind(wide.type) == ST_DECIMAL)
+        wide.type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(wide.type));
+    PF_TRY(st_column_builder_new(&wide, &clause->value, err));
+    sluice_status status = st_value_parse(&wide, text, literal->length - 1, clause->value, err);
     if (status != SLUICE_OK && status != SLUICE_RESOURCE_LIMIT)
         return pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has another type",
                                "filter: column %s: \"%s\" is no %s", spec->name, text, st_type_name(spec->type));
     PF_TRY(status);
-    st_builder_view(clause->value, &clause->view);
+    st_column view;
+    st_builder_view(clause->value, &view);
+    clause->datum = st_column_datum(&view, 0);
+    clause->null = view.nulls > 0; /* 'null' as json */
     return SLUICE_OK;
 }
 
@@ -237,14 +246,23 @@ static sluice_status take_clause(st_filter *filter, const char **at, const st_co
     if (word->length == 1)
         return fail_at(*at, "a column", err);
     PF_TRY(find_column((const char *)word->data, specs, count, &clause->column, err));
-    if (!take_relation(at, &clause->relation))
-        return fail_operator(specs[clause->column].name, *at, err);
+    st_column_spec spec = specs[clause->column];
+    if (st_type_has_items(spec.type) && is_word(skip_blanks(*at), "contains")) {
+        *at = skip_blanks(*at) + strlen("contains");
+        clause->relation = CONTAINS;
+        spec.type = st_type_item(spec.type);
+    } else if (!take_relation(at, &clause->relation)) {
+        return fail_operator(spec.name, *at, err);
+    }
+    if (st_type_is_nested(spec.type) && clause->relation > NOT_EQUAL)
+        return pf_fail(err, SLUICE_USAGE, "filter: %s compares only by = and !=%s", st_type_name(spec.type),
+                       spec.type == ST_JSON ? "" : ", or by contains");
     PF_TRY(take_literal(at, word, &quoted, err));
     if (word->length == 1 && !quoted)
         return fail_at(*at, "a value", err);
     if (!quoted)
-        PF_TRY(check_bare((const char *)word->data, specs[clause->column].type, err));
-    return set_value(clause, &specs[clause->column], word, quoted, err);
+        PF_TRY(check_bare((const char *)word->data, spec.type, err));
+    return set_value(clause, &spec, word, quoted, err);
 }
 
 sluice_status st_filter_parse(const char *text, const st_column_spec *specs, uint32_t count, st_filter **ret_filter,
@@ -281,15 +299,26 @@ void st_filter_mark(const st_filter *filter, bool *needed)
         needed[filter->clauses[i].column] = true;
 }
 
+static bool contains(st_type type, st_datum list, st_datum wanted)
+{
+    for (st_datum item; st_items_next(type, &list, &item);)
+        if (st_datum_compare(st_type_item(type), item, wanted) == 0)
+            return true;
+    return false;
+}
+
 static bool clause_meets(const filter_clause *clause, const st_column *column, uint64_t row)
 {
-    int order;
     bool null = st_column_is_null(column, row);
     if (clause->null)
         return null == (clause->relation == EQUAL);
     if (null)
         return false;
-    if (!st_value_compare(column, row, &clause->view, 0, &order))
+    st_datum value = st_column_datum(column, row);
+    if (clause->relation == CONTAINS)
+        return contains(column->type, value, clause->datum);
+    int order = st_datum_compare(column->type, value, clause->datum);
+    if (order == ST_UNORDERED)
         return clause->relation == NOT_EQUAL;
     switch (clause->relation) {
     case EQUAL:
@@ -304,6 +333,8 @@ static bool clause_meets(const filter_clause *clause, const st_column *column, u
         return order > 0;
     case GREATER_EQUAL:
         return order >= 0;
+    case CONTAINS:
+        break;
     }
     return false;
 }

@@ -7,6 +7,7 @@
  * the value's text as in CSV, bare or in single quotes (doubled inside). null (in any case of letters, and bare)
  * compares only by = and !=; a null value meets no other comparison. NaN meets none but !=. A bare literal in double
  * quotes, or with the word `or` in it, is refused: it is meant otherwise.
+ * Nested types compare by = and != only; `tags contains 'a'` looks for an item.
  */
 #ifndef STORE_READ_FILTER_H
 #define STORE_READ_FILTER_H

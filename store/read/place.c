@@ -73,7 +73,8 @@ sluice_status st_place_find(st_graph *graph, st_log **log_, const char *text, ui
         return st_commit_find(graph, log, &commit, ret_generation, ret_index, err);
     if (st_json_text_is_u64(text, ret_generation))
         return *ret_generation > 0 ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "there is no generation 0");
-    if (st_parse_timestamp(text, strlen(text), &time_us) == ST_PARSE_OK)
+    st_parse parse = st_parse_timestamp(text, strlen(text), &time_us);
+    if (parse == ST_PARSE_OK || parse == ST_PARSE_INEXACT) /* rounding down finds the same commit */
         return st_commit_find_time(graph, log, time_us, ret_generation, ret_index, err);
     return find_checkpoint(graph, log_, text, ret_generation, ret_index, err);
 }

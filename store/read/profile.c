@@ -21,39 +21,14 @@ static uint64_t hash_of_double(double value)
     return pf_xxh64_of(&value, sizeof value);
 }
 
-static uint64_t hash_of_fixed(const st_column *column, uint64_t row)
-{
-    size_t width = st_type_width(column->type);
-    return pf_xxh64_of((const uint8_t *)column->values + row * width, width);
-}
-
 static uint64_t hash_of_scalar(const st_column *column, uint64_t row)
 {
-    switch (column->type) {
-    case ST_BOOL: {
-        uint8_t value = ((const uint8_t *)column->values)[row >> 3] >> (row & 7) & 1;
-        return pf_xxh64_of(&value, 1);
-    }
-    case ST_FLOAT32:
+    if (column->type == ST_FLOAT32)
         return hash_of_double((double)((const float *)column->values)[row]);
-    case ST_FLOAT64:
+    if (column->type == ST_FLOAT64)
         return hash_of_double(((const double *)column->values)[row]);
-    case ST_STRING:
-    case ST_BYTES: {
-        size_t length = (size_t)(column->offsets[row + 1] - column->offsets[row]);
-        return pf_xxh64_of(length ? column->data + column->offsets[row] : (const uint8_t *)"", length);
-    }
-    case ST_INT32:
-    case ST_INT64:
-    case ST_UINT64:
-    case ST_DATE:
-    case ST_TIMESTAMP:
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
-    }
-    return hash_of_fixed(column, row);
+    st_datum value = st_column_datum(column, row);
+    return pf_xxh64_of(value.bytes, value.length);
 }
 
 static uint64_t hash_of(const st_column *column, uint64_t row)
@@ -103,7 +78,7 @@ static sluice_status keep_value(st_column_builder *builder, st_column *view, con
 static sluice_status add_extremes(st_profile *profile, const st_column *column, uint64_t row, sluice_error *err)
 {
     int order;
-    if (!st_value_compare(column, row, column, row, &order)) /* no number */
+    if (st_type_is_nested(column->type) || !st_value_compare(column, row, column, row, &order)) /* or NaN */
         return SLUICE_OK;
     bool first = st_builder_length(profile->least) == 0;
     if (first || (st_value_compare(column, row, &profile->least_view, 0, &order) && order < 0))

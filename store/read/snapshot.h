@@ -9,6 +9,7 @@
 #ifndef STORE_READ_SNAPSHOT_H
 #define STORE_READ_SNAPSHOT_H
 
+#include "store/schema/value.h"
 #include "store/state/state.h"
 
 typedef struct st_snapshot st_snapshot;
@@ -137,19 +138,6 @@ sluice_status st_reader_row_id(st_table_reader *reader, uint32_t fragment, uint6
 sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_table_reader *reader, uint32_t fragment,
                            uint64_t position, st_column_builder *const *builders, uint64_t *ret_row_id,
                            sluice_error *err);
-
-/* A value as text (INTERFACE "Values as text") into a buffer; a JSON value likewise. null is the caller's affair in
- * text. */
-sluice_status st_value_text(const st_column *column, uint64_t row, pf_buffer *buffer, sluice_error *err);
-sluice_status st_value_json(const st_column *column, uint64_t row, pf_buffer *buffer, sluice_error *err);
-/* Parses text into one more value of the builder: bool, integers, floats, date, timestamp, base64, UTF-8;
- * CONSTRAINT_TYPE (no file or line in the text; the caller adds the place). The one parser for CSV values, keys on the
- * command line, filters. */
-sluice_status st_value_parse(const st_column_spec *spec, const char *text, size_t length, st_column_builder *builder,
-                             sluice_error *err);
-
-/* The order of two values of one type: false when there is none (NaN). Nulls come last. */
-bool st_value_compare(const st_column *a, uint64_t row_a, const st_column *b, uint64_t row_b, int *ret_order);
 
 /* Breadth-first neighbours of a node by scanning the edge tables (adjacency indexes later). `edge` NULL: all types. */
 typedef enum st_direction { ST_OUT, ST_IN, ST_BOTH } st_direction;

@@ -1,201 +1,127 @@
 /*
- * Constants (constant.h). Their text form is that of values everywhere, so that one parser decides what a value is.
+ * Constants (constant.h): owned values, over the table of type operations. Numbers are held at full width, so widening
+ * a property changes only the `type` of its constants.
  */
 #include "store/schema/constant.h"
-#include "platform/check.h"
+#include "store/arrow/list.h"
 #include "store/format/utf8.h"
-#include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
-static sluice_status read_bytes(st_value *ret_value, const char *text, size_t length, st_parse *ret_parse,
-                                sluice_error *err)
+st_value st_constant_view(st_type type, st_datum datum)
 {
-    if (ret_value->type == ST_STRING && !st_utf8_is_valid(text, length)) {
-        *ret_parse = ST_PARSE_BAD;
-        return SLUICE_OK;
+    st_value value = {.present = true, .is_null = !datum.bytes, .type = type};
+    union {
+        uint8_t byte;
+        int32_t i32;
+        int64_t i64;
+        float f32;
+        double f64;
+    } number = {.i64 = 0};
+
+    if (value.is_null || st_type_has_offsets(type) || datum.length > sizeof number) {
+        value.bytes = (uint8_t *)(uintptr_t)datum.bytes;
+        value.length = datum.length;
+        return value;
     }
-    ret_value->bytes = malloc(length + 1);
-    if (!ret_value->bytes)
-        return pf_fail_memory(err);
-    if (ret_value->type == ST_BYTES) {
-        *ret_parse = st_parse_base64(text, length, ret_value->bytes, &ret_value->length);
-    } else {
-        if (length > 0)
-            memcpy(ret_value->bytes, text, length);
-        ret_value->length = length;
-        *ret_parse = ST_PARSE_OK;
+    memcpy(&number, datum.bytes, datum.length);
+    if (type == ST_BOOL)
+        value.boolean = number.byte != 0;
+    else if (type == ST_FLOAT32 || type == ST_FLOAT64)
+        value.f64 = type == ST_FLOAT32 ? (double)number.f32 : number.f64;
+    else if (type == ST_UINT64)
+        value.u64 = (uint64_t)number.i64;
+    else
+        value.i64 = datum.length == sizeof number.i32 ? number.i32 : number.i64;
+    return value;
+}
+
+static st_datum datum_of(const st_value *value, float *narrow)
+{
+    size_t width = st_type_width(value->type);
+
+    if (!value->present || value->is_null)
+        return (st_datum){0};
+    if (value->type == ST_BOOL)
+        return (st_datum){&value->boolean, 1};
+    if (width == 0 || width > sizeof value->i64)
+        return (st_datum){value->length ? (const char *)value->bytes : "", value->length};
+    if (value->type == ST_FLOAT32) {
+        *narrow = (float)value->f64;
+        return (st_datum){narrow, width};
     }
+    if (value->type == ST_FLOAT64)
+        return (st_datum){&value->f64, width};
+    return (st_datum){value->type == ST_UINT64 ? (const void *)&value->u64 : &value->i64, width}; /* little-endian */
+}
+#define DATUM(value) datum_of((value), &(float){0})
+
+static sluice_status copy_datum(st_type type, st_datum datum, st_value *ret_value, sluice_error *err)
+{
+    st_value value = st_constant_view(type, datum);
+    if (value.bytes) {
+        value.bytes = malloc(datum.length + 1);
+        if (!value.bytes)
+            return pf_fail_memory(err);
+        memcpy(value.bytes, datum.bytes, datum.length);
+    }
+    *ret_value = value;
     return SLUICE_OK;
 }
 
-sluice_status st_constant_read(st_type type, const char *text, size_t length, st_value *ret_value, st_parse *ret_parse,
-                               sluice_error *err)
+sluice_status st_constant_read(st_type type, const char *text, size_t length, st_value *ret_value, sluice_error *err)
 {
-    st_value value = {.present = true, .type = type};
-    int32_t narrow = 0;
-    float narrow_float = 0;
-    sluice_status status = SLUICE_OK;
-    *ret_parse = ST_PARSE_BAD;
-    switch (type) {
-    case ST_BOOL:
-        *ret_parse = st_parse_bool(text, length, &value.boolean);
-        break;
-    case ST_INT32:
-        *ret_parse = st_parse_i32(text, length, &narrow);
-        value.i64 = narrow;
-        break;
-    case ST_INT64:
-        *ret_parse = st_parse_i64(text, length, &value.i64);
-        break;
-    case ST_UINT64:
-        *ret_parse = st_parse_u64(text, length, &value.u64);
-        break;
-    case ST_FLOAT32:
-        *ret_parse = st_parse_f32(text, length, &narrow_float);
-        value.f64 = (double)narrow_float;
-        break;
-    case ST_FLOAT64:
-        *ret_parse = st_parse_f64(text, length, &value.f64);
-        break;
-    case ST_DATE:
-        *ret_parse = st_parse_date(text, length, &narrow);
-        value.i64 = narrow;
-        break;
-    case ST_TIMESTAMP:
-        *ret_parse = st_parse_timestamp(text, length, &value.i64);
-        break;
-    case ST_STRING:
-    case ST_BYTES:
-        status = read_bytes(&value, text, length, ret_parse, err);
-        break;
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        PF_NEVER("a property type");
-    }
-    if (status == SLUICE_OK && *ret_parse == ST_PARSE_OK)
-        *ret_value = value;
-    else
-        st_constant_free(&value);
+    st_datum_room room = {0};
+    st_datum datum;
+    sluice_status status = st_datum_parse(type, (st_text_style){0}, text, length, &room, &datum, err);
+    if (status == SLUICE_OK)
+        status = copy_datum(type, datum, ret_value, err);
+    pf_buffer_free(&room.buffer);
     return status;
 }
 
-static sluice_status write_base64(const st_value *value, pf_buffer *buffer, sluice_error *err)
+sluice_status st_constant_from_node(st_type type, const st_node *node, st_value *ret_value, sluice_error *err)
 {
-    size_t room;
-    if (!pf_add_size(value->length, 2, &room) || !pf_mul_size(room / 3, 4, &room))
-        return pf_fail_memory(err);
-    PF_TRY(pf_buffer_reserve(buffer, room, err));
-    if (room > 0)
-        buffer->length += st_format_base64(value->bytes, value->length, (char *)buffer->data + buffer->length);
-    return SLUICE_OK;
+    st_datum_room room = {0};
+    st_datum datum;
+    sluice_status status = st_datum_from_node(type, node, &room, &datum, err);
+    if (status == SLUICE_OK)
+        status = copy_datum(type, datum, ret_value, err);
+    pf_buffer_free(&room.buffer);
+    return status;
 }
 
 sluice_status st_constant_write(const st_value *value, pf_buffer *buffer, sluice_error *err)
 {
-    char text[ST_SCALAR_TEXT_MAX];
-    size_t length = 0;
     PF_ASSERT(value->present && !value->is_null);
-    switch (value->type) {
-    case ST_BOOL:
-        return pf_buffer_append_text(buffer, value->boolean ? "true" : "false", err);
-    case ST_INT32:
-    case ST_INT64:
-        length = st_format_i64(value->i64, text);
-        break;
-    case ST_UINT64:
-        length = st_format_u64(value->u64, text);
-        break;
-    case ST_FLOAT32:
-        length = st_format_f32((float)value->f64, text);
-        break;
-    case ST_FLOAT64:
-        length = st_format_f64(value->f64, text);
-        break;
-    case ST_DATE:
-        length = st_format_date((int32_t)value->i64, text);
-        break;
-    case ST_TIMESTAMP:
-        length = st_format_timestamp(value->i64, text);
-        break;
-    case ST_STRING:
-        return pf_buffer_append(buffer, value->bytes, value->length, err);
-    case ST_BYTES:
-        return write_base64(value, buffer, err);
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        PF_NEVER("a property type");
-    }
-    return pf_buffer_append(buffer, text, length, err);
+    return st_datum_text(value->type, DATUM(value), buffer, err);
 }
 
-static int compare_floats(double a, double b)
+sluice_status st_constant_json(const st_value *value, pf_buffer *buffer, sluice_error *err)
 {
-    if (isnan(a) || isnan(b))
-        return (int)isnan(a) - (int)isnan(b);
-    return a < b ? -1 : a > b;
+    return st_datum_json(value->type, DATUM(value), buffer, err);
+}
+
+uint64_t st_constant_length(const st_value *value)
+{
+    uint64_t count = 0;
+    if (!st_type_has_items(value->type))
+        return value->type == ST_STRING ? st_utf8_code_points(value->bytes, value->length) : value->length;
+    for (st_datum rest = {value->bytes, value->length}, item; st_items_next(value->type, &rest, &item);)
+        count++;
+    return count;
 }
 
 int st_constant_compare(const st_value *a, const st_value *b)
 {
     PF_ASSERT(a->type == b->type && !a->is_null && !b->is_null);
-    switch (a->type) {
-    case ST_BOOL:
-        return (int)a->boolean - (int)b->boolean;
-    case ST_UINT64:
-        return a->u64 < b->u64 ? -1 : a->u64 > b->u64;
-    case ST_FLOAT32:
-    case ST_FLOAT64:
-        return compare_floats(a->f64, b->f64);
-    case ST_STRING:
-    case ST_BYTES: {
-        size_t shorter = a->length < b->length ? a->length : b->length;
-        int order = shorter ? memcmp(a->bytes, b->bytes, shorter) : 0;
-        return order != 0 ? (order < 0 ? -1 : 1) : a->length < b->length ? -1 : a->length > b->length;
-    }
-    case ST_INT32:
-    case ST_INT64:
-    case ST_DATE:
-    case ST_TIMESTAMP:
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
-    }
-    return a->i64 < b->i64 ? -1 : a->i64 > b->i64;
+    /* Nested values have no bounds, and their bytes are ordered even where they hold NaN. */
+    int order = st_datum_compare(st_type_is_nested(a->type) ? ST_BYTES : a->type, DATUM(a), DATUM(b));
+    return order == ST_UNORDERED ? (a->f64 != a->f64) - (b->f64 != b->f64) : order;
 }
 
 sluice_status st_value_append(const st_value *value, st_column_builder *builder, sluice_error *err)
 {
-    if (!value->present || value->is_null)
-        return st_append_null(builder, err);
-    switch (value->type) {
-    case ST_BOOL:
-        return st_append_bool(builder, value->boolean, err);
-    case ST_INT32:
-    case ST_DATE:
-        return st_append_i32(builder, (int32_t)value->i64, err);
-    case ST_INT64:
-    case ST_TIMESTAMP:
-        return st_append_i64(builder, value->i64, err);
-    case ST_UINT64:
-        return st_append_u64(builder, value->u64, err);
-    case ST_FLOAT32:
-        return st_append_f32(builder, (float)value->f64, err);
-    case ST_FLOAT64:
-        return st_append_f64(builder, value->f64, err);
-    case ST_STRING:
-    case ST_BYTES:
-        return st_append_bytes(builder, value->bytes, value->length, err);
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
-    }
-    PF_NEVER("a property type");
-    return SLUICE_OK;
+    return st_append_datum(builder, DATUM(value), err);
 }
 
 void st_constant_free(st_value *value)

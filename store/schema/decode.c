@@ -34,7 +34,6 @@ static sluice_status make_array(const cJSON *items, uint32_t most, size_t size, 
 static sluice_status read_constant(const cJSON *item, const st_property *property, st_value *ret_value,
                                    sluice_error *err)
 {
-    st_parse parse = ST_PARSE_BAD;
     if (cJSON_IsNull(item)) {
         if (!property->nullable)
             return corrupt(err, "a null constant");
@@ -43,8 +42,9 @@ static sluice_status read_constant(const cJSON *item, const st_property *propert
     }
     if (!cJSON_IsString(item))
         return corrupt(err, "a constant is no text");
-    PF_TRY(st_constant_read(property->type, item->valuestring, strlen(item->valuestring), ret_value, &parse, err));
-    return parse == ST_PARSE_OK ? SLUICE_OK : corrupt(err, "a constant does not fit its type");
+    sluice_status status =
+        st_constant_read(property->type, item->valuestring, strlen(item->valuestring), ret_value, err);
+    return status == SLUICE_CONSTRAINT_TYPE ? corrupt(err, "a constant does not fit its type") : status;
 }
 
 /* A constant that may be absent; null only as a default. */
@@ -164,8 +164,8 @@ static sluice_status read_key(const cJSON *object, st_type_def *type, sluice_err
     else if (type->key_count == 0)
         return corrupt(err, "a node key without a member");
     for (uint32_t i = 0; i < type->key_count; i++)
-        if (type->properties[type->key[i]].nullable)
-            return corrupt(err, "a nullable key member");
+        if (type->properties[type->key[i]].nullable || st_type_is_extended(type->properties[type->key[i]].type))
+            return corrupt(err, "a key member is nullable or of a type that no key has");
     return SLUICE_OK;
 }
 
@@ -321,7 +321,8 @@ static sluice_status read_schema(const cJSON *document, st_schema *schema, sluic
 {
     const cJSON *items, *item;
     void *array = NULL;
-    PF_TRY(st_json_check_format(document, "sluice-schema/1", err));
+    if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_2, err));
     PF_TRY(st_json_get_array(document, "types", &items, err));
     PF_TRY(make_array(items, ST_SCHEMA_TYPES_MAX, sizeof(st_type_def), &array, err));
     schema->types = array;

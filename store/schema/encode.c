@@ -159,6 +159,15 @@ static bool belongs(const st_schema *schema, const st_type_def *only, uint32_t i
     return !only || type == only || (only->edge && (i == only->from || i == only->to));
 }
 
+static const char *format_of(const st_schema *schema, const st_type_def *only)
+{
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        for (uint32_t p = 0; belongs(schema, only, i) && p < schema->types[i].property_count; p++)
+            if (st_type_is_extended(schema->types[i].properties[p].type))
+                return ST_SCHEMA_FORMAT_2;
+    return ST_SCHEMA_FORMAT_1;
+}
+
 static sluice_status encode(const st_schema *schema, const st_type_def *only, bool ids, pf_buffer *buffer,
                             sluice_error *err)
 {
@@ -167,7 +176,7 @@ static sluice_status encode(const st_schema *schema, const st_type_def *only, bo
     st_json_begin(&json, buffer);
     st_json_object(&json);
     st_json_name(&json, "format");
-    st_json_text(&json, "sluice-schema/1");
+    st_json_text(&json, format_of(schema, only));
     st_json_name(&json, "types");
     st_json_array(&json);
     for (uint32_t i = 0; i < schema->type_count; i++)

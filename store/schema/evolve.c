@@ -160,6 +160,8 @@ static sluice_status copy_constant(const st_value *from, st_value *ret_to, sluic
 /* The older initial value in the type that the property has now. */
 static sluice_status take_initial(const st_property *older, st_property *property, sluice_error *err)
 {
+    if (!st_type_reads_as(older->type, property->type)) /* its bytes mean nothing in the new type */
+        return SLUICE_OK;
     PF_TRY(copy_constant(&older->initial, &property->initial, err));
     if (!property->initial.present)
         return SLUICE_OK;

@@ -98,15 +98,23 @@ static sluice_status parse_renamed_from(const st_schema_parser *parser, const st
 
 static sluice_status type_fault(const st_schema_parser *parser, const st_node *node, const char *text)
 {
-    if (strncmp(text, "list<", 5) == 0 || strncmp(text, "vector<", 7) == 0)
-        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "type \"%s\" is not supported yet", node->text);
+    if (strncmp(text, "list", 4) == 0 || strncmp(text, "vector", 6) == 0 || strncmp(text, "decimal", 7) == 0) {
+        (void)st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" is not a type", node->text);
+        pf_hint(parser->err,
+                "list<T> holds any type but list, vector and json; vector<N> has N from 1 to %u; decimal(P,S) has P "
+                "from 1 to %u and S from 0 to P",
+                ST_VECTOR_LENGTH_MAX, ST_DECIMAL_DIGITS_MAX);
+        return SLUICE_INPUT_SYNTAX;
+    }
+    char room[ST_TYPE_TEXT]; /* not used by types without parameters */
     st_nearest nearest;
     st_nearest_begin(&nearest, text);
     for (int type = ST_BOOL; type <= ST_TIMESTAMP; type++)
-        st_nearest_offer(&nearest, st_type_name((st_type)type));
+        st_nearest_offer(&nearest, st_type_format((st_type)type, room));
     sluice_status status = st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" is not a type", node->text);
     pf_hint(parser->err,
             "%s%s%stypes are bool, int32, int64, uint64, float32, float64, string, bytes, date, timestamp, "
+            "decimal(P,S), list<T>, vector<N>, json, "
             "each with \"?\" behind it when it may be null",
             nearest.best ? "did you mean \"" : "", nearest.best ? nearest.best : "", nearest.best ? "\"? " : "");
     return status;
@@ -192,6 +200,10 @@ static sluice_status add_member(const st_schema_parser *parser, const st_node *n
     for (uint32_t i = 0; i < *count; i++)
         if (members[i] == index)
             return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" stands here twice", node->text);
+    if (st_type_is_nested(type->properties[index].type))
+        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX,
+                               "\"%s\" is of type %s, which cannot be a key or unique", node->text,
+                               st_type_name(type->properties[index].type));
     members[(*count)++] = index;
     return SLUICE_OK;
 }
@@ -232,6 +244,9 @@ static sluice_status parse_key(const st_schema_parser *parser, const st_node *ob
     }
     for (uint32_t i = 0; i < type->key_count; i++) {
         const st_property *property = &type->properties[type->key[i]];
+        if (st_type_is_extended(property->type))
+            return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX,
+                                   "key property \"%s\" cannot be a decimal: use int64 or string", property->name);
         if (property->nullable)
             return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "key property \"%s\" must not be nullable",
                                    property->name);

@@ -4,18 +4,12 @@
  * Patterns are compiled once here (PCRE2, UTF), so that a bad one is a fault of the schema and never of a load.
  */
 #include "platform/check.h"
-#include "store/format/utf8.h"
 #include "store/schema/constant.h"
 #include "store/schema/parse.h"
 #include "store/schema/pattern.h"
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-
-static bool is_number(st_type type)
-{
-    return type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_FLOAT32 || type == ST_FLOAT64;
-}
 
 static bool is_float(st_type type)
 {
@@ -26,18 +20,20 @@ static bool is_float(st_type type)
  */
 static bool kind_fits(const st_node *node, st_type type)
 {
+    if (st_type_is_extended(type))
+        return st_type_accepts(type, node->kind);
     if (type == ST_BOOL)
         return node->kind == ST_NODE_BOOL;
-    if (is_number(type) && node->kind == ST_NODE_NUMBER)
+    if (st_type_is_number(type) && node->kind == ST_NODE_NUMBER)
         return true;
-    return node->kind == ST_NODE_STRING && (!is_number(type) || (is_float(type) && strchr("NI-", node->text[0])));
+    return node->kind == ST_NODE_STRING &&
+           (!st_type_is_number(type) || (is_float(type) && strchr("NI-", node->text[0])));
 }
 
 sluice_status st_schema_constant(const st_schema_parser *parser, const st_node *node, const st_property *property,
                                  bool null_allowed, st_value *ret_value)
 {
     st_type type = property->type;
-    st_parse parse = ST_PARSE_BAD;
     if (node->kind == ST_NODE_NULL) {
         if (!null_allowed || !property->nullable)
             return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX,
@@ -48,13 +44,16 @@ sluice_status st_schema_constant(const st_schema_parser *parser, const st_node *
     if (node->kind == ST_NODE_STRING && node->length > ST_SCHEMA_TEXT_MAX)
         return st_schema_fault(parser, node, SLUICE_RESOURCE_LIMIT, "more than %u bytes", (unsigned)ST_SCHEMA_TEXT_MAX);
     const char *text = node->kind == ST_NODE_BOOL ? (node->boolean ? "true" : "false") : node->text;
-    if (kind_fits(node, type))
-        PF_TRY(st_constant_read(type, text, strlen(text), ret_value, &parse, parser->err));
-    if (parse == ST_PARSE_OK)
-        return SLUICE_OK;
-    if (parse == ST_PARSE_RANGE)
-        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "%s is out of range for %s", text,
-                               st_type_name(type));
+    if (kind_fits(node, type)) {
+        sluice_error cause;
+        sluice_status status = st_constant_from_node(type, node, ret_value, &cause);
+        if (status == SLUICE_OK && ret_value->length > ST_SCHEMA_TEXT_MAX)
+            return st_schema_fault(parser, node, SLUICE_RESOURCE_LIMIT, "more than %u bytes",
+                                   (unsigned)ST_SCHEMA_TEXT_MAX);
+        if (status == SLUICE_CONSTRAINT_TYPE)
+            return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "%s", cause.text);
+        return status == SLUICE_OK ? status : pf_fail_memory(parser->err);
+    }
     if (!text)
         return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "%s was expected, not %s", st_type_name(type),
                                st_node_kind_name(node->kind));
@@ -81,7 +80,7 @@ static sluice_status refuse_nan(const st_schema_parser *parser, const st_node *n
 static sluice_status parse_bound(const st_schema_parser *parser, const st_node *node, const st_property *property,
                                  st_value *ret_value)
 {
-    if (!is_number(property->type) && property->type != ST_DATE && property->type != ST_TIMESTAMP)
+    if (!st_type_is_number(property->type) && property->type != ST_DATE && property->type != ST_TIMESTAMP)
         return not_for_type(parser, node, property);
     PF_TRY(st_schema_constant(parser, node, property, false, ret_value));
     return refuse_nan(parser, node, ret_value);
@@ -90,7 +89,7 @@ static sluice_status parse_bound(const st_schema_parser *parser, const st_node *
 static sluice_status parse_length(const st_schema_parser *parser, const st_node *node, const st_property *property,
                                   bool *ret_present, uint64_t *ret_value)
 {
-    if (property->type != ST_STRING && property->type != ST_BYTES)
+    if (property->type != ST_STRING && property->type != ST_BYTES && st_type_kind(property->type) != ST_LIST)
         return not_for_type(parser, node, property);
     if (node->kind != ST_NODE_NUMBER || st_parse_u64(node->text, node->length, ret_value) != ST_PARSE_OK)
         return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "a whole number, 0 or more, was expected");
@@ -166,7 +165,7 @@ static const char *broken_check(const st_property *property, const st_value *val
         return "min";
     if (property->maximum.present && st_constant_compare(value, &property->maximum) > 0)
         return "max";
-    uint64_t length = property->type == ST_STRING ? st_utf8_code_points(value->bytes, value->length) : value->length;
+    uint64_t length = st_constant_length(value);
     if (property->has_min_length && length < property->min_length)
         return "min_length";
     if (property->has_max_length && length > property->max_length)

@@ -5,7 +5,8 @@
 #include "platform/check.h"
 #include <string.h>
 
-#define DAY_US INT64_C(86400000000)
+#define MINUTE_US INT64_C(60000000)
+#define DAY_US    INT64_C(86400000000)
 
 /* ---- integers ---- */
 
@@ -101,6 +102,21 @@ size_t st_format_i64(int64_t value, char *ret_text)
     return 1 + st_format_u64(0 - (uint64_t)value, ret_text + 1);
 }
 
+bool st_parse_size(const char *text, uint64_t *ret_bytes)
+{
+    static const char units[] = "KkMmGgTt";
+    const char *end = text + strspn(text, "0123456789"), *unit = *end ? strchr(units, *end) : NULL;
+    unsigned shift = unit ? 10 * (unsigned)((unit - units) / 2 + 1) : 0;
+    uint64_t number;
+
+    if (*end && !(unit && (!end[1] || strcmp(end + 1, "B") == 0 || strcmp(end + 1, "iB") == 0)))
+        return false;
+    if (parse_digits(text, (size_t)(end - text), &number) != ST_PARSE_OK || number > (uint64_t)INT64_MAX >> shift)
+        return false;
+    *ret_bytes = number << shift;
+    return true;
+}
+
 /* ---- base64 ---- */
 
 static const char base64_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -189,6 +205,7 @@ static unsigned days_in_month(int64_t year, unsigned month)
 
 typedef struct text_reader {
     const char *at, *end;
+    bool inexact;
 } text_reader;
 
 static bool take_digits(text_reader *reader, size_t count, unsigned *ret_value)
@@ -228,7 +245,7 @@ static st_parse take_date(text_reader *reader, int64_t *ret_days)
 
 st_parse st_parse_date(const char *text, size_t length, int32_t *ret_days)
 {
-    text_reader reader = {text, text + length};
+    text_reader reader = {text, text + length, false};
     int64_t days = 0;
     st_parse parse = take_date(&reader, &days);
     if (parse != ST_PARSE_OK || reader.at != reader.end)
@@ -239,7 +256,7 @@ st_parse st_parse_date(const char *text, size_t length, int32_t *ret_days)
     return ST_PARSE_OK;
 }
 
-/* ".123": up to six digits count, what follows must be zeros. */
+/* ".123": up to six digits count, what follows makes it inexact unless it is zeros. */
 static bool take_fraction(text_reader *reader, unsigned *ret_us)
 {
     unsigned us = 0, digits = 0;
@@ -248,7 +265,7 @@ static bool take_fraction(text_reader *reader, unsigned *ret_us)
         if (digits < 6)
             us = us * 10 + digit;
         else if (digit != 0)
-            return false;
+            reader->inexact = true;
     }
     if (digits == 0)
         return false;
@@ -269,8 +286,13 @@ static bool take_time(text_reader *reader, int64_t *ret_us)
         if (take_char(reader, '.') && !take_fraction(reader, &us))
             return false;
     }
-    if (hour > 23 || minute > 59 || second > 59)
+    if (hour > 23 || minute > 59 || second > 60)
         return false;
+    if (second == 60) { /* a leap second */
+        reader->inexact = true;
+        second = 59;
+        us = 999999;
+    }
     *ret_us = ((int64_t)hour * 3600 + minute * 60 + second) * 1000000 + us;
     return true;
 }
@@ -292,18 +314,34 @@ static bool take_zone(text_reader *reader, int64_t *ret_offset_us)
     return true;
 }
 
+int16_t st_parse_zone(const char *text, size_t length)
+{
+    bool named = length >= 3 && (memcmp(text, "UTC", 3) == 0 || memcmp(text, "GMT", 3) == 0);
+    text_reader reader = {named ? text + 3 : text, text + length, false};
+    int64_t us;
+    return (int16_t)(length > 0 && take_zone(&reader, &us) && reader.at == reader.end ? us / MINUTE_US
+                                                                                      : ST_ZONE_UNKNOWN);
+}
+
 st_parse st_parse_timestamp(const char *text, size_t length, int64_t *ret_us)
 {
-    text_reader reader = {text, text + length};
-    int64_t days = 0, time = 0, offset = 0, us;
+    return st_parse_timestamp_in(text, length, 0, ret_us);
+}
+
+st_parse st_parse_timestamp_in(const char *text, size_t length, int16_t zone, int64_t *ret_us)
+{
+    text_reader reader = {text, text + length, false};
+    int64_t days = 0, time = 0, offset = zone * MINUTE_US, us;
     if (take_date(&reader, &days) != ST_PARSE_OK)
         return ST_PARSE_BAD;
     if (take_char(&reader, 'T') || take_char(&reader, 't') || take_char(&reader, ' ')) {
-        if (!take_time(&reader, &time) || !take_zone(&reader, &offset))
+        if (!take_time(&reader, &time) || (reader.at < reader.end && !take_zone(&reader, &offset)))
             return ST_PARSE_BAD;
     }
     if (reader.at != reader.end)
         return ST_PARSE_BAD;
+    if (offset == ST_ZONE_UNKNOWN * MINUTE_US)
+        return ST_PARSE_ZONE;
     /* The day is multiplied last but one, so that the least timestamp is reached without passing beyond it. */
     time -= offset;
     if (days < 0) {
@@ -313,7 +351,7 @@ st_parse st_parse_timestamp(const char *text, size_t length, int64_t *ret_us)
     if (__builtin_mul_overflow(days, DAY_US, &us) || __builtin_add_overflow(us, time, &us))
         return ST_PARSE_RANGE;
     *ret_us = us;
-    return ST_PARSE_OK;
+    return reader.inexact ? ST_PARSE_INEXACT : ST_PARSE_OK;
 }
 
 static size_t put_padded(uint64_t value, size_t width, char *ret_text)

@@ -1,5 +1,5 @@
 /*
- * Floats as text (scalar.h): exact both ways and without locale.
+ * Floats and decimals as text (scalar.h): exact both ways and without locale.
  *
  * Reading: short decimals, whose digits and power of ten are both exact floats, take one exact operation (Clinger's
  * fast path: one correctly rounded multiplication or division of exact operands); anything else goes to strtod in the C
@@ -61,7 +61,7 @@ static bool read_decimal(const char *text, size_t length, decimal *ret)
         if (p == end)
             return false;
         for (; p < end && *p >= '0' && *p <= '9'; p++)
-            exponent = exponent > 1000000 ? exponent : exponent * 10 + (*p - '0');
+            exponent = exponent > INT32_MAX ? exponent : exponent * 10 + (*p - '0');
         ret->power += minus ? -exponent : exponent;
         if (p[-1] < '0' || p[-1] > '9')
             return false;
@@ -143,7 +143,49 @@ st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
     return ST_PARSE_OK;
 }
 
+st_parse st_parse_decimal(const char *text, size_t length, unsigned precision, int64_t scale, __int128 *ret_digits)
+{
+    decimal number;
+    __int128 digits = 0;
+    size_t end = 0;
+
+    if (!read_decimal(text, length, &number))
+        return ST_PARSE_BAD;
+    int64_t place = number.power + scale; /* how many digits are left before the result's end */
+    for (; end < length && text[end] != 'e' && text[end] != 'E'; end++)
+        place += text[end] >= '0';
+    for (size_t i = 0; i < end; i++) {
+        if (text[i] < '0') /* the sign, the point */
+            continue;
+        if (text[i] != '0' && (place > precision || place <= 0))
+            return place > 0 ? ST_PARSE_RANGE : ST_PARSE_INEXACT;
+        if (place-- > 0)
+            digits = digits * 10 + (text[i] - '0');
+    }
+    for (; digits != 0 && place > 0; place--)
+        digits *= 10;
+    *ret_digits = number.minus ? -digits : digits;
+    return ST_PARSE_OK;
+}
+
 /* ---- writing ---- */
+
+size_t st_format_decimal(__int128 digits, unsigned scale, char *ret_text)
+{
+    char text[ST_SCALAR_TEXT_MAX];
+    size_t at = sizeof text;
+    unsigned __int128 left = digits < 0 ? -(unsigned __int128)digits : (unsigned __int128)digits;
+
+    for (unsigned count = 0; left > 0 || count <= scale; left /= 10) {
+        text[--at] = (char)('0' + (int)(left % 10));
+        if (++count == scale)
+            text[--at] = '.';
+    }
+    if (digits < 0)
+        text[--at] = '-';
+    memcpy(ret_text, text + at, sizeof text - at);
+    return sizeof text - at;
+}
 
 /* The digits of |value| (non-zero, finite) at this precision, and the power of ten of the first one. */
 static size_t take_digits(double value, int precision, char ret_digits[20], int *ret_exponent)

@@ -31,7 +31,7 @@ typedef struct st_value { /* a constant in a schema: default, minimum, enum memb
     int64_t i64;    /* int32, int64, date, timestamp */
     uint64_t u64;   /* uint64 */
     double f64;     /* float32, float64 */
-    uint8_t *bytes; /* string, bytes (owned) */
+    uint8_t *bytes; /* every other type, as a column holds it (owned) */
     size_t length;
 } st_value;
 
@@ -46,7 +46,7 @@ typedef struct st_property {
     /* checks */
     st_value minimum, maximum;
     bool has_min_length, has_max_length;
-    uint64_t min_length, max_length; /* code points (bytes for type bytes) */
+    uint64_t min_length, max_length; /* code points (bytes for type bytes, items for a list) */
     char *pattern;                   /* PCRE2, whole match; NULL when absent */
     st_value *enumeration;
     uint32_t enumeration_count;
@@ -93,6 +93,9 @@ void st_schema_free(st_schema *schema); /* NULL allowed; the last owner's frees 
 st_schema *st_schema_share(st_schema *schema);
 /* Hands out ids: types get *next_table++, properties *next_property++ (in order). */
 void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *next_property);
+/* Version 2 is written only for a schema that has an extended type, which a reader of version 1 then refuses. */
+#define ST_SCHEMA_FORMAT_1 "sluice-schema/1"
+#define ST_SCHEMA_FORMAT_2 "sluice-schema/2"
 /* Canonical JSON of the accepted schema (with ids), and back; decoding re-encodes and compares bytes (else CORRUPT). */
 sluice_status st_schema_encode(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
 /* Of one type alone, an edge's with those of its ends: a schema by itself. */

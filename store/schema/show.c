@@ -4,7 +4,6 @@
 #include "store/format/json.h"
 #include "store/schema/constant.h"
 #include "store/schema/schema.h"
-#include <math.h>
 #include <string.h>
 
 static void show_text(st_json *json, const char *name, const char *text)
@@ -23,23 +22,11 @@ static void show_members(st_json *json, const st_type_def *type, const uint32_t 
 
 static void show_constant(st_json *json, const st_value *value, pf_buffer *scratch)
 {
-    bool integer = value->type == ST_INT32 || value->type == ST_INT64 || value->type == ST_UINT64;
-    bool finite = (value->type == ST_FLOAT32 || value->type == ST_FLOAT64) && isfinite(value->f64);
-    if (value->is_null || value->type == ST_BOOL) {
-        if (value->is_null)
-            st_json_null(json);
-        else
-            st_json_bool(json, value->boolean);
-        return;
-    }
     scratch->length = 0;
-    sluice_status status = st_constant_write(value, scratch, NULL);
+    sluice_status status = st_constant_json(value, scratch, NULL);
     if (status != SLUICE_OK && json->status == SLUICE_OK)
         json->status = status;
-    if (integer || finite)
-        st_json_raw(json, (const char *)scratch->data, scratch->length);
-    else
-        st_json_bytes_text(json, scratch->data, scratch->length);
+    st_json_raw(json, (const char *)scratch->data, scratch->length);
 }
 
 static void show_type_name(st_json *json, const st_property *property)

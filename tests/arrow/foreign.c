@@ -65,6 +65,10 @@ void foreign_value(const st_arrow_array *array, uint64_t row, pf_buffer *text)
     case ST_CLASS_EXACT:
         ASSERT_OK(pf_buffer_append_format(text, &err, "[%" PRId64 "e-%d]", (int64_t)value.digits, (int)value.scale));
         break;
+    case ST_CLASS_LIST:
+        for (uint64_t i = 0; i < value.length; i++)
+            foreign_value(value.items, value.u64 + i, text);
+        break;
     case ST_CLASS_TRUTH:
         ASSERT_OK(pf_buffer_append_format(text, &err, "[%s]", value.truth ? "true" : "false"));
         break;

@@ -24,16 +24,18 @@ static sluice_status read_bytes(void *context, uint64_t offset, void *to, size_t
     return SLUICE_OK;
 }
 
-static void read_values(const st_arrow_array *array, uint64_t rows)
+static void read_values(const st_arrow_array *array, uint64_t first, uint64_t rows)
 {
     static volatile uint8_t sink;
 
-    for (uint64_t row = 0; row < rows; row++) {
+    for (uint64_t row = first; row < first + rows; row++) {
         st_arrow_value value;
         sluice_status status = st_arrow_get(array, row, &value, NULL);
         fuzz_demand(status == SLUICE_OK || status == SLUICE_CONSTRAINT_TYPE);
         if (status == SLUICE_OK && (value.class == ST_CLASS_TEXT || value.class == ST_CLASS_BYTES) && value.length)
             sink = (uint8_t)(sink + value.bytes[0] + value.bytes[value.length - 1]);
+        if (status == SLUICE_OK && value.class == ST_CLASS_LIST && value.length < ROWS_MAX)
+            read_values(value.items, value.u64, value.length);
     }
 }
 
@@ -51,7 +53,7 @@ static void read_batch(st_arrow_reader *reader, uint32_t columns, uint32_t batch
             return;
         fuzz_demand(count > 0 && count <= 129 && count <= rows - first);
         for (uint32_t i = 0; i < columns; i++)
-            read_values(&arrays[i], count);
+            read_values(&arrays[i], 0, count);
         first += count;
     }
 }
@@ -63,7 +65,7 @@ static void read_input(const st_arrow_input *input)
 
     fuzz_demand(leaves != NULL);
     for (uint32_t i = 0; i < input->leaf_count; i++)
-        if (st_arrow_field_is_flat(input->leaves[i].field))
+        if (st_arrow_field_is_readable(input->leaves[i].field))
             leaves[count++] = i;
     /* A reader of its own for each batch: one that failed is not asked again. */
     for (uint32_t i = 0; i < input->batch_count && i < 64; i++) {

@@ -412,12 +412,12 @@ class ArrowInput(ProgramTest):
 
     def test_types_that_cannot_become_a_property_are_refused_with_their_names(self):
         for name, values, kind, shown in (
-                ("i32", [1.0], pyarrow.float64(), "float64 cannot become int32"),
+                ("flag", [1.0], pyarrow.float64(), "float64 cannot become bool"),
                 ("i64", [True], pyarrow.bool_(), "bool cannot become int64"),
                 ("flag", [1], pyarrow.int8(), "int8 cannot become bool"),
                 ("text", [1], pyarrow.int64(), "int64 cannot become string"),
                 ("text", [b"x"], pyarrow.binary(), "binary cannot become string"),
-                ("f64", [[1.0]], pyarrow.list_(pyarrow.float64()), "list cannot become float64"),
+                ("f64", [[1.0]], pyarrow.list_(pyarrow.float64()), "list<float64> cannot become float64"),
                 ("day", [datetime.time(1)], pyarrow.time32("s"), "time cannot become date"),
                 ("moment", [datetime.timedelta(1)], pyarrow.duration("us"), "duration cannot become timestamp"),
                 ("moment", [1], pyarrow.int64(), "int64 cannot become timestamp"),
@@ -432,6 +432,9 @@ class ArrowInput(ProgramTest):
                 ("i64", [1, 2**63], pyarrow.uint64(), '"9223372036854775808" is out of range for int64'),
                 ("u64", [1, -1], pyarrow.int8(), '"-1" is out of range for uint64'),
                 ("f32", [1, 1e39], pyarrow.float64(), "out of range for float32"),
+                ("i32", [1.0, 1.5], pyarrow.float64(), '"1.5" is not an exact int32'),
+                ("i64", [1.0, 2.0**53], pyarrow.float64(), "is not an exact int64"),
+                ("f64", [decimal.Decimal("0.1"), decimal.Decimal("1234567890123456.78")], pyarrow.decimal128(20, 2), "would be rounded"),
                 ("moment", ns, None, "finer than microseconds"),
                 ("moment", [0, 2**62], pyarrow.timestamp("s"), "out of range"),
                 ("i64", [decimal.Decimal("1.00"), decimal.Decimal("1.50")], pyarrow.decimal128(5, 2), '"1.5" is not an int64'),

@@ -1,6 +1,7 @@
 /*
  * Values as text and JSON, both ways: exact at the edges of every type, strict about everything around, free of locale.
  */
+#include "store/format/json.h"
 #include "store/read/snapshot.h"
 #include "store/schema/scalar.h"
 #include "tests/support/child.h"
@@ -143,10 +144,12 @@ static const refused bad[] = {
     {ST_TIMESTAMP, "3/14/2020 1:05 PM", "\"3/14/2020 1:05 PM\" is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T24:00:00Z", "\"2026-01-31T24:00:00Z\" is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T12:60:00Z", "\"2026-01-31T12:60:00Z\" is not a timestamp"},
-    {ST_TIMESTAMP, "2026-01-31T12:34:60Z", "\"2026-01-31T12:34:60Z\" is not a timestamp"},
+    {ST_TIMESTAMP, "2026-01-31T12:34:60Z",
+     "\"2026-01-31T12:34:60Z\" is finer than microseconds or in a leap second, so it is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T12", "\"2026-01-31T12\" is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T12:34:56.Z", "\"2026-01-31T12:34:56.Z\" is not a timestamp"},
-    {ST_TIMESTAMP, "2026-01-31T12:34:56.1234567Z", "\"2026-01-31T12:34:56.1234567Z\" is not a timestamp"},
+    {ST_TIMESTAMP, "2026-01-31T12:34:56.1234567Z",
+     "\"2026-01-31T12:34:56.1234567Z\" is finer than microseconds or in a leap second, so it is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T12:34:56 PM", "\"2026-01-31T12:34:56 PM\" is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T12:34:56+1", "\"2026-01-31T12:34:56+1\" is not a timestamp"},
     {ST_TIMESTAMP, "2026-01-31T12:34:56+01:", "\"2026-01-31T12:34:56+01:\" is not a timestamp"},
@@ -383,6 +386,13 @@ static void nothing_follows_the_locale(void **state)
     const char *set = setlocale(LC_ALL, "de_DE.UTF-8");
     if (set) {
         assert_string_equal(localeconv()->decimal_point, ",");
+        pf_buffer text = {0};
+        st_json json;
+        st_json_begin(&json, &text);
+        st_json_double(&json, -1.5e-7);
+        assert_int_equal(text.length, 8);
+        assert_memory_equal(text.data, "-1.5e-07", 8);
+        pf_buffer_free(&text);
         values_survive_text_and_json(NULL);
         every_float_reads_back_from_its_text(NULL);
         what_is_not_of_the_type_is_refused_with_the_value_in_the_text_only(NULL);

@@ -16,19 +16,9 @@ typedef struct spooler {
     st_column *views;
     uint32_t count;
     st_ipc_writer *writer;
-    pf_buffer text;
+    st_datum_room room;
     uint64_t rows;
 } spooler;
-
-static st_type widest(st_arrow_class class)
-{
-    static const st_type types[] = {
-        [ST_CLASS_NOTHING] = ST_STRING,   [ST_CLASS_SIGNED] = ST_INT64, [ST_CLASS_UNSIGNED] = ST_UINT64,
-        [ST_CLASS_FLOATING] = ST_FLOAT64, [ST_CLASS_EXACT] = ST_STRING, [ST_CLASS_TRUTH] = ST_BOOL,
-        [ST_CLASS_TEXT] = ST_STRING,      [ST_CLASS_BYTES] = ST_BYTES,  [ST_CLASS_DAY] = ST_DATE,
-        [ST_CLASS_MOMENT] = ST_TIMESTAMP};
-    return types[class];
-}
 
 static void end(spooler *s)
 {
@@ -38,7 +28,7 @@ static void end(spooler *s)
     free(s->builders);
     free(s->views);
     st_ipc_writer_free(s->writer);
-    pf_buffer_free(&s->text);
+    pf_buffer_free(&s->room.buffer);
     st_c_input_close(s->input);
 }
 
@@ -48,15 +38,17 @@ static sluice_status add_column(spooler *s, uint32_t i, sluice_error *err)
     const st_arrow_field *field = st_c_input_field(s->input, i, &name);
     char text[ST_ARROW_TYPE_TEXT];
 
-    if (!st_arrow_field_is_flat(field)) {
+    if (!st_arrow_field_is_readable(field)) {
         (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a column of a stream is of a type that no property has",
                               "column %.200s: Arrow's %s cannot become a property", name,
                               st_arrow_field_text(field, text));
         pf_hint(err, "leave the column out, or cast it");
         return SLUICE_UNSUPPORTED_FORMAT;
     }
-    s->specs[i] = (st_column_spec){
-        .name = (char *)(uintptr_t)name, .type = widest(st_arrow_field_class(field)), .nullable = true};
+    s->specs[i] = (st_column_spec){.name = (char *)(uintptr_t)name,
+                                   .type = wk_arrow_type(field),
+                                   .nullable = true,
+                                   .extension = (st_arrow_field_is_list(field) ? field->children : field)->extension};
     PF_TRY(st_column_builder_new(&s->specs[i], &s->builders[i], err));
     s->count++;
     return SLUICE_OK;
@@ -88,37 +80,6 @@ static sluice_status flush(spooler *s, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status append(spooler *s, uint32_t i, const st_arrow_value *value, sluice_error *err)
-{
-    st_column_builder *builder = s->builders[i];
-
-    switch (value->class) {
-    case ST_CLASS_NOTHING:
-        return st_append_null(builder, err);
-    case ST_CLASS_SIGNED:
-    case ST_CLASS_MOMENT:
-        return st_append_i64(builder, value->i64, err);
-    case ST_CLASS_UNSIGNED:
-        return st_append_u64(builder, value->u64, err);
-    case ST_CLASS_FLOATING:
-        return st_append_f64(builder, value->f64, err);
-    case ST_CLASS_TRUTH:
-        return st_append_bool(builder, value->truth, err);
-    case ST_CLASS_TEXT:
-    case ST_CLASS_BYTES:
-        return st_append_bytes(builder, value->bytes, (size_t)value->length, err);
-    case ST_CLASS_EXACT:
-        s->text.length = 0;
-        PF_TRY(wk_arrow_text(value, &s->text, err));
-        return st_append_bytes(builder, s->text.data, s->text.length, err);
-    case ST_CLASS_DAY:
-        if (value->i64 < INT32_MIN || value->i64 > INT32_MAX)
-            return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a date64 is out of range for date");
-        return st_append_i32(builder, (int32_t)value->i64, err);
-    }
-    PF_NEVER("a class of values");
-}
-
 static sluice_status add_row(spooler *s, const st_arrow_array *arrays, uint64_t row, sluice_error *err)
 {
     bool full = s->count > 0 && st_builder_length(s->builders[0]) + 1 >= BATCH_ROWS;
@@ -126,10 +87,12 @@ static sluice_status add_row(spooler *s, const st_arrow_array *arrays, uint64_t 
     sluice_error error;
 
     for (uint32_t i = 0; i < s->count; i++) {
-        pf_error_clear(&error);
+        st_datum datum;
         sluice_status status = st_arrow_get(&arrays[i], row, &value, &error);
         if (status == SLUICE_OK)
-            status = append(s, i, &value, &error);
+            status = wk_arrow_datum(s->specs[i].type, NULL, &value, &s->room, &datum, &error);
+        if (status == SLUICE_OK)
+            status = st_append_datum(s->builders[i], datum, &error);
         if (status != SLUICE_OK)
             return pf_fail_private(err, status, error.message, "row %llu: column %.200s: %s",
                                    (unsigned long long)s->rows + 1, s->specs[i].name, error.text);

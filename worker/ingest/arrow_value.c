@@ -1,6 +1,10 @@
 #include "worker/ingest/arrow_value.h"
 
+#include "platform/ids.h"
+#include "store/arrow/list.h"
+#include "store/format/json.h"
 #include "store/schema/scalar.h"
+#include "worker/ingest/hints.h"
 #include <math.h>
 #include <string.h>
 
@@ -10,29 +14,48 @@
 
 bool wk_arrow_fits(const st_arrow_field *field, st_type type)
 {
-    if (!st_arrow_field_is_flat(field))
+    if (!st_arrow_field_is_readable(field))
         return false;
-    bool whole = type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_ROW_ID;
-    bool number = whole || type == ST_FLOAT32 || type == ST_FLOAT64;
     switch (st_arrow_field_class(field)) {
     case ST_CLASS_NOTHING: /* a column of nulls */
     case ST_CLASS_TEXT:
         return true;
     case ST_CLASS_SIGNED:
+        return st_type_is_number(type) || (type == ST_BOOL && field->extension == ST_EXTENSION_BOOL8);
     case ST_CLASS_UNSIGNED:
-    case ST_CLASS_EXACT:
-        return number;
     case ST_CLASS_FLOATING:
-        return number && !whole;
+        return st_type_is_number(type);
+    case ST_CLASS_EXACT:
+        return st_type_is_number(type) || type == ST_STRING;
+    case ST_CLASS_LIST:
+        return st_type_has_items(type) && wk_arrow_fits(field->children, st_type_item(type));
     case ST_CLASS_TRUTH:
         return type == ST_BOOL;
     case ST_CLASS_BYTES:
-        return type == ST_BYTES;
+        return type == ST_BYTES || (type == ST_STRING && field->extension == ST_EXTENSION_UUID);
     case ST_CLASS_DAY:
     case ST_CLASS_MOMENT:
         return type == ST_DATE || type == ST_TIMESTAMP;
     }
     return false;
+}
+
+st_type wk_arrow_type(const st_arrow_field *field)
+{
+    static const st_type types[] = {
+        [ST_CLASS_NOTHING] = ST_STRING,   [ST_CLASS_SIGNED] = ST_INT64, [ST_CLASS_UNSIGNED] = ST_UINT64,
+        [ST_CLASS_FLOATING] = ST_FLOAT64, [ST_CLASS_EXACT] = ST_STRING, [ST_CLASS_TRUTH] = ST_BOOL,
+        [ST_CLASS_TEXT] = ST_STRING,      [ST_CLASS_BYTES] = ST_BYTES,  [ST_CLASS_DAY] = ST_DATE,
+        [ST_CLASS_MOMENT] = ST_TIMESTAMP};
+    st_arrow_class class = st_arrow_field_class(field);
+    st_type type;
+
+    if (class != ST_CLASS_LIST)
+        return class == ST_CLASS_EXACT && st_arrow_decimal_type(field, &type) ? type : types[class];
+    if (field->children->kind != ST_ARROW_FLOATING_POINT || field->children->unit == ST_ARROW_DOUBLE)
+        return ST_LIST_OF(wk_arrow_type(field->children));
+    return field->width > 0 && field->width <= ST_VECTOR_LENGTH_MAX ? ST_VECTOR_OF(field->width)
+                                                                    : ST_LIST_OF(ST_FLOAT32);
 }
 
 bool wk_arrow_is_native(const st_arrow_field *field, st_type type)
@@ -50,38 +73,41 @@ bool wk_arrow_is_native(const st_arrow_field *field, st_type type)
 /* The shortest text of a decimal: no zeros behind its point, and no point before nothing. */
 static size_t decimal_text(const st_arrow_value *value, char ret_text[DECIMAL_ROOM])
 {
-    unsigned __int128 left = value->digits < 0 ? -(unsigned __int128)value->digits : (unsigned __int128)value->digits;
+    __int128 digits = value->digits;
     int32_t scale = value->scale;
-    char digits[DIGITS_MAX];
-    size_t count = 0, length = 0;
 
-    for (; scale > 0 && left % 10 == 0 && left > 0; scale--)
-        left /= 10;
-    if (left == 0)
-        scale = 0;
-    for (; left > 0 || (int32_t)count <= scale; left /= 10)
-        digits[count++] = (char)('0' + (int)(left % 10));
-    if (count == 0)
-        digits[count++] = '0';
-    if (value->digits < 0)
-        ret_text[length++] = '-';
-    while (count > 0) {
-        ret_text[length++] = digits[--count];
-        if (scale > 0 && count == (size_t)scale)
-            ret_text[length++] = '.';
-    }
+    for (; scale > 0 && digits % 10 == 0; scale--)
+        digits /= 10;
+    size_t length = st_format_decimal(digits, scale > 0 ? (unsigned)scale : 0, ret_text);
     for (; scale < 0 && value->digits != 0; scale++)
         ret_text[length++] = '0';
     return length;
 }
 
-static sluice_status append_base64(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
+/* For messages and the rejects file: a JSON array of the items' texts. */
+static sluice_status list_text(const st_arrow_value *list, pf_buffer *buffer, sluice_error *err)
 {
-    size_t room = ((size_t)value->length + 2) / 3 * 4;
+    pf_buffer text = {0};
+    st_json json;
+    sluice_status status = SLUICE_OK;
 
-    PF_TRY(pf_buffer_reserve(buffer, room, err));
-    buffer->length += st_format_base64(value->bytes, (size_t)value->length, (char *)buffer->data + buffer->length);
-    return SLUICE_OK;
+    PF_TRY(st_items_check_count(ST_LIST, list->length, err));
+    st_json_begin(&json, buffer);
+    st_json_array(&json);
+    for (uint64_t i = 0; i < list->length; i++, text.length = 0) {
+        st_arrow_value item;
+        PF_GOTO(status, done, st_arrow_get(list->items, list->u64 + i, &item, err));
+        PF_GOTO(status, done, wk_arrow_text(&item, &text, err));
+        if (item.class == ST_CLASS_NOTHING)
+            st_json_null(&json);
+        else
+            st_json_lossy_text(&json, text.data, text.length);
+    }
+    st_json_array_end(&json);
+    status = st_json_end(&json, false, err);
+done:
+    pf_buffer_free(&text);
+    return status;
 }
 
 sluice_status wk_arrow_text(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
@@ -109,7 +135,9 @@ sluice_status wk_arrow_text(const st_arrow_value *value, pf_buffer *buffer, slui
     case ST_CLASS_TEXT:
         return pf_buffer_append(buffer, value->bytes, (size_t)value->length, err);
     case ST_CLASS_BYTES:
-        return append_base64(value, buffer, err);
+        return st_datum_text(ST_BYTES, (st_datum){value->bytes, value->length}, buffer, err);
+    case ST_CLASS_LIST:
+        return list_text(value, buffer, err);
     case ST_CLASS_DAY:
         if (value->i64 < INT32_MIN || value->i64 > INT32_MAX)
             return pf_buffer_append_format(buffer, err, "day %lld", (long long)value->i64);
@@ -124,134 +152,193 @@ sluice_status wk_arrow_text(const st_arrow_value *value, pf_buffer *buffer, slui
 
 /* ---- values ---- */
 
-/* What a value of a kind that fits may still be: not of the column's type, or out of its range. */
-static sluice_status refuse(const wk_target *target, const st_arrow_value *value, st_type type, bool range,
-                            wk_fault *fault, sluice_error *err)
+static sluice_status refuse(const st_arrow_value *value, const char *cause, st_type type, sluice_error *err)
 {
     pf_buffer text = {0};
     char shown[WK_SHOWN_ROOM];
     sluice_status status = wk_arrow_text(value, &text, err);
 
     if (status == SLUICE_OK)
-        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s is %s %s", target->name,
-                     wk_shown(text.data, text.length, shown), range ? "out of range for" : "not a", st_type_name(type));
+        status = pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is not of its column's type", "%s %s %s",
+                                 wk_shown(text.data, text.length, shown), cause, st_type_name(type));
     pf_buffer_free(&text);
     return status;
 }
 
-static bool whole_number(const st_arrow_value *value, __int128 *ret)
-{
-    *ret = value->class == ST_CLASS_UNSIGNED ? (__int128)value->u64 : value->i64;
-    return value->class == ST_CLASS_SIGNED || value->class == ST_CLASS_UNSIGNED;
-}
+#define OUT_OF_RANGE "is out of range for"
 
-static bool in_range(__int128 number, st_type type)
+/* Each of these writes a value of fixed width to `to`, which has 16 aligned bytes. Narrow integers are its first ones. */
+static sluice_status from_integer(st_type type, const st_arrow_value *value, __int128 number, void *to,
+                                  sluice_error *err)
 {
-    switch ((unsigned)type) {
-    case ST_INT32:
-        return number >= INT32_MIN && number <= INT32_MAX;
-    case ST_INT64:
-        return number >= INT64_MIN && number <= INT64_MAX;
-    default:
-        return number >= 0 && number <= UINT64_MAX;
+    if (type == ST_FLOAT32) {
+        *(float *)to = (float)number;
+        return SLUICE_OK;
     }
-}
-
-static sluice_status append_whole(st_column_builder *builder, st_type type, __int128 number, sluice_error *err)
-{
-    switch ((unsigned)type) {
-    case ST_INT32:
-        return st_append_i32(builder, (int32_t)number, err);
-    case ST_INT64:
-        return st_append_i64(builder, (int64_t)number, err);
-    case ST_FLOAT32:
-        return st_append_f32(builder, (float)number, err);
-    case ST_FLOAT64:
-        return st_append_f64(builder, (double)number, err);
-    default:
-        return st_append_u64(builder, (uint64_t)number, err);
+    if (type == ST_FLOAT64) {
+        *(double *)to = (double)number;
+        return SLUICE_OK;
     }
+    if (type == ST_BOOL)
+        number = number != 0;
+    *(__int128 *)to = number;
+    bool fits = type == ST_UINT64 || type == ST_ROW_ID ? number == (uint64_t)number
+                : st_type_width(type) == 4             ? number == (int32_t)number
+                                                       : number == (int64_t)number;
+    return fits ? SLUICE_OK : refuse(value, OUT_OF_RANGE, type, err);
 }
 
-static sluice_status put_floating(const wk_slot *slot, const wk_target *target, const st_arrow_value *value,
-                                  wk_fault *fault, sluice_error *err)
+static sluice_status from_float(st_type type, const st_arrow_value *value, void *to, sluice_error *err)
 {
-    if (slot->spec->type == ST_FLOAT64)
-        return st_append_f64(slot->builder, value->f64, err);
-    float single = (float)value->f64;
-    if (isinf(single) && !isinf(value->f64))
-        return refuse(target, value, ST_FLOAT32, true, fault, err);
-    return st_append_f32(slot->builder, single, err);
-}
+    double real = value->f64;
 
-static sluice_status put_temporal(const wk_slot *slot, const wk_target *target, const st_arrow_value *value,
-                                  wk_fault *fault, sluice_error *err)
-{
-    bool moment = value->class == ST_CLASS_MOMENT;
-    int64_t number = value->i64;
-
-    if (slot->spec->type == ST_TIMESTAMP) {
-        if (!moment && __builtin_mul_overflow(number, DAY_US, &number))
-            return refuse(target, value, ST_TIMESTAMP, true, fault, err);
-        return st_append_i64(slot->builder, number, err);
+    if (type == ST_FLOAT64) {
+        *(double *)to = real;
+        return SLUICE_OK;
     }
-    if (moment && number % DAY_US != 0)
-        return refuse(target, value, ST_DATE, false, fault, err);
-    if (moment)
-        number /= DAY_US;
-    if (number < INT32_MIN || number > INT32_MAX)
-        return refuse(target, value, ST_DATE, true, fault, err);
-    return st_append_i32(slot->builder, (int32_t)number, err);
+    if (type == ST_FLOAT32) {
+        *(float *)to = (float)real;
+        return isinf(*(float *)to) && !isinf(real) ? refuse(value, OUT_OF_RANGE, type, err) : SLUICE_OK;
+    }
+    /* Data frames turn integers with nulls into floats. From these bounds on, that has already lost digits. */
+    if (real != trunc(real) || fabs(real) >= (value->single ? 0x1p24 : 0x1p53))
+        return refuse(value, "is not an exact", type, err);
+    return from_integer(type, value, (int64_t)real, to, err);
 }
 
-static sluice_status put_bytes(const wk_slot *slot, const wk_target *target, const st_arrow_value *value,
-                               wk_fault *fault, sluice_error *err)
+static sluice_status from_time(st_type type, const st_arrow_value *value, void *to, sluice_error *err)
 {
-    if (value->length <= WK_VALUE_MAX)
-        return st_append_bytes(slot->builder, value->bytes, (size_t)value->length, err);
-    wk_fault_set(fault, SLUICE_RESOURCE_LIMIT, "column %s: a value of %llu bytes is longer than the limit of %llu",
-                 target->name, (unsigned long long)value->length, (unsigned long long)WK_VALUE_MAX);
+    if (value->class == ST_CLASS_DAY)
+        return from_integer(type, value, (__int128)value->i64 * (type == ST_DATE ? 1 : DAY_US), to, err);
+    if (type == ST_DATE && value->i64 % DAY_US != 0)
+        return refuse(value, "is not a", type, err);
+    return from_integer(type, value, type == ST_DATE ? value->i64 / DAY_US : value->i64, to, err);
+}
+
+/* To or from a decimal. A float is taken only if it prints as the same number again. */
+static sluice_status through_text(st_type type, const st_arrow_value *value, st_datum_room *room, st_datum *ret_datum,
+                                  sluice_error *err)
+{
+    pf_buffer *text = &room->buffer;
+    __int128 again = 0;
+
+    PF_TRY(wk_arrow_text(value, text, err));
+    PF_TRY(st_datum_parse(type, (st_text_style){0}, (const char *)text->data, text->length, room, ret_datum, err));
+    if (type != ST_FLOAT32 && type != ST_FLOAT64)
+        return SLUICE_OK;
+    text->length = 0;
+    PF_TRY(st_datum_text(type, *ret_datum, text, err));
+    if (st_parse_decimal((const char *)text->data, text->length, ST_DECIMAL_DIGITS_MAX, value->scale, &again) ==
+            ST_PARSE_OK &&
+        again == value->digits)
+        return SLUICE_OK;
+    return refuse(value, "would be rounded as", type, err);
+}
+
+static sluice_status from_list(st_type type, const st_text_style *style, const st_arrow_value *list, pf_buffer *packed,
+                               sluice_error *err)
+{
+    const st_arrow_array *items = list->items;
+    st_datum_room room = {0};
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_items_check_count(type, list->length, err));
+    if (st_vector_length(type) && items->field->kind == ST_ARROW_FLOATING_POINT &&
+        items->field->unit == ST_ARROW_SINGLE && !items->validity)
+        return pf_buffer_append(packed, items->values + (items->offset + list->u64) * sizeof(float),
+                                list->length * sizeof(float), err);
+    for (uint64_t i = 0; i < list->length; i++) {
+        st_arrow_value item;
+        st_datum datum;
+        PF_GOTO(status, done, st_arrow_get(items, list->u64 + i, &item, err));
+        PF_GOTO(status, done, wk_arrow_datum(st_type_item(type), style, &item, &room, &datum, err));
+        PF_GOTO(status, done, st_items_put(type, datum, packed, err));
+        if (packed->length > WK_VALUE_MAX) {
+            status = pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a list is longer than the limit of %llu bytes",
+                             (unsigned long long)WK_VALUE_MAX);
+            break;
+        }
+    }
+done:
+    pf_buffer_free(&room.buffer);
+    return status;
+}
+
+static sluice_status from_bytes(st_type type, const st_text_style *style, const st_arrow_value *value,
+                                st_datum_room *room, st_datum *ret_datum, sluice_error *err)
+{
+    *ret_datum = (st_datum){value->length ? (const char *)value->bytes : "", value->length};
+    if (value->class == ST_CLASS_TEXT && style)
+        return memchr(ret_datum->bytes, 0, value->length)
+                   ? pf_fail(err, SLUICE_CONSTRAINT_TYPE, "there is a NUL byte in the text")
+                   : st_datum_parse(type, *style, ret_datum->bytes, value->length, room, ret_datum, err);
+    if (value->class == ST_CLASS_TEXT || type == ST_BYTES)
+        return SLUICE_OK;
+    if (value->length != sizeof(pf_id))
+        return refuse(value, "is not a UUID to store as", type, err);
+    PF_TRY(st_datum_text(ST_COMMIT_ID, *ret_datum, &room->buffer, err));
+    *ret_datum = (st_datum){room->buffer.data, room->buffer.length};
     return SLUICE_OK;
 }
 
-/* The fit of kind and type has been looked at for the column. */
-static sluice_status put_typed(const wk_slot *slot, const wk_target *target, const st_arrow_value *value,
-                               wk_fault *fault, sluice_error *err)
+sluice_status wk_arrow_datum(st_type type, const st_text_style *style, const st_arrow_value *value, st_datum_room *room,
+                             st_datum *ret_datum, sluice_error *err)
 {
-    st_type type = slot->spec->type;
-    __int128 number;
-
-    if (value->class == ST_CLASS_TRUTH)
-        return st_append_bool(slot->builder, value->truth, err);
-    if (value->class == ST_CLASS_BYTES)
-        return put_bytes(slot, target, value, fault, err);
+    room->buffer.length = 0;
+    *ret_datum = (st_datum){room->fixed, type == ST_BOOL ? 1 : st_type_width(type)};
+    switch (value->class) {
+    case ST_CLASS_NOTHING:
+        *ret_datum = (st_datum){0};
+        return SLUICE_OK;
+    case ST_CLASS_TRUTH:
+        room->fixed[0] = value->truth;
+        return SLUICE_OK;
+    case ST_CLASS_TEXT:
+    case ST_CLASS_BYTES:
+        return from_bytes(type, style, value, room, ret_datum, err);
+    case ST_CLASS_DAY:
+    case ST_CLASS_MOMENT:
+        return from_time(type, value, room->fixed, err);
+    case ST_CLASS_LIST:
+        PF_TRY(from_list(type, style, value, &room->buffer, err));
+        *ret_datum = (st_datum){room->buffer.data ? (const char *)room->buffer.data : "", room->buffer.length};
+        return SLUICE_OK;
+    case ST_CLASS_SIGNED:
+    case ST_CLASS_UNSIGNED:
+    case ST_CLASS_FLOATING:
+    case ST_CLASS_EXACT:
+        break;
+    }
+    if (value->class == ST_CLASS_EXACT || st_type_kind(type) == ST_DECIMAL)
+        return through_text(type, value, room, ret_datum, err);
     if (value->class == ST_CLASS_FLOATING)
-        return put_floating(slot, target, value, fault, err);
-    if (!whole_number(value, &number))
-        return put_temporal(slot, target, value, fault, err);
-    if (type != ST_FLOAT32 && type != ST_FLOAT64 && !in_range(number, type))
-        return refuse(target, value, type, true, fault, err);
-    return append_whole(slot->builder, type, number, err);
+        return from_float(type, value, room->fixed, err);
+    return from_integer(type, value, value->class == ST_CLASS_UNSIGNED ? (__int128)value->u64 : value->i64, room->fixed,
+                        err);
 }
 
 sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arrow_value *value, uint64_t *bytes,
                            wk_fault *fault, sluice_error *err)
 {
-    char text[DECIMAL_ROOM];
+    sluice_error cause;
+    st_datum datum;
 
     *bytes += WK_ARROW_VALUE_BYTES;
-    if (value->class == ST_CLASS_NOTHING)
-        return wk_rows_nothing(rows, target, false, fault, err);
-    if (value->class == ST_CLASS_TEXT || value->class == ST_CLASS_BYTES)
+    if (value->class == ST_CLASS_TEXT) {
         *bytes += value->length;
-    if (value->class == ST_CLASS_TEXT)
         return wk_rows_text(rows, target, value->length ? (const char *)value->bytes : "", (size_t)value->length, fault,
                             err);
-    if (value->class == ST_CLASS_EXACT)
-        return wk_rows_text(rows, target, text, decimal_text(value, text), fault, err);
+    }
     wk_slot slot = wk_rows_slot(rows, target);
-    PF_TRY(put_typed(&slot, target, value, fault, err));
-    if (!fault->present)
-        wk_rows_check(&slot, target, fault);
-    return SLUICE_OK;
+    if (wk_arrow_datum(slot.spec->type, &target->style, value, &rows->room, &datum, &cause) != SLUICE_OK) {
+        PF_TRY(wk_rows_reject(target, &cause, fault, err));
+        if (value->class == ST_CLASS_EXACT)
+            wk_hint(fault,
+                    "give the property a type that holds the value, such as decimal(38,%d), or cast the column first",
+                    value->scale > 0 ? value->scale : 0);
+        return SLUICE_OK;
+    }
+    if (slot.spec->type == ST_STRING || slot.spec->type == ST_BYTES)
+        *bytes += datum.length;
+    return wk_rows_datum(rows, target, &slot, datum, fault, err);
 }

@@ -1,7 +1,5 @@
 #include "worker/ingest/check.h"
 
-#include "store/arrow/bits.h"
-#include "store/format/utf8.h"
 #include "store/schema/constant.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
@@ -57,45 +55,6 @@ void wk_check_free(wk_check *check)
     memset(check, 0, sizeof *check);
 }
 
-/* The value at a row as a constant of its type; bytes are borrowed from the column. */
-static st_value value_at(const st_column *column, uint64_t row)
-{
-    st_value value = {.present = true, .type = column->type};
-
-    switch (column->type) {
-    case ST_BOOL:
-        value.boolean = st_bit(column->values, row);
-        break;
-    case ST_INT32:
-    case ST_DATE:
-        value.i64 = ((const int32_t *)column->values)[row];
-        break;
-    case ST_INT64:
-    case ST_TIMESTAMP:
-        value.i64 = ((const int64_t *)column->values)[row];
-        break;
-    case ST_UINT64:
-    case ST_ROW_ID:
-        value.u64 = ((const uint64_t *)column->values)[row];
-        break;
-    case ST_FLOAT32:
-        value.f64 = (double)((const float *)column->values)[row];
-        break;
-    case ST_FLOAT64:
-        value.f64 = ((const double *)column->values)[row];
-        break;
-    case ST_STRING:
-    case ST_BYTES:
-        value.length = (size_t)(column->offsets[row + 1] - column->offsets[row]);
-        value.bytes = (uint8_t *)(uintptr_t)(column->data + column->offsets[row]);
-        break;
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
-    }
-    return value;
-}
-
 /* A value as the user may have written it. */
 static const char *show(const st_value *value, char shown[WK_SHOWN_ROOM])
 {
@@ -137,8 +96,8 @@ static bool refuse_other(wk_fault *fault, const char *name, const st_value *valu
 
 static bool check_length(const st_property *property, const char *name, const st_value *value, wk_fault *fault)
 {
-    uint64_t length = value->type == ST_STRING ? st_utf8_code_points(value->bytes, value->length) : value->length;
-    const char *unit = value->type == ST_STRING ? "characters" : "bytes";
+    uint64_t length = st_constant_length(value);
+    const char *unit = value->type == ST_STRING ? "characters" : value->type == ST_BYTES ? "bytes" : "items";
     char shown[WK_SHOWN_ROOM];
 
     if (property->has_min_length && length < property->min_length)
@@ -184,7 +143,7 @@ static bool check_property(const wk_check *check, const char *name, const st_val
 
 bool wk_check_value(const wk_check *check, const char *name, const st_column *column, uint64_t row, wk_fault *fault)
 {
-    st_value value = value_at(column, row);
+    st_value value = st_constant_view(column->type, st_column_datum(column, row));
 
     if (check->is_key && !isfinite(value.f64))
         return refuse(fault, name, &value, "no value for a key", NULL);

@@ -380,18 +380,28 @@ sluice_status wk_csv_next(wk_csv *csv, wk_record **ret_record, sluice_error *err
 }
 
 /* Doubled quotes become one; the escape goes where it takes away a meaning. Never longer than before. */
-static size_t rewrite(const wk_lexer *lexer, uint8_t *text, size_t length, bool quoted)
+static size_t rewrite(const wk_lexer *lexer, uint8_t *text, size_t length, unsigned *flags)
 {
+    static const char letters[] = "nrtbfvZ'0", meanings[] = "\n\r\t\b\f\v\x1a'";
     size_t to = 0;
 
     for (size_t i = 0; i < length; i++) {
         uint8_t byte = text[i];
         if (i + 1 < length) {
             uint8_t next = text[i + 1];
-            if (lexer->has_escape && byte == lexer->escape && lexer->class_of[next] != WK_CLASS_OTHER)
+            if (lexer->has_escape && byte == lexer->escape && lexer->class_of[next] != WK_CLASS_OTHER) {
                 byte = text[++i];
-            else if (quoted && byte == lexer->quote && next == lexer->quote)
+            } else if ((*flags & WK_FIELD_QUOTED) && byte == lexer->quote && next == lexer->quote) {
                 i++;
+            } else if (byte == '\\' && byte == lexer->escape && next) {
+                const char *letter = strchr(letters, next);
+                if (letter && lexer->dump) {
+                    byte = (uint8_t)meanings[letter - letters];
+                    i++;
+                } else if (letter || (lexer->dump && strchr("x1234567", next))) {
+                    *flags |= WK_FIELD_AMBIGUOUS;
+                }
+            }
         }
         text[to++] = byte;
     }
@@ -404,7 +414,7 @@ const char *wk_csv_text(const wk_lexer *lexer, wk_record *record, uint32_t i, si
 
     PF_ASSERT(i < record->kept);
     if (field->flags & WK_FIELD_REWRITE) {
-        field->length = rewrite(lexer, record->text + field->start, field->length, field->flags & WK_FIELD_QUOTED);
+        field->length = rewrite(lexer, record->text + field->start, field->length, &field->flags);
         field->flags &= ~(unsigned)WK_FIELD_REWRITE;
     }
     *ret_length = field->length;

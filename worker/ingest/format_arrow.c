@@ -53,7 +53,10 @@ static void check_types(const st_arrow_input *input, const wk_columns *columns, 
         const st_arrow_field *field = input->leaves[i].field;
         char text[ST_ARROW_TYPE_TEXT];
         fault->column = i;
-        if (is_value(target)) {
+        if (target->style.zone && st_arrow_field_class(field) != ST_CLASS_TEXT) {
+            wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column %s: the option timezone applies only to text",
+                         target->name);
+        } else if (is_value(target)) {
             const st_column_spec *spec = &specs[target->column];
             if (target->kind == WK_TARGET_MEMBER)
                 spec = &spec->children[target->member];
@@ -436,7 +439,7 @@ static sluice_status survey_leaf(wk_infer_column *column, const st_arrow_field *
     st_type type = ST_STRING;
     unsigned can = 0;
 
-    if (!st_arrow_field_is_flat(field)) {
+    if (!st_arrow_field_is_readable(field)) {
         (void)st_arrow_field_text(field, text);
         return wk_infer_value(column, WK_KIND_LIST, text, strlen(text), here, err);
     }
@@ -452,8 +455,11 @@ static sluice_status survey_leaf(wk_infer_column *column, const st_arrow_field *
         can = numbers;
         break;
     case ST_CLASS_EXACT:
-        type = field->scale > 0 ? ST_FLOAT64 : ST_INT64;
+        type = field->scale > 0 ? wk_arrow_type(field) : ST_INT64;
         can = numbers;
+        break;
+    case ST_CLASS_LIST:
+        type = wk_arrow_type(field);
         break;
     case ST_CLASS_FLOATING:
         type = ST_FLOAT64;
@@ -474,7 +480,11 @@ static sluice_status survey_leaf(wk_infer_column *column, const st_arrow_field *
         type = ST_TIMESTAMP;
         break;
     }
-    wk_infer_declare(column, WK_INFER_BIT(type), can | WK_INFER_BIT(type));
+    if (!st_type_is_extended(type))
+        wk_infer_declare(column, WK_INFER_BIT(type), can | WK_INFER_BIT(type));
+    else if (!column->declared || st_type_widens(column->type, type))
+        column->type = type;
+    column->declared |= st_type_is_extended(type);
     return SLUICE_OK;
 }
 

@@ -129,8 +129,17 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
     size_t length;
 
     if (nothing || is_null_token(rows->input->dialect, field, text))
-        return wk_rows_nothing(rows, target, nothing, fault, err);
+        return wk_rows_nothing(rows, target, nothing && !target->empty_is_null, fault, err);
     text = wk_csv_text(&rows->input->lexer, record, i, &length);
+    if (field->flags & WK_FIELD_AMBIGUOUS) {
+        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name,
+                       "a backslash sequence may be a character's code or plain text");
+        wk_hint(fault, "%s",
+                rows->input->lexer.dump ? "octal and hexadecimal codes are not read: write the character itself"
+                                        : "a plain backslash is written twice; if this is a database dump, where \\n "
+                                          "is a line break, add: --null '\\N'");
+        return SLUICE_OK;
+    }
     PF_TRY(wk_rows_text(rows, target, text, length, fault, err));
     if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE && !(field->flags & WK_FIELD_QUOTED) &&
         wk_rows_may_be_null(rows, target))

@@ -121,6 +121,8 @@ static sluice_status resolve(const wk_columns *columns, uint32_t count, name_sha
     if (status == SLUICE_OK && !s->fault.present)
         status = wk_mapping_make(columns->schema, columns->type, names, count, wk_columns_allow(columns), &s->mapping,
                                  &s->fault, err);
+    if (status == SLUICE_OK && !s->fault.present)
+        wk_mapping_check_spaces(columns->schema, columns->type, &s->mapping, NULL, 0, &s->fault);
     /* What is missing in one record is a value, not a column of the file. */
     if (s->fault.present && s->fault.column == count)
         s->fault.code = SLUICE_CONSTRAINT_NULL;
@@ -238,16 +240,13 @@ static const char *text_of(const wk_input *input, wk_record *record, uint32_t i,
 /* What a value of this kind is called, where a column of the type does not take it; NULL: it may. */
 static const char *misfit(unsigned flags, st_type type)
 {
-    bool number = type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_FLOAT32 ||
-                  type == ST_FLOAT64 || type == ST_ROW_ID;
-
-    if ((flags & WK_FIELD_NUMBER) && !number)
+    if ((flags & WK_FIELD_NUMBER) && !st_type_accepts(type, ST_NODE_NUMBER))
         return "a number";
-    if ((flags & WK_FIELD_WORD) && type != ST_BOOL)
+    if ((flags & WK_FIELD_WORD) && !st_type_accepts(type, ST_NODE_BOOL))
         return "a bool";
-    if ((flags & WK_FIELD_LIST) && type != ST_STRUCT)
+    if ((flags & WK_FIELD_LIST) && !st_type_accepts(type, ST_NODE_ARRAY))
         return "a list";
-    return (flags & WK_FIELD_OBJECT) ? "an object" : NULL;
+    return (flags & WK_FIELD_OBJECT) && !st_type_accepts(type, ST_NODE_OBJECT) ? "an object" : NULL;
 }
 
 static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record *record, uint32_t i, wk_fault *fault,
@@ -262,9 +261,15 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
         spec = &spec->children[target->member];
     if (flags & WK_FIELD_NULL)
         return wk_rows_nothing(rows, target, false, fault, err);
+    if (spec->type == ST_JSON && (flags & WK_FIELD_QUOTED)) /* a string is a json value as it stands, with its quotes */
+        return wk_rows_text(rows, target, (const char *)record->text + record->fields[i].start - 1,
+                            record->fields[i].length + 2, fault, err);
+    wk_target plain = *target;
+    if (flags & WK_FIELD_LIST)
+        plain.style.separator = 0;
     const char *kind = misfit(flags, spec->type), *text = text_of(rows->input, record, i, &length);
     if (kind == NULL)
-        return wk_rows_text(rows, target, text, length, fault, err);
+        return wk_rows_text(rows, &plain, text, length, fault, err);
     wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s is %s, and the column is of type %s", target->name,
                  wk_shown(text, length, shown), kind, spec->type == ST_STRUCT ? "key" : st_type_name(spec->type));
     return SLUICE_OK;

@@ -1,11 +1,12 @@
 #include "worker/ingest/header.h"
 #include "worker/ingest/hints.h"
 
+#include "store/format/utf8.h"
 #include "store/schema/nearest.h"
+#include "store/schema/scalar.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #define HEADER_MAX (UINT64_C(1) << 20) /* bytes of a header; a longer "header" is no table */
 #define UNFILLED   UINT32_MAX
@@ -29,7 +30,7 @@ static bool text_is(const wk_name *name, const char *word)
 
 static bool text_is_caseless(const wk_name *name, const char *word)
 {
-    return name->length == strlen(word) && strncasecmp(name->text, word, name->length) == 0;
+    return st_ascii_is(name->text, name->length, word);
 }
 
 static const st_type_def *end_type(const resolver *r, unsigned end)
@@ -154,22 +155,47 @@ static bool take_synonym(resolver *r, uint32_t field, const wk_name *name)
     return false;
 }
 
-/* Type words that may stand behind a colon: those of neo4j-admin and ours. The schema decides what the column is. */
-static bool is_type_word(const wk_name *word)
+/* Takes the text before `stop` off *rest, without the spaces and quotes around it. */
+static wk_name take_until(wk_name *rest, char stop)
 {
-    static const char *const words[] = {"int",  "long",   "float", "double", "boolean",   "byte",     "short",
-                                        "char", "string", "date",  "time",   "localtime", "datetime", "localdatetime"};
-    st_type type;
-    char copy[32];
+    const char *found = memchr(rest->text, stop, rest->length);
+    wk_name part = {rest->text, found ? (size_t)(found - rest->text) : rest->length};
 
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (text_is_caseless(word, words[i]))
-            return true;
-    if (word->length >= sizeof copy)
-        return false;
-    memcpy(copy, word->text, word->length);
-    copy[word->length] = '\0';
-    return st_type_parse(copy, &type) == 1;
+    rest->text += part.length + (found != NULL);
+    rest->length -= part.length + (found != NULL);
+    for (; part.length && strchr(" '\"", part.text[0]); part.length--)
+        part.text++;
+    while (part.length && strchr(" '\"", part.text[part.length - 1]))
+        part.length--;
+    return part;
+}
+
+/* What a heading says about the values of a column that is loaded. */
+static void take_style(resolver *r, uint32_t field, const wk_name *whole)
+{
+    wk_heading heading = wk_heading_split(whole->text, whole->length);
+    wk_target *target = &r->mapping->targets[field];
+    uint32_t ends = r->type->edge ? 2 : 0;
+    st_type type = target->kind == WK_TARGET_COLUMN && target->column >= ends
+                       ? r->type->properties[target->column - ends].type
+                       : ST_STRUCT;
+
+    if (heading.malformed)
+        refuse(r, field, "has something after its type that is not understood", whole);
+    else if (heading.array && !st_type_has_items(type))
+        refuse(r, field, "is an array, and its property is no list or vector", whole);
+    target->style.separator = heading.array ? ';' : 0;
+    while (heading.options.length > 0 && !r->fault->present) {
+        wk_name key = take_until(&heading.options, ':'), value = take_until(&heading.options, ',');
+        if (text_is_caseless(&key, "timezone"))
+            target->style.zone = st_parse_zone(value.text, value.length);
+        else if (text_is(&key, "empty") && text_is(&value, "null"))
+            target->empty_is_null = true;
+        else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
+            refuse(r, field, "has an option other than timezone, label, id-type and empty:null", whole);
+    }
+    if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))
+        refuse(r, field, "has a time zone, and is no timestamp property", whole);
 }
 
 /* `x:ID`: the property x, else the key. */
@@ -191,14 +217,11 @@ static void take_id(resolver *r, uint32_t field, const wk_name *name, const wk_n
         refuse(r, field, "stands for a key of several properties", whole);
 }
 
-static void take_typed(resolver *r, uint32_t field, const wk_name *whole, size_t colon)
+static void take_typed(resolver *r, uint32_t field, const wk_name *whole)
 {
-    wk_name name = {whole->text, colon}, word = {whole->text + colon + 1, whole->length - colon - 1};
-
-    /* An id space "(Person)" and options "{...}" say nothing that the schema does not say. */
-    for (size_t i = 0; i < word.length; i++)
-        if (word.text[i] == '(' || word.text[i] == '{')
-            word.length = i;
+    wk_heading heading = wk_heading_split(whole->text, whole->length);
+    wk_name name = heading.name, word = heading.word;
+    st_type type; /* only checked: the schema decides */
     wk_target *target = &r->mapping->targets[field];
     if (text_is_caseless(&word, "IGNORE"))
         target->kind = WK_TARGET_IGNORE;
@@ -211,7 +234,7 @@ static void take_typed(resolver *r, uint32_t field, const wk_name *whole, size_t
             take_column(r, field, text_is_caseless(&word, "END_ID"), whole);
         else
             refuse(r, field, "gives an end to a node", whole);
-    } else if (!is_type_word(&word))
+    } else if (!wk_heading_type(&heading, &type))
         refuse(r, field, "has a type that is not known", whole);
     else if (name.length == 0)
         refuse(r, field, "has a type and no name", whole);
@@ -278,7 +301,7 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
         if (names[i].length == 0)
             target->kind = WK_TARGET_NAMELESS;
         else if (colon < names[i].length)
-            take_typed(r, i, &names[i], colon);
+            take_typed(r, i, &names[i]);
         else if (!take_plain(r, i, &names[i]))
             target->kind = WK_TARGET_NAMELESS;
     }
@@ -420,6 +443,9 @@ sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, 
     memset(r.filled_by, 0xff, (r.column_count + 1) * sizeof *r.filled_by);
     PF_GOTO(status, done, copy_names(ret_mapping, names, count, err));
     resolve(&r, names, count, (allow & WK_MAP_UNKNOWN) != 0);
+    for (uint32_t i = 0; i < count && !ret_fault->present; i++)
+        if (ret_mapping->targets[i].kind != WK_TARGET_IGNORE)
+            take_style(&r, i, &names[i]);
     check_repeated(&r, names, count);
     name_ends(&r, allow);
     if (!ret_fault->present)

@@ -7,11 +7,15 @@
  * behind the colon must be a known word, and the schema decides. A column without a name is ignored as long as it is
  * empty. No column is taken twice, none silently dropped: a name that the type does not know is a fault unless
  * --ignore-unknown.
+ *
+ * Whatever else a heading says is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
+ * options {timezone:+02:00} and {empty:null} (an empty field is null even where there is a default).
  */
 #ifndef WORKER_INGEST_HEADER_H
 #define WORKER_INGEST_HEADER_H
 
 #include "store/schema/schema.h"
+#include "store/schema/value.h"
 #include "worker/ingest/csv.h"
 #include "worker/ingest/fault.h"
 
@@ -31,6 +35,8 @@ typedef struct wk_target {
     wk_naming names;
     uint32_t column; /* in the type's layout (st_type_columns) */
     uint32_t member;
+    st_text_style style;
+    bool empty_is_null;
     char *name; /* as the header has it, for messages (owned) */
 } wk_target;
 
@@ -47,6 +53,15 @@ typedef struct wk_name {
     size_t length;
 } wk_name;
 
+/* The parts of `name:word[](space){options}`; each may be empty. */
+typedef struct wk_heading {
+    wk_name name, word, space, options;
+    bool typed, array, malformed; /* it has a colon; brackets; something else after the word */
+} wk_heading;
+wk_heading wk_heading_split(const char *text, size_t length);
+/* The type that its word, of neo4j-admin or ours, stands for. */
+bool wk_heading_type(const wk_heading *heading, st_type *ret_type);
+
 /* What a mapping may do without. */
 #define WK_MAP_UNKNOWN    1u /* columns that the type does not know are left out */
 #define WK_MAP_NAMED_FROM 4u /* nothing: the end is a load-local name */
@@ -55,6 +70,14 @@ typedef struct wk_name {
 /* A fault of the header is no error of the call: SLUICE_OK with `fault` set (column, code, text), and no mapping. */
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
                               unsigned allow, wk_mapping *ret_mapping, wk_fault *ret_fault, sluice_error *err);
+/* Another input of the same load. */
+typedef struct wk_mapped {
+    const st_type_def *type;
+    const wk_mapping *mapping;
+} wk_mapped;
+/* Sets the fault if an edge's :START_ID or :END_ID means other ids than the keys of that endpoint's type. */
+void wk_mapping_check_spaces(const st_schema *schema, const st_type_def *type, const wk_mapping *mapping,
+                             const wk_mapped *inputs, uint32_t count, wk_fault *fault);
 void wk_mapping_free(wk_mapping *mapping); /* safe on a zeroed one */
 
 /* Reads the header of a text input: its first record. A faulty one as above; a file without a record is a fault. The

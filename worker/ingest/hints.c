@@ -17,25 +17,8 @@ void wk_hint(wk_fault *fault, const char *fmt, ...)
 
 void wk_hint_type(st_type type, wk_fault *fault)
 {
-    static const char *const hints[] = {
-        [ST_BOOL] = "write true or false",
-        [ST_INT32] = "write a whole number from -2147483648 to 2147483647, in digits only, such as -12",
-        [ST_INT64] =
-            "write a whole number from -9223372036854775808 to 9223372036854775807, in digits only, such as -12",
-        [ST_UINT64] = "write a whole number from 0 to 18446744073709551615, in digits only",
-        [ST_FLOAT32] =
-            "write a number with a point and without thousands marks, such as -1.5 or 2e10 (or NaN, Infinity)",
-        [ST_FLOAT64] =
-            "write a number with a point and without thousands marks, such as -1.5 or 2e10 (or NaN, Infinity)",
-        [ST_STRING] = "convert the file to UTF-8 first, for instance: iconv -f LATIN1 -t UTF-8",
-        [ST_BYTES] = "write the bytes in base64 with its padding, such as c2x1aWNlIQ==",
-        [ST_DATE] = "write a date such as 2026-01-31",
-        [ST_TIMESTAMP] =
-            "write a time such as 2026-01-31T12:34:56.789Z, or with an offset such as +01:00 in place of the Z",
-    };
-
-    if ((size_t)type < sizeof hints / sizeof *hints && hints[type])
-        wk_hint(fault, "%s", hints[type]);
+    if (st_type_hint(type))
+        wk_hint(fault, "%s", st_type_hint(type));
 }
 
 void wk_hint_null(const char *text, size_t length, wk_fault *fault)

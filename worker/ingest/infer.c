@@ -2,11 +2,11 @@
 
 #include "platform/check.h"
 #include "platform/digest.h"
+#include "store/format/utf8.h"
 #include "store/schema/scalar.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #define BIT WK_INFER_BIT
 
@@ -31,63 +31,9 @@ void wk_infer_free(wk_infer *infer)
 
 /* ---- headings ---- */
 
-typedef struct heading {
-    wk_name name, word, space; /* word, space: none where length is 0 */
-    bool typed;
-} heading;
-
-static heading split(const char *text, size_t length)
-{
-    heading h = {.name = {text, length}};
-    const char *colon = length ? memchr(text, ':', length) : NULL;
-
-    if (colon == NULL)
-        return h;
-    h.typed = true;
-    h.name.length = (size_t)(colon - text);
-    h.word = (wk_name){colon + 1, length - h.name.length - 1};
-    size_t end = 0;
-    while (end < h.word.length && h.word.text[end] != '(' && h.word.text[end] != '{')
-        end++;
-    if (end < h.word.length && h.word.text[end] == '(') {
-        const char *begin = h.word.text + end + 1, *close = memchr(begin, ')', h.word.length - end - 1);
-        if (close)
-            h.space = (wk_name){begin, (size_t)(close - begin)};
-    }
-    h.word.length = end;
-    return h;
-}
-
 static bool is_word(const wk_name *word, const char *text)
 {
-    return word->length == strlen(text) && strncasecmp(word->text, text, word->length) == 0;
-}
-
-/* The type that a word of neo4j-admin or of ours stands for. */
-static bool find_word(const wk_name *word, st_type *ret_type)
-{
-    static const struct {
-        const char *word;
-        st_type type;
-    } words[] = {{"int", ST_INT64},          {"long", ST_INT64},
-                 {"short", ST_INT64},        {"byte", ST_INT64},
-                 {"float", ST_FLOAT64},      {"double", ST_FLOAT64},
-                 {"boolean", ST_BOOL},       {"char", ST_STRING},
-                 {"string", ST_STRING},      {"date", ST_DATE},
-                 {"time", ST_STRING},        {"localtime", ST_STRING},
-                 {"datetime", ST_TIMESTAMP}, {"localdatetime", ST_TIMESTAMP}};
-    char copy[32];
-
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (is_word(word, words[i].word)) {
-            *ret_type = words[i].type;
-            return true;
-        }
-    if (word->length >= sizeof copy)
-        return false;
-    memcpy(copy, word->text, word->length);
-    copy[word->length] = '\0';
-    return st_type_parse(copy, ret_type) == 1;
+    return st_ascii_is(word->text, word->length, text);
 }
 
 static char *copy_name(const wk_name *name)
@@ -96,7 +42,7 @@ static char *copy_name(const wk_name *name)
 }
 
 /* What a heading says beside the name; the first file that says something is right. */
-static sluice_status take_word(wk_infer_column *column, const heading *h, sluice_error *err)
+static sluice_status take_word(wk_infer_column *column, const wk_heading *h, sluice_error *err)
 {
     bool is_id = h->typed && is_word(&h->word, "ID");
     bool is_end = h->typed && (is_word(&h->word, "START_ID") || is_word(&h->word, "END_ID"));
@@ -112,7 +58,7 @@ static sluice_status take_word(wk_infer_column *column, const heading *h, sluice
     } else if (is_end) {
         column->is_end = true;
         column->role = is_word(&h->word, "END_ID") ? WK_ROLE_TO : WK_ROLE_FROM;
-    } else if (h->typed && find_word(&h->word, &type)) {
+    } else if (h->typed && wk_heading_type(h, &type)) {
         column->type = column->declared ? column->type : type;
         column->declared = true;
     } else if (h->typed || h->name.length == 0 || strcmp(column->name, "_row_id") == 0) {
@@ -121,7 +67,7 @@ static sluice_status take_word(wk_infer_column *column, const heading *h, sluice
     return SLUICE_OK;
 }
 
-static sluice_status fill_column(wk_infer_column *column, const heading *h, const char *whole, size_t length,
+static sluice_status fill_column(wk_infer_column *column, const wk_heading *h, const char *whole, size_t length,
                                  sluice_error *err)
 {
     column->natural = column->can = UINT32_MAX;
@@ -131,10 +77,10 @@ static sluice_status fill_column(wk_infer_column *column, const heading *h, cons
 }
 
 /* The same property, whatever is said of it behind a colon; else the same heading. */
-static bool is_same(const wk_infer_column *column, const heading *h, const char *whole, size_t length)
+static bool is_same(const wk_infer_column *column, const wk_heading *h, const char *whole, size_t length)
 {
     st_type type;
-    bool property = h->name.length > 0 && (!h->typed || is_word(&h->word, "ID") || find_word(&h->word, &type));
+    bool property = h->name.length > 0 && (!h->typed || is_word(&h->word, "ID") || wk_heading_type(h, &type));
     const char *have = property && column->role == WK_ROLE_PROPERTY ? column->name : column->heading;
     const wk_name want = property && column->role == WK_ROLE_PROPERTY ? h->name : (wk_name){whole, length};
 
@@ -144,7 +90,7 @@ static bool is_same(const wk_infer_column *column, const heading *h, const char 
 sluice_status wk_infer_find(wk_infer *infer, const char *name, size_t length, const wk_infer_place *place,
                             uint32_t *ret_column, sluice_error *err)
 {
-    heading h = split(name, length);
+    wk_heading h = wk_heading_split(name, length);
     uint32_t found = infer->count;
 
     for (uint32_t i = 0; i < infer->count && found == infer->count; i++) {

@@ -17,7 +17,7 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "eight digits are read
 /* The flags that a field may have whose text is a value of this type as it stands. */
 static unsigned flags_of(st_type type)
 {
-    if (type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_FLOAT32 || type == ST_FLOAT64)
+    if (st_type_is_number(type))
         return WK_FIELD_QUOTED | WK_FIELD_NUMBER;
     return type == ST_BOOL ? WK_FIELD_QUOTED | WK_FIELD_WORD : WK_FIELD_QUOTED;
 }
@@ -31,7 +31,7 @@ sluice_status wk_quick_make(wk_rows *rows, sluice_error *err)
         return pf_fail_memory(err);
     rows->null_length = token ? strlen(token) : 0;
     for (uint32_t i = 0; i < rows->count; i++)
-        if (!rows->checks[i].any && rows->specs[i].child_count == 0)
+        if (!rows->checks[i].any && rows->specs[i].child_count == 0 && !st_type_is_nested(rows->specs[i].type))
             rows->quick[i] = (wk_quick){rows->builders[i], rows->specs[i].type, flags_of(rows->specs[i].type)};
     return SLUICE_OK;
 }
@@ -113,7 +113,8 @@ static inline bool is_text(const char *text, size_t length)
     return odd == 0 || (st_utf8_is_valid(text, length) && memchr(text, 0, length) == NULL);
 }
 
-static bool append_value(const wk_quick *quick, const st_column_spec *spec, const char *text, size_t length)
+static bool append_value(const wk_quick *quick, const wk_rows *rows, const wk_target *target, const char *text,
+                         size_t length)
 {
     st_column_builder *builder = quick->builder;
     int64_t i64;
@@ -130,18 +131,15 @@ static bool append_value(const wk_quick *quick, const st_column_spec *spec, cons
     case ST_STRING:
         return length <= WK_VALUE_MAX && is_text(text, length) &&
                st_append_bytes(builder, text, length, NULL) == SLUICE_OK;
-    case ST_BOOL:
-    case ST_UINT64:
-    case ST_FLOAT32:
     case ST_DATE:
+        return st_parse_date(text, length, &i32) == ST_PARSE_OK && st_append_i32(builder, i32, NULL) == SLUICE_OK;
     case ST_TIMESTAMP:
-    case ST_BYTES:
-    case ST_ROW_ID:
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
+        return st_parse_timestamp_in(text, length, target->style.zone, &i64) == ST_PARSE_OK &&
+               st_append_i64(builder, i64, NULL) == SLUICE_OK;
+    default:
+        return length <= WK_VALUE_MAX &&
+               st_value_parse(&rows->specs[target->column], text, length, builder, NULL) == SLUICE_OK;
     }
-    return length <= WK_VALUE_MAX && st_value_parse(spec, text, length, builder, NULL) == SLUICE_OK;
 }
 
 uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t first)
@@ -154,7 +152,7 @@ uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t fir
         const wk_quick *quick = &rows->quick[targets[i].column];
         size_t length = fields[i].length;
         if (!quick->builder || (fields[i].flags & ~quick->flags) || length == 0 || length == rows->null_length ||
-            !append_value(quick, &rows->specs[targets[i].column], (const char *)record->text + fields[i].start, length))
+            !append_value(quick, rows, &targets[i], (const char *)record->text + fields[i].start, length))
             break;
     }
     return i;

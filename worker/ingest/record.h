@@ -19,7 +19,8 @@ typedef enum wk_field_flag {
     WK_FIELD_WORD = 32,   /* true, false */
     WK_FIELD_NULL = 64,
     WK_FIELD_LIST = 128,
-    WK_FIELD_OBJECT = 256
+    WK_FIELD_OBJECT = 256,
+    WK_FIELD_AMBIGUOUS = 512 /* CSV, once resolved: it has a backslash sequence that may or may not be literal */
 } wk_field_flag;
 
 typedef struct wk_field {

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MEMBER_BYTES (UINT64_C(4) + 8) /* of a key, for a member that is no text: length and value */
+#define MEMBER_BYTES (UINT64_C(4) + 16) /* of a key, at most, for a member that is no text: length and value */
 
 /* Members that together must keep the limit of a key: a node's key, an end, an edge's own key, a unique tuple. */
 typedef struct wk_key_group {
@@ -171,6 +171,7 @@ void wk_rows_free(wk_rows *rows)
     for (unsigned i = 0; i < 3; i++)
         st_column_builder_free(rows->names[i]);
     free(rows->quick);
+    pf_buffer_free(&rows->room.buffer);
     pf_buffer_free(&rows->absent);
     free(rows);
 }
@@ -182,18 +183,15 @@ void wk_rows_refuse(wk_fault *fault, sluice_status code, const char *name, const
     wk_fault_set(fault, code, "column %s: %s", name, what);
 }
 
-/* A value that the text parser did not take. Only what concerns the text itself is a fault; the rest is an error. */
-static sluice_status not_taken(const char *name, st_type type, const sluice_error *error, wk_fault *fault,
-                               sluice_error *err)
+sluice_status wk_rows_reject(const wk_target *target, const sluice_error *cause, wk_fault *fault, sluice_error *err)
 {
-    if (error->code == SLUICE_CONSTRAINT_TYPE) {
-        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s", name, error->text);
-        wk_hint_type(type, fault);
+    if (cause->code == SLUICE_CONSTRAINT_TYPE) {
+        wk_rows_refuse(fault, cause->code, target->name, cause->text);
         return SLUICE_OK;
     }
     if (err)
-        *err = *error;
-    return error->code;
+        *err = *cause;
+    return cause->code;
 }
 
 static sluice_status add_default(wk_rows *rows, uint32_t column, const st_property *property, sluice_error *err)
@@ -233,14 +231,30 @@ wk_slot wk_rows_slot(const wk_rows *rows, const wk_target *target)
     return (wk_slot){&rows->specs[column], rows->builders[column], &rows->checks[column]};
 }
 
-void wk_rows_check(const wk_slot *slot, const wk_target *target, wk_fault *fault)
+static sluice_status too_long(const wk_target *target, size_t length, wk_fault *fault)
+{
+    wk_fault_set(fault, SLUICE_RESOURCE_LIMIT, "column %s: a value of %zu bytes is longer than the limit of %llu",
+                 target->name, length, (unsigned long long)WK_VALUE_MAX);
+    return SLUICE_OK;
+}
+
+sluice_status wk_rows_datum(wk_rows *rows, const wk_target *target, const wk_slot *slot, st_datum value,
+                            wk_fault *fault, sluice_error *err)
 {
     st_column view;
 
-    if (!slot->check->any)
-        return;
-    st_builder_view(slot->builder, &view);
-    (void)wk_check_value(slot->check, target->name, &view, view.length - 1, fault);
+    if (!value.bytes)
+        return wk_rows_nothing(rows, target, false, fault, err);
+    if (value.length > WK_VALUE_MAX)
+        return too_long(target, value.length, fault);
+    if (st_type_has_items(slot->spec->type)) /* it may be much longer than its text */
+        rows->default_bytes += value.length;
+    PF_TRY(st_append_datum(slot->builder, value, err));
+    if (slot->check->any) {
+        st_builder_view(slot->builder, &view);
+        (void)wk_check_value(slot->check, target->name, &view, view.length - 1, fault);
+    }
+    return SLUICE_OK;
 }
 
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
@@ -248,20 +262,23 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
 {
     wk_slot slot = wk_rows_slot(rows, target);
     sluice_error error;
+    st_datum value;
 
-    if (length > WK_VALUE_MAX) {
-        wk_fault_set(fault, SLUICE_RESOURCE_LIMIT, "column %s: a value of %zu bytes is longer than the limit of %llu",
-                     target->name, length, (unsigned long long)WK_VALUE_MAX);
-        return SLUICE_OK;
-    }
+    if (length > WK_VALUE_MAX)
+        return too_long(target, length, fault);
     if (slot.spec->type == ST_STRING && length > 0 && memchr(text, 0, length) != NULL) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name, "there is a NUL byte in the text");
         wk_hint(fault, "take such bytes out first, for instance: tr -d '\\000'");
         return SLUICE_OK;
     }
-    if (st_value_parse(slot.spec, text, length, slot.builder, &error) != SLUICE_OK)
-        return not_taken(target->name, slot.spec->type, &error, fault, err);
-    wk_rows_check(&slot, target, fault);
+    if (slot.spec->type == ST_STRUCT) {
+        if (st_value_parse(slot.spec, text, length, slot.builder, &error) == SLUICE_OK)
+            return SLUICE_OK;
+    } else if (st_datum_parse(slot.spec->type, target->style, text, length, &rows->room, &value, &error) == SLUICE_OK) {
+        return wk_rows_datum(rows, target, &slot, value, fault, err);
+    }
+    PF_TRY(wk_rows_reject(target, &error, fault, err));
+    wk_hint_type(slot.spec->type, fault);
     return SLUICE_OK;
 }
 
@@ -270,7 +287,11 @@ void wk_rows_label(const wk_rows *rows, const wk_target *target, const char *tex
     const char *type = rows->columns->type->name;
     char shown[WK_SHOWN_ROOM];
 
-    if (length != strlen(type) || memcmp(text, type, length) != 0)
+    for (size_t at = 0, end = strlen(type); end <= length; at++, end++)
+        if ((at == 0 || text[at - 1] == ';') && (end == length || text[end] == ';') &&
+            memcmp(text + at, type, end - at) == 0)
+            return;
+    if (length > 0)
         wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: %s is not the type %s", target->name,
                      wk_shown(text, length, shown), type);
 }
@@ -284,7 +305,7 @@ static uint64_t member_bytes(const st_column *column, uint64_t row)
     if (column->type == ST_STRING || column->type == ST_BYTES)
         return 4 + (uint64_t)(column->offsets[row + 1] - column->offsets[row]);
     if (column->child_count == 0)
-        return MEMBER_BYTES;
+        return st_type_kind(column->type) == ST_DECIMAL ? MEMBER_BYTES : 4 + sizeof(uint64_t);
     for (uint32_t i = 0; i < column->child_count; i++)
         bytes += member_bytes(&column->children[i], row);
     return bytes;

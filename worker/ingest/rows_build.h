@@ -26,8 +26,9 @@ struct wk_rows {
     struct wk_key_group *groups;                   /* only those that can exceed the limit */
     uint32_t group_count;
     uint64_t length, bytes;
-    uint64_t row_bytes;          /* what each row takes whatever it holds */
-    uint64_t default_bytes;      /* of defaults in the record at hand */
+    uint64_t row_bytes;     /* what each row takes whatever it holds */
+    uint64_t default_bytes; /* of defaults and packed lists in the record at hand */
+    st_datum_room room;
     st_column_builder *names[3]; /* load-local names of rows and ends, as texts; NULL: none */
     wk_quick *quick;             /* per column */
     size_t null_length;          /* of the dialect's word for null */
@@ -41,7 +42,10 @@ typedef struct wk_slot {
     const wk_check *check;
 } wk_slot;
 wk_slot wk_rows_slot(const wk_rows *rows, const wk_target *target);
-void wk_rows_check(const wk_slot *slot, const wk_target *target, wk_fault *fault);
+sluice_status wk_rows_datum(wk_rows *rows, const wk_target *target, const wk_slot *slot, st_datum value,
+                            wk_fault *fault, sluice_error *err);
+/* A value that could not be converted: CONSTRAINT_TYPE becomes the fault, any other cause is returned. */
+sluice_status wk_rows_reject(const wk_target *target, const sluice_error *cause, wk_fault *fault, sluice_error *err);
 /* A value from text, for a column or a member of an end. */
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err);
@@ -49,7 +53,7 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
 sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_default, wk_fault *fault,
                               sluice_error *err);
 bool wk_rows_may_be_null(const wk_rows *rows, const wk_target *target);
-/* What a column holds that must name the type itself. */
+/* What a column holds that must name the type itself: among labels joined by ";", unless it is empty. */
 void wk_rows_label(const wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault);
 void wk_rows_refuse(wk_fault *fault, sluice_status code, const char *name, const char *what);
 
