@@ -7,7 +7,7 @@
  * --columns) are asked of the graph on the line, by `sluice completion branches GRAPH` and so on; they are data there
  * and nothing in them is expanded.
  */
-#include "cli/output.h"
+#include "cli/render.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <string.h>
@@ -56,10 +56,10 @@ static bool names_type(const cli_command *command)
 }
 
 /* What the values of an option are called by: "branches", "columns"; NULL: nothing in the graph. */
-static const char *names_of_option(const cli_option *option)
+static const char *names_of_option(const op_field *option)
 {
     static const char *const branches[] = {"branch", "into", "from"};
-    for (uint32_t i = 0; option->name && option->kind == CLI_TEXT && i < sizeof branches / sizeof branches[0]; i++)
+    for (uint32_t i = 0; option->name && option->kind == OP_TEXT && i < sizeof branches / sizeof branches[0]; i++)
         if (strcmp(option->name, branches[i]) == 0)
             return "branches";
     return option->name && strcmp(option->name, "columns") == 0 ? "columns" : NULL;
@@ -72,15 +72,11 @@ static sluice_status print_command_names(cli_run *run, const char *between, slui
     return SLUICE_OK;
 }
 
-static uint32_t option_count(const cli_command *command)
+static uint32_t all_options(const cli_command *command, op_field ret_options[OP_FIELDS_MAX + CLI_COMMON_OPTIONS])
 {
-    return command->option_count + CLI_COMMON_OPTIONS;
-}
-
-static const cli_option *option_of(const cli_command *command, uint32_t which)
-{
-    return which < command->option_count ? &command->options[which]
-                                         : &cli_common_options[which - command->option_count];
+    uint32_t count = cli_options(command, ret_options);
+    memcpy(ret_options + count, cli_common_options, sizeof cli_common_options);
+    return count + CLI_COMMON_OPTIONS;
 }
 
 /* ---- bash ---- */
@@ -118,8 +114,9 @@ static sluice_status print_bash_options(cli_run *run, const cli_command *command
 {
     const char *before = "";
     PF_TRY(cli_print(run, err, "        %s) words='", command->name));
-    for (uint32_t i = 0; i < option_count(command); i++) {
-        const cli_option *option = option_of(command, i);
+    op_field options[OP_FIELDS_MAX + CLI_COMMON_OPTIONS];
+    for (uint32_t i = 0, count = all_options(command, options); i < count; i++) {
+        const op_field *option = &options[i];
         if (!option->name)
             continue;
         PF_TRY(cli_print(run, err, "%s--%s", before, option->name));
@@ -131,9 +128,10 @@ static sluice_status print_bash_options(cli_run *run, const cli_command *command
 /* What may stand behind the word before: the choices of an option, or the operand whose turn it is. */
 static sluice_status print_bash_values(cli_run *run, const cli_command *command, sluice_error *err)
 {
-    for (uint32_t i = 0; i < command->option_count; i++) {
-        const cli_option *option = &command->options[i];
-        if (option->kind != CLI_CHOICE || !option->name)
+    op_field options[OP_FIELDS_MAX + CLI_COMMON_OPTIONS];
+    for (uint32_t i = 0, count = all_options(command, options); i < count; i++) {
+        const op_field *option = &options[i];
+        if (option->kind != OP_CHOICE || !option->name)
             continue;
         PF_TRY(cli_print(run, err, "        '%s '*' --%s') words='", command->name, option->name));
         PF_TRY(print_choices(run, option->value, "\n", err));
@@ -210,17 +208,17 @@ static const char zsh_tail[] = "    esac\n"
                                "    compdef _sluice sluice\n"
                                "fi\n";
 
-static sluice_status print_zsh_option(cli_run *run, const cli_option *option, const char *name, const char *joint,
+static sluice_status print_zsh_option(cli_run *run, const op_field *option, const char *name, const char *joint,
                                       sluice_error *err)
 {
-    PF_TRY(cli_print(run, err, " \\\n            '%s%s[", name, option->kind == CLI_FLAG ? "" : joint));
+    PF_TRY(cli_print(run, err, " \\\n            '%s%s[", name, option->kind == OP_FLAG ? "" : joint));
     PF_TRY(print_quoted(run, ZSH, option->help, "[]\\", err));
     PF_TRY(cli_print(run, err, "]"));
-    if (option->kind == CLI_CHOICE) {
+    if (option->kind == OP_CHOICE) {
         PF_TRY(cli_print(run, err, ":value:("));
         PF_TRY(print_choices(run, option->value, " ", err));
         PF_TRY(cli_print(run, err, ")"));
-    } else if (option->kind != CLI_FLAG) {
+    } else if (option->kind != OP_FLAG) {
         PF_TRY(cli_print(run, err, ":"));
         PF_TRY(print_quoted(run, ZSH, option->value, ":\\", err));
         const char *names = names_of_option(option);
@@ -232,8 +230,9 @@ static sluice_status print_zsh_option(cli_run *run, const cli_option *option, co
 static sluice_status print_zsh_command(cli_run *run, const cli_command *command, sluice_error *err)
 {
     PF_TRY(cli_print(run, err, "    %s)\n        _arguments", command->name));
-    for (uint32_t i = 0; i < option_count(command); i++) {
-        const cli_option *option = option_of(command, i);
+    op_field options[OP_FIELDS_MAX + CLI_COMMON_OPTIONS];
+    for (uint32_t i = 0, count = all_options(command, options); i < count; i++) {
+        const op_field *option = &options[i];
         char name[80] = "-";
         if (option->letter) {
             name[1] = option->letter;
@@ -303,7 +302,7 @@ static sluice_status print_fish_words(cli_run *run, const cli_command *command, 
     return cli_print(run, err, "'\n");
 }
 
-static sluice_status print_fish_option(cli_run *run, const cli_command *command, const cli_option *option,
+static sluice_status print_fish_option(cli_run *run, const cli_command *command, const op_field *option,
                                        sluice_error *err)
 {
     const char *names = names_of_option(option);
@@ -312,13 +311,13 @@ static sluice_status print_fish_option(cli_run *run, const cli_command *command,
         PF_TRY(cli_print(run, err, " -s %c", option->letter));
     if (option->name)
         PF_TRY(cli_print(run, err, " -l %s", option->name));
-    if (option->kind == CLI_CHOICE) {
+    if (option->kind == OP_CHOICE) {
         PF_TRY(cli_print(run, err, " -x -a '"));
         PF_TRY(print_choices(run, option->value, " ", err));
         PF_TRY(cli_print(run, err, "'"));
     } else if (names) {
         PF_TRY(cli_print(run, err, " -x -a '(__sluice_names %s)'", names));
-    } else if (option->kind != CLI_FLAG) {
+    } else if (option->kind != OP_FLAG) {
         PF_TRY(cli_print(run, err, " -r"));
     }
     PF_TRY(cli_print(run, err, " -d '"));
@@ -345,53 +344,38 @@ static sluice_status print_fish(cli_run *run, sluice_error *err)
                 "complete -c sluice -n '__fish_seen_subcommand_from %s; and test (count (commandline -opc)) -eq 3'"
                 " -f -a '(__sluice_names %s)'\n",
                 command->name, names));
-        for (uint32_t j = 0; j < option_count(command); j++)
-            PF_TRY(print_fish_option(run, command, option_of(command, j), err));
+        op_field options[OP_FIELDS_MAX + CLI_COMMON_OPTIONS];
+        for (uint32_t j = 0, count = all_options(command, options); j < count; j++)
+            PF_TRY(print_fish_option(run, command, &options[j], err));
     }
     return SLUICE_OK;
 }
 
 /* ---- names ---- */
 
-static sluice_status print_branch_name(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+static sluice_status render_columns(cli_run *run, const st_node *type, sluice_error *err)
 {
-    (void)incarnation;
-    return name ? cli_print(context, err, "%s\n", name) : SLUICE_OK;
-}
-
-static sluice_status print_columns(cli_run *run, const st_type_def *type, sluice_error *err)
-{
-    if (type->edge)
-        PF_TRY(cli_print(run, err, "from\nto\n"));
-    for (uint32_t i = 0; i < type->property_count; i++)
-        PF_TRY(cli_print(run, err, "%s\n", type->properties[i].name));
-    return cli_print(run, err, "_row_id\n");
+    if (strcmp(cli_node_text(type, "type"), run->arguments.operands[2]) != 0)
+        return SLUICE_OK;
+    return cli_render(run, "{edge?from\nto\n}{properties*{@}\n}_row_id\n", type, err);
 }
 
 /* One a line, as they are: the graph is only read, and by its files. */
 static sluice_status print_names(cli_run *run, const char *what, sluice_error *err)
 {
-    st_graph *graph = NULL;
-    st_snapshot *snapshot = NULL;
-    const st_type_def *type = NULL;
-    sluice_status status;
-    PF_GOTO(status, done, st_graph_open(run->arguments.operands[1], PF_READ, &graph, err));
-    if (strcmp(what, "branches") == 0) {
-        status = st_ref_list(graph, print_branch_name, run, err);
-        goto done;
+    static const cli_form branches = {&op_branch_list_def, .text = "{branch?{branch}\n}"};
+    static const cli_form types = {&op_describe_def, .text = "{type}\n"};
+    static const cli_form columns = {&op_describe_def, .render = render_columns};
+    run->form = strcmp(what, "branches") == 0 ? &branches : strcmp(what, "types") == 0 ? &types : &columns;
+    if (run->form == &columns) { /* refuses an unknown type */
+        op_call count = {.op = &op_count_def, .path = run->arguments.operands[1]};
+        op_set_text(&count, "type", run->arguments.operands[2]);
+        PF_TRY(op_run(&count, err));
     }
-    PF_GOTO(status, done, st_snapshot_open(graph, NULL, NULL, &snapshot, err));
-    const st_schema *schema = st_snapshot_view(snapshot)->schema;
-    if (strcmp(what, "columns") == 0) {
-        PF_GOTO(status, done, st_snapshot_type(snapshot, run->arguments.operands[2], &type, err));
-        status = print_columns(run, type, err);
-    }
-    for (uint32_t i = 0; strcmp(what, "types") == 0 && i < schema->type_count && status == SLUICE_OK; i++)
-        status = cli_print(run, err, "%s\n", schema->types[i].name);
-done:
-    st_snapshot_close(snapshot);
-    st_graph_close(graph);
-    return status;
+    run->call = (op_call){.op = run->form->op, .path = run->arguments.operands[1]};
+    run->arguments.json = false;
+    cli_render_begin(run);
+    return op_run(&run->call, err);
 }
 
 static sluice_status run_completion(cli_run *run, sluice_error *err)
@@ -418,5 +402,4 @@ const cli_command cli_completion = {.name = "completion",
                                     .summary = "Print what a shell needs to complete command lines.",
                                     .least = 1,
                                     .most = 3,
-                                    .effect = CLI_SAYS,
                                     .run = run_completion};

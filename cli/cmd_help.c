@@ -29,7 +29,7 @@ static const struct {
 
 #define OPTION_TEXT 128
 
-static void option_text(const cli_option *option, char ret_text[OPTION_TEXT])
+static void option_text(const op_field *option, char ret_text[OPTION_TEXT])
 {
     char letter[8] = "";
     if (option->letter)
@@ -38,7 +38,7 @@ static void option_text(const cli_option *option, char ret_text[OPTION_TEXT])
                    option->name ? option->name : "", option->value ? " " : "", option->value ? option->value : "");
 }
 
-static sluice_status print_option(cli_run *run, const cli_option *option, sluice_error *err)
+static sluice_status print_option(cli_run *run, const op_field *option, sluice_error *err)
 {
     char left[OPTION_TEXT];
     option_text(option, left);
@@ -53,8 +53,9 @@ sluice_status cli_print_help(cli_run *run, const cli_command *command, sluice_er
 {
     PF_TRY(cli_print(run, err, "usage: sluice %s%s%s\n\n%s\n\noptions:\n", command->name,
                      command->operands[0] ? " " : "", command->operands, command->summary));
-    for (uint32_t i = 0; i < command->option_count; i++)
-        PF_TRY(print_option(run, &command->options[i], err));
+    op_field options[OP_FIELDS_MAX];
+    for (uint32_t i = 0, count = cli_options(command, options); i < count; i++)
+        PF_TRY(print_option(run, &options[i], err));
     for (uint32_t i = 0; i < CLI_COMMON_OPTIONS; i++)
         PF_TRY(print_option(run, &cli_common_options[i], err));
     return SLUICE_OK;
@@ -85,7 +86,7 @@ static sluice_status print_roff_line(cli_run *run, const char *before, const cha
     return cli_write(run, "\n", 1, err);
 }
 
-static sluice_status print_man_option(cli_run *run, const cli_option *option, sluice_error *err)
+static sluice_status print_man_option(cli_run *run, const op_field *option, sluice_error *err)
 {
     char left[OPTION_TEXT];
     option_text(option, left);
@@ -109,8 +110,9 @@ static sluice_status print_man(cli_run *run, sluice_error *err)
         PF_TRY(cli_print(run, err, ".SS \"sluice %s", command->name));
         PF_TRY(print_roff_line(run, command->operands[0] ? " " : "", command->operands, err));
         PF_TRY(print_roff_line(run, "", command->summary, err));
-        for (uint32_t j = 0; j < command->option_count; j++)
-            PF_TRY(print_man_option(run, &command->options[j], err));
+        op_field options[OP_FIELDS_MAX];
+        for (uint32_t j = 0, count = cli_options(command, options); j < count; j++)
+            PF_TRY(print_man_option(run, &options[j], err));
     }
     PF_TRY(cli_print(run, err, ".SH EXIT STATUS\n"));
     for (uint32_t i = 0; i < EXITS; i++) {
@@ -121,8 +123,8 @@ static sluice_status print_man(cli_run *run, sluice_error *err)
 }
 
 enum { HELP_MAN, HELP_OPTIONS };
-static const cli_option help_options[HELP_OPTIONS] = {
-    [HELP_MAN] = {"man", 0, CLI_FLAG, NULL, "print all of it as the source of a manual page"},
+static const op_field help_options[HELP_OPTIONS] = {
+    [HELP_MAN] = {"man", 0, OP_FLAG, NULL, "print all of it as the source of a manual page", 0},
 };
 
 static sluice_status run_help(cli_run *run, sluice_error *err)
@@ -153,5 +155,4 @@ const cli_command cli_help = {.name = "help",
                               .options = help_options,
                               .option_count = HELP_OPTIONS,
                               .most = 1,
-                              .effect = CLI_SAYS,
                               .run = run_help};

@@ -9,8 +9,8 @@
 #include <string.h>
 
 enum { JOBS_SOCKET, JOBS_OPTIONS };
-static const cli_option jobs_options[JOBS_OPTIONS] = {
-    [JOBS_SOCKET] = {"socket", 0, CLI_TEXT, "PATH", "of the supervisor (default: SLUICE_SOCKET)"},
+static const op_field jobs_options[JOBS_OPTIONS] = {
+    [JOBS_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "of the supervisor (default: SLUICE_SOCKET)", 0},
 };
 
 static const char *const columns[] = {"job", "graph", "command", "state", "attempts", "waited_seconds", "seconds"};
@@ -20,7 +20,7 @@ static sluice_status print_job(cli_run *run, const st_node *job, sluice_error *e
 {
     cli_json document;
     cli_json_begin(&document);
-    cli_put_node(&document.json, job);
+    op_put_node(&document.json, job);
     return cli_json_end(run, &document, err);
 }
 
@@ -110,7 +110,6 @@ const cli_command cli_jobs = {
     .option_count = JOBS_OPTIONS,
     .least = 0,
     .most = 1,
-    .effect = CLI_SAYS,
     .run = run_jobs};
 
 const cli_command cli_cancel = {.name = "cancel",
@@ -120,5 +119,4 @@ const cli_command cli_cancel = {.name = "cancel",
                                 .option_count = JOBS_OPTIONS,
                                 .least = 1,
                                 .most = 1,
-                                .effect = CLI_SAYS,
                                 .run = run_cancel};

@@ -4,12 +4,13 @@
 #include "cli/error.h"
 #include "cli/hosted.h"
 #include "cli/output.h"
+#include "cli/words.h"
 
 enum { SERVE_CONFIG, SERVE_CHECK, SERVE_OPTIONS };
-static const cli_option serve_options[SERVE_OPTIONS] = {
-    [SERVE_CONFIG] = {"config", 'c', CLI_TEXT, "FILE",
-                      "what to host, and how (docs/operations.md \"Hosting several graphs\")"},
-    [SERVE_CHECK] = {"check", 0, CLI_FLAG, NULL, "say whether the file is in order, and host nothing"},
+static const op_field serve_options[SERVE_OPTIONS] = {
+    [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE",
+                      "what to host, and how (docs/operations.md \"Hosting several graphs\")", 0},
+    [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "say whether the file is in order, and host nothing", 0},
 };
 
 static void warn(const char *what, const char *path)
@@ -42,7 +43,7 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
         pf_hint(err, "usage: sluice serve --config FILE");
         return SLUICE_USAGE;
     }
-    return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, err) : co_serve(file, &cli_host_program, err);
+    return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, err) : co_serve(file, cli_run_words, err);
 }
 
 const cli_command cli_serve = {.name = "serve",
@@ -53,5 +54,4 @@ const cli_command cli_serve = {.name = "serve",
                                .option_count = SERVE_OPTIONS,
                                .least = 0,
                                .most = 0,
-                               .effect = CLI_SAYS,
                                .run = run_serve};

@@ -11,9 +11,9 @@
 #include <string.h>
 
 enum { TOP_SOCKET, TOP_TIMES, TOP_OPTIONS };
-static const cli_option top_options[TOP_OPTIONS] = {
-    [TOP_SOCKET] = {"socket", 0, CLI_TEXT, "PATH", "of the supervisor (default: SLUICE_SOCKET)"},
-    [TOP_TIMES] = {"times", 'n', CLI_NUMBER, "N", "end after N looks (default: on a terminal never, else 1)"},
+static const op_field top_options[TOP_OPTIONS] = {
+    [TOP_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "of the supervisor (default: SLUICE_SOCKET)", 0},
+    [TOP_TIMES] = {"times", 'n', OP_NUMBER, "N", "end after N looks (default: on a terminal never, else 1)", 0},
 };
 
 #define PAUSE_MS 1000
@@ -57,7 +57,7 @@ static const char *text_of(const st_node *graph, const char *name)
 static sluice_status print_graphs(cli_run *run, const st_node *graphs, unsigned width, sluice_error *err)
 {
     uint32_t shown[COLUMNS], count = 0, taken = NUMBERS;
-    cli_table table = {0};
+    op_table table = {0};
     sluice_status status;
     for (uint32_t i = 0; i < COLUMNS; i++) {
         if (columns[i].from > width)
@@ -66,21 +66,21 @@ static sluice_status print_graphs(cli_run *run, const st_node *graphs, unsigned 
         taken += (uint32_t)strlen(columns[i].name) + 2;
     }
     size_t most = width == UINT32_MAX ? SIZE_MAX : width > taken + NAME_LEAST ? width - taken : NAME_LEAST;
-    PF_GOTO(status, done, cli_table_begin(run->out, count, &table, err));
+    PF_GOTO(status, done, op_table_begin(run->out, count, &table, err));
     for (uint32_t i = 0; i < count; i++) {
         if (columns[shown[i]].right)
-            cli_table_right(&table, i);
-        PF_GOTO(status, done, cli_table_text(&table, columns[shown[i]].name, err));
+            op_table_right(&table, i);
+        PF_GOTO(status, done, op_table_text(&table, columns[shown[i]].name, err));
     }
     for (const st_node *graph = graphs ? graphs->first : NULL; graph; graph = graph->next) {
         for (uint32_t i = 0; i < count; i++) {
             const char *text = text_of(graph, columns[shown[i]].name);
-            PF_GOTO(status, done, cli_table_cell(&table, text, shortened(text, most), err));
+            PF_GOTO(status, done, op_table_cell(&table, text, shortened(text, most), err));
         }
     }
-    status = cli_table_end(&table, err);
+    status = op_table_end(&table, err);
 done:
-    cli_table_free(&table);
+    op_table_free(&table);
     return status;
 }
 
@@ -134,7 +134,7 @@ static sluice_status print_document(cli_run *run, const st_node *result, sluice_
 {
     cli_json document;
     cli_json_begin(&document);
-    cli_put_node(&document.json, result);
+    op_put_node(&document.json, result);
     PF_TRY(cli_json_end(run, &document, err));
     return pf_output_flush(run->out, err);
 }
@@ -172,7 +172,7 @@ done:
 static sluice_status run_top(cli_run *run, sluice_error *err)
 {
     bool terminal = pf_is_terminal(1) && !run->arguments.json;
-    const cli_value *times = cli_option_value(run, TOP_TIMES);
+    const op_value *times = cli_option_value(run, TOP_TIMES);
     uint64_t left = times->given ? times->number : terminal ? UINT64_MAX : 1;
     co_call *call = NULL;
     PF_TRY(cli_connect(run, cli_text_or(run, TOP_SOCKET, NULL), NULL, &call, err));
@@ -193,5 +193,4 @@ const cli_command cli_top = {.name = "top",
                              .option_count = TOP_OPTIONS,
                              .least = 0,
                              .most = 0,
-                             .effect = CLI_SAYS,
                              .run = run_top};

@@ -44,8 +44,8 @@ static const struct {
 #define BUILD_FLAGS (sizeof build_flags / sizeof build_flags[0])
 
 enum { VERSION_FAILPOINTS, VERSION_OPTIONS };
-static const cli_option version_options[VERSION_OPTIONS] = {
-    [VERSION_FAILPOINTS] = {"failpoints", 0, CLI_FLAG, NULL, "list the failpoints of this build"},
+static const op_field version_options[VERSION_OPTIONS] = {
+    [VERSION_FAILPOINTS] = {"failpoints", 0, OP_FLAG, NULL, "list the failpoints of this build", 0},
 };
 
 static sluice_status list_failpoints(cli_run *run, sluice_error *err)
@@ -92,5 +92,4 @@ const cli_command cli_version = {.name = "version",
                                      "Print the version, how this program was built, and the format that it writes.",
                                  .options = version_options,
                                  .option_count = VERSION_OPTIONS,
-                                 .effect = CLI_SAYS,
                                  .run = run_version};

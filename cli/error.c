@@ -20,7 +20,7 @@ static void print_styled(const char *style, const char *prefix, const char *text
     pf_buffer line = {0};
     bool styled = *style && pf_terminal_has_colours(2);
     if (pf_buffer_append_format(&line, NULL, "%s%s%s", styled ? style : "", prefix, styled ? PLAIN : "") == SLUICE_OK &&
-        cli_append_visible(&line, text, strlen(text), NULL) == SLUICE_OK &&
+        op_append_visible(&line, text, strlen(text), NULL) == SLUICE_OK &&
         pf_buffer_append_text(&line, suffix, NULL) == SLUICE_OK &&
         pf_buffer_append_text(&line, "\n", NULL) == SLUICE_OK) {
         (void)fwrite(line.data, 1, line.length, stderr);
@@ -47,9 +47,8 @@ void cli_note(const char *fmt, ...)
     free(text);
 }
 
-void cli_say(void *context, const char *line)
+void cli_say(const char *line)
 {
-    (void)context;
     print_line("", line, "");
 }
 
@@ -116,8 +115,8 @@ static const char *graph_of(const cli_run *run)
 {
     if (!run || !run->command || !run->arguments.operands)
         return NULL;
-    if (run->graph_said)
-        return run->graph_said;
+    if (run->graph)
+        return run->graph;
     const char *at = strstr(run->command->operands, "GRAPH");
     uint32_t which = at == run->command->operands ? 0 : 1;
     return at && which < run->arguments.operand_count ? run->arguments.operands[which] : NULL;

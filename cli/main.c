@@ -13,5 +13,5 @@ const char *malloc_conf = "narenas:1,retain:false";
 int main(int argc, char **argv)
 {
     pf_standard_prepare();
-    return cli_run_words(argc > 1 ? argv[1] : NULL, argv + 2, argc > 2 ? (uint32_t)(argc - 2) : 0, NULL, NULL);
+    return cli_run_words(argc > 1 ? argv[1] : NULL, argv + 2, argc > 2 ? (uint32_t)(argc - 2) : 0, NULL);
 }

@@ -8,9 +8,9 @@
 
 #define WORD_MAX 64u /* longer words are near to nothing */
 
-const cli_option cli_common_options[CLI_COMMON_OPTIONS] = {
-    {"json", 0, CLI_FLAG, NULL, "print documents for programs"},
-    {"help", 'h', CLI_FLAG, NULL, "say how to use the command"},
+const op_field cli_common_options[CLI_COMMON_OPTIONS] = {
+    {"json", 0, OP_FLAG, NULL, "output JSON", 0},
+    {"help", 'h', OP_FLAG, NULL, "show how to use the command", 0},
 };
 #define COMMON_JSON 0u
 
@@ -26,13 +26,12 @@ size_t cli_choice(const char *choices, uint32_t which, const char **ret_word)
 }
 
 /* Option `which` of a command's own and, behind them, the common ones. */
-static const cli_option *option_at(const cli_option *options, uint32_t count, uint32_t which)
+static const op_field *option_at(const op_field *options, uint32_t count, uint32_t which)
 {
     return which < count ? &options[which] : &cli_common_options[which - count];
 }
 
-static void hint_at_nearest(const cli_option *options, uint32_t count, const char *word, size_t length,
-                            sluice_error *err)
+static void hint_at_nearest(const op_field *options, uint32_t count, const char *word, size_t length, sluice_error *err)
 {
     char name[WORD_MAX + 1];
     st_nearest nearest;
@@ -42,7 +41,7 @@ static void hint_at_nearest(const cli_option *options, uint32_t count, const cha
     name[length] = '\0';
     st_nearest_begin(&nearest, name);
     for (uint32_t i = 0; i < count + CLI_COMMON_OPTIONS; i++) {
-        const cli_option *option = option_at(options, count, i);
+        const op_field *option = option_at(options, count, i);
         if (option->name)
             st_nearest_offer(&nearest, option->name);
     }
@@ -50,96 +49,8 @@ static void hint_at_nearest(const cli_option *options, uint32_t count, const cha
         pf_hint(err, "did you mean --%s?", nearest.best);
 }
 
-static bool parse_number(const char *text, uint64_t *ret_number, const char **ret_end)
-{
-    uint64_t number = 0;
-    const char *at = text;
-    for (; *at >= '0' && *at <= '9'; at++) {
-        if (!pf_mul_u64(number, 10, &number) || !pf_add_u64(number, (uint64_t)(*at - '0'), &number))
-            return false;
-    }
-    *ret_number = number;
-    *ret_end = at;
-    return at > text && number <= INT64_MAX;
-}
-
-static bool parse_size(const char *text, uint64_t *ret_size)
-{
-    static const char units[] = "KMGT";
-    uint64_t factor = 1;
-    const char *end;
-    if (!parse_number(text, ret_size, &end))
-        return false;
-    if (*end) {
-        const char *unit = strchr(units, *end & ~0x20);
-        if (!unit || (strcmp(end + 1, "") != 0 && strcmp(end + 1, "iB") != 0 && strcmp(end + 1, "B") != 0))
-            return false;
-        factor = UINT64_C(1) << (10 * (unit - units + 1));
-    }
-    return pf_mul_u64(*ret_size, factor, ret_size) && *ret_size <= INT64_MAX;
-}
-
-static bool parse_choice(const char *choices, const char *text, uint64_t *ret_which)
-{
-    size_t length = strlen(text);
-    for (uint64_t which = 0;; which++) {
-        size_t span = strcspn(choices, "|");
-        if (span == length && memcmp(choices, text, span) == 0) {
-            *ret_which = which;
-            return true;
-        }
-        if (!choices[span])
-            return false;
-        choices += span + 1;
-    }
-}
-
-static sluice_status parse_value(const cli_option *option, const char *text, cli_value *value, sluice_error *err)
-{
-    const char *end = "";
-    bool good = true;
-    value->text = text;
-    switch (option->kind) {
-    case CLI_FLAG:
-    case CLI_TEXT:
-        break;
-    case CLI_NUMBER:
-        good = parse_number(text, &value->number, &end) && !*end;
-        break;
-    case CLI_SIZE:
-        good = parse_size(text, &value->number);
-        break;
-    case CLI_ID:
-        good = pf_id_parse(text, &value->id) && !pf_id_is_nil(&value->id);
-        break;
-    case CLI_BYTE:
-        if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
-            value->number = '\t';
-        else if ((good = text[0] && !text[1] && !((unsigned char)text[0] & 0x80)))
-            value->number = (unsigned char)text[0];
-        break;
-    case CLI_CHOICE:
-        good = parse_choice(option->value, text, &value->number);
-        break;
-    }
-    if (good)
-        return SLUICE_OK;
-    pf_fail_private(err, SLUICE_USAGE, "the value of an option is not understood", "%s%s: \"%s\" is not %s%s",
-                    option->name ? "--" : "-", option->name ? option->name : "n", text,
-                    option->kind == CLI_NUMBER   ? "a number"
-                    : option->kind == CLI_SIZE   ? "a size such as 512M"
-                    : option->kind == CLI_ID     ? "a UUID"
-                    : option->kind == CLI_BYTE   ? "one ASCII character"
-                    : option->kind == CLI_CHOICE ? (strchr(option->value, '|') ? "one of " : "the word ")
-                                                 : "understood",
-                    option->kind == CLI_CHOICE ? option->value : "");
-    if (option->kind == CLI_CHOICE)
-        pf_hint(err, "--%s %s: %s", option->name, option->value, option->help);
-    return SLUICE_USAGE;
-}
-
 typedef struct word_parser {
-    const cli_option *options;
+    const op_field *options;
     uint32_t option_count;
     char *const *words;
     uint32_t count;
@@ -149,10 +60,8 @@ typedef struct word_parser {
 
 static sluice_status take_option(word_parser *parser, uint32_t which, const char *inline_value, sluice_error *err)
 {
-    const cli_option *option = option_at(parser->options, parser->option_count, which);
-    char name[2] = {option->letter, '\0'};
-    const char *shown = option->name ? option->name : name;
-    const char *dashes = option->name ? "--" : "-";
+    const op_field *option = option_at(parser->options, parser->option_count, which);
+    const char *shown = option->name;
     if (which >= parser->option_count) {
         if (inline_value)
             return pf_fail(err, SLUICE_USAGE, "--%s takes no value", shown);
@@ -162,18 +71,19 @@ static sluice_status take_option(word_parser *parser, uint32_t which, const char
             parser->arguments->help = true;
         return SLUICE_OK;
     }
-    cli_value *value = &parser->arguments->values[which];
-    if (value->given)
-        return pf_fail(err, SLUICE_USAGE, "%s%s is given twice", dashes, shown);
+    op_value *value = &parser->arguments->values[which];
+    if (value->given && option->kind != OP_LIST)
+        return pf_fail(err, SLUICE_USAGE, "--%s is given twice", shown);
     value->given = true;
-    if (option->kind == CLI_FLAG)
-        return inline_value ? pf_fail(err, SLUICE_USAGE, "%s%s takes no value", dashes, shown) : SLUICE_OK;
+    if (option->kind == OP_FLAG)
+        return inline_value ? pf_fail(err, SLUICE_USAGE, "--%s takes no value", shown) : SLUICE_OK;
     if (!inline_value) {
         if (parser->at == parser->count)
-            return pf_fail(err, SLUICE_USAGE, "%s%s wants a value: %s", dashes, shown, option->value);
+            return pf_fail(err, SLUICE_USAGE, "--%s wants a value: %s", shown, option->value);
         inline_value = parser->words[parser->at++];
     }
-    return parse_value(option, inline_value, value, err);
+    return option->kind == OP_LIST ? op_append(value, inline_value, err)
+                                   : op_parse_value(option, inline_value, value, err);
 }
 
 static sluice_status take_long(word_parser *parser, const char *word, sluice_error *err)
@@ -194,7 +104,7 @@ static sluice_status take_long(word_parser *parser, const char *word, sluice_err
 static sluice_status take_letter(word_parser *parser, const char *word, sluice_error *err)
 {
     for (uint32_t i = 0; i < parser->option_count + CLI_COMMON_OPTIONS; i++) {
-        const cli_option *option = option_at(parser->options, parser->option_count, i);
+        const op_field *option = option_at(parser->options, parser->option_count, i);
         if (option->letter == word[0])
             return take_option(parser, i, word[1] ? word + 1 : NULL, err);
     }
@@ -210,11 +120,11 @@ static void look_for_common(char *const *words, uint32_t count, cli_arguments *a
     }
 }
 
-sluice_status cli_parse(const cli_option *options, uint32_t option_count, char *const *words, uint32_t count,
+sluice_status cli_parse(const op_field *options, uint32_t option_count, char *const *words, uint32_t count,
                         const char **operands, cli_arguments *ret_arguments, sluice_error *err)
 {
     word_parser parser = {options, option_count, words, count, 0, ret_arguments};
-    PF_ASSERT(option_count <= CLI_OPTIONS_MAX);
+    PF_ASSERT(option_count <= OP_FIELDS_MAX);
     *ret_arguments = (cli_arguments){.operands = operands};
     look_for_common(words, count, ret_arguments);
     bool ended = false;

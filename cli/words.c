@@ -7,14 +7,13 @@
 #include "cli/error.h"
 #include "cli/help.h"
 #include "cli/hosted.h"
-#include "cli/output.h"
+#include "cli/render.h"
 #include "platform/failpoint.h"
+#include "platform/terminal.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define EXIT_INTERRUPTED 130
 
 const cli_command *const cli_commands[] = {
     &cli_init,      &cli_load,   &cli_mutate,   &cli_get,        &cli_scan,   &cli_count,   &cli_describe,
@@ -85,24 +84,6 @@ sluice_status cli_unknown_command(const char *word, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-sluice_status cli_unknown_verb(const cli_run *run, sluice_error *err)
-{
-    const cli_command *command = run->command;
-    char verbs[64], safe[64], *rest = verbs;
-    st_nearest nearest;
-    (void)snprintf(verbs, sizeof verbs, "%.*s", (int)strcspn(command->operands, " "), command->operands);
-    st_nearest_begin(&nearest, run->arguments.operands[0]);
-    while (rest)
-        st_nearest_offer(&nearest, strsep(&rest, "|"));
-    (void)snprintf(safe, sizeof safe, "the subcommand of %s is not known", command->name);
-    pf_fail_private(err, SLUICE_USAGE, safe, "unknown command \"%s %s\"", command->name, run->arguments.operands[0]);
-    if (nearest.best)
-        pf_hint(err, "did you mean %s %s?", command->name, nearest.best);
-    else
-        pf_hint(err, "usage: sluice %s %s", command->name, command->operands);
-    return SLUICE_USAGE;
-}
-
 /* Options that other commands have, and people look for at this one. */
 static void hint_at_other_command(const cli_command *command, char *const *words, uint32_t count, sluice_error *err)
 {
@@ -124,14 +105,24 @@ static sluice_status check_operands(const cli_run *run, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-typedef sluice_status settle_fn(cli_run *run, sluice_error *err);
+static sluice_status run_operation(cli_run *run, sluice_error *err)
+{
+    PF_TRY(cli_bind(run, err));
+    cli_render_begin(run);
+    run->call.owns_process = true;
+    run->call.progress = !(run->call.op->traits & OP_SHORT) &&
+                         (run->arguments.json || (run->hosted ? run->hosted->terminal : pf_is_terminal(2)));
+    sluice_status status = run->hosted ? host_task_run(run->hosted, &run->call, err) : cli_dispatch(run, err);
+    cli_progress_clear(&run->progress);
+    return status == SLUICE_OK ? cli_render_end(run, err) : status;
+}
 
 static sluice_status run_command(cli_run *run, char *const *words, uint32_t count, const char **operands,
-                                 settle_fn *settle, sluice_error *err)
+                                 sluice_error *err)
 {
     const cli_command *command = run->command;
-    sluice_status status =
-        cli_parse(command->options, command->option_count, words, count, operands, &run->arguments, err);
+    run->option_count = cli_options(command, run->options);
+    sluice_status status = cli_parse(run->options, run->option_count, words, count, operands, &run->arguments, err);
     if (status != SLUICE_OK) {
         hint_at_other_command(command, words, count, err);
         return status;
@@ -140,13 +131,7 @@ static sluice_status run_command(cli_run *run, char *const *words, uint32_t coun
         return cli_print_help(run, command, err);
     PF_TRY(check_operands(run, err));
     PF_TRY(pf_failpoints_init(err));
-    PF_TRY(settle ? settle(run, err) : cli_serve_elsewhere(run, words, count, err));
-    if (run->served)
-        return SLUICE_OK;
-    status = command->run(run, err);
-    if (status == SLUICE_NOT_FOUND && command->effect != CLI_SAYS)
-        cli_hint_at_branch(run, operands, err);
-    return status;
+    return command->forms[0].op ? run_operation(run, err) : command->run(run, err);
 }
 
 /* The first word names the command; `sluice --help` and `sluice --version` are commands too. */
@@ -169,51 +154,29 @@ static sluice_status choose_command(const char *word, char *const *words, uint32
     return run->command ? SLUICE_OK : cli_unknown_command(word, err);
 }
 
-/* The one code whose exit status depends on how it came about: here nothing but a signal of the user cancels. */
-static int exit_status_of(sluice_status status)
-{
-    return status == SLUICE_CANCELLED ? EXIT_INTERRUPTED : sluice_status_exit(status);
-}
-
-static void tell_what_stands(const cli_run *run, sluice_error *err)
-{
-    if (run->stands.changed) {
-        err->committed = SLUICE_TRUE;
-        err->acknowledged = run->stands.acknowledged ? SLUICE_TRUE : SLUICE_FALSE;
-        if (!pf_id_is_nil(&run->stands.commit))
-            pf_id_text(&run->stands.commit, err->commit_id);
-        if (!pf_id_is_nil(&run->stands.operation))
-            pf_id_text(&run->stands.operation, err->operation_id);
-    } else if (run->served && run->command->effect == CLI_WRITES) {
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
-        pf_hint(err, "the supervisor has done its part; `sluice jobs` shows what became of it");
-    } else if (run->hosted && run->hosted->attempt > 1 && run->command->effect == CLI_WRITES && !err->operation_id[0]) {
-        /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
-        pf_id_text(&run->hosted->operation, err->operation_id);
-    }
-}
-
 static int finish(cli_run *run, sluice_status status, sluice_error *err)
 {
-    if (status == SLUICE_OK && !run->reader_gone)
+    if (run->hosted && run->hosted->looks) { /* only the outcome of an earlier attempt was wanted */
+        pf_output_discard(run->out);
+        return 1;
+    }
+    if (status == SLUICE_OK && !run->call.reader_gone)
         status = pf_output_flush(run->out, err);
     if (status != SLUICE_OK) {
-        tell_what_stands(run, err);
+        op_mark_committed(&run->call, err);
+        if (run->served && run->call.op->traits & OP_WRITES) {
+            err->committed = err->acknowledged = SLUICE_UNKNOWN;
+            pf_hint(err, "the supervisor has done its part; `sluice jobs` shows what became of it");
+        }
         cli_print_error(run, err);
-        if (run->arguments.json && !run->document_printed)
+        if (run->arguments.json && !run->call.explained)
             cli_print_error_document(run, err);
     }
     sluice_status closed = pf_output_close(run->out, false, NULL);
-    if (run->reader_gone)
-        closed = SLUICE_OK;
-    if (status == SLUICE_OK && closed == SLUICE_OK && run->served)
-        return run->served_exit;
-    return exit_status_of(status != SLUICE_OK ? status : closed);
+    return host_exit_status(status != SLUICE_OK || run->call.reader_gone ? status : closed);
 }
 
-int cli_run_words(const char *command, char *const *words, uint32_t count, const struct co_host_task *task,
-                  settle_fn *settle)
+int cli_run_words(const char *command, char *const *words, uint32_t count, co_host_task *task)
 {
     sluice_error err = {0};
     cli_run run = {.hosted = task};
@@ -226,9 +189,13 @@ int cli_run_words(const char *command, char *const *words, uint32_t count, const
     status = choose_command(command, words, count, &run, &err);
     if (status == SLUICE_OK) {
         operands = calloc((size_t)count + 2, sizeof *operands);
-        status = operands ? run_command(&run, words, count, operands, settle, &err) : pf_fail_memory(&err);
+        status = operands ? run_command(&run, words, count, operands, &err) : pf_fail_memory(&err);
     }
     int exit_status = finish(&run, status, &err);
+    for (uint32_t i = 0; i < run.option_count; i++)
+        free(run.arguments.values[i].items);
+    op_request_free(&run.call);
+    op_table_free(&run.table);
     pf_buffer_free(&run.text);
     free(operands);
     return exit_status;

@@ -3,6 +3,7 @@
  */
 #include "host/call.h"
 #include "host/host.h"
+#include "ops/operation.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -94,29 +95,19 @@ static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_er
         st_json_unsigned(&json, job->inode);
     } else {
         st_json_name(&json, "graph");
-        st_json_text(&json, job->graph);
+        st_json_text(&json, job->call->path);
     }
-    st_json_name(&json, "command");
-    st_json_text(&json, job->command);
-    put_names(&json, "words", (const char *const *)job->words, job->word_count);
+    char name[OP_NAME_BYTES];
+    op_put_text(&json, "operation", op_name(job->call->op, name));
+    st_json_name(&json, "request");
+    op_request_encode(job->call, &json);
     if (job->input_count > 0)
         put_names(&json, "inputs", job->inputs, job->input_count);
     put_flag(&json, "folder", job->folder >= 0);
     put_flag(&json, "once", job->once);
-    put_flag(&json, "terminal", job->terminal);
+    put_flag(&json, "detail", job->call->detail);
+    put_flag(&json, "progress", job->call->progress);
     put_flag(&json, "stream", job->streams);
-    if (!pf_id_is_nil(&job->operation)) {
-        st_json_name(&json, "operation_id");
-        st_json_id(&json, &job->operation);
-    }
-    if (job->workers > 0) {
-        st_json_name(&json, "workers");
-        st_json_unsigned(&json, job->workers);
-    }
-    if (job->text) {
-        st_json_name(&json, "text");
-        st_json_bytes_text(&json, job->text, job->text_length);
-    }
     st_json_object_end(&json);
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
@@ -187,52 +178,15 @@ static sluice_status next_line(co_call *call, st_tree **ret_tree, sluice_error *
     return pf_fail(err, SLUICE_IO, "the supervisor's answer is not JSON");
 }
 
-static const char *text_of(const st_node *object, const char *name)
-{
-    const st_node *node = object ? st_node_member(object, name) : NULL;
-    return node && node->kind == ST_NODE_STRING ? node->text : "";
-}
-
-static sluice_truth truth_of(const st_node *object, const char *name)
-{
-    const st_node *node = st_node_member(object, name);
-    return node && node->kind == ST_NODE_BOOL ? (node->boolean ? SLUICE_TRUE : SLUICE_FALSE) : SLUICE_UNKNOWN;
-}
-
-static sluice_status code_named(const char *name)
-{
-    static const sluice_status codes[] = {
-#define CODE(code, exit, retryable, action) SLUICE_##code,
-        SLUICE_CODES(CODE)
-#undef CODE
-    };
-    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
-        if (strcmp(sluice_status_name(codes[i]), name) == 0)
-            return codes[i];
-    }
-    return SLUICE_INTERNAL;
-}
-
 static sluice_status take_error(const st_node *error, sluice_error *err)
 {
-    const st_node *data = st_node_member(error, "data");
-    const char *text = text_of(data, "text");
-    if (!data || data->kind != ST_NODE_OBJECT)
-        return pf_fail(err, SLUICE_INTERNAL, "the supervisor refused the request: %s", text_of(error, "message"));
-    sluice_status code = code_named(text_of(data, "code"));
-    (void)pf_fail_private(err, code, text_of(error, "message"), "%s", text[0] ? text : text_of(error, "message"));
-    if (text_of(data, "hint")[0])
-        pf_hint(err, "%s", text_of(data, "hint"));
-    if (err) {
-        pf_id id;
-        err->committed = truth_of(data, "committed");
-        err->acknowledged = truth_of(data, "acknowledged");
-        if (pf_id_parse(text_of(data, "operation_id"), &id))
-            pf_id_text(&id, err->operation_id);
-        if (pf_id_parse(text_of(data, "commit_id"), &id))
-            pf_id_text(&id, err->commit_id);
-    }
-    return code;
+    const st_node *data = op_member(error, "data");
+    const char *message = op_member_text(error, "message");
+    if (data && data->kind == ST_NODE_OBJECT)
+        return op_read_error(data, err);
+    pf_fail(err, SLUICE_INTERNAL, "the supervisor refused the request: %s", message ? message : "");
+    pf_hint(err, "if it runs an older version than this command, restart it");
+    return SLUICE_INTERNAL;
 }
 
 /* ---- one answer ---- */
@@ -283,18 +237,53 @@ done:
 /* ---- a job ---- */
 
 typedef struct call_listener {
-    co_call_output_fn *output;
-    void *context;
+    op_call *call;
+    pf_buffer lines[2];   /* the unfinished line of each stream */
+    sluice_error failure; /* from the job's error event */
     bool done, hosted;
     bool refused; /* the error is the host's, and so is its `committed` */
-    int exit;
 } call_listener;
 
-static sluice_status put(const call_listener *to, unsigned stream, const st_node *text, sluice_error *err)
+static sluice_status take_failure(void *context, const st_node *event, sluice_error *err)
+{
+    call_listener *to = context;
+    (void)err;
+    (void)op_read_error(event, &to->failure);
+    to->call->explained = op_member_bool(event, "explained");
+    return SLUICE_OK;
+}
+
+static sluice_status deliver(call_listener *to, unsigned stream, pf_buffer *line, sluice_error *err)
+{
+    static const char failure[] = "{\"event\":\"error\"";
+    op_call *call = to->call;
+    const char *text = (const char *)line->data;
+    size_t length = line->length - 1;
+    line->data[length] = '\0';
+    line->length = 0;
+    if (stream == 1)
+        return op_with_document(text, length, call->each, call->each_context, err);
+    if (strncmp(text, failure, sizeof failure - 1) == 0)
+        return op_with_document(text, length, take_failure, to, err);
+    if (call->event)
+        call->event(call->context, text);
+    return SLUICE_OK;
+}
+
+static sluice_status put(call_listener *to, unsigned stream, const st_node *text, sluice_error *err)
 {
     if (!text || text->kind != ST_NODE_STRING || text->length == 0)
         return SLUICE_OK;
-    return to->output(to->context, stream, text->text, text->length, err);
+    if (stream == 1 && !to->call->each)
+        return pf_output_write(to->call->out, text->text, text->length, err);
+    for (const char *at = text->text, *end = at + text->length; at < end;) {
+        const char *newline = memchr(at, '\n', (size_t)(end - at)), *next = newline ? newline + 1 : end;
+        PF_TRY(pf_buffer_append(&to->lines[stream - 1], at, (size_t)(next - at), err));
+        if (newline)
+            PF_TRY(deliver(to, stream, &to->lines[stream - 1], err));
+        at = next;
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status take_line(call_listener *to, const st_node *root, sluice_error *err)
@@ -316,12 +305,18 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
     }
     if (!exit || exit->kind != ST_NODE_NUMBER)
         return pf_fail(err, SLUICE_IO, "the supervisor's answer is none");
-    to->exit = (int)strtol(exit->text, NULL, 10);
     PF_TRY(put(to, 2, st_node_member(result, "stderr"), err));
     PF_TRY(put(to, 1, st_node_member(result, "stdout"), err));
-    static const char warning[] = "sluice: the host kept only part of this job's output\n";
-    return st_node_member(result, "truncated") ? to->output(to->context, 2, warning, sizeof warning - 1, err)
-                                               : SLUICE_OK;
+    if (st_node_member(result, "truncated"))
+        op_note(to->call, "the host kept only part of this job's output");
+    if (strcmp(exit->text, "0") == 0)
+        return SLUICE_OK;
+    if (to->failure.code == SLUICE_OK)
+        return pf_fail(err, SLUICE_IO, "the job failed with exit status %s, and its error was lost", exit->text);
+    to->refused = true;
+    if (err)
+        *err = to->failure;
+    return to->failure.code;
 }
 
 static sluice_status take_lines(co_call *call, call_listener *to, sluice_error *err)
@@ -370,10 +365,9 @@ static sluice_status await_end(co_call *call, pf_watch *watch, call_listener *to
     return SLUICE_OK;
 }
 
-sluice_status co_call_run(co_call *call, const co_call_job *job, co_call_output_fn *output, void *context,
-                          bool *ret_hosted, int *ret_exit, sluice_error *err)
+sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
 {
-    call_listener to = {.output = output, .context = context, .hosted = true};
+    call_listener to = {.call = job->call, .hosted = true};
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t count = job->input_count + (job->folder >= 0);
     pf_buffer line = {0};
@@ -394,7 +388,8 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, co_call_output_
     if (status != SLUICE_OK && !to.refused && err) /* the job runs whatever fails on this side */
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
     *ret_hosted = to.hosted;
-    *ret_exit = to.exit;
+    pf_buffer_free(&to.lines[0]);
+    pf_buffer_free(&to.lines[1]);
 done:
     pf_watch_close(watch);
     pf_buffer_free(&line);

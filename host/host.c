@@ -246,13 +246,13 @@ static void close_host(host_server *host)
     pf_shared_memory_free(&host->failpoints);
 }
 
-sluice_status co_serve(const char *config_file, const co_host_program *program, sluice_error *err)
+sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err)
 {
     host_server *host = calloc(1, sizeof *host);
     if (!host)
         return pf_fail_memory(err);
     host->config_file = config_file;
-    host->program = program;
+    host->run_words = run_words;
     host->listener = -1;
     host->began_ns = pf_monotonic_ns();
     host->began_us = pf_wall_us();

@@ -18,7 +18,7 @@
  *   lineage.c  the newest commits of a branch
  *   page.c     the status page; draw.c its drawings, assets.c what does not change
  *   region.c   the shared regions of standing runners
- *   work.c     inside a runner
+ *   work.c     inside a runner; task.c, its operation
  *   call.c     the client's side (host/call.h)
  *
  * One process, one thread; nothing here waits but for the next event. Everything that a client or a tenant can make
@@ -39,6 +39,7 @@
 #include "host/config.h"
 #include "host/serve.h"
 #include "locks/oslock.h"
+#include "ops/document.h"
 #include "platform/buffer.h"
 #include "platform/local_socket.h"
 #include "platform/tally.h"
@@ -119,7 +120,7 @@ struct host_job {
     host_job *queued_next;     /* of the graph's queue */
     pf_id id, operation;
     bool operation_given;
-    const co_host_command *command;
+    const op_def *command;
     host_lane lane;
     host_graph *graph; /* NULL once it is not hosted any more; then the job has ended */
     uint32_t user;
@@ -302,7 +303,7 @@ typedef struct host_http_held { /* a request that waits for commits to be read *
 struct host_server {
     const char *config_file;
     uint32_t graphs_ever;
-    const co_host_program *program;
+    co_host_words_fn *run_words;
     host_config config;
     pf_watch *watch;
     pf_shared_memory failpoints; /* passages, counted over all runners */
@@ -385,6 +386,8 @@ void host_rpc_ended(host_server *host, host_job *job);
 /* Sends output to the waiters that stream. The others get an error once a read's result exceeds what is kept. */
 void host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 
+/* The hosted operation that the parameters of `submit` ask for, by "operation" or by `command` and "words"; or NULL. */
+const op_def *host_find_operation(const char *command, const st_node *params);
 bool host_may_use(const host_client *client, const host_graph *graph);
 
 /* ---- status.c ---- */
@@ -490,8 +493,7 @@ extern const char host_page_style[], host_page_script[], host_page_icon[];
 
 void host_maintenance_tick(host_server *host, int64_t now);
 /* A job that the supervisor makes for itself: the request is what a client would have sent. NULL: no memory. */
-host_job *host_job_make_own(const host_server *host, host_graph *graph, const char *command, const char *const *words,
-                            uint32_t count);
+host_job *host_job_make_own(host_graph *graph, const op_call *call);
 void host_maintenance_ended(host_graph *graph, const host_job *job); /* its job has */
 void host_maintenance_stop(host_server *host, host_graph *graph);    /* takes its job back, if there is one */
 /* "off", "idle", "waiting", "running", "backing-off". */
@@ -502,8 +504,8 @@ extern const char *const host_outcome_names[HOST_OUTCOMES];
 
 /* ---- ledger.c ---- */
 
-/* What there is to keep of a job; `words` of its request. */
-void host_ledger_describe(host_job *job, const st_node *words);
+/* What there is to keep of a job; `params` of its request. */
+void host_ledger_describe(host_job *job, const st_node *params);
 void host_ledger_note(host_job *job); /* it was admitted */
 void host_ledger_drop(host_job *job); /* it has ended */
 /* Of a graph that was taken in: jobs that a killed supervisor left are added, to be looked for. */
@@ -554,7 +556,7 @@ typedef struct host_order {
     uint64_t length; /* of the parameters */
     uint64_t memory, quota;
     pf_id operation;
-    uint32_t command; /* in the program's table */
+    uint32_t command; /* in op_all */
     uint32_t descriptors;
     uint32_t attempt, workers;
     uint32_t foreign;
@@ -565,7 +567,7 @@ typedef struct host_order {
 _Static_assert(sizeof(host_order) == 72, "no padding is sent");
 
 typedef struct host_place {
-    const co_host_program *program;
+    co_host_words_fn *run_words;
     const char *graph_path;
     int channel;
     bool stays;

@@ -302,32 +302,26 @@ void host_job_add(host_server *host, host_job *job)
 
 /* ---- the supervisor's own ---- */
 
-static sluice_status put_request(pf_buffer *line, const char *const *words, uint32_t count)
+static sluice_status put_request(pf_buffer *line, const op_call *call)
 {
     st_json json;
     st_json_begin(&json, line);
     st_json_object(&json);
     st_json_name(&json, "params");
     st_json_object(&json);
-    st_json_name(&json, "words");
-    st_json_array(&json);
-    st_json_text(&json, "graph");
-    st_json_text(&json, "--json");
-    for (uint32_t i = 0; i < count; i++)
-        st_json_text(&json, words[i]);
-    st_json_array_end(&json);
+    st_json_name(&json, "request");
+    op_request_encode(call, &json);
     st_json_object_end(&json);
     st_json_object_end(&json);
     PF_TRY(st_json_end(&json, false, NULL));
     return pf_buffer_append(line, "", 1, NULL);
 }
 
-host_job *host_job_make_own(const host_server *host, host_graph *graph, const char *command, const char *const *words,
-                            uint32_t count)
+host_job *host_job_make_own(host_graph *graph, const op_call *call)
 {
     pf_buffer line = {0};
     host_job *job = calloc(1, sizeof *job);
-    if (!job || put_request(&line, words, count) != SLUICE_OK) {
+    if (!job || put_request(&line, call) != SLUICE_OK) {
         pf_buffer_free(&line);
         free(job);
         return NULL;
@@ -336,12 +330,8 @@ host_job *host_job_make_own(const host_server *host, host_graph *graph, const ch
     job->line = (char *)line.data; /* the job's from here on */
     job->id = pf_id_new();
     job->operation = pf_id_new();
-    for (uint32_t i = 0; i < host->program->command_count; i++) {
-        if (strcmp(host->program->commands[i].name, command) == 0)
-            job->command = &host->program->commands[i];
-    }
-    PF_ALWAYS(job->command != NULL);
-    job->reads = job->command->effect == CO_HOST_READS;
+    job->command = call->op;
+    job->reads = !(call->op->traits & OP_WRITES);
     job->lane = HOST_POOL;
     job->graph = graph;
     job->user = pf_user();

@@ -18,7 +18,29 @@
 #define LEDGER_FILE "cache/jobs"
 #define LEDGER_SLOT 1024u
 
-static sluice_status put_record(const host_job *job, const st_node *words, pf_buffer *record)
+/* What it takes to find the job's commit. `params` NULL: nothing, as empty words. */
+static void put_params(st_json *json, const st_node *params)
+{
+    static const char *const kept[] = {"branch", "into", "op_id"};
+    const st_node *words = op_member(params, "words");
+    if (!params) {
+        op_put_json(json, "words", "[]");
+    } else if (words) {
+        st_json_name(json, "words");
+        op_put_node(json, words);
+    } else {
+        op_put_text(json, "operation", op_member_text(params, "operation"));
+        op_put_object(json, "request");
+        for (size_t i = 0; i < sizeof kept / sizeof *kept; i++) {
+            const char *text = op_member_text(op_member(params, "request"), kept[i]);
+            if (text)
+                op_put_text(json, kept[i], text);
+        }
+        st_json_object_end(json);
+    }
+}
+
+static sluice_status put_record(const host_job *job, const st_node *params, pf_buffer *record)
 {
     st_json json;
     st_json_begin(&json, record);
@@ -31,23 +53,18 @@ static sluice_status put_record(const host_job *job, const st_node *words, pf_bu
     st_json_unsigned(&json, job->user);
     st_json_name(&json, "command");
     st_json_text(&json, job->command->name);
-    st_json_name(&json, "params"); /* as in a request: where to look stands in the words */
-    st_json_object(&json);
-    st_json_name(&json, "words");
-    st_json_array(&json);
-    for (const st_node *word = words ? words->first : NULL; word; word = word->next)
-        st_json_bytes_text(&json, word->text, word->length);
-    st_json_array_end(&json);
+    op_put_object(&json, "params");
+    put_params(&json, params);
     st_json_object_end(&json);
     st_json_object_end(&json);
     return st_json_end(&json, true, NULL);
 }
 
-void host_ledger_describe(host_job *job, const st_node *words)
+void host_ledger_describe(host_job *job, const st_node *params)
 {
     if (job->reads)
         return;
-    sluice_status status = put_record(job, words, &job->record);
+    sluice_status status = put_record(job, params, &job->record);
     if (status == SLUICE_OK && job->record.length > LEDGER_SLOT) { /* reported, its outcome unknown */
         job->record.length = 0;
         status = put_record(job, NULL, &job->record);
@@ -97,38 +114,22 @@ void host_ledger_drop(host_job *job)
 
 /* ---- after a start ---- */
 
-static const co_host_command *command_of(const host_server *host, const st_node *root)
-{
-    const st_node *name = st_node_member(root, "command");
-    for (uint32_t i = 0; name && name->kind == ST_NODE_STRING && i < host->program->command_count; i++) {
-        if (strcmp(host->program->commands[i].name, name->text) == 0)
-            return &host->program->commands[i];
-    }
-    return NULL;
-}
-
 static bool read_id(const st_node *root, const char *name, pf_id *ret_id)
 {
     const st_node *node = st_node_member(root, name);
     return node && node->kind == ST_NODE_STRING && pf_id_parse(node->text, ret_id);
 }
 
-static bool fill(const host_server *host, host_job *job, const st_node *root)
+static bool fill(host_job *job, const st_node *root)
 {
-    const st_node *user = root->kind == ST_NODE_OBJECT ? st_node_member(root, "user") : NULL;
-    const st_node *params = user ? st_node_member(root, "params") : NULL;
-    const st_node *words = params && params->kind == ST_NODE_OBJECT ? st_node_member(params, "words") : NULL;
-    bool good = user && user->kind == ST_NODE_NUMBER && words && words->kind == ST_NODE_ARRAY &&
-                read_id(root, "job", &job->id) && read_id(root, "operation", &job->operation) &&
-                (job->command = command_of(host, root));
-    for (const st_node *word = good ? words->first : NULL; word; word = word->next)
-        good = good && word->kind == ST_NODE_STRING && strlen(word->text) == word->length;
-    job->user = good ? (uint32_t)strtoul(user->text, NULL, 10) : 0;
-    return good;
+    job->command = host_find_operation(op_member_text(root, "command"), op_member(root, "params"));
+    job->user = (uint32_t)op_member_number(root, "user");
+    return job->command && op_member_text(root, "user") && read_id(root, "job", &job->id) &&
+           read_id(root, "operation", &job->operation);
 }
 
 /* NULL: not one that could be believed. */
-static host_job *read_record(const host_server *host, host_graph *graph, const char *text, size_t length)
+static host_job *read_record(host_graph *graph, const char *text, size_t length)
 {
     st_tree *tree = NULL;
     const char *problem = NULL;
@@ -140,7 +141,7 @@ static host_job *read_record(const host_server *host, host_graph *graph, const c
     job->length = length;
     bool good = job->line && pf_buffer_append(&job->record, text, length, NULL) == SLUICE_OK &&
                 st_tree_parse(text, length, HOST_NODES_MAX, &tree, &problem, &line, NULL) == SLUICE_OK &&
-                fill(host, job, st_tree_root(tree));
+                fill(job, st_tree_root(tree));
     st_tree_free(tree);
     if (!good) {
         host_job_free(job);
@@ -172,7 +173,7 @@ void host_ledger_open(host_server *host, host_graph *graph)
         size_t room = kept.length - at < LEDGER_SLOT ? kept.length - at : LEDGER_SLOT;
         const uint8_t *end = kept.data[at] == '{' ? memchr(kept.data + at, '\n', room) : NULL;
         host_job *job =
-            end ? read_record(host, graph, (const char *)kept.data + at, (size_t)(end - (kept.data + at)) + 1) : NULL;
+            end ? read_record(graph, (const char *)kept.data + at, (size_t)(end - (kept.data + at)) + 1) : NULL;
         if (!job)
             continue;
         found++;

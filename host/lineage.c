@@ -4,11 +4,12 @@
  * or than a while, and keeps what the job said.
  */
 #include "host/host.h"
+#include "ops/table.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define GOOD_FOR_MS 30000 /* commits of others than hosted jobs are seen after so long */
-#define NEWEST      "60"
+#define NEWEST      60
 
 bool host_lineage_is_known(const host_graph *graph, const char *branch)
 {
@@ -21,16 +22,14 @@ bool host_lineage_is_known(const host_graph *graph, const char *branch)
 void host_lineage_ask(host_server *host, host_graph *graph, const char *branch)
 {
     host_lineage *known = &graph->lineage;
-    pf_buffer option = {0};
+    op_call call = {.op = &op_log_def};
     if (known->job || host->draining || !graph->ready || graph->leaving || host_lineage_is_known(graph, branch))
         return;
     char *name = strdup(branch);
-    host_job *job = NULL;
-    if (name && pf_buffer_append_format(&option, NULL, "--branch=%s%c", branch, '\0') == SLUICE_OK) {
-        const char *words[] = {"--all", "-n", NEWEST, (const char *)option.data};
-        job = host_job_make_own(host, graph, "log", words, sizeof words / sizeof words[0]);
-    }
-    pf_buffer_free(&option);
+    op_set_number(&call, "all", true);
+    op_set_number(&call, "limit", NEWEST);
+    op_set_text(&call, "branch", branch);
+    host_job *job = name ? host_job_make_own(graph, &call) : NULL;
     if (!job) {
         free(name);
         return;

@@ -9,10 +9,8 @@
  * before the next is doubled with each failure in a row. When the next one is due is kept (schedule.c): it is no later
  * for a start in between. */
 #include "host/host.h"
+#include "ops/table.h"
 #include "platform/check.h"
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define PAUSE_MAX_S 86400u /* of failures; never less than the configured one */
@@ -33,60 +31,22 @@ const char *host_maintenance_state(const host_graph *graph, int64_t now)
 
 /* ---- the job ---- */
 
-#define WORDS_MAX 8u
-
-typedef struct maintain_words {
-    pf_buffer texts[WORDS_MAX];
-    const char *words[WORDS_MAX];
-    uint32_t count;
-    bool whole;
-} maintain_words;
-
-static void add(maintain_words *words, const char *fmt, ...) PF_PRINTF(2, 3);
-
-static void add(maintain_words *words, const char *fmt, ...)
-{
-    va_list args;
-    char *text = NULL;
-    va_start(args, fmt);
-    int length = vasprintf(&text, fmt, args);
-    va_end(args);
-    PF_ASSERT(words->count < WORDS_MAX);
-    words->whole &=
-        length >= 0 && pf_buffer_append(&words->texts[words->count], text, (size_t)length + 1, NULL) == SLUICE_OK;
-    if (length >= 0)
-        free(text);
-    words->words[words->count] = (const char *)words->texts[words->count].data;
-    words->count++;
-}
-
-static void add_number(maintain_words *words, const char *option, uint64_t number)
-{
-    if (number > 0)
-        add(words, "--%s=%llu", option, (unsigned long long)number);
-}
-
-static host_job *make_job(const host_server *host, host_graph *graph)
+static host_job *make_job(host_graph *graph)
 {
     const host_maintenance_config *wanted = &graph->config.maintenance;
     const host_maintenance *own = &graph->maintenance;
-    maintain_words words = {.whole = true};
+    op_call call = {.op = own->task == HOST_OPTIMIZE ? &op_optimize_def : &op_gc_def};
     if (own->task == HOST_OPTIMIZE) {
-        add(&words, "--branch=%s", wanted->branches[own->branch]);
-        add_number(&words, "if-fragments", wanted->fragments);
-        add_number(&words, "if-edits", wanted->edits);
-        add_number(&words, "if-dead", wanted->dead_bytes);
+        op_set_text(&call, "branch", wanted->branches[own->branch]);
+        op_set_number(&call, "if-fragments", wanted->fragments);
+        op_set_number(&call, "if-edits", wanted->edits);
+        op_set_number(&call, "if-dead", wanted->dead_bytes);
     } else {
-        add_number(&words, "if-frees", wanted->gc_bytes);
-        add_number(&words, "keep", wanted->keep);
-        if (wanted->older_than[0])
-            add(&words, "--older-than=%s", wanted->older_than);
+        op_set_number(&call, "if-frees", wanted->gc_bytes);
+        op_set_number(&call, "keep", wanted->keep);
+        op_set_text(&call, "older-than", wanted->older_than[0] ? wanted->older_than : NULL);
     }
-    host_job *job =
-        words.whole ? host_job_make_own(host, graph, host_task_names[own->task], words.words, words.count) : NULL;
-    for (uint32_t i = 0; i < words.count; i++)
-        pf_buffer_free(&words.texts[i]);
-    return job;
+    return host_job_make_own(graph, &call);
 }
 
 /* ---- rounds ---- */
@@ -225,7 +185,7 @@ static void look_after(host_server *host, host_graph *graph, int64_t now)
         end_round_and_keep(graph);
         return;
     }
-    own->job = make_job(host, graph);
+    own->job = make_job(graph);
     if (!own->job) {
         own->failures++;
         end_round_and_keep(graph);

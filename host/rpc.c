@@ -51,16 +51,6 @@ bool host_may_use(const host_client *client, const host_graph *graph)
     return may_write(client, graph) || is_among(&graph->config.readers, client->peer.user);
 }
 
-static bool only_reads(const co_host_command *command, const st_node *words)
-{
-    static const char *const verbs[] = {"list", "show", "plan"};
-    for (size_t i = 0; command->effect == CO_HOST_BY_VERB && words->first && i < sizeof verbs / sizeof verbs[0]; i++) {
-        if (strcmp(words->first->text, verbs[i]) == 0)
-            return true;
-    }
-    return command->effect == CO_HOST_READS;
-}
-
 static void begin(st_json *json, host_client *client, const pf_buffer *id)
 {
     st_json_begin(json, &client->out);
@@ -95,18 +85,7 @@ static void put_error(st_json *json, const sluice_error *error)
     st_json_lossy_text(json, error->message, strlen(error->message));
     st_json_name(json, "data");
     st_json_object(json);
-    st_json_name(json, "code");
-    st_json_text(json, sluice_status_name(error->code));
-    st_json_named_text(json, "text", error->text);
-    st_json_named_text(json, "hint", error->hint);
-    st_json_named_truth(json, "committed", error->committed);
-    st_json_named_truth(json, "acknowledged", error->acknowledged);
-    st_json_named_text(json, "operation_id", error->operation_id);
-    st_json_named_text(json, "commit_id", error->commit_id);
-    st_json_name(json, "retryable");
-    st_json_bool(json, sluice_status_retryable(error->code));
-    st_json_name(json, "action");
-    st_json_text(json, sluice_action_name(sluice_status_action(error->code)));
+    op_put_error(json, error);
     st_json_object_end(json);
     st_json_object_end(json);
 }
@@ -378,39 +357,62 @@ static sluice_status wait_for(const rpc_request *request, host_job *job, bool st
 
 /* ---- methods ---- */
 
-static const co_host_command *find_command(const host_server *host, const char *name)
-{
-    for (uint32_t i = 0; i < host->program->command_count; i++) {
-        if (strcmp(host->program->commands[i].name, name) == 0)
-            return &host->program->commands[i];
-    }
-    return NULL;
-}
-
 /* What makes two requests of one operation the same one. */
-static sluice_status digest_of(const st_node *command, const st_node *words, const st_node *text, pf_sha256 *ret_digest,
-                               sluice_error *err)
+static sluice_status digest_of(const st_node *params, pf_sha256 *ret_digest, sluice_error *err)
 {
-    pf_sha256_stream *stream = NULL;
-    PF_TRY(pf_sha256_begin(&stream, err));
-    pf_sha256_add(stream, command->text, command->length + 1);
-    for (const st_node *word = words->first; word; word = word->next)
-        pf_sha256_add(stream, word->text, word->length + 1);
-    if (text)
-        pf_sha256_add(stream, text->text, text->length);
-    *ret_digest = pf_sha256_end(stream);
-    return SLUICE_OK;
+    static const char *const parts[] = {"command", "words", "text", "operation", "request", "detail"};
+    pf_buffer text = {0};
+    st_json json;
+    st_json_begin(&json, &text);
+    st_json_object(&json);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        const st_node *part = op_member(params, parts[i]);
+        if (part) {
+            st_json_name(&json, parts[i]);
+            op_put_node(&json, part);
+        }
+    }
+    st_json_object_end(&json);
+    sluice_status status = st_json_end(&json, false, err);
+    if (status == SLUICE_OK)
+        *ret_digest = pf_sha256_of(text.data, text.length);
+    pf_buffer_free(&text);
+    return status;
 }
 
 static bool words_are_good(const st_node *words)
 {
-    if (words->count > HOST_WORDS_MAX)
+    if (words->kind != ST_NODE_ARRAY || words->count > HOST_WORDS_MAX)
         return false;
     for (const st_node *word = words->first; word; word = word->next) {
         if (word->kind != ST_NODE_STRING || strlen(word->text) != word->length)
             return false;
     }
     return true;
+}
+
+/* Unless the first word is a verb, a command with verbs counts as one of its writes. */
+static const op_def *find_command(const char *command, const st_node *first)
+{
+    const op_def *found = NULL;
+    for (const op_def *const *op = op_all; *op; op++) {
+        if (strcmp((*op)->name, command) != 0)
+            continue;
+        if (!(*op)->verb || (first && strcmp((*op)->verb, first->text) == 0))
+            return *op;
+        found = (*op)->traits & OP_WRITES ? *op : found;
+    }
+    return found;
+}
+
+const op_def *host_find_operation(const char *command, const st_node *params)
+{
+    const st_node *words = op_member(params, "words");
+    const char *name = words ? command : op_member_text(params, "operation");
+    if (!name || (words && !words_are_good(words)))
+        return NULL;
+    const op_def *op = words ? find_command(name, words->first) : op_find(name);
+    return op && !(op->traits & OP_LOCAL) ? op : NULL;
 }
 
 static host_job *find_twin(const rpc_request *request, const host_graph *graph, const pf_id *operation,
@@ -429,8 +431,7 @@ static host_job *find_twin(const rpc_request *request, const host_graph *graph, 
 
 /* What a submit asks for, its descriptors in hand: they are the line's, whatever becomes of it. */
 typedef struct rpc_order {
-    const co_host_command *command;
-    const st_node *name, *words, *text;
+    const op_def *command;
     bool has_operation;
     pf_id operation;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
@@ -441,20 +442,19 @@ static bool read_order(const rpc_request *request, rpc_order *order)
 {
     host_client *client = request->client;
     const st_node *inputs = member(request, "inputs", ST_NODE_ARRAY);
-    const st_node *given = member(request, "operation_id", ST_NODE_STRING);
+    const st_node *named = member(request, "operation_id", ST_NODE_STRING);
+    const char *given = op_member_text(op_member(request->params, "request"), "op_id");
+    given = !given && named ? named->text : given;
     uint32_t wanted = (inputs ? inputs->count : 0) + is_true(request, "folder", false);
     bool enough = wanted <= client->descriptor_count;
     order->descriptor_count = enough ? wanted : client->descriptor_count;
     memcpy(order->descriptors, client->descriptors, order->descriptor_count * sizeof(int));
     client->descriptor_count -= order->descriptor_count;
     memmove(client->descriptors, client->descriptors + order->descriptor_count, client->descriptor_count * sizeof(int));
-    order->name = member(request, "command", ST_NODE_STRING);
-    order->words = member(request, "words", ST_NODE_ARRAY);
-    order->text = member(request, "text", ST_NODE_STRING);
-    order->command = order->name ? find_command(request->host, order->name->text) : NULL;
+    order->command = host_find_operation(op_member_text(request->params, "command"), request->params);
     order->has_operation = given != NULL;
-    return enough && order->command && order->words && words_are_good(order->words) &&
-           (!inputs || words_are_good(inputs)) && (!given || pf_id_parse(given->text, &order->operation));
+    return enough && order->command && (!inputs || words_are_good(inputs)) &&
+           (!given || pf_id_parse(given, &order->operation));
 }
 
 /* Takes the order's descriptors over. */
@@ -476,15 +476,16 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->operation = order->has_operation ? order->operation : pf_id_new();
     job->operation_given = order->has_operation;
     job->command = order->command;
-    job->lane = order->command->small ? HOST_SMALL : HOST_POOL;
-    job->reads = only_reads(order->command, order->words);
+    job->lane = order->command->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
+    job->reads = !(order->command->traits & OP_WRITES);
     job->graph = graph;
     job->user = request->client->peer.user;
     job->inputs = order->descriptor_count > 0;
-    host_ledger_describe(job, order->words);
+    host_ledger_describe(job, request->params);
     job->attached = request->id.length > 0 && is_true(request, "wait", true);
     job->once = is_true(request, "once", false);
     uint64_t workers = number_of(request, "workers");
+    workers = workers ? workers : op_member_number(op_member(request->params, "request"), "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
     uint64_t within = number_of(request, "start_within_ms");
     job->start_by_ns = within > 0 && within < 86400000 ? pf_monotonic_ns() + (int64_t)within * 1000000 : INT64_MAX;
@@ -498,13 +499,14 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
 
 static sluice_status find_or_admit(const rpc_request *request, rpc_order *order, host_job **ret_job, sluice_error *err)
 {
-    pf_sha256 digest;
+    pf_sha256 digest = {0};
     host_graph *graph = find_graph(request);
     if (!graph)
         return not_hosted(err);
-    if (!may_write(request->client, graph) && !only_reads(order->command, order->words))
+    if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
         return pf_fail(err, SLUICE_PERMISSION, "this user may read the graph, and not change it");
-    PF_TRY(digest_of(order->name, order->words, order->text, &digest, err));
+    if (order->has_operation)
+        PF_TRY(digest_of(request->params, &digest, err));
     *ret_job = order->has_operation ? find_twin(request, graph, &order->operation, &digest) : NULL;
     if (*ret_job)
         return SLUICE_OK;
@@ -520,7 +522,8 @@ static void submit(const rpc_request *request)
     host_job *job = NULL;
     sluice_status status = SLUICE_OK;
     if (!read_order(request, &order)) {
-        answer_parameters(request, "submit takes a command that is hosted, its words, and a descriptor for each input");
+        answer_parameters(
+            request, "submit takes a hosted operation (or a command and its words), and a descriptor for each input");
     } else {
         status = find_or_admit(request, &order, &job, &error);
         if (status == SLUICE_OK && is_true(request, "wait", true))

@@ -29,7 +29,7 @@ static uint32_t number_of(const host_server *host, const host_runner *runner)
 static _Noreturn void become_runner(host_server *host, const host_runner *runner, const int far[3])
 {
     const int keep[] = {far[0]};
-    const host_place place = {.program = host->program,
+    const host_place place = {.run_words = host->run_words,
                               .graph_path = runner->graph->config.path,
                               .channel = far[0],
                               .stays = runner->stays,
@@ -211,7 +211,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                               .memory = job->memory,
                               .quota = job->graph->config.quota,
                               .operation = job->operation,
-                              .command = (uint32_t)(job->command - host->program->commands),
+                              .command = op_position(job->command),
                               .descriptors = job->fates > 0 ? 0 : job->descriptor_count,
                               .attempt = job->attempts,
                               .workers = job->workers,

@@ -1,5 +1,5 @@
 /*
- * Inside a runner: orders in, a command of the program, its exit status out (see host/host.h).
+ * Inside a runner: orders in, an operation, its exit status out (see host/host.h).
  *
  * The runner belongs to one graph for its whole life. One that stays opens it before the first order and keeps it open;
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
@@ -161,7 +161,7 @@ static const sluice_error *find_full(work_state *worker)
 static int run(work_state *worker, const st_node *params)
 {
     const st_node *words = st_node_member(params, "words");
-    const st_node *text = st_node_member(params, "text");
+    const op_def *op = op_all[worker->order.command];
     const st_node *inputs = st_node_member(params, "inputs");
     uint32_t input_count = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->count : 0;
     const char **names = texts_of(input_count > 0 ? inputs : NULL);
@@ -174,11 +174,8 @@ static int run(work_state *worker, const st_node *params)
     co_host_task task = {.graph_path = worker->place->graph_path,
                          .graph = worker->graph,
                          .executor = worker->graph ? &worker->executor : NULL,
-                         .command = worker->place->program->commands[worker->order.command].name,
-                         .words = given.words,
-                         .word_count = words->count,
-                         .text = text && text->kind == ST_NODE_STRING ? text->text : NULL,
-                         .text_length = text && text->kind == ST_NODE_STRING ? text->length : 0,
+                         .params = params,
+                         .looks = worker->order.looks != 0,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
                          .operation = worker->order.operation,
@@ -188,13 +185,14 @@ static int run(work_state *worker, const st_node *params)
                          .memory = worker->order.memory,
                          .stopped_seconds = worker->order.stopped_seconds};
     int exit = 1;
-    if (names && list && worker->order.looks) {
-        worker->fate = worker->place->program->find_fate(&task, &worker->commit);
-    } else if (names && list) {
-        if (is_true(params, "folder") && !foreign)
+    if (names && list) {
+        if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
-        pf_inputs_give(names, worker->descriptors, input_count);
-        exit = worker->place->program->run(&task);
+        pf_inputs_give(names, worker->descriptors, task.looks ? 0 : input_count);
+        exit =
+            words ? worker->place->run_words(op->name, given.words, words->count, &task) : host_task_serve(&task, op);
+        worker->fate = task.fate;
+        worker->commit = task.commit;
         pf_inputs_give(NULL, NULL, 0);
     }
     free(names);

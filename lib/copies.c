@@ -1,10 +1,9 @@
 /*
  * Copies of graphs: backup and salvage, the jobs of the command, in this process.
  */
-#include "coord/control/backup.h"
 #include "lib/handle.h"
+#include "ops/admin/backup.h"
 #include "ops/salvage.h"
-#include "platform/event.h"
 #include <string.h>
 
 /* ---- backup ---- */
@@ -41,18 +40,9 @@ sluice_status sluice_backup(sluice_graph *graph, const char *destination, sluice
         *ret_result = (sluice_backup_result){0};
     LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(destination, "the destination", err));
-    PF_TRY(co_backup(graph->graph, graph->path, destination, each ? tell_backup : NULL, &watch, &report, err));
+    PF_TRY(op_backup(graph->graph, graph->path, destination, each ? tell_backup : NULL, &watch, &report, err));
     if (ret_result)
         *ret_result = result_of(&report);
-    pf_note event;
-    if (pf_note_wanted(SLUICE_LEVEL_INFO)) {
-        pf_note_begin(&event, SLUICE_LEVEL_INFO, "backup", "the graph was copied");
-        pf_note_id(&event, "graph", st_graph_id(graph->graph));
-        pf_note_number(&event, "files", report.files);
-        pf_note_number(&event, "bytes", report.bytes);
-        pf_note_number(&event, "reused", report.reused_files);
-        pf_note_send(&event);
-    }
     return SLUICE_OK;
 }
 

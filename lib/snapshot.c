@@ -2,8 +2,7 @@
  * Snapshots: pinned states, and what is asked of them by key.
  */
 #include "lib/handle.h"
-#include "store/read/key_text.h"
-#include "store/read/row_json.h"
+#include "ops/read/node.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,27 +77,20 @@ sluice_status sluice_count(sluice_snapshot *snapshot, const char *type, uint64_t
 
 /* ---- one node ---- */
 
-static sluice_status find_node(sluice_snapshot *snapshot, const st_type_def *type, const char *key_text,
-                               st_key_values *key, st_table_reader **ret_reader, bool *ret_found,
-                               uint32_t *ret_fragment, uint64_t *ret_position, sluice_error *err)
+static sluice_status parse_key(const st_type_def *type, const char *text, st_key_values *ret_key, sluice_error *err)
 {
-    PF_TRY(lib_need(key_text, "the key", err));
-    PF_TRY(st_key_parse_json(type, key_text, strlen(key_text), key, err));
-    PF_TRY(st_table_reader_get(snapshot->snapshot, type->table, ret_reader, err));
-    return st_table_find_key(*ret_reader, key->columns, key->count, 0, ret_found, ret_fragment, ret_position, err);
+    PF_TRY(lib_need(text, "the key", err));
+    return st_key_parse_json(type, text, strlen(text), ret_key, err);
 }
 
 sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char *key_text, char **ret_json,
                          size_t *ret_length, sluice_error *err)
 {
     const st_type_def *def = NULL;
-    st_table_reader *reader = NULL;
     st_key_values key = {0};
-    st_row_json row = {0};
     st_json json;
     pf_buffer text = {0};
     bool found = false;
-    st_row_place place = {0};
     sluice_status status;
     PF_TRY(lib_need(ret_json, "ret_json", err));
     *ret_json = NULL;
@@ -106,19 +98,17 @@ sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char
         *ret_length = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(find_type(snapshot, type, &def, err));
-    PF_GOTO(status, done,
-            find_node(snapshot, def, key_text, &key, &reader, &found, &place.fragment, &place.position, err));
+    PF_GOTO(status, done, parse_key(def, key_text, &key, err));
+    st_json_begin(&json, &text);
+    st_json_object(&json);
+    PF_GOTO(status, done, op_get_node(snapshot->snapshot, def, &key, &json, &found, err));
     if (!found)
         goto done;
-    PF_GOTO(status, done, st_row_json_begin(st_snapshot_view(snapshot->snapshot)->schema, def, &row, err));
-    PF_GOTO(status, done, st_row_json_read(&row, snapshot->snapshot, &place, err));
-    st_json_begin(&json, &text);
-    PF_GOTO(status, done, st_row_json_put(&row, def->key_count == 0, &json, err));
+    st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     status = lib_give(&text, ret_json, ret_length, err);
 done:
     pf_buffer_free(&text);
-    st_row_json_free(&row);
     st_key_values_free(&key);
     return status;
 }
@@ -143,52 +133,29 @@ static sluice_status tell_neighbor(void *context, const st_type_def *type, const
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
 }
 
-static sluice_status walk_from(sluice_snapshot *snapshot, const st_type_def *type, const st_key_values *key,
-                               const sluice_neighbor_options *options, neighbor_walk *walk, sluice_error *err)
-{
-    static const st_direction directions[] = {[SLUICE_OUT] = ST_OUT, [SLUICE_IN] = ST_IN, [SLUICE_BOTH] = ST_BOTH};
-    const st_type_def *edge = NULL;
-    sluice_error local = {0};
-    if ((unsigned)options->direction >= sizeof directions / sizeof directions[0])
-        return pf_fail(err, SLUICE_USAGE, "there is no such direction");
-    if (options->edge) {
-        PF_TRY(st_snapshot_type(snapshot->snapshot, options->edge, &edge, err));
-        if (!edge->edge)
-            return pf_fail_private(err, SLUICE_USAGE, "`edge` names a type of nodes", "%s is a type of nodes",
-                                   edge->name);
-    }
-    sluice_status status =
-        st_neighbours(snapshot->snapshot, type, key->columns, key->count, edge, directions[options->direction],
-                      options->depth ? options->depth : 1, tell_neighbor, walk, &local);
-    if (status == SLUICE_OK || walk->stopped)
-        return SLUICE_OK;
-    if (err)
-        *err = local;
-    return status;
-}
-
 sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, const char *key_text,
                                const sluice_neighbor_options *options, sluice_neighbor_fn *each, void *context,
                                sluice_error *err)
 {
-    static const sluice_neighbor_options defaults;
-    const st_type_def *def = NULL;
-    st_table_reader *reader = NULL;
-    st_key_values key = {0};
+    static const st_direction directions[] = {[SLUICE_OUT] = ST_OUT, [SLUICE_IN] = ST_IN, [SLUICE_BOTH] = ST_BOTH};
+    const sluice_neighbor_options given = options ? *options : (sluice_neighbor_options){0};
+    op_traversal from = {.key_text = key_text, .edge = given.edge, .depth = given.depth ? given.depth : 1};
     neighbor_walk walk = {.each = each, .context = context};
-    bool found = false;
-    uint32_t fragment;
-    uint64_t position;
-    sluice_status status;
+    sluice_error failure = {0};
     LIB_ENTER_SNAPSHOT(snapshot, err);
-    PF_TRY(find_type(snapshot, type, &def, err));
+    PF_TRY(find_type(snapshot, type, &from.type, err));
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
-    PF_GOTO(status, done, find_node(snapshot, def, key_text, &key, &reader, &found, &fragment, &position, err));
-    status = found ? walk_from(snapshot, def, &key, options ? options : &defaults, &walk, err)
-                   : pf_fail_private(err, SLUICE_NOT_FOUND, "the node is not there", "%s %s: not found", def->name,
-                                     key_text);
-done:
+    if ((unsigned)given.direction > SLUICE_BOTH)
+        return pf_fail(err, SLUICE_USAGE, "there is no such direction");
+    from.direction = directions[given.direction];
+    sluice_status status = parse_key(from.type, key_text, &from.key, &failure);
+    if (status == SLUICE_OK)
+        status = op_traverse(snapshot->snapshot, &from, tell_neighbor, &walk, &failure);
     pf_buffer_free(&walk.key);
-    st_key_values_free(&key);
+    st_key_values_free(&from.key);
+    if (status == SLUICE_OK || walk.stopped)
+        return SLUICE_OK;
+    if (err)
+        *err = failure;
     return status;
 }

@@ -1,24 +1,38 @@
 /*
- * Commits: batches go through the same job as `sluice mutate`, in this thread.
+ * The typed functions that commit: batches, loads, merges, schema changes and reverts.
  */
-#include "adapters/mutate/mutate.h"
 #include "lib/batch.h"
+#include "lib/call.h"
+#include <string.h>
 
-bool lib_is_cancelled(void *context)
+/* Checks the handle, zeroes *ret_receipt and copies the options into the call. Both may be NULL. */
+static sluice_status begin_write(sluice_graph *graph, const sluice_write_options *options, op_call *call,
+                                 sluice_receipt *ret_receipt, sluice_error *err)
 {
-    const sluice_write_options *options = context;
-    return options->cancelled(options->context);
+    if (ret_receipt)
+        *ret_receipt = (sluice_receipt){0};
+    PF_TRY(lib_check(graph, err));
+    if (!options)
+        return SLUICE_OK;
+    if (options->dry_run && call->op != &op_mutate_def && call->op != &op_load_def)
+        return pf_fail(err, SLUICE_USAGE, "this has no dry run");
+    call->actor = options->actor;
+    call->context = options->context;
+    call->advance = options->progress;
+    call->cancelled = options->cancelled;
+    op_set_text(call, call->op == &op_merge_def ? "into" : "branch", options->branch);
+    op_set_text(call, "message", options->message);
+    op_set_number(call, "dry-run", options->dry_run);
+    if (options->operation)
+        PF_TRY(lib_id(options->operation, "the operation id", &op_set(call, "op-id")->id, err));
+    return options->if_head ? lib_id(options->if_head, "if_head", &op_set(call, "if-head")->id, err) : SLUICE_OK;
 }
 
-void lib_advance(void *context, uint64_t rows, uint64_t bytes)
+static void fill_receipt(const op_call *call, sluice_receipt *ret_receipt)
 {
-    const sluice_write_options *options = context;
-    if (options->progress)
-        options->progress(options->context, rows, bytes);
-}
-
-void lib_fill_receipt(const co_receipt *from, sluice_receipt *ret_receipt)
-{
+    const co_receipt *from = &call->receipt;
+    if (!ret_receipt)
+        return;
     *ret_receipt = (sluice_receipt){.committed = from->committed,
                                     .repeated = from->repeated,
                                     .acknowledged = from->acknowledged,
@@ -28,45 +42,154 @@ void lib_fill_receipt(const co_receipt *from, sluice_receipt *ret_receipt)
                                     .inserted = from->inserted,
                                     .updated = from->updated,
                                     .deleted = from->deleted,
+                                    .skipped = call->skipped,
                                     .restarts = from->restarts};
     lib_id_text(&from->commit, ret_receipt->commit);
     lib_id_text(&from->operation, ret_receipt->operation);
 }
 
+static sluice_status run_write(sluice_graph *graph, op_call *call, sluice_receipt *ret_receipt, sluice_error *err)
+{
+    PF_TRY(lib_run(graph, call, err));
+    fill_receipt(call, ret_receipt);
+    return SLUICE_OK;
+}
+
 sluice_status sluice_commit(sluice_graph *graph, const sluice_batch *batch, const sluice_write_options *options,
                             sluice_receipt *ret_receipt, sluice_error *err)
 {
-    static const sluice_write_options defaults;
-    sluice_write_options given = options ? *options : defaults;
-    co_mutate_options request = {.path = "batch",
-                                 .branch = given.branch,
-                                 .dry_run = given.dry_run,
-                                 .message = given.message,
-                                 .actor = given.actor ? given.actor : LIB_ACTOR};
-    co_mutate_result result = {0};
+    op_call call = {.op = &op_mutate_def};
     const char *text;
     size_t length;
-    if (ret_receipt)
-        *ret_receipt = (sluice_receipt){0};
-    LIB_ENTER_EXCLUSIVE(graph, err);
+    PF_TRY(begin_write(graph, options, &call, ret_receipt, err));
     PF_TRY(lib_need(batch, "the batch", err));
     LIB_GUARD(in_batch, lib_batch_guard(batch), true, err);
     PF_TRY(lib_batch_text(batch, &text, &length, err));
-    PF_TRY(lib_id(given.operation, "the operation id", &request.operation, err));
-    PF_TRY(lib_id(given.if_head, "if_head", &request.if_head, err));
-    wk_executor executor = {.context = &given,
-                            .workers = 1,
-                            .advance = lib_advance,
-                            .epoch = graph->epoch,
-                            .own_epoch = true,
-                            .cancelled = given.cancelled ? lib_is_cancelled : NULL};
-    PF_TRY(co_mutate_text(graph->graph, &request, &executor, text, length, &result, err));
-    if (!ret_receipt)
-        return SLUICE_OK;
-    lib_fill_receipt(&result.receipt, ret_receipt);
-    ret_receipt->inserted = result.inserted;
-    ret_receipt->updated = result.updated;
-    ret_receipt->deleted = result.deleted;
-    ret_receipt->skipped = result.skipped;
+    op_set_content(&call, text, length);
+    return run_write(graph, &call, ret_receipt, err);
+}
+
+sluice_status sluice_schema_apply(sluice_graph *graph, const char *schema, size_t length, bool allow_data_loss,
+                                  const sluice_write_options *options, sluice_receipt *ret_receipt, sluice_error *err)
+{
+    op_call call = {.op = &op_schema_apply_def};
+    PF_TRY(begin_write(graph, options, &call, ret_receipt, err));
+    PF_TRY(lib_need(schema, "the schema", err));
+    op_set_content(&call, schema, length);
+    op_set_number(&call, "allow-data-loss", allow_data_loss);
+    return run_write(graph, &call, ret_receipt, err);
+}
+
+sluice_status sluice_revert(sluice_graph *graph, const char *to, const sluice_write_options *options,
+                            sluice_receipt *ret_receipt, sluice_error *err)
+{
+    op_call call = {.op = &op_revert_def};
+    PF_TRY(begin_write(graph, options, &call, ret_receipt, err));
+    PF_TRY(lib_need(to, "the place", err));
+    op_set_text(&call, "to", to);
+    return run_write(graph, &call, ret_receipt, err);
+}
+
+/* ---- loads ---- */
+
+/* Members that have no effect are ignored here, where a request would be refused. */
+static sluice_status set_load_options(op_call *call, const sluice_load_options *how, sluice_error *err)
+{
+    if ((unsigned)how->mode > SLUICE_LOAD_OVERWRITE)
+        return pf_fail(err, SLUICE_USAGE, "there is no such mode");
+    call->reject = how->reject;
+    op_set_number(call, "mode", how->mode);
+    op_set_number(call, "on-error", how->skip_bad_rows);
+    op_set_number(call, "max-errors", how->skip_bad_rows ? how->max_errors : 0);
+    op_set_number(call, "create-branch", how->create_branch);
+    op_set_text(call, "from", how->create_branch ? how->from : NULL);
+    op_set_number(call, "ignore-unknown", how->ignore_unknown);
+    op_set_number(call, "compress", how->compress);
+    op_set_number(call, "index", how->index);
+    op_set_number(call, "memory", how->memory);
+    op_set_text(call, "format", how->format);
+    op_set_number(call, "delimiter", (unsigned char)how->delimiter);
+    op_set_number(call, "quote", (unsigned char)how->quote);
+    op_set_number(call, "escape", (unsigned char)how->escape);
+    op_set_text(call, "null", how->null_token);
+    op_set_number(call, "no-header", how->no_header);
+    op_set_text(call, "columns", how->columns);
+    return SLUICE_OK;
+}
+
+sluice_status sluice_load(sluice_graph *graph, const sluice_input *inputs, size_t input_count, sluice_load_mode mode,
+                          const sluice_write_options *options, sluice_receipt *ret_receipt, sluice_error *err)
+{
+    sluice_load_options how = {.mode = mode};
+    return sluice_load_with(graph, inputs, input_count, &how, options, ret_receipt, err);
+}
+
+sluice_status sluice_load_with(sluice_graph *graph, const sluice_input *inputs, size_t input_count,
+                               const sluice_load_options *how, const sluice_write_options *options,
+                               sluice_receipt *ret_receipt, sluice_error *err)
+{
+    op_call call = {.op = &op_load_def};
+    sluice_status status;
+    PF_GOTO(status, done, begin_write(graph, options, &call, ret_receipt, err));
+    if (how)
+        PF_GOTO(status, done, set_load_options(&call, how, err));
+    PF_GOTO(status, done, lib_run_with(graph, &call, inputs, input_count, err));
+    fill_receipt(&call, ret_receipt);
+done:
+    lib_release_inputs(inputs, input_count);
+    return status;
+}
+
+/* ---- merges ---- */
+
+typedef struct merge_reader {
+    sluice_graph *graph;
+    sluice_conflict_fn *each;
+    void *context;
+    sluice_merge_receipt *receipt;
+} merge_reader;
+
+static bool read_merge(void *context, const st_node *result)
+{
+    merge_reader *reader = context;
+    const char *outcome = op_member_text(result, "outcome");
+    if (reader->receipt)
+        *reader->receipt =
+            (sluice_merge_receipt){.outcome = strcmp(outcome, "merged") == 0         ? SLUICE_MERGE_MERGED
+                                              : strcmp(outcome, "fast-forward") == 0 ? SLUICE_MERGE_FAST_FORWARD
+                                                                                     : SLUICE_MERGE_UP_TO_DATE,
+                                   .source_deleted = op_member_bool(result, "branch_deleted"),
+                                   .conflicts_found = op_member_number(result, "conflicts_found")};
+    reader->graph->guard.exclusive = false; /* the merge is over, and `each` may read the conflicting rows */
+    for (const st_node *one = op_member_first(result, "conflicts"); one && reader->each; one = one->next) {
+        sluice_conflict conflict = {.kind = op_member_text(one, "kind"),
+                                    .type = op_member_text(one, "type"),
+                                    .key = op_member_text(one, "key_text"),
+                                    .property = op_member_text(one, "property"),
+                                    .text = op_member_text(one, "text")};
+        lib_copy_id(op_member(one, "ours"), conflict.ours);
+        lib_copy_id(op_member(one, "theirs"), conflict.theirs);
+        if (!reader->each(reader->context, &conflict))
+            break;
+    }
+    return true;
+}
+
+sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge_rule rule, bool delete_source,
+                           const sluice_write_options *options, sluice_conflict_fn *each, void *context,
+                           sluice_merge_receipt *ret_receipt, sluice_error *err)
+{
+    op_call call = {.op = &op_merge_def};
+    if (ret_receipt)
+        *ret_receipt = (sluice_merge_receipt){0};
+    PF_TRY(begin_write(graph, options, &call, NULL, err));
+    PF_TRY(lib_need(source, "the source", err));
+    if ((unsigned)rule > SLUICE_MERGE_THEIRS)
+        return pf_fail(err, SLUICE_USAGE, "there is no such rule");
+    op_set_text(&call, "source", source);
+    op_set_number(&call, "on-conflict", rule);
+    op_set_number(&call, "delete-source", delete_source);
+    PF_TRY(lib_each(graph, &call, read_merge, &(merge_reader){graph, each, context, ret_receipt}, err));
+    fill_receipt(&call, ret_receipt ? &ret_receipt->receipt : NULL);
     return SLUICE_OK;
 }

@@ -92,6 +92,9 @@ typedef enum pf_output_mode {
 
 /* USAGE when the folder is missing or the path is a folder. Permissions follow the umask. */
 sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **ret_output, sluice_error *err);
+/* An output without a file or descriptor. `put` returns 0, ENOMEM, or ECANCELED to fail it with CANCELLED. */
+typedef int pf_sink_fn(void *context, const void *bytes, size_t length);
+sluice_status pf_output_open_sink(pf_sink_fn *put, void *context, pf_output **ret_output, sluice_error *err);
 /* Buffered. After an error every later call on this output fails with it. */
 sluice_status pf_output_write(pf_output *output, const void *bytes, size_t length, sluice_error *err);
 /* Hands what is buffered to the system. */

@@ -27,6 +27,8 @@
 
 struct pf_output {
     int fd;
+    pf_sink_fn *sink; /* instead of the descriptor */
+    void *context;
     bool standard;
     bool made;  /* by us: exclusively created */
     bool swap;  /* takes its name when it is closed; */
@@ -62,6 +64,8 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
         return pf_fail_private(err, SLUICE_NO_SPACE, "no space left for an output", "%s: no space left", name);
     case EDQUOT:
         return pf_fail_private(err, SLUICE_QUOTA, "quota of an output's filesystem used up", "%s: quota used up", name);
+    case ECANCELED:
+        return pf_fail(err, SLUICE_CANCELLED, "stopped by the caller");
     case EFBIG:
     case EMFILE:
     case ENFILE:
@@ -219,6 +223,7 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     output->swap = !output->standard && mode == PF_OUTPUT_SWAP;
     output->named = false;
     output->temporary = NULL;
+    output->sink = NULL;
     output->mode = 0666;
     output->failed = 0;
     output->bytes = 0;
@@ -242,10 +247,33 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     return SLUICE_OK;
 }
 
+sluice_status pf_output_open_sink(pf_sink_fn *put, void *context, pf_output **ret_output, sluice_error *err)
+{
+    pf_output *output = malloc(sizeof *output);
+
+    if (output == NULL)
+        return pf_fail_memory(err);
+    memset(output, 0, offsetof(pf_output, buffer));
+    output->fd = -1;
+    output->sink = put;
+    output->context = context;
+    output->name = strdup("the result");
+    if (output->name == NULL) {
+        free(output);
+        return pf_fail_memory(err);
+    }
+    *ret_output = output;
+    return SLUICE_OK;
+}
+
 /* Writes past the buffer. */
 static sluice_status write_through(pf_output *output, const uint8_t *bytes, size_t length, sluice_error *err)
 {
     while (length > 0 && output->failed == 0) {
+        if (output->sink) {
+            output->failed = output->sink(output->context, bytes, length);
+            break;
+        }
         ssize_t n = write(output->fd, bytes, length);
         if (n > 0) {
             bytes += n;
@@ -320,7 +348,7 @@ sluice_status pf_output_close(pf_output *output, bool sync, sluice_error *err)
         status = take_name(output, err);
     if (output->named)
         (void)unlink(output->temporary);
-    if (close(output->fd) != 0 && errno != EINTR && status == SLUICE_OK)
+    if (!output->sink && close(output->fd) != 0 && errno != EINTR && status == SLUICE_OK)
         status = fail_output(errno, output->name, err);
     output_free(output);
     return status;

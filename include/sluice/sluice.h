@@ -7,6 +7,7 @@
  *   sluice_rows_get, _links_get      the same thousands of times, values as they lie (sluice/lookup.h)
  *   sluice_batch_new, sluice_commit  changes, collected and committed as one        sluice_batch
  *   sluice_load                      files, or Arrow C streams, as one commit
+ *   sluice_call                      any operation of the command, with JSON (sluice/call.h)
  *
  * Errors. Every function that can fail returns a sluice_status and, unless that is SLUICE_OK, fills `err` (NULL
  * allowed: only the status is wanted). Nothing prints, exits or raises a signal; no signal handler is installed.
@@ -271,6 +272,7 @@ sluice_status sluice_load(sluice_graph *graph, const sluice_input *inputs, size_
 }
 #endif
 
+#include <sluice/call.h>
 #include <sluice/lookup.h>
 #include <sluice/manage.h>
 #endif

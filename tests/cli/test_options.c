@@ -4,14 +4,14 @@
 #include <string.h>
 
 enum { MODE, COUNT, SIZE, BYTE, ID, FLAG, LETTER, OPTIONS };
-static const cli_option options[OPTIONS] = {
-    [MODE] = {"mode", 0, CLI_CHOICE, "insert|upsert", ""},
-    [COUNT] = {"count", 0, CLI_NUMBER, "N", ""},
-    [SIZE] = {"size", 0, CLI_SIZE, "SIZE", ""},
-    [BYTE] = {"byte", 0, CLI_BYTE, "C", ""},
-    [ID] = {"op-id", 0, CLI_ID, "UUID", ""},
-    [FLAG] = {"dry-run", 0, CLI_FLAG, NULL, ""},
-    [LETTER] = {NULL, 'n', CLI_NUMBER, "N", ""},
+static const op_field options[OPTIONS] = {
+    [MODE] = {"mode", 0, OP_CHOICE, "insert|upsert", "", 0},
+    [COUNT] = {"count", 0, OP_NUMBER, "N", "", 0},
+    [SIZE] = {"size", 0, OP_SIZE, "SIZE", "", 0},
+    [BYTE] = {"byte", 0, OP_BYTE, "C", "", 0},
+    [ID] = {"op-id", 0, OP_ID, "UUID", "", 0},
+    [FLAG] = {"dry-run", 0, OP_FLAG, NULL, "", 0},
+    [LETTER] = {"limit", 'n', OP_NUMBER, "N", "", 0},
 };
 
 static cli_arguments arguments;

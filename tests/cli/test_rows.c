@@ -1,5 +1,5 @@
 /* Rows in the formats of scan and export, the filter of --where, and texts on a terminal. */
-#include "cli/rows.h"
+#include "ops/output/rows.h"
 #include "store/read/filter.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
@@ -61,20 +61,20 @@ static int leave(void **state)
 }
 
 /* What the rows print, as text to be freed. */
-static char *printed(cli_format format, const st_column_spec *const *which, uint32_t count,
-                     const st_column *const *data, uint64_t row_count, bool row_id)
+static char *printed(op_format format, const st_column_spec *const *which, uint32_t count, const st_column *const *data,
+                     uint64_t row_count, bool row_id)
 {
-    cli_rows rows;
+    op_rows rows;
     pf_output *out = NULL;
     pf_buffer text = {0};
     char *folder = test_folder_make();
     char *path = test_path(folder, "out");
     ASSERT_OK(pf_output_open(path, PF_OUTPUT_NEW, &out, &err));
-    ASSERT_OK(cli_rows_begin(&rows, format, out, which, count, row_id, &err));
+    ASSERT_OK(op_rows_begin(&rows, format, out, which, count, row_id, &err));
     for (uint64_t row = 0; row < row_count; row++)
-        ASSERT_OK(cli_rows_add(&rows, data, row, 100 + row, &err));
-    ASSERT_OK(cli_rows_end(&rows, &err));
-    cli_rows_free(&rows);
+        ASSERT_OK(op_rows_add(&rows, data, row, 100 + row, &err));
+    ASSERT_OK(op_rows_end(&rows, &err));
+    op_rows_free(&rows);
     ASSERT_OK(pf_output_close(out, false, &err));
     ASSERT_OK(pf_input_read_all(path, 1 << 20, &text, &err));
     ASSERT_OK(pf_buffer_append(&text, "", 1, &err));
@@ -83,7 +83,7 @@ static char *printed(cli_format format, const st_column_spec *const *which, uint
     return (char *)text.data;
 }
 
-static void expect_rows(cli_format format, bool row_id, const char *wanted)
+static void expect_rows(op_format format, bool row_id, const char *wanted)
 {
     const st_column_spec *which[] = {&specs[0], &specs[1], &specs[2]};
     char *text = printed(format, which, 3, columns, 5, row_id);
@@ -94,7 +94,7 @@ static void expect_rows(cli_format format, bool row_id, const char *wanted)
 static void csv_keeps_null_and_empty_apart_and_quotes_what_it_must(void **state)
 {
     (void)state;
-    expect_rows(CLI_FORMAT_CSV, false,
+    expect_rows(OP_FORMAT_CSV, false,
                 "id,full name,score\n"
                 "1,Ada,1.5\n"
                 "2,\"\",\n"
@@ -106,7 +106,7 @@ static void csv_keeps_null_and_empty_apart_and_quotes_what_it_must(void **state)
 static void json_lines_keep_types_and_nulls(void **state)
 {
     (void)state;
-    expect_rows(CLI_FORMAT_JSONL, true,
+    expect_rows(OP_FORMAT_JSONL, true,
                 "{\"_row_id\":100,\"id\":1,\"full name\":\"Ada\",\"score\":1.5}\n"
                 "{\"_row_id\":101,\"id\":2,\"full name\":\"\",\"score\":null}\n"
                 "{\"_row_id\":102,\"id\":3,\"full name\":null,\"score\":\"NaN\"}\n"
@@ -117,7 +117,7 @@ static void json_lines_keep_types_and_nulls(void **state)
 static void a_table_is_aligned_and_shows_no_control_characters(void **state)
 {
     (void)state;
-    expect_rows(CLI_FORMAT_TABLE, false,
+    expect_rows(OP_FORMAT_TABLE, false,
                 "id  full name          score\n"
                 " 1  Ada                  1.5\n"
                 " 2  \"\"                  null\n"
@@ -140,10 +140,10 @@ static void ends_of_several_members_are_flat_in_csv(void **state)
     ASSERT_OK(st_append_bytes(st_builder_child(builder, 1), "x,y", 3, &err));
     ASSERT_OK(st_append_struct(builder, &err));
     st_builder_view(builder, &view);
-    char *text = printed(CLI_FORMAT_CSV, which, 1, data, 1, false);
+    char *text = printed(OP_FORMAT_CSV, which, 1, data, 1, false);
     assert_string_equal(text, "from.a,from.b\n7,\"x,y\"\n");
     free(text);
-    text = printed(CLI_FORMAT_JSONL, which, 1, data, 1, false);
+    text = printed(OP_FORMAT_JSONL, which, 1, data, 1, false);
     assert_string_equal(text, "{\"from\":[7,\"x,y\"]}\n");
     free(text);
     st_column_builder_free(builder);
@@ -234,7 +234,7 @@ static void a_terminal_is_shown_nothing_that_it_acts_on(void **state)
                 {"\xED\xA0\x80\xC0\xAF", "\\xed\\xa0\\x80\\xc0\\xaf"}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         pf_buffer buffer = {0};
-        ASSERT_OK(cli_append_visible(&buffer, rows[i].text, strlen(rows[i].text), &err));
+        ASSERT_OK(op_append_visible(&buffer, rows[i].text, strlen(rows[i].text), &err));
         ASSERT_OK(pf_buffer_append(&buffer, "", 1, &err));
         assert_string_equal((const char *)buffer.data, rows[i].shown);
         pf_buffer_free(&buffer);
@@ -251,17 +251,17 @@ static void times_and_sizes_are_told_as_people_write_them(void **state)
                  {INT64_C(1769862896123456), "2026-01-31T12:34:56.123456Z"},
                  {INT64_C(951782400000000), "2000-02-29T00:00:00.000000Z"},
                  {-1, "1969-12-31T23:59:59.999999Z"}};
-    char text[CLI_TIME_TEXT];
+    char text[OP_TIME_TEXT];
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
-        cli_time_text(times[i].microseconds, text);
+        op_time_text(times[i].microseconds, text);
         assert_string_equal(text, times[i].text);
     }
-    char size[CLI_SIZE_TEXT];
-    cli_size_text(1023, size);
+    char size[OP_SIZE_TEXT];
+    op_size_text(1023, size);
     assert_string_equal(size, "1023 bytes");
-    cli_size_text(1536, size);
+    op_size_text(1536, size);
     assert_string_equal(size, "1.5 KiB");
-    cli_size_text(UINT64_MAX, size);
+    op_size_text(UINT64_MAX, size);
     assert_string_equal(size, "16.0 EiB");
 }
 

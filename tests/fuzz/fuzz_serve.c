@@ -48,8 +48,6 @@ static void check_answers(const pf_buffer *out)
 
 static void fuzz_requests(const char *text, size_t size)
 {
-    static const co_host_command commands[] = {{"mutate", true, CO_HOST_WRITES}, {"load", false, CO_HOST_WRITES}};
-    static const co_host_program program = {.commands = commands, .command_count = 2};
     static char name[] = "g", path[] = "/g";
     static host_server host;
     static host_graph graph;
@@ -58,7 +56,6 @@ static void fuzz_requests(const char *text, size_t size)
     graph = (host_graph){.config = {.path = path, .name = name, .weight = 1, .max_jobs = 1, .queue = 2},
                          .ready = true,
                          .tallies = &tallies};
-    host.program = &program;
     host.config = (host_config){.workers = 1};
     host.graphs = &graph;
     host.dirty_count = 0;

@@ -1,0 +1,114 @@
+/*
+ * The commands that create a graph or change its data or schema.
+ */
+#include "cli/render.h"
+
+#define UNCHANGED "{$dry-run?checked; nothing was changed|nothing to do}"
+#define DRY_RUN   "dry run: nothing was changed\n"
+
+const cli_command cli_init = {"init",
+                              "GRAPH --schema FILE | GRAPH --infer TYPE=FILE...",
+                              "Create a graph in the directory GRAPH.",
+                              1,
+                              UINT32_MAX,
+                              .forms = {{&op_init_def, .text = "{path}\ngraph {graph_id}\n"}}};
+
+#define REPLACED "new: {inserted}, updated: {updated}, removed: {deleted}\n"
+static const char load_text[] = "{rows*{@}: {.} rows\n}"
+                                "{updated?" REPLACED "|{deleted?" REPLACED "}}"
+                                "{rejected?left out: {rejected} bad rows\n}"
+                                "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|" UNCHANGED "}\n";
+static const op_field infer_option = {"infer", 0, OP_FLAG, NULL, "print the inferred schema, and load nothing", 0};
+
+static sluice_status check_infer(cli_run *run, sluice_error *err)
+{
+    if (run->form->flag && cli_option_named(run, "on-error")->number == 1)
+        return pf_fail(err, SLUICE_USAGE, "--infer takes every row: --on-error skip does not go with it");
+    return SLUICE_OK;
+}
+
+const cli_command cli_load = {
+    "load",
+    "GRAPH TYPE=FILE...",
+    "Load files into a graph, as one commit.",
+    2,
+    UINT32_MAX,
+    .options = &infer_option,
+    .option_count = 1,
+    .run = check_infer,
+    .forms = {{&op_load_def, .text = load_text},
+              {&op_infer_def, .flag = "infer", .lenient = true, .text = "schema of {types} types in {schema_file}\n"}}};
+
+static const char mutate_text[] = CLI_CHANGES "\n"
+                                              "{skipped?skipped: {skipped} whose \"if\" did not hold\n}"
+                                              "{commit?" CLI_REPEATED CLI_COMMIT "|" UNCHANGED "}\n";
+
+static sluice_status default_to_standard_input(cli_run *run, sluice_error *err)
+{
+    (void)err;
+    if (!op_given(&run->call, "file"))
+        op_set_text(&run->call, "file", "-");
+    return SLUICE_OK;
+}
+
+const cli_command cli_mutate = {"mutate",
+                                "GRAPH [FILE]",
+                                "Insert, update, delete and assert single objects, as one commit.",
+                                1,
+                                2,
+                                .run = default_to_standard_input,
+                                .forms = {{&op_mutate_def, .text = mutate_text}}};
+
+static sluice_status render_merge(cli_run *run, const st_node *result, sluice_error *err)
+{
+    static const char conflicts[] =
+        "{conflicts*conflict {kind}: {type} {key_text}{property?, property {property}}: {text}\n"
+        "{values?  values: base {values.base:json}, ours {values.ours:json}, theirs {values.theirs:json}\n}"
+        "{ours?  ours:   commit {ours} of {$into?{$into}|main}\n}"
+        "{theirs?  theirs: commit {theirs} of {$source}\n}}";
+    static const char merged[] =
+        CLI_REPEATED "{outcome}"
+                     "{commit?: " CLI_CHANGES "; " CLI_COMMIT
+                     "|{dry_run?: would insert {inserted}, update {updated}, delete {deleted}}}\n"
+                     "{dry_run?" DRY_RUN "}"
+                     "{branch_deleted?deleted {$source}\n}"
+                     "{reason?the deletion of {$source} is not complete: {reason}\n}";
+    return cli_render(run, op_member(result, "conflicts") ? conflicts : merged, result, err);
+}
+
+const cli_command cli_merge = {"merge",
+                               "GRAPH SOURCE",
+                               "Merge a branch into another, as one commit.",
+                               2,
+                               2,
+                               .forms = {{&op_merge_def, .render = render_merge}}};
+
+static const char revert_text[] =
+    "{commit?" CLI_CHANGES "\n" CLI_REPEATED CLI_COMMIT "|{dry_run?" CLI_CHANGES "|nothing to do}}\n"
+    "{dry_run?" DRY_RUN "}";
+
+const cli_command cli_revert = {"revert",
+                                "GRAPH --to PLACE",
+                                "Restore an older state of a branch, as a new commit.",
+                                1,
+                                1,
+                                .forms = {{&op_revert_def, .text = revert_text}}};
+
+static sluice_status render_schema_change(cli_run *run, const st_node *result, sluice_error *err)
+{
+    static const char plan[] = "{steps?|nothing to change\n}"
+                               "{steps*{text} ({cost}{rows?: {rows}}{why?: {why}})\n}"
+                               "{violation?the rows that are there do not allow it: {violation}\n}";
+    static const char applied[] = "{commit?" CLI_REPEATED CLI_COMMIT "|nothing to do}\n";
+    return cli_render(run, op_member(result, "steps") ? plan : applied, result, err);
+}
+
+const cli_command cli_schema = {
+    "schema",
+    "show|plan|apply GRAPH [FILE]",
+    "Print the schema; show what a schema file would change; change it.",
+    2,
+    3,
+    .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},
+              {&op_schema_plan_def, .operands = "GRAPH FILE", .lenient = true, .render = render_schema_change},
+              {&op_schema_apply_def, .operands = "GRAPH FILE", .lenient = true, .render = render_schema_change}}};

@@ -1,0 +1,130 @@
+/*
+ * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
+ */
+#include "coord/recovery/fate.h"
+#include "host/serve.h"
+#include "ops/document.h"
+#include "ops/table.h"
+#include "platform/failpoint.h"
+#include <stdio.h>
+#include <string.h>
+
+#define EXIT_INTERRUPTED 130
+
+int host_exit_status(sluice_status status)
+{
+    return status == SLUICE_CANCELLED ? EXIT_INTERRUPTED : sluice_status_exit(status);
+}
+
+static bool has_field(const op_call *call, const char *name)
+{
+    return op_field_index(call->op, name) >= 0;
+}
+
+static void apply_task(const co_host_task *task, op_call *call)
+{
+    const st_node *text = op_member(task->params, "text");
+    call->path = task->graph_path;
+    call->graph = task->graph;
+    call->executor = task->executor;
+    call->stopped_seconds = task->stopped_seconds;
+    call->owns_process = call->hosted = true;
+    if (call->op == &op_mutate_def && text && text->kind == ST_NODE_STRING)
+        op_set_content(call, text->text, text->length);
+    if (has_field(call, "op-id") && !op_given(call, "op-id"))
+        op_set(call, "op-id")->id = task->operation;
+    if (has_field(call, "workers"))
+        op_set_number(call, "workers", task->workers);
+    if (has_field(call, "memory") && (!op_given(call, "memory") || op_number(call, "memory") > task->memory))
+        op_set_number(call, "memory", task->memory);
+}
+
+/* Branches and checkpoints keep their receipts elsewhere: their outcome stays unknown until the client retries. */
+static void find_fate(co_host_task *task, const op_call *call)
+{
+    st_graph *graph = NULL;
+    co_fate fate = {0};
+    if (!has_field(call, "op-id")) {
+        task->fate = CO_FATE_NOTHING;
+    } else if (call->op->traits & OP_COMMITS && op_graph_open(call->path, PF_WRITE, &graph, NULL) == SLUICE_OK &&
+               co_find_fate(graph, op_branch(call), &op_arg(call, "op-id")->id, &fate, NULL) == SLUICE_OK) {
+        task->fate = fate.committed ? CO_FATE_COMMITTED : CO_FATE_NOTHING;
+        task->commit = fate.commit;
+    }
+    st_graph_close(graph);
+}
+
+static sluice_status require_descriptor(void *context, const char *path, sluice_error *err)
+{
+    const co_host_task *task = context;
+    const st_node *inputs = op_member(task->params, "inputs");
+    for (const st_node *name = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->first : NULL; name; name = name->next)
+        if (strcmp(name->text, path) == 0)
+            return SLUICE_OK;
+    pf_fail(err, SLUICE_PERMISSION, "a supervisor of another user opens no file for this one");
+    pf_hint(err, "name each file in \"inputs\" and send its descriptor");
+    return SLUICE_PERMISSION;
+}
+
+static sluice_status admit(co_host_task *task, const op_call *call, sluice_error *err)
+{
+    if (task->foreign && op_writes_files(call)) {
+        pf_fail(err, SLUICE_PERMISSION, "a supervisor of another user writes no file for this one");
+        pf_hint(err, "without --rejects, rows that are left out are named on standard error");
+        return SLUICE_PERMISSION;
+    }
+    if (task->foreign)
+        PF_TRY(op_each_input(call, require_descriptor, task, err));
+    if (!task->full || !(call->op->traits & OP_COMMITS))
+        return SLUICE_OK;
+    *err = *task->full;
+    return task->full->code;
+}
+
+sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
+{
+    apply_task(task, call);
+    if (task->looks) {
+        find_fate(task, call);
+        return pf_fail(err, SLUICE_CANCELLED, "the job is not run again");
+    }
+    sluice_status status = admit(task, call, err);
+    if (status == SLUICE_OK)
+        status = op_run(call, err);
+    if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {
+        /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+        pf_id_text(&task->operation, err->operation_id);
+    }
+    return status;
+}
+
+static void relay_event(void *context, const char *json)
+{
+    (void)context;
+    (void)fprintf(stderr, "%s\n", json);
+    (void)fflush(stderr);
+}
+
+int host_task_serve(co_host_task *task, const op_def *op)
+{
+    op_call call = {.op = op,
+                    .detail = op_member_bool(task->params, "detail"),
+                    .progress = op_member_bool(task->params, "progress"),
+                    .event = relay_event};
+    sluice_error error = {0};
+    sluice_status status;
+    PF_GOTO(status, done, pf_failpoints_init(&error));
+    PF_GOTO(status, done, pf_output_open("-", PF_OUTPUT_REPLACE, &call.out, &error));
+    PF_GOTO(status, done, op_request_decode(&call, op_member(task->params, "request"), &error));
+    PF_GOTO(status, done, host_task_run(task, &call, &error));
+    status = pf_output_flush(call.out, &error);
+done:
+    (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
+    if (status != SLUICE_OK && !task->looks) {
+        op_mark_committed(&call, &error);
+        op_send_error(&call, &error);
+    }
+    op_request_free(&call);
+    return host_exit_status(status);
+}

@@ -1,0 +1,73 @@
+/*
+ * backup: a consistent, incremental copy of a live graph.
+ */
+#include "ops/admin/backup.h"
+#include "ops/operation.h"
+#include "platform/event.h"
+
+static const op_field fields[] = {
+    {"destination", 0, OP_TEXT, "DEST", "the directory of the copy", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
+    {0},
+};
+
+sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_progress_fn *progress,
+                        void *context, co_backup_report *ret_report, sluice_error *err)
+{
+    pf_note event;
+    PF_TRY(co_backup(graph, path, destination, progress, context, ret_report, err));
+    if (pf_note_wanted(SLUICE_LEVEL_INFO)) {
+        pf_note_begin(&event, SLUICE_LEVEL_INFO, "backup", "the graph was copied");
+        pf_note_id(&event, "graph", st_graph_id(graph));
+        pf_note_number(&event, "files", ret_report->files);
+        pf_note_number(&event, "bytes", ret_report->bytes);
+        pf_note_number(&event, "reused", ret_report->reused_files);
+        pf_note_send(&event);
+    }
+    return SLUICE_OK;
+}
+
+static bool show(void *context, const co_backup_report *so_far)
+{
+    const op_work now = {.unit = "files",
+                         .done = so_far->files + so_far->reused_files,
+                         .total = so_far->all_files,
+                         .bytes = so_far->bytes};
+    return op_progress(context, &now, NULL) == SLUICE_OK;
+}
+
+static void name_pair(st_json *json, const char *name, uint64_t files, uint64_t bytes)
+{
+    op_put_object(json, name);
+    op_put_number(json, "files", files);
+    op_put_number(json, "bytes", bytes);
+    st_json_object_end(json);
+}
+
+/* For writing, so that what is copied is made durable first; for reading where that is impossible. */
+static sluice_status open_source(op_call *call, sluice_error *err)
+{
+    sluice_status status = op_open(call, PF_WRITE, err);
+    if (status != SLUICE_PERMISSION && status != SLUICE_UNSUPPORTED_FILESYSTEM && status != SLUICE_IO)
+        return status;
+    return op_open(call, PF_READ, NULL) == SLUICE_OK ? SLUICE_OK : status;
+}
+
+static sluice_status run_backup(op_call *call, sluice_error *err)
+{
+    co_backup_report report = {0};
+    PF_TRY(open_source(call, err));
+    PF_TRY(op_backup(call->graph, call->path, op_text(call, "destination"), show, call, &report, err));
+    st_json *json = op_begin(call);
+    op_put_id(json, "graph", st_graph_id(call->graph));
+    op_put_bool(json, "first", report.first);
+    op_put_number(json, "branches", report.branches);
+    name_pair(json, "copied", report.files, report.bytes);
+    name_pair(json, "reused", report.reused_files, report.reused_bytes);
+    op_put_object(json, "removed");
+    op_put_number(json, "files", report.removed_files);
+    st_json_object_end(json);
+    op_put_double(json, "seconds", (double)(pf_monotonic_ns() - call->began_ns) / 1e9);
+    return op_end(call, err);
+}
+
+const op_def op_backup_def = {.name = "backup", .traits = OP_LOCAL, .fields = fields, .run = run_backup};

@@ -1,0 +1,113 @@
+/*
+ * gc: removes orphaned files, and expires history if the request limits it.
+ */
+#include "coord/control/gc.h"
+#include "ops/operation.h"
+#include <string.h>
+
+static const op_field fields[] = {
+    {"keep", 0, OP_NUMBER, "N", "expire history older than each branch's last N generations", OP_POSITIVE},
+    {"older-than", 0, OP_TEXT, "DURATION",
+     "expire history older than this: 30d, 12h, 90m, 45s, 2w (with --keep: only beyond both)", 0},
+    {"dry-run", 0, OP_FLAG, NULL, "list the files that would be removed, and change nothing", 0},
+    {"if-frees", 0, OP_SIZE, "SIZE", "do nothing unless at least SIZE would be freed", 0},
+    {0},
+};
+
+#define LONGEST_S INT64_C(1000000000000) /* longer than any graph is old */
+
+/* A whole number and one of s, m, h, d, w. */
+static bool parse_duration(const char *text, int64_t *ret_us)
+{
+    static const struct {
+        char letter;
+        int64_t seconds;
+    } units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}, {'w', 604800}};
+    int64_t number = 0;
+    size_t digits = strspn(text, "0123456789");
+    if (digits == 0 || digits > 13 || strlen(text) != digits + 1)
+        return false;
+    for (size_t i = 0; i < digits; i++)
+        number = number * 10 + (text[i] - '0');
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        if (units[i].letter != text[digits])
+            continue;
+        number *= units[i].seconds; /* below 10^13 * 604800 */
+        *ret_us = (number < LONGEST_S ? number : LONGEST_S) * 1000000;
+        return true;
+    }
+    return false;
+}
+
+/* A look first, where it is to free at least so much. Less: nothing is done, and nothing is what the report says. */
+static sluice_status collect(op_call *call, st_graph *graph, const co_gc_options *options, co_gc_report *ret_report,
+                             sluice_error *err)
+{
+    const op_value *frees = op_arg(call, "if-frees");
+    co_gc_options look = *options;
+    co_gc_report would = {0};
+    look.dry_run = true;
+    look.each = NULL;
+    if (frees->given)
+        PF_TRY(co_gc_with(graph, &look, &would, err));
+    if (frees->given && would.bytes < frees->number)
+        return SLUICE_OK;
+    return co_gc_with(graph, options, ret_report, err);
+}
+
+typedef struct gc_listing {
+    op_call *call;
+    op_work work;
+} gc_listing;
+
+static sluice_status count_file(void *context, const char *path, uint64_t bytes, sluice_error *err)
+{
+    gc_listing *list = context;
+    (void)path;
+    list->work.done++;
+    list->work.bytes += bytes;
+    return op_progress(list->call, &list->work, err);
+}
+
+static sluice_status list_file(void *context, const char *path, uint64_t bytes, sluice_error *err)
+{
+    op_call *call = ((gc_listing *)context)->call;
+    if (!call->detail) {
+        st_json_text(&call->json, path);
+        return SLUICE_OK;
+    }
+    op_put_text(op_begin(call), "path", path);
+    op_put_number(&call->json, "bytes", bytes);
+    return op_end(call, err);
+}
+
+static sluice_status run_gc(op_call *call, sluice_error *err)
+{
+    const char *age = op_text(call, "older-than");
+    bool dry = op_given(call, "dry-run");
+    gc_listing listing = {.call = call, .work = {.unit = "files"}};
+    co_gc_options options = {.dry_run = dry,
+                             .keep = op_number(call, "keep"),
+                             .age_given = age != NULL,
+                             .each = dry ? list_file : count_file,
+                             .context = &listing};
+    co_gc_report report = {0};
+    if (age && !parse_duration(age, &options.age_us))
+        return pf_fail_private(err, SLUICE_USAGE, "--older-than: not a duration",
+                               "--older-than: \"%s\" is no duration: a number and s, m, h, d or w, like 30d", age);
+    PF_TRY(op_open(call, PF_WRITE, err));
+    PF_TRY(op_check_cancelled(call, err));
+    op_list_begin(call, "paths");
+    PF_TRY(collect(call, call->graph, &options, &report, err));
+    st_json *json = dry ? op_list_end(call) : op_begin(call);
+    op_put_number(json, "files", report.files);
+    op_put_number(json, "bytes", report.bytes);
+    op_put_number(json, "attempts", report.attempts);
+    op_put_number(json, "generations", report.generations);
+    op_put_number(json, "segments", report.segments);
+    op_put_number(json, "damaged", report.damaged);
+    op_put_bool(json, "dry_run", dry);
+    return op_end(call, err);
+}
+
+const op_def op_gc_def = {.name = "gc", .traits = OP_WRITES, .fields = fields, .run = run_gc};

@@ -1,0 +1,98 @@
+/*
+ * optimize and index, by a pool of workers if the call owns its process.
+ */
+#include "adapters/maintain/maintain.h"
+#include "ops/operation.h"
+#include "platform/watch.h"
+
+#define COMMON_FIELDS                                                                                                  \
+    {"types", 0, OP_LIST, "TYPE", "the types (default: all)", OP_OPERAND}, OP_WRITE_BRANCH_FIELD, OP_WORKERS_FIELD,    \
+        OP_MEMORY_FIELD, OP_COMMIT_FIELDS
+
+static const op_field index_fields[] = {COMMON_FIELDS, {0}};
+static const op_field optimize_fields[] = {
+    COMMON_FIELDS,
+    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
+    {"fragment-size", 0, OP_SIZE, "SIZE", "the target size of a fragment (default: 64M)", OP_POSITIVE},
+    {"if-fragments", 0, OP_NUMBER, "N", "only types with at least N small fragments", 0},
+    {"if-edits", 0, OP_NUMBER, "N", "or with at least N uncompacted changes", 0},
+    {"if-dead", 0, OP_SIZE, "SIZE", "or with at least SIZE of deleted rows", 0},
+    {0},
+};
+
+static void put_size(st_json *json, const char *name, const co_maintain_size *size)
+{
+    op_put_object(json, name);
+    op_put_number(json, "fragments", size->fragments);
+    op_put_number(json, "bytes", size->bytes);
+    op_put_number(json, "indexed", size->indexed);
+    st_json_object_end(json);
+}
+
+static sluice_status report_tables(op_call *call, const co_maintain_result *result, sluice_error *err)
+{
+    call->receipt = result->receipt;
+    PF_TRY(op_pin(call, err));
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    st_json *json = op_begin(call);
+    op_put_commit(call);
+    op_put_object(json, "tables");
+    for (uint32_t i = 0; i < result->table_count; i++) {
+        const st_type_def *type = st_schema_find_table(schema, result->tables[i].table);
+        if (!type) /* dropped since the commit */
+            continue;
+        op_put_object(json, type->name);
+        put_size(json, "before", &result->tables[i].before);
+        put_size(json, "after", &result->tables[i].after);
+        if (call->detail)
+            op_put_bool(json, "edge", type->edge);
+        st_json_object_end(json);
+    }
+    st_json_object_end(json);
+    op_put_operation(call);
+    op_put_double(json, "seconds", result->seconds);
+    op_put_number(json, "memory_peak", result->memory_peak);
+    return op_end(call, err);
+}
+
+static sluice_status run_maintain(op_call *call, sluice_error *err)
+{
+    co_maintain_options options = {.kind = call->op->fields == index_fields ? CO_INDEX : CO_OPTIMIZE,
+                                   .graph_path = call->path,
+                                   .branch = op_text(call, "branch"),
+                                   .types = op_arg(call, "types")->items,
+                                   .type_count = (uint32_t)op_number(call, "types"),
+                                   .workers = (unsigned)op_number(call, "workers"),
+                                   .memory = op_number(call, "memory"),
+                                   .stopped_seconds = call->stopped_seconds,
+                                   .operation = op_arg(call, "op-id")->id,
+                                   .if_head = op_arg(call, "if-head")->id,
+                                   .message = op_text(call, "message"),
+                                   .progress_context = call,
+                                   .progress = op_on_progress};
+    co_maintain_result result = {0};
+    sluice_status status;
+    if (options.kind == CO_OPTIMIZE) {
+        options.compress = op_given(call, "compress");
+        options.fragment_bytes = op_number(call, "fragment-size");
+        options.if_fragments = op_number(call, "if-fragments");
+        options.if_edits = op_number(call, "if-edits");
+        options.if_dead = op_number(call, "if-dead");
+    }
+    if (call->owns_process) {
+        pf_hold_interrupts();
+        status = co_maintain(&options, &result, err);
+    } else {
+        PF_TRY(op_open(call, PF_WRITE, err));
+        status = co_maintain_inline(call->graph, &options, &result, err);
+    }
+    if (status == SLUICE_OK)
+        status = report_tables(call, &result, err);
+    co_maintain_result_free(&result);
+    return status;
+}
+
+const op_def op_optimize_def = {
+    .name = "optimize", .traits = OP_WRITES | OP_COMMITS, .fields = optimize_fields, .run = run_maintain};
+const op_def op_index_def = {
+    .name = "index", .traits = OP_WRITES | OP_COMMITS, .fields = index_fields, .run = run_maintain};

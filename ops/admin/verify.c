@@ -1,0 +1,108 @@
+/*
+ * verify: checks everything that the graph reaches. With CORRUPT the result lists the problems.
+ */
+#include "store/read/verify.h"
+#include "coord/objects.h"
+#include "ops/operation.h"
+#include <stdio.h>
+#include <string.h>
+
+static const op_field fields[] = {
+    {"quick", 0, OP_FLAG, NULL, "check the structure and header checksums only, not every byte", 0},
+    {0},
+};
+
+typedef struct verifying {
+    op_call *call;
+    uint64_t problems;
+    char salvage[256]; /* a type whose rows are damaged; "": none */
+    bool derived;      /* is anything that `index` makes anew? */
+    op_work count;
+} verifying;
+
+/* What leads on from a damaged file: keys and indexes are made anew from the rows, rows are salvaged. */
+static void note_damaged(verifying *state, const char *object, const char *type)
+{
+    bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/");
+    state->derived |= derived;
+    if (!derived && !state->salvage[0])
+        (void)snprintf(state->salvage, sizeof state->salvage, "%s", type);
+}
+
+static void hint_at_repair(const verifying *state, sluice_error *err)
+{
+    char word[PF_WORD_BYTES];
+    if (state->salvage[0])
+        pf_hint(err,
+                "`sluice salvage GRAPH %s --into salvaged` makes a graph of the rows of a damaged table that are "
+                "whole; a backup has all",
+                pf_word(word, state->salvage));
+    else if (state->derived)
+        pf_hint(err, "remove the damaged file: `sluice index GRAPH` makes it anew from the rows; older generations "
+                     "miss it until "
+                     "`sluice gc GRAPH --keep 1` lets go of them");
+    else
+        pf_hint(err, "`sluice recover GRAPH` settles what can be settled; what is damaged is named on standard output");
+}
+
+static sluice_status note_problem(void *context, const char *object, const char *type, const char *problem,
+                                  sluice_error *err)
+{
+    verifying *state = context;
+    state->problems++;
+    if (type)
+        note_damaged(state, object, type);
+    st_json *json = op_item_begin(state->call);
+    op_put_text(json, "object", object);
+    st_json_named_text(json, "type", type);
+    op_put_text(json, "problem", problem);
+    return op_item_end(state->call, err);
+}
+
+static void show_objects(void *context, uint64_t objects)
+{
+    verifying *state = context;
+    state->count.done = objects;
+    (void)op_progress(state->call, &state->count, NULL);
+}
+
+/* How many objects there are, about: what nothing names is not checked. */
+static sluice_status count_objects(verifying *state, st_graph *graph, sluice_error *err)
+{
+    co_objects objects = {0};
+    if (!state->call->progress)
+        return SLUICE_OK;
+    sluice_status status = co_objects_list(graph, NULL, &objects, err);
+    state->count = (op_work){.unit = "objects", .total = objects.count};
+    co_objects_free(&objects);
+    return status;
+}
+
+static sluice_status run_verify(op_call *call, sluice_error *err)
+{
+    verifying state = {.call = call};
+    st_graph *graph = NULL;
+    uint64_t checked = 0;
+    /* A handle of its own: the caches of a long-lived one would hide damage on disk. */
+    PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
+    op_list_begin(call, "problems");
+    sluice_status status = count_objects(&state, graph, err);
+    if (status == SLUICE_OK)
+        status =
+            st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);
+    st_graph_close(graph);
+    PF_TRY(status);
+    st_json *json = op_list_end(call);
+    op_put_bool(json, "ok", state.problems == 0);
+    op_put_number(json, "checked", checked);
+    PF_TRY(op_end(call, err));
+    if (state.problems == 0)
+        return SLUICE_OK;
+    call->explained = true;
+    pf_fail(err, SLUICE_CORRUPT, "%llu problem%s found", (unsigned long long)state.problems,
+            state.problems == 1 ? " was" : "s were");
+    hint_at_repair(&state, err);
+    return SLUICE_CORRUPT;
+}
+
+const op_def op_verify_def = {.name = "verify", .fields = fields, .run = run_verify};

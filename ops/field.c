@@ -1,0 +1,103 @@
+#include "ops/field.h"
+#include "platform/check.h"
+#include <stdio.h>
+#include <string.h>
+
+static bool parse_number(const char *text, uint64_t *ret_number, const char **ret_end)
+{
+    uint64_t number = 0;
+    const char *at = text;
+    for (; *at >= '0' && *at <= '9'; at++) {
+        if (!pf_mul_u64(number, 10, &number) || !pf_add_u64(number, (uint64_t)(*at - '0'), &number))
+            return false;
+    }
+    *ret_number = number;
+    *ret_end = at;
+    return at > text && number <= INT64_MAX;
+}
+
+static bool parse_size(const char *text, uint64_t *ret_size)
+{
+    static const char units[] = "KMGT";
+    uint64_t factor = 1;
+    const char *end;
+    if (!parse_number(text, ret_size, &end))
+        return false;
+    if (*end) {
+        const char *unit = strchr(units, *end & ~0x20);
+        if (!unit || (strcmp(end + 1, "") != 0 && strcmp(end + 1, "iB") != 0 && strcmp(end + 1, "B") != 0))
+            return false;
+        factor = UINT64_C(1) << (10 * (unit - units + 1));
+    }
+    return pf_mul_u64(*ret_size, factor, ret_size) && *ret_size <= INT64_MAX;
+}
+
+static bool parse_choice(const char *choices, const char *text, uint64_t *ret_which)
+{
+    size_t length = strlen(text);
+    for (uint64_t which = 0;; which++) {
+        size_t span = strcspn(choices, "|");
+        if (span == length && memcmp(choices, text, span) == 0) {
+            *ret_which = which;
+            return true;
+        }
+        if (!choices[span])
+            return false;
+        choices += span + 1;
+    }
+}
+
+sluice_status op_parse_value(const op_field *field, const char *text, op_value *value, sluice_error *err)
+{
+    const char *end = "";
+    bool good = true;
+    value->given = true;
+    value->text = text;
+    switch (field->kind) {
+    case OP_FLAG:
+    case OP_TEXT:
+    case OP_LIST:
+    case OP_CONTENT:
+        break;
+    case OP_NUMBER:
+        good = parse_number(text, &value->number, &end) && !*end;
+        break;
+    case OP_SIZE:
+        good = parse_size(text, &value->number);
+        break;
+    case OP_ID:
+        good = pf_id_parse(text, &value->id) && !pf_id_is_nil(&value->id);
+        break;
+    case OP_BYTE:
+        if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
+            value->number = '\t';
+        else if ((good = text[0] && !text[1] && !((unsigned char)text[0] & 0x80)))
+            value->number = (unsigned char)text[0];
+        break;
+    case OP_CHOICE:
+        good = parse_choice(field->value, text, &value->number);
+        break;
+    }
+    if (good)
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "the value of an option is not understood", "--%s: \"%s\" is not %s%s",
+                    field->name, text,
+                    field->kind == OP_NUMBER   ? "a number"
+                    : field->kind == OP_SIZE   ? "a size such as 512M"
+                    : field->kind == OP_ID     ? "a UUID"
+                    : field->kind == OP_BYTE   ? "one ASCII character"
+                    : field->kind == OP_CHOICE ? (strchr(field->value, '|') ? "one of " : "the word ")
+                                               : "understood",
+                    field->kind == OP_CHOICE ? field->value : "");
+    if (field->kind == OP_CHOICE)
+        pf_hint(err, "--%s %s: %s", field->name, field->value, field->help);
+    return SLUICE_USAGE;
+}
+
+const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES])
+{
+    (void)snprintf(name, OP_NAME_BYTES, "%s", field->name);
+    for (char *dash = name; (dash = strchr(dash, '-'));)
+        *dash = '_';
+    return name;
+}

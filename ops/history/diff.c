@@ -1,0 +1,146 @@
+/*
+ * diff: the changes between two places, one document per type or per row.
+ */
+#include "ops/operation.h"
+#include "store/read/key_text.h"
+#include "store/read/row_json.h"
+#include <stdio.h>
+#include <string.h>
+
+static const op_field fields[] = {
+    {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint or branch", OP_OPERAND | OP_REQUIRED},
+    {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
+    {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
+    {"branch", 0, OP_TEXT, "B", "the branch that the places are on (default: main)", OP_BRANCH},
+    OP_MEMORY_FIELD,
+    {0},
+};
+
+static const char *const words[] = {[ST_INSERTED] = "inserted", [ST_UPDATED] = "updated", [ST_DELETED] = "deleted"};
+
+typedef struct comparison {
+    op_call *call;
+    bool keys;
+    pf_buffer name;
+    const st_type_def *type; /* as the newer place has it, or the older one alone */
+    uint64_t counts[3];
+} comparison;
+
+/* Places come first, so that no branch's name takes one away. */
+static sluice_status open_place(st_graph *graph, const char *branch, const char *text, st_snapshot **ret_snapshot,
+                                sluice_error *err)
+{
+    sluice_error as_branch = {0};
+    sluice_status status = st_snapshot_open(graph, branch, text, ret_snapshot, err);
+    if (status != SLUICE_USAGE)
+        return status;
+    if (st_snapshot_open(graph, text, NULL, ret_snapshot, &as_branch) != SLUICE_OK) {
+        if (as_branch.code == SLUICE_NOT_FOUND)
+            (void)op_hint_at_near_branch(graph, text, err);
+        return status;
+    }
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status append_name(const comparison *state, const st_row_change *change, pf_buffer *text,
+                                 sluice_error *err)
+{
+    char digits[32];
+    uint32_t at = 0;
+    if (state->type->edge) {
+        PF_TRY(st_value_text(change->key[0], change->key_row, text, err));
+        PF_TRY(pf_buffer_append_text(text, " -> ", err));
+        PF_TRY(st_value_text(change->key[1], change->key_row, text, err));
+        at = 2;
+    }
+    if (change->key_count > at) {
+        if (at > 0)
+            PF_TRY(pf_buffer_append_text(text, ", ", err));
+        PF_TRY(st_key_to_text(change->key + at, change->key_count - at, change->key_row, text, err));
+    }
+    if (change->row_id == 0)
+        return SLUICE_OK;
+    (void)snprintf(digits, sizeof digits, "%s%llu", text->length > 0 ? ", row " : "",
+                   (unsigned long long)change->row_id);
+    return pf_buffer_append_text(text, digits, err);
+}
+
+static sluice_status take_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    comparison *state = context;
+    state->counts[change->kind]++;
+    if (!state->keys)
+        return SLUICE_OK;
+    st_json *json = op_begin(state->call);
+    op_put_text(json, "type", state->type->name);
+    op_put_text(json, "change", words[change->kind]);
+    if (state->call->detail) {
+        state->name.length = 0;
+        PF_TRY(append_name(state, change, &state->name, err));
+        op_put_buffer(json, "key", &state->name);
+    } else {
+        PF_TRY(st_row_change_name(state->type, change, json, err));
+    }
+    if (change->kind == ST_UPDATED) {
+        op_put_array(json, "properties");
+        for (uint32_t i = 0; i < change->property_count; i++)
+            st_json_text(json, state->type->properties[change->properties[i]].name);
+        st_json_array_end(json);
+    }
+    return op_end(state->call, err);
+}
+
+static sluice_status report_counts(comparison *state, const char *schema, sluice_error *err)
+{
+    st_json *json = op_begin(state->call);
+    op_put_text(json, "type", state->type->name);
+    for (unsigned i = 0; i < 3; i++)
+        op_put_number(json, words[i], state->counts[i]);
+    if (schema)
+        op_put_text(json, "schema", schema);
+    return op_end(state->call, err);
+}
+
+static sluice_status compare_type(comparison *state, st_snapshot *from, st_snapshot *to, const st_type_def *type,
+                                  const char *schema, sluice_error *err)
+{
+    state->type = type;
+    memset(state->counts, 0, sizeof state->counts);
+    PF_TRY(st_diff_table(from, to, type->table, take_change, state, err));
+    bool changed = schema || state->counts[0] + state->counts[1] + state->counts[2] > 0;
+    return changed && !state->keys ? report_counts(state, schema, err) : SLUICE_OK;
+}
+
+static sluice_status compare_types(comparison *state, st_snapshot *from, st_snapshot *to, sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
+    for (uint32_t i = 0; i < newer->type_count; i++) {
+        const char *schema = st_schema_find_table(older, newer->types[i].table) ? NULL : "added";
+        PF_TRY(compare_type(state, from, to, &newer->types[i], schema, err));
+    }
+    for (uint32_t i = 0; i < older->type_count; i++) {
+        if (!st_schema_find_table(newer, older->types[i].table))
+            PF_TRY(compare_type(state, from, to, &older->types[i], "dropped", err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status run_diff(op_call *call, sluice_error *err)
+{
+    comparison state = {.call = call, .keys = op_given(call, "keys")};
+    st_snapshot *from = NULL, *to = NULL;
+    sluice_status status;
+    op_limit_memory(call);
+    PF_TRY(op_open(call, PF_READ, err));
+    PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "from"), &from, err));
+    PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "to"), &to, err));
+    status = compare_types(&state, from, to, err);
+done:
+    pf_buffer_free(&state.name);
+    st_snapshot_close(from);
+    st_snapshot_close(to);
+    return status;
+}
+
+const op_def op_diff_def = {.name = "diff", .fields = fields, .run = run_diff};

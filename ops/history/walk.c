@@ -1,0 +1,121 @@
+#include "ops/history/walk.h"
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct log_cursor { /* in one log of the history, on its way back */
+    st_log *log;            /* NULL: at its end */
+    uint64_t number;
+    st_generation generation;
+    uint32_t left; /* commits of the generation not yet told: the next one is left - 1 */
+} log_cursor;
+
+/* Reads the generation at cursor->number. What is not there any more (of a branch that was merged, deleted and
+ * collected) ends the log. */
+static sluice_status load_generation(log_cursor *cursor, uint32_t last, sluice_error *err)
+{
+    st_record record = {0};
+    sluice_error missing = {0};
+    st_generation_free(&cursor->generation);
+    cursor->generation = (st_generation){0};
+    cursor->left = 0;
+    if (cursor->number == 0 || cursor->number < st_log_first(cursor->log)) {
+        cursor->log = NULL;
+        return SLUICE_OK;
+    }
+    sluice_status status = st_log_read_lineage(cursor->log, cursor->number, &record, &missing);
+    if (status == SLUICE_OK)
+        status = st_generation_decode(&record, &cursor->generation, &missing);
+    st_record_free(&record);
+    uint32_t count = cursor->generation.commit_count;
+    cursor->left = last != ST_INDEX_LAST && last + 1 < count ? last + 1 : count;
+    if (status == SLUICE_OK)
+        return SLUICE_OK;
+    cursor->log = NULL;
+    if (status != SLUICE_NOT_FOUND && err)
+        *err = missing;
+    return status == SLUICE_NOT_FOUND ? SLUICE_OK : status;
+}
+
+/* To the next commit, which may lie in an earlier generation. */
+static sluice_status find_commit(log_cursor *cursor, sluice_error *err)
+{
+    while (cursor->log && cursor->left == 0) {
+        cursor->number--;
+        PF_TRY(load_generation(cursor, ST_INDEX_LAST, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status open_cursor(st_graph *graph, const st_reach *reach, log_cursor *cursor, sluice_error *err)
+{
+    char folder[64];
+    pf_stat found;
+    st_branch_folder(reach->incarnation, folder);
+    sluice_status status = pf_stat_path(st_graph_volume(graph), folder, &found, err);
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    PF_TRY(st_graph_log(graph, reach->incarnation, &cursor->log, err));
+    PF_TRY(st_log_refresh(cursor->log, err));
+    cursor->number = reach->generation;
+    PF_TRY(load_generation(cursor, reach->index, err));
+    return find_commit(cursor, err);
+}
+
+/* Newest first by time; of one time the one with the higher generation, then the greater id. */
+static bool comes_before(const log_cursor *one, const log_cursor *two)
+{
+    const st_commit *a = &one->generation.commits[one->left - 1], *b = &two->generation.commits[two->left - 1];
+    if (a->time_us != b->time_us)
+        return a->time_us > b->time_us;
+    if (one->number != two->number)
+        return one->number > two->number;
+    return memcmp(&a->id, &b->id, sizeof a->id) > 0;
+}
+
+static sluice_status walk_cursors(log_cursor *cursors, uint32_t count, st_lineage_fn *each, void *context,
+                                  sluice_error *err)
+{
+    bool stop = false;
+    while (!stop) {
+        log_cursor *next = NULL;
+        for (uint32_t i = 0; i < count; i++)
+            if (cursors[i].log && (!next || comes_before(&cursors[i], next)))
+                next = &cursors[i];
+        if (!next)
+            return SLUICE_OK;
+        PF_TRY(each(context, &next->generation, --next->left, &stop, err));
+        if (!stop)
+            PF_TRY(find_commit(next, err));
+    }
+    return SLUICE_OK;
+}
+
+/* The whole history, over all parents: of each log that it reaches into, everything up to there (ancestry.h). */
+sluice_status op_walk_history(st_graph *graph, const char *branch, const char *at, st_lineage_fn *each, void *context,
+                              sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    st_history history = {0};
+    log_cursor *cursors = NULL;
+    sluice_status status;
+    PF_TRY(st_snapshot_open(graph, branch, at, &snapshot, err));
+    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(snapshot), &history, err));
+    cursors = calloc((size_t)history.count + 1, sizeof *cursors);
+    if (!cursors) {
+        status = pf_fail_memory(err);
+        goto done;
+    }
+    for (uint32_t i = 0; i < history.count; i++)
+        PF_GOTO(status, done, open_cursor(graph, &history.items[i], &cursors[i], err));
+    status = walk_cursors(cursors, history.count, each, context, err);
+done:
+    for (uint32_t i = 0; cursors && i < history.count; i++)
+        st_generation_free(&cursors[i].generation);
+    free(cursors);
+    st_history_free(&history);
+    st_snapshot_close(snapshot);
+    return status;
+}

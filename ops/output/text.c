@@ -1,0 +1,100 @@
+#include "ops/output/text.h"
+#include <stdbool.h>
+#include <stdio.h>
+
+void op_time_text(int64_t microseconds, char ret_text[OP_TIME_TEXT])
+{
+    int64_t day_us = INT64_C(86400000000);
+    int64_t days = microseconds / day_us;
+    int64_t rest = microseconds % day_us;
+    if (rest < 0) {
+        rest += day_us;
+        days--;
+    }
+    /* Days to a civil date over eras of 400 years that begin in March. */
+    int64_t shifted = days + 719468;
+    int64_t era = (shifted >= 0 ? shifted : shifted - 146096) / 146097;
+    int64_t day_of_era = shifted - era * 146097;
+    int64_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
+    int64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
+    int64_t month = (5 * day_of_year + 2) / 153;
+    int64_t day = day_of_year - (153 * month + 2) / 5 + 1;
+    month += month < 10 ? 3 : -9;
+    int64_t year = year_of_era + era * 400 + (month <= 2);
+    (void)snprintf(ret_text, OP_TIME_TEXT, "%04d-%02d-%02dT%02d:%02d:%02d.%06dZ", (int)year, (int)month, (int)day,
+                   (int)(rest / 3600000000), (int)(rest / 60000000 % 60), (int)(rest / 1000000 % 60),
+                   (int)(rest % 1000000));
+}
+
+void op_size_text(uint64_t bytes, char ret_text[OP_SIZE_TEXT])
+{
+    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    double value = (double)bytes;
+    unsigned unit = 0;
+    if (bytes < 1024) {
+        (void)snprintf(ret_text, OP_SIZE_TEXT, "%u bytes", (unsigned)bytes);
+        return;
+    }
+    while (value >= 1024 * 1024) {
+        value /= 1024;
+        unit++;
+    }
+    (void)snprintf(ret_text, OP_SIZE_TEXT, "%.1f %s", value / 1024, units[unit]);
+}
+
+/* The length of the well-formed UTF-8 character at `bytes`; 0 when there is none. */
+static size_t character_length(const unsigned char *bytes, size_t length)
+{
+    unsigned char first = bytes[0];
+    size_t want = first < 0x80                    ? 1
+                  : first >= 0xC2 && first < 0xE0 ? 2
+                  : (first & 0xF0) == 0xE0        ? 3
+                  : first >= 0xF0 && first < 0xF5 ? 4
+                                                  : 0;
+    if (want == 0 || want > length)
+        return 0;
+    for (size_t i = 1; i < want; i++) {
+        if ((bytes[i] & 0xC0) != 0x80)
+            return 0;
+    }
+    if ((first == 0xE0 && bytes[1] < 0xA0) || (first == 0xED && bytes[1] > 0x9F) ||
+        (first == 0xF0 && bytes[1] < 0x90) || (first == 0xF4 && bytes[1] > 0x8F))
+        return 0;
+    return want;
+}
+
+/* Characters that a terminal acts on instead of showing: C0, DEL, C1, and those that turn the writing direction. */
+static bool acts_on_terminal(const unsigned char *bytes, size_t length)
+{
+    if (length == 1)
+        return bytes[0] < 0x20 || bytes[0] == 0x7F;
+    if (length == 2)
+        return bytes[0] == 0xC2 && bytes[1] < 0xA0;
+    if (length == 3 && bytes[0] == 0xE2)
+        return (bytes[1] == 0x80 && ((bytes[2] >= 0xA8 && bytes[2] <= 0xAE) || bytes[2] == 0x8E || bytes[2] == 0x8F)) ||
+               (bytes[1] == 0x81 && bytes[2] >= 0xA6 && bytes[2] <= 0xA9);
+    return false;
+}
+
+sluice_status op_append_visible(pf_buffer *buffer, const void *text, size_t length, sluice_error *err)
+{
+    const unsigned char *bytes = text;
+    size_t start = 0;
+    for (size_t i = 0; i < length;) {
+        size_t span = character_length(bytes + i, length - i);
+        if (span > 0 && !acts_on_terminal(bytes + i, span)) {
+            i += span;
+            continue;
+        }
+        PF_TRY(pf_buffer_append(buffer, bytes + start, i - start, err));
+        size_t hidden = span > 0 ? span : 1;
+        if (bytes[i] == '\n' || bytes[i] == '\t' || bytes[i] == '\r')
+            PF_TRY(pf_buffer_append_format(buffer, err, "\\%c", bytes[i] == '\n' ? 'n' : bytes[i] == '\t' ? 't' : 'r'));
+        else
+            for (size_t k = 0; k < hidden; k++)
+                PF_TRY(pf_buffer_append_format(buffer, err, "\\x%02x", bytes[i + k]));
+        i += hidden;
+        start = i;
+    }
+    return pf_buffer_append(buffer, bytes + start, length - start, err);
+}

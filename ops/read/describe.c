@@ -1,0 +1,182 @@
+/*
+ * describe: statistics of each column (store/read/profile.h), one document per type.
+ */
+#include "ops/operation.h"
+#include "store/read/profile.h"
+#include <stdlib.h>
+
+#define SHOWN_BYTES 32u /* of a value that is shown to a person */
+
+static const op_field fields[] = {OP_TYPE_FIELD(0), OP_SNAPSHOT_FIELDS, {0}};
+
+typedef struct description {
+    op_call *call;
+    const st_type_def *type;
+    st_column_spec *specs;
+    uint32_t count;
+    st_profile *profiles; /* one per column */
+    uint64_t rows;
+} description;
+
+static void free_type(description *what)
+{
+    for (uint32_t i = 0; i < what->count; i++) {
+        if (what->profiles)
+            st_profile_free(&what->profiles[i]);
+        st_column_spec_free(&what->specs[i]);
+    }
+    free(what->profiles);
+    free(what->specs);
+}
+
+static sluice_status pass_over(description *what, sluice_error *err)
+{
+    st_scan *scan = NULL;
+    const st_batch *batch;
+    sluice_status status;
+    what->rows = 0;
+    PF_GOTO(status, done, st_scan_open(what->call->snapshot, what->type, NULL, 0, &scan, err));
+    for (;;) {
+        PF_GOTO(status, done, st_scan_next(scan, &batch, err));
+        if (!batch)
+            break;
+        PF_GOTO(status, done, op_check_cancelled(what->call, err));
+        what->rows += batch->rows;
+        for (uint32_t i = 0; i < what->count; i++)
+            PF_GOTO(status, done, st_profile_add(&what->profiles[i], &batch->columns[i], batch->rows, err));
+    }
+done:
+    st_scan_close(scan);
+    return status;
+}
+
+static sluice_status gather(description *what, sluice_error *err)
+{
+    bool again = false;
+    PF_TRY(
+        st_type_columns(st_snapshot_view(what->call->snapshot)->schema, what->type, &what->specs, &what->count, err));
+    what->profiles = calloc((size_t)what->count + 1, sizeof *what->profiles);
+    if (!what->profiles)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < what->count; i++)
+        PF_TRY(st_profile_begin(&what->profiles[i], &what->specs[i], err));
+    PF_TRY(pass_over(what, err));
+    for (uint32_t i = 0; i < what->count; i++)
+        again |= st_profile_recounts(&what->profiles[i]);
+    if (again)
+        PF_TRY(pass_over(what, err));
+    for (uint32_t i = 0; i < what->count; i++)
+        st_profile_choose(&what->profiles[i]);
+    return pass_over(what, err);
+}
+
+static sluice_status append_shown(pf_buffer *line, const st_column *column, uint64_t row, sluice_error *err)
+{
+    size_t start = line->length;
+    PF_TRY(column->type == ST_STRUCT ? st_value_json(column, row, line, err) : st_value_text(column, row, line, err));
+    if (line->length - start <= SHOWN_BYTES)
+        return SLUICE_OK;
+    line->length = start + SHOWN_BYTES;
+    while (line->length > start && (line->data[line->length] & 0xC0) == 0x80) /* not inside a character */
+        line->length--;
+    return pf_buffer_append_text(line, "...", err);
+}
+
+static sluice_status put_value(op_call *call, const st_column *column, uint64_t row, sluice_error *err)
+{
+    pf_buffer value = {0};
+    sluice_status status =
+        call->detail ? append_shown(&value, column, row, err) : st_value_json(column, row, &value, err);
+    if (status == SLUICE_OK && call->detail)
+        st_json_lossy_text(&call->json, value.data ? (const char *)value.data : "", value.length);
+    else if (status == SLUICE_OK)
+        st_json_raw(&call->json, (const char *)value.data, value.length);
+    pf_buffer_free(&value);
+    return status;
+}
+
+static sluice_status put_extreme(op_call *call, const char *name, const st_column_builder *builder,
+                                 const st_column *view, sluice_error *err)
+{
+    st_json_name(&call->json, name);
+    if (st_builder_length(builder) > 0)
+        return put_value(call, view, 0, err);
+    st_json_null(&call->json);
+    return SLUICE_OK;
+}
+
+static sluice_status put_column(op_call *call, const st_profile *profile, sluice_error *err)
+{
+    st_json *json = &call->json;
+    st_json_object(json);
+    op_put_text(json, "column", profile->spec->name);
+    op_put_text(json, "type", st_type_name(profile->spec->type));
+    op_put_number(json, "values", profile->values);
+    op_put_number(json, "nulls", profile->nulls);
+    op_put_number(json, "distinct", profile->distinct);
+    op_put_bool(json, "distinct_exact", profile->distinct_exact);
+    PF_TRY(put_extreme(call, "minimum", profile->least, &profile->least_view, err));
+    PF_TRY(put_extreme(call, "maximum", profile->greatest, &profile->greatest_view, err));
+    op_put_array(json, "frequent");
+    for (uint32_t i = 0; i < profile->frequent_count; i++) {
+        st_json_object(json);
+        st_json_name(json, "value");
+        PF_TRY(put_value(call, &profile->frequent_view, profile->frequent_rows[i], err));
+        op_put_number(json, "count", profile->frequent[i].count);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+    st_json_object_end(json);
+    return SLUICE_OK;
+}
+
+static sluice_status describe_type(op_call *call, const st_type_def *type, sluice_error *err)
+{
+    description what = {.call = call, .type = type};
+    st_json *json = op_begin(call);
+    sluice_status status;
+    PF_GOTO(status, done, gather(&what, err));
+    op_put_text(json, "type", type->name);
+    op_put_number(json, "rows", what.rows);
+    op_put_array(json, "columns");
+    for (uint32_t i = 0; i < what.count; i++)
+        PF_GOTO(status, done, put_column(call, &what.profiles[i], err));
+    st_json_array_end(json);
+    status = op_end(call, err);
+done:
+    free_type(&what);
+    return status;
+}
+
+/* A type's size and properties, without reading a row. */
+static sluice_status outline_type(op_call *call, const st_type_def *type, sluice_error *err)
+{
+    const st_table_entry *entry = st_view_table(st_snapshot_view(call->snapshot), type->table);
+    st_json *json = op_begin(call);
+    op_put_text(json, "type", type->name);
+    op_put_bool(json, "edge", type->edge);
+    op_put_number(json, "rows", entry ? entry->rows : 0);
+    op_put_object(json, "properties");
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        op_put_object(json, type->properties[i].name);
+        op_put_text(json, "type", st_type_name(type->properties[i].type));
+        op_put_bool(json, "nullable", type->properties[i].nullable);
+        st_json_object_end(json);
+    }
+    st_json_object_end(json);
+    return op_end(call, err);
+}
+
+static sluice_status run_describe(op_call *call, sluice_error *err)
+{
+    const st_type_def *type;
+    PF_TRY(op_pin_type(call, &type, err));
+    if (type)
+        return describe_type(call, type, err);
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        PF_TRY((call->detail ? outline_type : describe_type)(call, &schema->types[i], err));
+    return SLUICE_OK;
+}
+
+const op_def op_describe_def = {.name = "describe", .fields = fields, .run = run_describe};

@@ -1,0 +1,132 @@
+/*
+ * export: one file per type, from one snapshot. Loading the files into a graph of the same schema gives an equal
+ * graph, up to row ids.
+ */
+#include "ops/operation.h"
+#include "ops/output/rows.h"
+#include <stdlib.h>
+
+static const op_field fields[] = {
+    {"directory", 0, OP_TEXT, "DIR", "the directory for the files", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
+    {"format", 0, OP_CHOICE, "csv|jsonl|arrow", "the file format (default: csv)", 0},
+    {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
+    OP_SNAPSHOT_FIELDS,
+    {0},
+};
+static const char *const extensions[] = {"csv", "jsonl", "arrow"};
+static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_ARROW_FILE};
+
+typedef struct export_job {
+    op_call *call;
+    op_work count; /* rows of all types, and bytes of the files that are whole */
+} export_job;
+
+static sluice_status show_progress(export_job *job, uint64_t rows, const pf_output *out, sluice_error *err)
+{
+    op_work now = job->count;
+    now.done += rows;
+    now.bytes += pf_output_bytes(out);
+    return op_progress(job->call, &now, err);
+}
+
+static sluice_status write_rows(export_job *job, const st_type_def *type, op_format format, pf_output *out,
+                                uint64_t *ret_rows, sluice_error *err)
+{
+    st_scan *scan = NULL;
+    op_rows rows = {0};
+    const st_column_spec **specs = NULL;
+    const st_column **columns = NULL;
+    sluice_status status;
+    uint32_t count = 0;
+    *ret_rows = 0;
+    PF_GOTO(status, done, st_scan_open(job->call->snapshot, type, NULL, 0, &scan, err));
+    const st_column_spec *layout = st_scan_specs(scan, &count);
+    specs = calloc((size_t)count + 1, sizeof(void *));
+    columns = calloc((size_t)count + 1, sizeof(void *));
+    if (!specs || !columns) {
+        status = pf_fail_memory(err);
+        goto done;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        specs[i] = &layout[i];
+    PF_GOTO(status, done, op_rows_begin(&rows, format, out, specs, count, op_has_row_id(type), err));
+    for (;;) {
+        const st_batch *batch;
+        PF_GOTO(status, done, st_scan_next(scan, &batch, err));
+        if (!batch)
+            break;
+        for (uint32_t i = 0; i < count; i++)
+            columns[i] = &batch->columns[i];
+        PF_GOTO(status, done, op_rows_add_batch(&rows, columns, batch, err));
+        *ret_rows += batch->rows;
+        PF_GOTO(status, done, show_progress(job, *ret_rows, out, err));
+    }
+    status = op_rows_end(&rows, err);
+done:
+    op_rows_free(&rows);
+    st_scan_close(scan);
+    free(specs);
+    free(columns);
+    return status;
+}
+
+static sluice_status export_type(op_call *call, export_job *job, const st_type_def *type, uint64_t *ret_rows,
+                                 uint64_t *ret_bytes, sluice_error *err)
+{
+    uint64_t which = op_number(call, "format");
+    pf_output_mode mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW;
+    pf_buffer path = {0};
+    pf_output *out = NULL;
+    sluice_status status;
+    PF_GOTO(status, done,
+            pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(call, "directory"), type->name, extensions[which],
+                                    '\0'));
+    PF_GOTO(status, done, pf_output_open((const char *)path.data, mode, &out, err));
+    status = write_rows(job, type, formats[which], out, ret_rows, err);
+    *ret_bytes = pf_output_bytes(out);
+    job->count.done += *ret_rows;
+    job->count.bytes += *ret_bytes;
+    if (status == SLUICE_OK)
+        status = pf_output_close(out, true, err);
+    else
+        pf_output_discard(out);
+done:
+    if (status == SLUICE_ALREADY_EXISTS)
+        pf_hint(err, "--force replaces files that are there");
+    pf_buffer_free(&path);
+    return status;
+}
+
+static sluice_status run_export(op_call *call, sluice_error *err)
+{
+    export_job job = {.call = call, .count = {.unit = "rows"}};
+    uint64_t rows = 0, bytes = 0;
+    PF_TRY(op_pin(call, err));
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    sluice_status status = pf_output_make_folder(op_text(call, "directory"), err);
+    if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
+        return status;
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
+        job.count.total += rows;
+    }
+    st_json *json = op_begin(call);
+    op_put_object(json, "rows");
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        PF_TRY(export_type(call, &job, &schema->types[i], &rows, &bytes, err));
+        if (!call->detail) {
+            op_put_number(json, schema->types[i].name, rows);
+            continue;
+        }
+        op_put_object(json, schema->types[i].name);
+        op_put_text(json, "extension", extensions[op_number(call, "format")]);
+        op_put_number(json, "rows", rows);
+        op_put_number(json, "bytes", bytes);
+        st_json_object_end(json);
+    }
+    st_json_object_end(json);
+    op_put_number(json, "bytes", job.count.bytes);
+    return op_end(call, err);
+}
+
+const op_def op_export_def = {.name = "export", .traits = OP_LOCAL, .fields = fields, .run = run_export};

@@ -1,0 +1,190 @@
+/*
+ * Running a call: validation, the graph and snapshot that it opens, and what its errors have in common.
+ */
+#include "adapters/registry.h"
+#include "ops/operation.h"
+#include "platform/check.h"
+#include "platform/memory.h"
+#include "store/schema/nearest.h"
+#include <stdio.h>
+#include <string.h>
+
+sluice_status op_graph_open(const char *path, pf_access access, st_graph **ret_graph, sluice_error *err)
+{
+    return co_graph_open(path, access, &ad_registry, ret_graph, err);
+}
+
+sluice_status op_open(op_call *call, pf_access access, sluice_error *err)
+{
+    return call->graph ? SLUICE_OK : op_graph_open(call->path, access, &call->graph, err);
+}
+
+sluice_status op_pin(op_call *call, sluice_error *err)
+{
+    const char *at = op_field_index(call->op, "at") >= 0 ? op_text(call, "at") : NULL;
+    PF_TRY(op_open(call, PF_READ, err));
+    return call->snapshot ? SLUICE_OK
+                          : st_snapshot_open(call->graph, op_text(call, "branch"), at, &call->snapshot, err);
+}
+
+sluice_status op_pin_type(op_call *call, const st_type_def **ret_type, sluice_error *err)
+{
+    *ret_type = NULL;
+    PF_TRY(op_pin(call, err));
+    return op_given(call, "type") ? st_snapshot_type(call->snapshot, op_text(call, "type"), ret_type, err) : SLUICE_OK;
+}
+
+const char *op_branch(const op_call *call)
+{
+    const char *name = op_text(call, op_field_index(call->op, "branch") >= 0 ? "branch" : "into");
+    return name ? name : ST_MAIN_BRANCH;
+}
+
+pf_id op_operation_id(const op_call *call)
+{
+    return op_given(call, "op-id") ? op_arg(call, "op-id")->id : pf_id_new();
+}
+
+wk_executor op_executor(const op_call *call)
+{
+    if (call->executor)
+        return *call->executor;
+    return (wk_executor){.context = call->context,
+                         .workers = 1,
+                         .advance = call->advance,
+                         .epoch = pf_id_is_nil(&call->epoch) ? pf_id_new() : call->epoch,
+                         .own_epoch = true,
+                         .cancelled = call->cancelled};
+}
+
+void op_limit_memory(const op_call *call)
+{
+    uint64_t bytes = op_number(call, "memory");
+    if (call->owns_process && (bytes > 0 || !call->hosted))
+        pf_memory_bound(bytes > 0 ? bytes : pf_memory_available() / 2);
+}
+
+sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err)
+{
+    if (op_given(call, "text"))
+        return SLUICE_OK;
+    if (!file)
+        return pf_fail(err, SLUICE_USAGE, "%s needs \"file\" or \"text\"", call->op->name);
+    PF_TRY(pf_input_read_all(file, limit, storage, err));
+    op_set_content(call, (const char *)storage->data, storage->length);
+    return SLUICE_OK;
+}
+
+/* ---- errors ---- */
+
+#define NAME_MAX_BYTES 255u
+
+typedef struct near_branch {
+    st_nearest nearest;
+    char best[NAME_MAX_BYTES + 1];
+} near_branch;
+
+static sluice_status offer_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    near_branch *near = context;
+    const char *before = near->nearest.best;
+    (void)incarnation;
+    (void)err;
+    if (!name)
+        return SLUICE_OK;
+    st_nearest_offer(&near->nearest, name);
+    if (near->nearest.best != before) { /* the name goes, the copy stays */
+        (void)snprintf(near->best, sizeof near->best, "%s", name);
+        near->nearest.best = near->best;
+    }
+    return SLUICE_OK;
+}
+
+bool op_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err)
+{
+    near_branch near;
+    st_nearest_begin(&near.nearest, name);
+    if (st_ref_list(graph, offer_branch, &near, NULL) != SLUICE_OK || !near.nearest.best)
+        return false;
+    pf_hint(err, "did you mean the branch \"%s\"?", near.best);
+    return true;
+}
+
+static void hint_at_nearest(st_graph *graph, const char *name, sluice_error *err)
+{
+    uint64_t incarnation;
+    if (err->hint[0] || st_ref_read(graph, name, &incarnation, NULL) != SLUICE_NOT_FOUND)
+        return;
+    if (!op_hint_at_near_branch(graph, name, err))
+        pf_hint(err, "`sluice branch list GRAPH` lists the branches, sluice branch create GRAPH NAME makes one");
+}
+
+static void hint_at_branches(op_call *call, sluice_error *err)
+{
+    for (uint32_t i = 0; call->op->fields[i].name && !err->hint[0]; i++)
+        if (call->op->fields[i].traits & OP_BRANCH && call->values[i].given &&
+            op_open(call, PF_READ, NULL) == SLUICE_OK)
+            hint_at_nearest(call->graph, call->values[i].text, err);
+}
+
+void op_mark_committed(const op_call *call, sluice_error *err)
+{
+    if (!call->receipt.committed || !err)
+        return;
+    err->committed = SLUICE_TRUE;
+    err->acknowledged = call->receipt.acknowledged ? SLUICE_TRUE : SLUICE_FALSE;
+    if (!pf_id_is_nil(&call->receipt.commit))
+        pf_id_text(&call->receipt.commit, err->commit_id);
+    if (!pf_id_is_nil(&call->receipt.operation))
+        pf_id_text(&call->receipt.operation, err->operation_id);
+}
+
+static sluice_status validate(const op_call *call, sluice_error *err)
+{
+    const op_def *op = call->op;
+    if (!call->path && !(op->traits & OP_NO_GRAPH))
+        return pf_fail(err, SLUICE_USAGE, "%s needs a graph", op->name);
+    if (call->snapshot &&
+        (op->traits & OP_WRITES || op_field_index(op, "at") < 0 || op_given(call, "at") || op_given(call, "branch")))
+        return pf_fail(err, SLUICE_USAGE, "a snapshot replaces --branch and --at, in reads that have both");
+    if (call->input_count > 0 && op_field_index(op, "inputs") < 0)
+        return pf_fail(err, SLUICE_USAGE, "%s takes no inputs", op->name);
+    for (uint32_t i = 0; op->fields[i].name; i++) {
+        const op_field *field = &op->fields[i];
+        const op_value *value = &call->values[i];
+        PF_ASSERT(i < OP_FIELDS_MAX);
+        if (field->traits & OP_REQUIRED && !value->given) {
+            pf_fail(err, SLUICE_USAGE, "%s wants --%s", op->name, field->name);
+            pf_hint(err, "--%s: %s", field->name, field->help);
+            return SLUICE_USAGE;
+        }
+        if (field->traits & OP_POSITIVE && value->given && value->number == 0)
+            return pf_fail(err, SLUICE_USAGE, "--%s is at least 1", field->name);
+        if (value->number > UINT32_MAX && strcmp(field->name, "workers") == 0)
+            return pf_fail(err, SLUICE_USAGE, "--workers is too large");
+    }
+    return SLUICE_OK;
+}
+
+sluice_status op_run(op_call *call, sluice_error *err)
+{
+    st_graph *borrowed_graph = call->graph;
+    st_snapshot *borrowed_snapshot = call->snapshot;
+    PF_TRY(validate(call, err));
+    call->began_ns = pf_monotonic_ns();
+    sluice_status status = call->op->run(call, err);
+    if (status == SLUICE_NOT_FOUND && err && call->path)
+        hint_at_branches(call, err);
+    if (status != SLUICE_OK)
+        op_mark_committed(call, err);
+    else if (call->progress && call->op->traits & OP_COMMITS)
+        op_send_receipt(call);
+    pf_buffer_free(&call->document);
+    if (!borrowed_snapshot)
+        st_snapshot_close(call->snapshot);
+    if (!borrowed_graph)
+        st_graph_close(call->graph);
+    call->snapshot = borrowed_snapshot;
+    call->graph = borrowed_graph;
+    return status;
+}

@@ -1,0 +1,117 @@
+/*
+ * Spells the request fields that an error refers to (`--on-error skip`) for front ends that have no flags.
+ * Only declared fields are rewritten, and the word after one is its value only if the field accepts it.
+ */
+#include "ops/op.h"
+#include <stdio.h>
+#include <string.h>
+
+/* The length of the user's quoted text or the shell command that starts here; 0: neither does. */
+static size_t verbatim_length(const char *at)
+{
+    if (strncmp(at, "sluice ", 7) == 0)
+        return strcspn(at, ",;");
+    if (*at != '`' && *at != '"')
+        return 0;
+    for (size_t i = 1; at[i]; i++) {
+        if (at[i] == *at)
+            return i + 1;
+        i += *at == '"' && at[i] == '\\' && at[i + 1];
+    }
+    return 0;
+}
+
+typedef struct field_reference {
+    const op_field *field;
+    char value[256]; /* empty: none */
+    const char *end;
+} field_reference;
+
+/* Takes the word at reference->end as the value, if it is one. */
+static bool take_value(field_reference *reference)
+{
+    const op_field *field = reference->field;
+    if (*reference->end != ' ' || field->kind == OP_FLAG)
+        return false;
+    const char *word = reference->end + 1, *quote = *word == '\'' ? strchr(word + 1, '\'') : NULL;
+    bool names = field->kind == OP_TEXT && strchr(field->value, ',') && !strchr(word, ' '); /* a,b at the end */
+    size_t length = quote ? (size_t)(quote - ++word) : strcspn(word, names ? "" : " ,;:).");
+    char text[sizeof reference->value];
+    op_value parsed = {0};
+    if (length == 0 || snprintf(text, sizeof text, "%.*s", (int)length, word) >= (int)sizeof text)
+        return false;
+    if (!quote && !names &&
+        (field->kind == OP_TEXT || field->kind == OP_LIST || op_parse_value(field, text, &parsed, NULL) != SLUICE_OK))
+        return false;
+    (void)snprintf(reference->value, sizeof text, "%s", field->kind == OP_BYTE && parsed.number == '\t' ? "\t" : text);
+    reference->end = word + length + (quote != NULL);
+    return true;
+}
+
+static bool find_reference(const char *at, field_reference *ret_reference)
+{
+    char name[OP_NAME_BYTES];
+    size_t length = strspn(at, "abcdefghijklmnopqrstuvwxyz-");
+    *ret_reference = (field_reference){.end = at + length};
+    if (strncmp(at, "--", 2) != 0 || (!strchr(" ,;:)", at[length]) && strcmp(at + length, ".") != 0))
+        return false;
+    (void)snprintf(name, sizeof name, "%.*s", (int)length - 2, at + 2);
+    for (const op_def *const *op = op_all; *op; op++) {
+        int index = op_field_index(*op, name);
+        if (index < 0)
+            continue;
+        ret_reference->field = &(*op)->fields[index];
+        if (take_value(ret_reference))
+            break;
+    }
+    return ret_reference->field != NULL;
+}
+
+static sluice_status append_reference(pf_buffer *out, const field_reference *reference, bool python)
+{
+    char member[OP_NAME_BYTES];
+    const char *name = op_member_name(reference->field, member), *value = reference->value;
+    const char *quote = !value[strspn(value, "0123456789")] ? "" : python ? "'" : "\"";
+    if (python && strcmp(name, "op_id") == 0)
+        name = "operation";
+    PF_TRY(pf_buffer_append_format(out, NULL, python ? "%s" : "\"%s\"", name));
+    if (reference->field->kind == OP_FLAG)
+        return pf_buffer_append_text(out, python ? "=True" : ": true", NULL);
+    if (!*value)
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append_format(out, NULL, "%s%s", python ? "=" : ": ", quote));
+    for (; *value; value++) {
+        bool escaped = *value == '\t' || *value == '\\' || *value == *quote;
+        PF_TRY(pf_buffer_append_format(out, NULL, "%s%c", escaped ? "\\" : "", *value == '\t' ? 't' : *value));
+    }
+    return pf_buffer_append_text(out, quote, NULL);
+}
+
+/* Without memory or room the text stays as it is, which is still correct. */
+static void spell(char *text, size_t size, bool python)
+{
+    pf_buffer out = {0};
+    sluice_status status = SLUICE_OK;
+    for (const char *at = text; *at && status == SLUICE_OK;) {
+        field_reference reference;
+        if ((at == text || at[-1] == ' ' || at[-1] == '(') && find_reference(at, &reference)) {
+            status = append_reference(&out, &reference, python);
+            at = reference.end;
+            continue;
+        }
+        size_t length = verbatim_length(at);
+        length += length == 0;
+        status = pf_buffer_append(&out, at, length, NULL);
+        at += length;
+    }
+    if (status == SLUICE_OK && out.data && out.length < size)
+        (void)snprintf(text, size, "%.*s", (int)out.length, (const char *)out.data);
+    pf_buffer_free(&out);
+}
+
+void op_spell_error(sluice_error *err, sluice_spelling spelling)
+{
+    if (err->code == SLUICE_USAGE) /* other texts are about data, which may look like a flag */
+        spell(err->text, sizeof err->text, spelling == SLUICE_SPELL_PYTHON);
+    spell(err->hint, sizeof err->hint, spelling == SLUICE_SPELL_PYTHON);
+}

@@ -1,0 +1,67 @@
+/*
+ * init: creates a graph from a schema, given or inferred.
+ */
+#include "store/state/init.h"
+#include "ops/infer/infer.h"
+#include "ops/write/inputs.h"
+
+static const op_field fields[] = {
+    {"schema", 0, OP_TEXT, "FILE", "the types of the graph (JSON; - is standard input)", OP_INPUT},
+    {"text", 0, OP_CONTENT, "TEXT", "the schema itself, instead of a file", 0},
+    {"infer", 0, OP_FLAG, NULL, "infer the types from the files TYPE=FILE...", 0},
+    {"mode", 0, OP_CHOICE, "optimistic|single|queued",
+     "concurrent writers: retry on conflict (default), one at a time, or in a queue", 0},
+    OP_INPUT_FIELDS,
+    {0},
+};
+
+static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **ret_schema, sluice_error *err)
+{
+    const char *file = op_text(call, "schema");
+    bool infer = op_given(call, "infer");
+    if (infer == (file || op_given(call, "text"))) {
+        pf_fail(err, SLUICE_USAGE, infer ? "--schema and --infer exclude each other" : "init wants a schema");
+        pf_hint(err, "usage: sluice init GRAPH --schema FILE, or: sluice init GRAPH --infer TYPE=FILE...");
+        return SLUICE_USAGE;
+    }
+    if (infer) {
+        co_load_options options = {0};
+        PF_TRY(op_read_inputs(call, &options, storage, err));
+        return co_infer(&options, op_on_info, call, ret_schema, err);
+    }
+    for (int i = op_field_index(call->op, "inputs"); fields[i].name; i++)
+        if (call->values[i].given || call->input_count > 0)
+            return pf_fail(err, SLUICE_USAGE, "inputs and flags of inputs go with --infer");
+    PF_TRY(op_read_content(call, file, ST_SCHEMA_FILE_MAX, storage, err));
+    return st_schema_parse(op_text(call, "text"), op_number(call, "text"), file ? file : "schema", ret_schema, err);
+}
+
+static sluice_status run_init(op_call *call, sluice_error *err)
+{
+    static const st_write_mode modes[] = {ST_MODE_OPTIMISTIC, ST_MODE_SINGLE, ST_MODE_QUEUED};
+    st_schema *schema = NULL;
+    pf_buffer storage = {0};
+    pf_id id;
+    sluice_status status = get_schema(call, &storage, &schema, err);
+    if (status == SLUICE_OK)
+        status = st_graph_init(call->path, schema, modes[op_number(call, "mode")], &id, err);
+    st_schema_free(schema);
+    pf_buffer_free(&storage);
+    PF_TRY(status);
+    call->receipt = (co_receipt){.committed = true, .acknowledged = true};
+    PF_TRY(op_open(call, PF_READ, err));
+    const pf_filesystem *filesystem = st_graph_filesystem(call->graph);
+    if (!filesystem->journal)
+        op_note(
+            call,
+            "the filesystem (%s) has no journal: after a power loss, check it (fsck) before the graph is opened again",
+            filesystem->class_name);
+    st_json *json = op_begin(call);
+    op_put_text(json, "path", call->path);
+    op_put_id(json, "graph_id", &id);
+    op_put_text(json, "filesystem", filesystem->class_name);
+    op_put_bool(json, "journal", filesystem->journal);
+    return op_end(call, err);
+}
+
+const op_def op_init_def = {.name = "init", .traits = OP_WRITES | OP_LOCAL, .fields = fields, .run = run_init};

@@ -1,0 +1,78 @@
+#include "ops/write/inputs.h"
+#include "worker/ingest/arrow_spool.h"
+#include <string.h>
+
+typedef struct spool_target {
+    const op_call *call;
+    pf_scratch *scratch;
+} spool_target;
+
+static sluice_status append_scratch(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    const spool_target *target = context;
+    PF_TRY(op_check_cancelled(target->call, err));
+    return pf_scratch_append(target->scratch, bytes, length, err);
+}
+
+sluice_status op_spool(const op_call *call, struct ArrowArrayStream *stream, pf_scratch **ret_scratch,
+                       sluice_error *err)
+{
+    uint64_t rows = 0;
+    PF_TRY(pf_scratch_open(ret_scratch, err));
+    return wk_arrow_spool(stream, append_scratch, &(spool_target){call, *ret_scratch}, &rows, err);
+}
+
+/* `storage` holds the array, then the names of the types. */
+static sluice_status list_inputs(const op_call *call, co_load_options *options, pf_buffer *storage, sluice_error *err)
+{
+    const op_value *words = op_arg(call, "inputs");
+    size_t count = words->number + call->input_count, bytes = (count + 1) * sizeof(co_load_input);
+    for (uint64_t i = 0; i < words->number; i++)
+        bytes += strlen(words->items[i]);
+    PF_TRY(pf_buffer_reserve(storage, bytes, err));
+    co_load_input *input = (co_load_input *)(void *)storage->data;
+    char *name = (char *)(input + count);
+    options->inputs = input;
+    options->input_count = (uint32_t)count;
+    for (uint64_t i = 0; i < words->number; i++) {
+        const char *word = words->items[i], *equals = strchr(word, '=');
+        if (!equals || equals == word || !equals[1]) {
+            pf_fail_private(err, SLUICE_USAGE, "an input is not TYPE=FILE", "\"%s\" is not TYPE=FILE", word);
+            pf_hint(err, "for example: Person=people.csv; - is standard input");
+            return SLUICE_USAGE;
+        }
+        *input++ = (co_load_input){.type = name, .path = equals + 1};
+        name = mempcpy(name, word, (size_t)(equals - word));
+        *name++ = '\0';
+    }
+    for (uint32_t i = 0; i < call->input_count; i++) {
+        const op_input *given = &call->inputs[i];
+        *input++ = (co_load_input){
+            .type = given->type, .path = given->path, .scratch = given->arrow, .format = given->arrow ? "arrow" : NULL};
+    }
+    return SLUICE_OK;
+}
+
+sluice_status op_read_inputs(op_call *call, co_load_options *options, pf_buffer *storage, sluice_error *err)
+{
+    if (op_given(call, "columns") && !op_given(call, "no-header")) {
+        pf_fail(err, SLUICE_USAGE, "--columns goes with --no-header");
+        pf_hint(err, "it names the columns of a file without a header row; in one with a header row, --ignore-unknown "
+                     "skips those that are not in the schema");
+        return SLUICE_USAGE;
+    }
+    options->ignore_unknown = op_given(call, "ignore-unknown");
+    options->dialect = (wk_dialect){.delimiter = (char)op_number(call, "delimiter"),
+                                    .quote = (char)op_number(call, "quote"),
+                                    .escape = (char)op_number(call, "escape"),
+                                    .null_token = op_text(call, "null"),
+                                    .no_header = op_given(call, "no-header"),
+                                    .header_first_only = op_number(call, "header") == 1,
+                                    .columns = op_text(call, "columns"),
+                                    .format = op_text(call, "format")};
+    options->progress_context = options->reject_context = call;
+    options->progress = op_on_progress;
+    options->reject = op_on_reject;
+    options->cancelled = call->cancelled ? op_on_cancelled : NULL;
+    return list_inputs(call, options, storage, err);
+}

@@ -1,0 +1,110 @@
+/*
+ * merge: one branch into another, as one commit. With MERGE_CONFLICT the result lists the conflicts.
+ */
+#include "adapters/merge/merge.h"
+#include "ops/operation.h"
+#include <string.h>
+
+static const op_field fields[] = {
+    {"source", 0, OP_TEXT, "SOURCE", "the branch to merge", OP_OPERAND | OP_REQUIRED | OP_BRANCH},
+    {"into", 0, OP_TEXT, "B", "the branch to merge into (default: main)", OP_BRANCH},
+    {"on-conflict", 0, OP_CHOICE, "fail|ours|theirs",
+     "if both sides changed an object: list it and fail, or keep the target's or the source's version", 0},
+    {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
+    OP_DRY_RUN_FIELD,
+    OP_MEMORY_FIELD,
+    OP_COMMIT_FIELDS,
+    {0},
+};
+
+static void put_conflict(op_call *call, const co_conflict *conflict)
+{
+    static const char *const side_names[CO_SIDES] = {"base", "ours", "theirs"};
+    st_json *json = &call->json;
+    st_json_object(json);
+    op_put_text(json, "kind", co_conflict_kind_name(conflict->kind));
+    op_put_text(json, "type", conflict->type);
+    op_put_json(json, "key", conflict->key);
+    if (call->detail)
+        op_put_text(json, "key_text", conflict->key);
+    op_put_text(json, "property", conflict->property);
+    op_put_id(json, "ours", &conflict->ours);
+    op_put_id(json, "theirs", &conflict->theirs);
+    op_put_text(json, "text", conflict->text);
+    op_put_object(json, "values");
+    for (unsigned side = 0; side < CO_SIDES; side++) {
+        if (!conflict->values[side])
+            continue;
+        st_json_name(json, side_names[side]);
+        st_json_raw(json, conflict->values[side], strlen(conflict->values[side]));
+    }
+    st_json_object_end(json);
+    st_json_object_end(json);
+}
+
+static sluice_status blame_memory(sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
+        pf_hint(err, "rows that both sides may have changed are compared in memory: give --memory more, or merge more "
+                     "often");
+    return status;
+}
+
+static sluice_status report_conflicts(op_call *call, const co_merge_result *result, sluice_error *err)
+{
+    st_json *json = op_begin(call);
+    op_put_text(json, "outcome", "conflict");
+    op_put_commit(call);
+    op_put_number(json, "conflicts_found", result->conflicts_found);
+    op_put_array(json, "conflicts");
+    for (uint32_t i = 0; i < result->conflict_count; i++)
+        put_conflict(call, &result->conflicts[i]);
+    st_json_array_end(json);
+    PF_TRY(op_end(call, err));
+    return SLUICE_MERGE_CONFLICT;
+}
+
+static sluice_status report_merge(op_call *call, const co_merge_result *result, sluice_error *err)
+{
+    st_json *json = op_begin(call);
+    call->receipt = result->receipt;
+    call->receipt.inserted = result->inserted;
+    call->receipt.updated = result->updated;
+    call->receipt.deleted = result->deleted;
+    op_put_text(json, "outcome", co_merge_outcome_name(result->outcome));
+    op_put_commit(call);
+    op_put_id(json, "source", &result->source_head);
+    op_put_changes(call);
+    if (op_given(call, "delete-source") && !op_given(call, "dry-run")) {
+        op_put_bool(json, "branch_deleted", result->branch_deleted);
+        op_put_text(json, "reason", result->branch_deleted ? NULL : result->not_deleted);
+    }
+    op_put_bool(json, "dry_run", op_given(call, "dry-run"));
+    op_put_operation(call);
+    return op_end(call, err);
+}
+
+static sluice_status run_merge(op_call *call, sluice_error *err)
+{
+    co_merge_options options = {.source = op_text(call, "source"),
+                                .into = op_text(call, "into"),
+                                .rule = (co_merge_rule)op_number(call, "on-conflict"),
+                                .delete_source = op_given(call, "delete-source"),
+                                .operation = op_arg(call, "op-id")->id,
+                                .if_head = op_arg(call, "if-head")->id,
+                                .message = op_text(call, "message"),
+                                .dry_run = op_given(call, "dry-run")};
+    co_merge_result result = {0};
+    wk_executor executor = op_executor(call);
+    op_limit_memory(call);
+    PF_TRY(op_open(call, PF_WRITE, err));
+    sluice_status status = blame_memory(co_merge(call->graph, &options, &executor, &result, err), err);
+    if (status == SLUICE_MERGE_CONFLICT)
+        status = report_conflicts(call, &result, err);
+    else if (status == SLUICE_OK)
+        status = report_merge(call, &result, err);
+    co_merge_result_free(&result);
+    return status;
+}
+
+const op_def op_merge_def = {.name = "merge", .traits = OP_WRITES | OP_COMMITS, .fields = fields, .run = run_merge};

@@ -1,0 +1,56 @@
+/*
+ * mutate: inserts, updates, deletes and assertions, given as JSON Lines, as one commit.
+ */
+#include "adapters/mutate/mutate.h"
+#include "ops/operation.h"
+
+static const op_field fields[] = {
+    {"file", 0, OP_TEXT, "FILE", "the records, as JSON Lines", OP_OPERAND | OP_INPUT},
+    {"text", 0, OP_CONTENT, "TEXT", "the records themselves, instead of a file", 0},
+    OP_WRITE_BRANCH_FIELD,
+    OP_DRY_RUN_FIELD,
+    OP_COMMIT_FIELDS,
+    {0},
+};
+
+static sluice_status run_mutate(op_call *call, sluice_error *err)
+{
+    const op_value *text = op_arg(call, "text");
+    const char *file = op_text(call, "file");
+    wk_executor executor = op_executor(call);
+    co_mutate_result result = {0};
+    if (!file && !text->given)
+        return pf_fail(err, SLUICE_USAGE, "mutate needs \"file\" or \"text\"");
+    if (!call->owns_process) /* co_mutate handles signals when it opens the graph itself */
+        PF_TRY(op_open(call, PF_WRITE, err));
+    co_mutate_options options = {.graph_path = call->path,
+                                 .graph = call->graph,
+                                 .executor = &executor,
+                                 .actor = call->actor,
+                                 .path = file ? file : "batch",
+                                 .text = text->text,
+                                 .length = text->number,
+                                 .branch = op_text(call, "branch"),
+                                 .dry_run = op_given(call, "dry-run"),
+                                 .operation = op_arg(call, "op-id")->id,
+                                 .if_head = op_arg(call, "if-head")->id,
+                                 .message = op_text(call, "message")};
+    PF_TRY(co_mutate(&options, &result, err));
+    call->receipt = result.receipt;
+    call->receipt.inserted = result.inserted;
+    call->receipt.updated = result.updated;
+    call->receipt.deleted = result.deleted;
+    call->skipped = result.skipped;
+    if (!call->out && !call->each) /* sluice_commit reads only the receipt, and is a hot path */
+        return SLUICE_OK;
+    st_json *json = op_begin(call);
+    op_put_commit(call);
+    op_put_changes(call);
+    op_put_number(json, "skipped", result.skipped);
+    op_put_bool(json, "dry_run", options.dry_run);
+    op_put_operation(call);
+    return op_end(call, err);
+}
+
+const op_def op_mutate_def = {
+    .name = "mutate", .traits = OP_WRITES | OP_COMMITS | OP_SHORT, .fields = fields, .run = run_mutate};

@@ -1,0 +1,117 @@
+/*
+ * schema_show, schema_plan and schema_apply.
+ */
+#include "adapters/schema/schema_change.h"
+#include "ops/operation.h"
+
+/* clang-format off */
+#define BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to read or change (default: main)", OP_BRANCH}
+#define CHANGE_FIELDS BRANCH_FIELD, \
+    {"file", 0, OP_TEXT, "FILE", "the new schema", OP_OPERAND | OP_INPUT}, \
+    {"text", 0, OP_CONTENT, "TEXT", "the new schema itself, instead of a file", 0}
+/* clang-format on */
+
+static const op_field show_fields[] = {
+    BRANCH_FIELD,
+    {"at", 0, OP_TEXT, "PLACE", "show: a commit id, generation number, time or checkpoint", 0},
+    {0},
+};
+static const op_field plan_fields[] = {CHANGE_FIELDS, {0}};
+static const op_field apply_fields[] = {
+    CHANGE_FIELDS,
+    {"allow-data-loss", 0, OP_FLAG, NULL, "apply: allow dropping types and properties that hold data", 0},
+    {"dry-run", 0, OP_FLAG, NULL, "apply: print the plan and change nothing", 0},
+    OP_COMMIT_FIELDS,
+    {0},
+};
+
+static sluice_status run_show(op_call *call, sluice_error *err)
+{
+    PF_TRY(op_pin(call, err));
+    PF_TRY(st_schema_format(st_snapshot_view(call->snapshot)->schema, &call->document, err));
+    return pf_output_write(call->out, call->document.data, call->document.length, err);
+}
+
+static const char *property_name(const st_step *step)
+{
+    if (step->after && step->property_after >= 0)
+        return step->after->properties[step->property_after].name;
+    return step->before && step->property_before >= 0 ? step->before->properties[step->property_before].name : NULL;
+}
+
+/* `violation`: what the rows that are there have against it; NULL: nothing. */
+static sluice_status plan_document(op_call *call, const co_schema_plan *plan, const char *violation, sluice_error *err)
+{
+    st_json *json = op_begin(call);
+    op_put_array(json, "steps");
+    for (uint32_t i = 0; i < plan->evolution.count; i++) {
+        const st_step *step = &plan->evolution.steps[i];
+        st_json_object(json);
+        op_put_text(json, "step", st_step_name(step->kind));
+        st_json_named_text(json, "type", step->after ? step->after->name : step->before ? step->before->name : NULL);
+        st_json_named_text(json, "property", property_name(step));
+        op_put_text(json, "text", step->text);
+        op_put_text(json, "cost", co_step_cost_name(plan->steps[i].cost));
+        op_put_number(json, "rows", plan->steps[i].rows);
+        st_json_named_text(json, "why", plan->steps[i].cost == CO_COST_REFUSED ? plan->steps[i].why : NULL);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+    st_json_named_text(json, "violation", violation);
+    return op_end(call, err);
+}
+
+static sluice_status plan_change(op_call *call, const char *file, sluice_error *err)
+{
+    co_schema_plan plan = {0};
+    sluice_error violation = {0};
+    sluice_status status;
+    PF_TRY(op_pin(call, err));
+    PF_GOTO(status, done,
+            co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"), file, &plan, err));
+    status = co_schema_check(call->snapshot, &plan, &violation);
+    if (status == SLUICE_OK || sluice_status_exit(status) == sluice_status_exit(SLUICE_CONSTRAINT_NULL))
+        status = plan_document(call, &plan, status == SLUICE_OK ? NULL : violation.text, err);
+    else if (err)
+        *err = violation; /* not caused by the rows */
+done:
+    co_schema_plan_free(&plan);
+    return status;
+}
+
+static sluice_status apply_change(op_call *call, const char *file, sluice_error *err)
+{
+    co_schema_request request = {.branch = op_text(call, "branch"),
+                                 .text = op_text(call, "text"),
+                                 .length = op_number(call, "text"),
+                                 .file = file,
+                                 .allow_data_loss = op_given(call, "allow-data-loss"),
+                                 .operation = op_operation_id(call),
+                                 .operation_given = op_given(call, "op-id"),
+                                 .if_head = op_arg(call, "if-head")->id,
+                                 .message = op_text(call, "message")};
+    co_receipt receipt = {0};
+    PF_TRY(op_open(call, PF_WRITE, err));
+    PF_TRY(co_schema_apply(call->graph, &request, &receipt, err));
+    call->receipt = receipt;
+    op_begin(call);
+    op_put_commit(call);
+    op_put_operation(call);
+    return op_end(call, err);
+}
+
+static sluice_status run_change(op_call *call, sluice_error *err)
+{
+    const char *file = op_text(call, "file");
+    bool plans = call->op->fields == plan_fields || op_given(call, "dry-run");
+    pf_buffer storage = {0};
+    sluice_status status = op_read_content(call, file, ST_SCHEMA_FILE_MAX, &storage, err);
+    if (status == SLUICE_OK)
+        status = (plans ? plan_change : apply_change)(call, file ? file : "schema", err);
+    pf_buffer_free(&storage);
+    return status;
+}
+
+const op_def op_schema_show_def = {"schema", "show", 0, show_fields, run_show};
+const op_def op_schema_plan_def = {"schema", "plan", 0, plan_fields, run_change};
+const op_def op_schema_apply_def = {"schema", "apply", OP_WRITES | OP_COMMITS, apply_fields, run_change};
