@@ -53,7 +53,7 @@ void st_json_sha256(st_json *json, const pf_sha256 *digest);
 
 /* CORRUPT with the byte where it breaks; whoever reads a user's document maps that to INPUT_SYNTAX. */
 sluice_status st_json_parse(const void *bytes, size_t length, cJSON **ret_document, sluice_error *err);
-/* What st_json_parse gave, which lies in one piece (cJSON_Delete is not for it); NULL allowed. */
+/* NULL allowed. */
 void st_json_free(cJSON *document);
 /* The member of that name; NULL when there is none, or no object. */
 const cJSON *st_json_field(const cJSON *object, const char *name);

@@ -150,7 +150,7 @@ class Types(ProgramTest):
         self.fill()
         self.done("branch", "create", "G", "side")
         self.mutate("update", 1, {**ROWS[0], "tags": ["new"]}, "--branch", "side")
-        self.assertEqual(self.done("diff", "G", "main", "side", "--rows", "--json").lines[0]["properties"], ["tags"])
+        self.assertEqual(self.done("diff", "G", "main", "side", "--keys", "--json").lines[0]["properties"], ["tags"])
         self.load("T=" + self.write("u.csv", "id,v\n1,[7 8 9]\n"), "--mode", "upsert")
         self.mutate("insert", 4, {"doc": True, "price": 12.5})
         self.done("merge", "G", "side")
