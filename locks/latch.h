@@ -47,7 +47,7 @@ static inline lk_latch_result lk_latch_take(lk_latch *latch, lk_rank rank, pf_de
 {
     static const struct timespec passed = {0, 0};
     lk_order_wait(NULL, rank, 0);
-    int error_number = pthread_mutex_clocklock(&latch->mutex, CLOCK_MONOTONIC, &passed);
+    int error_number = pthread_mutex_timedlock(&latch->mutex, &passed);
     lk_latch_result result =
         error_number == 0 ? LK_HELD : lk_latch_insist(latch, error_number, deadline, repair, table);
     if (result == LK_HELD || result == LK_HELD_AFTER_DEATH) {

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,19 +40,24 @@ static sluice_status read_boot_id(char ret_boot[PF_BOOT_TEXT], sluice_error *err
 }
 
 /* Successive containers get the same mount and device numbers, and an image layer carries evidence from one to the
- * next. So evidence on an overlay holds for one set of layers and one directory only. */
+ * next. So evidence on an overlay holds for one set of layers, one upper root (by its time of birth) and one directory only. */
 static void describe_overlay(int fd, const pf_mount *mount, char *ret_text, size_t size)
 {
+    char point[PATH_MAX];
+    struct statx root = {0};
     struct stat st;
     uint64_t directory = fstat(fd, &st) == 0 ? st.st_ino : pf_random_u64();
 
-    (void)snprintf(ret_text, size, " layers=%" PRIx64 " directory=%" PRIu64,
-                   pf_xxh64_of(mount->super_options.at, mount->super_options.length), directory);
+    pf_slice_copy(mount->point, point, sizeof point);
+    (void)statx(AT_FDCWD, point, 0, STATX_BTIME, &root); /* else the layers' paths must do */
+    (void)snprintf(ret_text, size, " layers=%" PRIx64 " born=%lld.%u directory=%" PRIu64,
+                   pf_xxh64_of(mount->super_options.at, mount->super_options.length), (long long)root.stx_btime.tv_sec,
+                   root.stx_btime.tv_nsec, directory);
 }
 
 sluice_status pf_place_of(int fd, pf_place *ret_place, sluice_error *err)
 {
-    char boot[PF_BOOT_TEXT], layers[64] = "";
+    char boot[PF_BOOT_TEXT], layers[96] = "";
     char *mountinfo;
     struct statfs fs;
     pf_mount mount;

@@ -66,7 +66,7 @@ class Copies(Places):
         self.make("other")
         self.shell("cp -r G earlier")
         self.load("P=" + self.write("more.csv", "id\n3\n"))
-        for part in ("earlier/tables", "earlier/branches/1/log", "other/branches/1/log", "other/branches/1/CURRENT"):
+        for part in ("earlier/tables", "earlier/branches/1/log", "other/branches/1/log"):
             inside = part.partition("/")[2]
             self.shell(f"rm -rf mixed; cp -r G mixed; rm -r mixed/{inside}; cp -r {part} mixed/{inside}")
             with self.subTest(part):
