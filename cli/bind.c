@@ -48,7 +48,7 @@ static sluice_status unknown_verb(const cli_run *run, sluice_error *err)
     st_nearest_begin(&nearest, run->arguments.operands[0]);
     while (rest)
         st_nearest_offer(&nearest, strsep(&rest, "|"));
-    (void)snprintf(safe, sizeof safe, "the subcommand of %s is not known", command->name);
+    (void)snprintf(safe, sizeof safe, "unknown subcommand of %s", command->name);
     pf_fail_private(err, SLUICE_USAGE, safe, "unknown command \"%s %s\"", command->name, run->arguments.operands[0]);
     if (nearest.best)
         pf_hint(err, "did you mean %s %s?", command->name, nearest.best);
@@ -104,7 +104,7 @@ static sluice_status bind_operands(cli_run *run, sluice_error *err)
     }
     if (next == count && !missing)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, "%s: %s", op->name, missing ? "operands are missing" : "too many operands");
+    pf_fail(err, SLUICE_USAGE, "%s: %s", op->name, missing ? "missing arguments" : "too many arguments");
     return hint_at_usage(run, err);
 }
 

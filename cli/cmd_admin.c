@@ -50,7 +50,7 @@ const cli_command cli_index = {
 static const char verify_text[] =
     "{problem?{object}{type?, of {type}}: {problem}\n}{ok?ok: {checked} objects checked\n}";
 
-const cli_command cli_verify = {"verify", "GRAPH", "Check everything that the graph reaches, down to every byte.",
+const cli_command cli_verify = {"verify", "GRAPH", "Check every reachable byte of a graph for damage.",
                                 1,        1,       .forms = {{&op_verify_def, .text = verify_text}}};
 
 static sluice_status render_recovered(cli_run *run, const st_node *intent, sluice_error *err)
@@ -65,7 +65,7 @@ static sluice_status render_recovered(cli_run *run, const st_node *intent, sluic
     return intent ? cli_render_row(run, columns, intent, err) : cli_print(run, err, "nothing to recover\n");
 }
 
-const cli_command cli_recover = {"recover", "GRAPH", "Finish or discard what dead writers left, one line per intent.",
+const cli_command cli_recover = {"recover", "GRAPH", "Complete or discard interrupted writes.",
                                  1,         1,       .forms = {{&op_recover_def, .render = render_recovered}}};
 
 #define EXPIRED "{dry_run?would }let go of {generations} generations, and {segments} log segments\n"

@@ -391,7 +391,7 @@ static sluice_status run_completion(cli_run *run, sluice_error *err)
         return print_zsh(run, err);
     if (strcmp(name, "fish") == 0)
         return print_fish(run, err);
-    pf_fail_private(err, SLUICE_USAGE, "the shell is not known", "no completion is made for \"%s\"", name);
+    pf_fail_private(err, SLUICE_USAGE, "unknown shell", "no completion is available for \"%s\"", name);
     pf_hint(err, "usage: sluice completion bash|zsh|fish, sluice completion types|branches GRAPH, sluice completion "
                  "columns GRAPH TYPE");
     return SLUICE_USAGE;
@@ -399,7 +399,7 @@ static sluice_status run_completion(cli_run *run, sluice_error *err)
 
 const cli_command cli_completion = {.name = "completion",
                                     .operands = "bash|zsh|fish|types|branches|columns [GRAPH [TYPE]]",
-                                    .summary = "Print what a shell needs to complete command lines.",
+                                    .summary = "Print a shell completion script.",
                                     .least = 1,
                                     .most = 3,
                                     .run = run_completion};

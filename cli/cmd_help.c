@@ -22,7 +22,7 @@ static const struct {
              {6, "corrupt"},
              {7, "unsupported"},
              {8, "not found or exists"},
-             {9, "another request had this id"},
+             {9, "operation id reused"},
              {10, "no space or a limit"},
              {130, "interrupted"}};
 #define EXITS (sizeof exits / sizeof exits[0])
@@ -101,7 +101,7 @@ static sluice_status print_man(cli_run *run, sluice_error *err)
                      ".SH NAME\nsluice \\- a crash\\-safe property\\-graph store\n"
                      ".SH SYNOPSIS\n.B sluice\n.I COMMAND\n\\&...\n.SH DESCRIPTION\n"));
     PF_TRY(print_roff_line(run, "", WHAT_IT_IS, err));
-    PF_TRY(cli_print(run, err, "Options may stand anywhere behind the command. Every command takes these:\n"));
+    PF_TRY(cli_print(run, err, "Options can appear anywhere after the command. Every command takes these:\n"));
     for (uint32_t i = 0; i < CLI_COMMON_OPTIONS; i++)
         PF_TRY(print_man_option(run, &cli_common_options[i], err));
     PF_TRY(cli_print(run, err, ".SH COMMANDS\n"));
@@ -124,7 +124,7 @@ static sluice_status print_man(cli_run *run, sluice_error *err)
 
 enum { HELP_MAN, HELP_OPTIONS };
 static const op_field help_options[HELP_OPTIONS] = {
-    [HELP_MAN] = {"man", 0, OP_FLAG, NULL, "print all of it as the source of a manual page", 0},
+    [HELP_MAN] = {"man", 0, OP_FLAG, NULL, "print all help as man page source", 0},
 };
 
 static sluice_status run_help(cli_run *run, sluice_error *err)
@@ -138,7 +138,7 @@ static sluice_status run_help(cli_run *run, sluice_error *err)
     PF_TRY(cli_print(run, err, "usage: sluice COMMAND ...\n\n" WHAT_IT_IS "\n\ncommands:\n"));
     for (uint32_t i = 0; cli_commands[i]; i++)
         PF_TRY(cli_print(run, err, "  %-10s  %s\n", cli_commands[i]->name, cli_commands[i]->summary));
-    PF_TRY(cli_print(run, err, "\nsluice help COMMAND says more. Exit statuses:"));
+    PF_TRY(cli_print(run, err, "\nRun sluice help COMMAND for details. Exit statuses:"));
     for (uint32_t i = 0; i < EXITS; i++)
         PF_TRY(cli_print(run, err, "%s%d %s",
                          i == 0    ? " "
@@ -151,7 +151,7 @@ static sluice_status run_help(cli_run *run, sluice_error *err)
 
 const cli_command cli_help = {.name = "help",
                               .operands = "[COMMAND]",
-                              .summary = "List the commands, or say how to use one.",
+                              .summary = "List the commands, or show how to use one.",
                               .options = help_options,
                               .option_count = HELP_OPTIONS,
                               .most = 1,

@@ -10,7 +10,7 @@
 
 enum { JOBS_SOCKET, JOBS_OPTIONS };
 static const op_field jobs_options[JOBS_OPTIONS] = {
-    [JOBS_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "of the supervisor (default: SLUICE_SOCKET)", 0},
+    [JOBS_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "the supervisor's socket (default: SLUICE_SOCKET)", 0},
 };
 
 static const char *const columns[] = {"job", "graph", "command", "state", "attempts", "waited_seconds", "seconds"};
@@ -61,7 +61,7 @@ static sluice_status run_jobs(cli_run *run, sluice_error *err)
     PF_GOTO(status, done, co_call_ask(call, "list", graph ? (const char *)params.data : NULL, &tree, &result, err));
     const st_node *jobs = st_node_member(result, "jobs");
     if (!jobs || jobs->kind != ST_NODE_ARRAY) {
-        status = pf_fail(err, SLUICE_IO, "the supervisor's answer is none");
+        status = pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
         goto done;
     }
     if (!run->arguments.json)
@@ -102,19 +102,18 @@ done:
     return status;
 }
 
-const cli_command cli_jobs = {
-    .name = "jobs",
-    .operands = "[GRAPH]",
-    .summary = "List the jobs of a supervisor, or of one graph: waiting, running, and the last that ended.",
-    .options = jobs_options,
-    .option_count = JOBS_OPTIONS,
-    .least = 0,
-    .most = 1,
-    .run = run_jobs};
+const cli_command cli_jobs = {.name = "jobs",
+                              .operands = "[GRAPH]",
+                              .summary = "List the waiting, running and recent jobs of a supervisor or of one graph.",
+                              .options = jobs_options,
+                              .option_count = JOBS_OPTIONS,
+                              .least = 0,
+                              .most = 1,
+                              .run = run_jobs};
 
 const cli_command cli_cancel = {.name = "cancel",
                                 .operands = "JOB",
-                                .summary = "Take a job of a supervisor back: before it is armed, nothing is changed.",
+                                .summary = "Cancel a hosted job that has not started to commit.",
                                 .options = jobs_options,
                                 .option_count = JOBS_OPTIONS,
                                 .least = 1,

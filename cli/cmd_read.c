@@ -17,7 +17,7 @@ const cli_command cli_count = {"count",
                                2,
                                .forms = {{&op_count_def, .render = render_count}}};
 
-const cli_command cli_get = {"get", "GRAPH TYPE KEY...", "Print objects by key.",
+const cli_command cli_get = {"get", "GRAPH TYPE KEY...", "Print nodes by key.",
                              3,     UINT32_MAX,          .forms = {{&op_get_def, .text = "{.*{@}: {.:json}\n}\n"}}};
 
 const cli_command cli_scan = {"scan", "GRAPH TYPE", "Print the rows of a type.", 2, 2, .forms = {{.op = &op_scan_def}}};
@@ -27,7 +27,7 @@ static const cli_column neighbor_columns[] = {
 
 const cli_command cli_neighbors = {"neighbors",
                                    "GRAPH TYPE KEY",
-                                   "Print the nodes that are reached from a node over edges.",
+                                   "Print the nodes reachable from a node.",
                                    3,
                                    3,
                                    .forms = {{&op_neighbors_def, .columns = neighbor_columns}}};
@@ -65,7 +65,7 @@ const cli_command cli_describe = {"describe",
 const cli_command cli_export = {
     "export",
     "GRAPH DIR",
-    "Write every type into a file of its own: DIR/TYPE.csv, .jsonl or .arrow.",
+    "Write one file per type: DIR/TYPE.csv, .jsonl or .arrow.",
     2,
     2,
     .forms = {{&op_export_def, .text = "{rows*{$directory}/{@}.{extension}: {rows} rows, {bytes} bytes\n}"}}};

@@ -8,14 +8,13 @@
 
 enum { SERVE_CONFIG, SERVE_CHECK, SERVE_OPTIONS };
 static const op_field serve_options[SERVE_OPTIONS] = {
-    [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE",
-                      "what to host, and how (docs/operations.md \"Hosting several graphs\")", 0},
-    [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "say whether the file is in order, and host nothing", 0},
+    [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/hosting.md)", 0},
+    [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "validate the configuration and exit", 0},
 };
 
 static void warn(const char *what, const char *path)
 {
-    cli_note("warning: %s %s is not there", what, path);
+    cli_note("warning: %s %s does not exist", what, path);
 }
 
 static sluice_status check(cli_run *run, const char *file, sluice_error *err)
@@ -48,8 +47,7 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
 
 const cli_command cli_serve = {.name = "serve",
                                .operands = "--config FILE",
-                               .summary =
-                                   "Host several graphs: jobs of many clients, fairly and apart from each other.",
+                               .summary = "Host several graphs for many clients, with fair scheduling and isolation.",
                                .options = serve_options,
                                .option_count = SERVE_OPTIONS,
                                .least = 0,

@@ -12,8 +12,8 @@
 
 enum { TOP_SOCKET, TOP_TIMES, TOP_OPTIONS };
 static const op_field top_options[TOP_OPTIONS] = {
-    [TOP_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "of the supervisor (default: SLUICE_SOCKET)", 0},
-    [TOP_TIMES] = {"times", 'n', OP_NUMBER, "N", "end after N looks (default: on a terminal never, else 1)", 0},
+    [TOP_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "the supervisor's socket (default: SLUICE_SOCKET)", 0},
+    [TOP_TIMES] = {"times", 'n', OP_NUMBER, "N", "exit after N updates (default: never on a terminal, otherwise 1)", 0},
 };
 
 #define PAUSE_MS 1000

@@ -88,8 +88,7 @@ static sluice_status run_version(cli_run *run, sluice_error *err)
 
 const cli_command cli_version = {.name = "version",
                                  .operands = "",
-                                 .summary =
-                                     "Print the version, how this program was built, and the format that it writes.",
+                                 .summary = "Print the version, build details and storage format.",
                                  .options = version_options,
                                  .option_count = VERSION_OPTIONS,
                                  .run = run_version};

@@ -23,7 +23,7 @@ static const op_field infer_option = {"infer", 0, OP_FLAG, NULL, "print the infe
 static sluice_status check_infer(cli_run *run, sluice_error *err)
 {
     if (run->form->flag && cli_option_named(run, "on-error")->number == 1)
-        return pf_fail(err, SLUICE_USAGE, "--infer takes every row: --on-error skip does not go with it");
+        return pf_fail(err, SLUICE_USAGE, "--infer cannot be combined with --on-error skip");
     return SLUICE_OK;
 }
 
@@ -106,7 +106,7 @@ static sluice_status render_schema_change(cli_run *run, const st_node *result, s
 const cli_command cli_schema = {
     "schema",
     "show|plan|apply GRAPH [FILE]",
-    "Print the schema; show what a schema file would change; change it.",
+    "Print the schema, or plan or apply a change to it.",
     2,
     3,
     .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},

@@ -65,22 +65,20 @@ static const char *hint_of_code(sluice_status code)
         const char *hint;
     } hints[] = {
         {SLUICE_MERGE_CONFLICT,
-         "the conflicts are listed: change one of the branches, or let --on-conflict ours or theirs decide"},
-        {SLUICE_CONSTRAINT_NULL, "give it a value; `sluice schema show GRAPH` says what may be null"},
-        {SLUICE_CONSTRAINT_UNIQUE,
-         "another object has the value: change or delete that one first, in the same file if need be"},
+         "the conflicts are listed: change one of the branches, or resolve with --on-conflict ours or theirs"},
+        {SLUICE_CONSTRAINT_NULL, "give it a value; `sluice schema show GRAPH` shows which properties are nullable"},
+        {SLUICE_CONSTRAINT_UNIQUE, "another row has this value: change or delete it first, or in the same file"},
         {SLUICE_CONSTRAINT_CARDINALITY,
-         "delete an edge first, in the same file if need be; `sluice schema show GRAPH` has the bounds"},
-        {SLUICE_CONSTRAINT_CHECK, "`sluice schema show GRAPH` has what the checks allow"},
-        {SLUICE_INPUT_CHANGED, "try again when nobody writes to the file, or with a copy of it"},
-        {SLUICE_INVALID_NAME, "letters, digits, - and _ make a name that is always allowed"},
-        {SLUICE_CANCELLED, "give the command again when it is wanted; with the same operation id it is done once"},
-        {SLUICE_NO_SPACE, "free some space on the disk and try again; `sluice gc GRAPH` removes what nothing needs"},
-        {SLUICE_PERMISSION,
-         "run it as the owner of the graph and the files, or let the owner give the right (ls -l shows who that is)"},
-        {SLUICE_IO, "the system's log may say why (dmesg); `sluice verify GRAPH` says whether what is stored is whole"},
+         "delete an edge first, or in the same file; `sluice schema show GRAPH` shows the limits"},
+        {SLUICE_CONSTRAINT_CHECK, "`sluice schema show GRAPH` shows the checks"},
+        {SLUICE_INPUT_CHANGED, "try again when the file is no longer being written, or load a copy"},
+        {SLUICE_INVALID_NAME, "names made of letters, digits, - and _ are allowed"},
+        {SLUICE_CANCELLED, "run the command again if needed; with the same operation id it is applied at most once"},
+        {SLUICE_NO_SPACE, "free some disk space and try again; `sluice gc GRAPH` removes unused files"},
+        {SLUICE_PERMISSION, "run it as the owner of the graph and the files, or ask the owner for access (see ls -l)"},
+        {SLUICE_IO, "check the system log (dmesg); `sluice verify GRAPH` checks the stored data"},
         {SLUICE_INTERNAL,
-         "try again; `sluice verify GRAPH` says whether the graph is whole, `sluice version` what to report"},
+         "try again; `sluice verify GRAPH` checks the graph; include the output of `sluice version` in a bug report"},
     };
     for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
         if (hints[i].code == code)
@@ -95,13 +93,13 @@ static const char *safe_hint(const sluice_error *error)
         return hint_of_code(error->code);
     switch (sluice_status_action(error->code)) {
     case SLUICE_ACTION_RETRY:
-        return "try again; with the same operation id it is done once";
+        return "try again; with the same operation id it is applied at most once";
     case SLUICE_ACTION_REFRESH:
         return "read the current state and decide again";
     case SLUICE_ACTION_RECOVER:
-        return "`sluice recover GRAPH` settles what can be settled; then `sluice verify GRAPH`";
+        return "`sluice recover GRAPH` resolves interrupted writes; then run `sluice verify GRAPH`";
     case SLUICE_ACTION_FIX:
-        return "the message on standard error says what to correct";
+        return "see the message on standard error";
     case SLUICE_ACTION_NONE:
         break;
     }

@@ -42,8 +42,8 @@ sluice_status cli_connect(const cli_run *run, const char *given, const char *gra
     bool hinted = false;
     char *socket = given ? strdup(given) : cli_find_socket(graph, &hinted);
     if (!socket) {
-        (void)pf_fail(err, SLUICE_USAGE, "%s: which supervisor is meant is not said", run->command->name);
-        pf_hint(err, "give --socket PATH, or set SLUICE_SOCKET");
+        (void)pf_fail(err, SLUICE_USAGE, "%s: no supervisor was specified", run->command->name);
+        pf_hint(err, "pass --socket PATH, or set SLUICE_SOCKET");
         return SLUICE_USAGE;
     }
     sluice_status status = co_call_open(socket, hinted, ret_call, err);

@@ -95,8 +95,8 @@ static sluice_status take_long(word_parser *parser, const char *word, sluice_err
         if (name && strlen(name) == length && memcmp(name, word, length) == 0)
             return take_option(parser, i, value, err);
     }
-    pf_fail_private(err, SLUICE_USAGE, "an option is not known", "unknown option --%.*s",
-                    (int)(length < 200 ? length : 200), word);
+    pf_fail_private(err, SLUICE_USAGE, "unknown option", "unknown option --%.*s", (int)(length < 200 ? length : 200),
+                    word);
     hint_at_nearest(parser->options, parser->option_count, word, length, err);
     return SLUICE_USAGE;
 }
@@ -108,7 +108,7 @@ static sluice_status take_letter(word_parser *parser, const char *word, sluice_e
         if (option->letter == word[0])
             return take_option(parser, i, word[1] ? word + 1 : NULL, err);
     }
-    return pf_fail_private(err, SLUICE_USAGE, "an option is not known", "unknown option -%s", word);
+    return pf_fail_private(err, SLUICE_USAGE, "unknown option", "unknown option -%s", word);
 }
 
 /* --json and --help count wherever they stand before "--", also in a line that is otherwise wrong. */

@@ -36,23 +36,23 @@ static const struct {
     const char *words, *hint;
 } elsewhere[] = {
     {" query select match find search cypher sql ",
-     "`scan` reads rows of a type, `get` objects by key, `neighbors` goes along edges"},
+     "`scan` reads the rows of a type, `get` finds nodes by key, `neighbors` follows edges"},
     {" insert add create update upsert set put delete remove ",
-     "`mutate` changes single objects, `load` takes files, `init` makes a graph"},
-    {" import copy bulk ", "`load` takes files into a graph; `backup` copies one"},
-    {" rm drop destroy ", "a graph is a folder, to be removed when nobody uses it; `branch delete` deletes a branch"},
+     "`mutate` changes individual rows, `load` reads files, `init` creates a graph"},
+    {" import copy bulk ", "`load` reads files into a graph; `backup` copies one"},
+    {" rm drop destroy ", "a graph is a directory: remove it when it is not in use; `branch delete` deletes a branch"},
     {" ls list tables types info ",
      "`describe` lists the types of a graph, `count` their rows, `status` branches and sizes"},
-    {" dump unload ", "`export` writes every type into a file of its own; `backup` copies a graph"},
-    {" restore ", "a backup is a graph: copy its folder back"},
-    {" compact vacuum repack ", "`optimize` rewrites small fragments; `gc` removes what nothing needs"},
-    {" history commits reflog ", "`log` lists the commits of a branch, with --graph their lines"},
-    {" checkout switch ", "every command takes --branch; reading ones take --at for a place in time"},
+    {" dump unload ", "`export` writes one file per type; `backup` copies a graph"},
+    {" restore ", "a backup is a graph: copy its directory back"},
+    {" compact vacuum repack ", "`optimize` compacts small fragments; `gc` removes unused files"},
+    {" history commits reflog ", "`log` lists the commits of a branch; --graph draws their parents"},
+    {" checkout switch ", "commands take --branch; reads also take --at for an earlier commit"},
     {" tag ", "`checkpoint create` names a commit"},
     {" fsck check repair ",
-     "`verify` checks everything; `recover` settles what dead writers left; `salvage` saves a damaged table"},
-    {" watch tail follow cdc ", "`changes --follow` tells each row that changes"},
-    {" sync pull push clone fork ", "`backup` copies a live graph; `branch create` makes a branch"},
+     "`verify` checks for damage; `recover` resolves interrupted writes; `salvage` rebuilds a damaged table"},
+    {" watch tail follow cdc ", "`changes --follow` streams row changes"},
+    {" sync pull push clone fork ", "`backup` copies a live graph; `branch create` creates a branch"},
 };
 
 static const char *said_elsewhere(const char *word)
@@ -73,12 +73,12 @@ sluice_status cli_unknown_command(const char *word, sluice_error *err)
     st_nearest_begin(&nearest, word);
     for (uint32_t i = 0; cli_commands[i]; i++)
         st_nearest_offer(&nearest, cli_commands[i]->name);
-    pf_fail_private(err, SLUICE_USAGE, "the command is not known", "unknown command \"%s\"", word);
+    pf_fail_private(err, SLUICE_USAGE, "unknown command", "unknown command \"%s\"", word);
     if (hint)
         pf_hint(err, "%s; `sluice help` lists the commands", hint);
     else if (nearest.best)
-        pf_hint(err, "did you mean %s? `sluice help %s` says how; `sluice help` lists the commands", nearest.best,
-                nearest.best);
+        pf_hint(err, "did you mean %s? `sluice help %s` shows its usage; `sluice help` lists the commands",
+                nearest.best, nearest.best);
     else
         pf_hint(err, "`sluice help` lists the commands");
     return SLUICE_USAGE;
@@ -100,7 +100,7 @@ static sluice_status check_operands(const cli_run *run, sluice_error *err)
     if (count >= command->least && count <= command->most)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "%s: %s", command->name,
-            count < command->least ? "operands are missing" : "too many operands");
+            count < command->least ? "missing arguments" : "too many arguments");
     pf_hint(err, "usage: sluice %s %s", command->name, command->operands);
     return SLUICE_USAGE;
 }
@@ -141,7 +141,7 @@ static sluice_status choose_command(const char *word, char *const *words, uint32
     for (uint32_t i = 0; i < count; i++)
         run->arguments.json |= strcmp(words[i], "--json") == 0;
     if (!word) {
-        pf_fail(err, SLUICE_USAGE, "no command is given");
+        pf_fail(err, SLUICE_USAGE, "no command given");
         pf_hint(err, "`sluice help` lists the commands");
         return SLUICE_USAGE;
     }
@@ -166,7 +166,7 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
         op_mark_committed(&run->call, err);
         if (run->served && run->call.op->traits & OP_WRITES) {
             err->committed = err->acknowledged = SLUICE_UNKNOWN;
-            pf_hint(err, "the supervisor has done its part; `sluice jobs` shows what became of it");
+            pf_hint(err, "the supervisor has finished the job; `sluice jobs` shows its outcome");
         }
         cli_print_error(run, err);
         if (run->arguments.json && !run->call.explained)

@@ -132,10 +132,10 @@ static sluice_status send_line(co_call *call, const pf_buffer *line, const int *
 
 static sluice_status fail_lost(sluice_error *err)
 {
-    (void)pf_fail(err, SLUICE_IO, "the supervisor ended the connection");
+    (void)pf_fail(err, SLUICE_IO, "the supervisor closed the connection");
     if (err)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    pf_hint(err, "the same request with the same --op-id tells what became of it; without one, see `sluice log GRAPH`");
+    pf_hint(err, "retry with the same --op-id to learn the outcome; without one, see `sluice log GRAPH`");
     return SLUICE_IO;
 }
 
@@ -151,7 +151,7 @@ static sluice_status read_more(co_call *call, sluice_error *err)
         call->taken = 0;
     }
     if (call->in.length > ANSWER_MAX)
-        return pf_fail(err, SLUICE_IO, "the supervisor's answer has no end");
+        return pf_fail(err, SLUICE_IO, "the supervisor's reply is not terminated");
     PF_TRY(pf_buffer_reserve(&call->in, STEP, err));
     PF_TRY(
         pf_socket_receive(call->fd, call->in.data + call->in.length, STEP, NULL, 0, &count, &lost, &got, &again, err));
@@ -175,7 +175,7 @@ static sluice_status next_line(co_call *call, st_tree **ret_tree, sluice_error *
     if (st_tree_parse((const char *)from, (size_t)(end - from), UINT32_MAX, ret_tree, &problem, &number, err) ==
         SLUICE_OK)
         return SLUICE_OK;
-    return pf_fail(err, SLUICE_IO, "the supervisor's answer is not JSON");
+    return pf_fail(err, SLUICE_IO, "the supervisor's reply is not JSON");
 }
 
 static sluice_status take_error(const st_node *error, sluice_error *err)
@@ -224,7 +224,7 @@ sluice_status co_call_ask(co_call *call, const char *method, const char *params,
     if (error)
         status = take_error(error, err);
     else if (!*ret_result)
-        status = pf_fail(err, SLUICE_IO, "the supervisor's answer is none");
+        status = pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
 done:
     pf_buffer_free(&line);
     if (status != SLUICE_OK) {
@@ -304,7 +304,7 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
         return status;
     }
     if (!exit || exit->kind != ST_NODE_NUMBER)
-        return pf_fail(err, SLUICE_IO, "the supervisor's answer is none");
+        return pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
     PF_TRY(put(to, 2, st_node_member(result, "stderr"), err));
     PF_TRY(put(to, 1, st_node_member(result, "stdout"), err));
     if (st_node_member(result, "truncated"))
@@ -329,7 +329,7 @@ static sluice_status take_lines(co_call *call, call_listener *to, sluice_error *
         const st_node *root = st_tree_root(tree);
         sluice_status status = root->kind == ST_NODE_OBJECT
                                    ? take_line(to, root, err)
-                                   : pf_fail(err, SLUICE_IO, "the supervisor's answer is none");
+                                   : pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
         st_tree_free(tree);
         PF_TRY(status);
     }
@@ -342,10 +342,10 @@ static sluice_status interrupt(co_call *call, unsigned times, sluice_error *err)
     size_t done = 0;
     if (times == 1)
         return pf_socket_send(call->fd, cancel, sizeof cancel - 1, NULL, 0, &done, err);
-    (void)pf_fail(err, SLUICE_CANCELLED, "left by a second signal; the supervisor goes on with the job");
+    (void)pf_fail(err, SLUICE_CANCELLED, "detached by a second signal; the supervisor continues the job");
     if (err)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    pf_hint(err, "`sluice jobs` shows what becomes of it");
+    pf_hint(err, "`sluice jobs` shows its outcome");
     return SLUICE_CANCELLED;
 }
 

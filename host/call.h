@@ -1,5 +1,5 @@
 /*
- * A client of a supervisor: one connection to its control socket (docs/operations.md "The control socket").
+ * A client of a supervisor: one connection to its control socket (docs/hosting.md "Control socket").
  */
 #ifndef HOST_CALL_H
 #define HOST_CALL_H

@@ -246,7 +246,7 @@ static sluice_status find_room(const host_graph *graph, bool reads, uint32_t mor
     uint32_t queued = count_waiting(graph, reads);
     uint32_t writing = graph->writing - (own && own->state == HOST_RUNNING);
     if (graph->mode == HOST_SINGLE && !reads && writing + queued > 0)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "another job is at work on the graph");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "another job is running on the graph");
     if (graph->held + more > HOST_HELD_MAX)
         return pf_fail(err, SLUICE_QUEUE_FULL, "the jobs of the graph hold %u files", graph->held);
     if (queued < graph->config.queue)
@@ -259,7 +259,7 @@ static sluice_status find_room(const host_graph *graph, bool reads, uint32_t mor
 static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
 {
     if (host->draining)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is ending and takes no more jobs");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     if (!job->graph->ready) {
         *err = job->graph->problem;
         return job->graph->problem.code;
@@ -383,7 +383,7 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         job->failed = *failed;
         if (job->in_doubt) {
             job->failed.committed = job->failed.acknowledged = SLUICE_UNKNOWN;
-            pf_hint(&job->failed, "the same request with this operation id tells what became of it");
+            pf_hint(&job->failed, "retry with this operation id to learn the outcome");
         }
         if (job->failed.operation_id[0] == '\0')
             pf_id_text(&job->operation, job->failed.operation_id);
@@ -480,11 +480,11 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     if (job->cancelled)
         (void)pf_fail(&error, SLUICE_CANCELLED, "the job was cancelled");
     else if (job->late)
-        (void)pf_fail(&error, SLUICE_TIMEOUT, "the job ran longer than %llu s, which its graph allows",
+        (void)pf_fail(&error, SLUICE_TIMEOUT, "the job ran longer than its graph's deadline of %llu s",
                       (unsigned long long)graph->config.deadline_seconds);
     else
-        (void)pf_fail(&error, SLUICE_INTERNAL, "the process of the job ended %u time%s, the last time by %s",
-                      job->attempts, job->attempts == 1 ? "" : "s", how);
+        (void)pf_fail(&error, SLUICE_INTERNAL, "the job's process died %u time%s, the last time by %s", job->attempts,
+                      job->attempts == 1 ? "" : "s", how);
     if (partial)
         pf_hint(&error, "the output is incomplete; run the command again");
     job->failed = error;
@@ -502,7 +502,8 @@ sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *er
         return SLUICE_OK;
     }
     if (job->graph->mode == HOST_QUEUED && !job->reads)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "the job has begun: in queued mode only what waits can be cancelled");
+        return pf_fail(err, SLUICE_WRITER_BUSY,
+                       "the job has started: in queued mode only waiting jobs can be cancelled");
     job->cancelled = true;
     if (job->runner && job->reads) /* reads do not poll for interrupts, and have nothing to undo */
         pf_child_kill(&job->runner->child);

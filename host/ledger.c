@@ -147,9 +147,9 @@ static host_job *read_record(host_graph *graph, const char *text, size_t length)
         host_job_free(job);
         return NULL;
     }
-    (void)pf_fail(&job->failed, SLUICE_IO, "the supervisor ended before the job had");
+    (void)pf_fail(&job->failed, SLUICE_IO, "the supervisor exited before the job finished");
     job->failed.committed = job->failed.acknowledged = SLUICE_UNKNOWN;
-    pf_hint(&job->failed, "the same request with this operation id tells what became of it");
+    pf_hint(&job->failed, "retry with this operation id to learn the outcome");
     job->graph = graph;
     job->lane = HOST_POOL;
     job->workers = 1;

@@ -145,7 +145,7 @@ void host_maintenance_stop(host_server *host, host_graph *graph)
         return;
     job->cancelled = true;
     if (job->state == HOST_WAITING) {
-        (void)pf_fail(&error, SLUICE_CANCELLED, "it is not wanted any more");
+        (void)pf_fail(&error, SLUICE_CANCELLED, "it is no longer needed");
         host_job_end(host, job, 0, &error);
     } else if (job->runner && job->fates == 0) {
         pf_child_interrupt(&job->runner->child);

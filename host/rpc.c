@@ -1,5 +1,5 @@
 /*
- * JSON-RPC 2.0 over the control socket, one document a line (docs/operations.md "The control socket").
+ * JSON-RPC 2.0 over the control socket, one document a line (docs/hosting.md "Control socket").
  *
  * Which graphs a user may use is asked in one place (may_use), whether it may change them in another (may_write); a
  * graph or a job of a graph that a user may not use is not there for it, in every method. A job is cancelled by its own
@@ -504,7 +504,7 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
     if (!graph)
         return not_hosted(err);
     if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
-        return pf_fail(err, SLUICE_PERMISSION, "this user may read the graph, and not change it");
+        return pf_fail(err, SLUICE_PERMISSION, "this user has read-only access to the graph");
     if (order->has_operation)
         PF_TRY(digest_of(request->params, &digest, err));
     *ret_job = order->has_operation ? find_twin(request, graph, &order->operation, &digest) : NULL;
@@ -573,7 +573,7 @@ static void cancel(const rpc_request *request)
     host_job *job = find_job(request, &error);
     bool own = job && may_cancel(request->client, job);
     if (job && !own)
-        (void)pf_fail(&error, SLUICE_PERMISSION, "the job is another user's");
+        (void)pf_fail(&error, SLUICE_PERMISSION, "the job belongs to another user");
     if (!own || host_job_cancel(request->host, job, &error) != SLUICE_OK) {
         answer_error(request, &error);
         return;
@@ -703,7 +703,7 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
         client->broken = true;
     } else if (!valid) {
         answer_protocol(host, client, &request.id, CODE_REQUEST,
-                        "a request is a JSON-RPC 2.0 object with named parameters");
+                        "a request must be a JSON-RPC 2.0 object with named parameters");
     } else {
         request.params = params;
         call(&request, method->text);

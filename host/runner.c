@@ -224,7 +224,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
             make_room(host);
         runner = find_free(host);
         if (!runner)
-            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are at work", HOST_RUNNERS_MAX);
+            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are running", HOST_RUNNERS_MAX);
         PF_TRY(fork_runner(host, job->graph, stays, runner, err));
     }
     runner->orders.length = 0;

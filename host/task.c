@@ -69,8 +69,8 @@ static sluice_status require_descriptor(void *context, const char *path, sluice_
 static sluice_status admit(co_host_task *task, const op_call *call, sluice_error *err)
 {
     if (task->foreign && op_writes_files(call)) {
-        pf_fail(err, SLUICE_PERMISSION, "a supervisor of another user writes no file for this one");
-        pf_hint(err, "without --rejects, rows that are left out are named on standard error");
+        pf_fail(err, SLUICE_PERMISSION, "a supervisor does not write files for other users");
+        pf_hint(err, "without --rejects, skipped rows are reported on standard error");
         return SLUICE_PERMISSION;
     }
     if (task->foreign)

@@ -151,7 +151,7 @@ static const sluice_error *find_full(work_state *worker)
     if (used < quota)
         return NULL;
     worker->full = (sluice_error){0};
-    (void)pf_fail(&worker->full, SLUICE_QUOTA, "the graph has %llu bytes of disk, and may have %llu",
+    (void)pf_fail(&worker->full, SLUICE_QUOTA, "the graph uses %llu bytes of disk, but its quota is %llu",
                   (unsigned long long)used, (unsigned long long)quota);
     pf_hint(&worker->full, PF_QUOTA_HINT);
     return &worker->full;

@@ -82,7 +82,7 @@ sluice_status lib_batch_text(const sluice_batch *batch, const char **ret_text, s
     if (batch->incomplete)
         return pf_fail(err, SLUICE_USAGE, "the batch was used by two calls at once; clear it and fill it again");
     if (batch->building)
-        return pf_fail(err, SLUICE_USAGE, "a change is begun and not ended");
+        return pf_fail(err, SLUICE_USAGE, "a change was begun but not ended");
     *ret_text = batch->lines.data ? (const char *)batch->lines.data : "";
     *ret_length = batch->whole;
     return SLUICE_OK;
@@ -94,7 +94,7 @@ sluice_status sluice_batch_json(sluice_batch *batch, const char *lines, size_t l
     LIB_GUARD(entered, &batch->guard, false, err);
     PF_TRY(lib_need(lines, "the text", err));
     if (batch->building)
-        return pf_fail(err, SLUICE_USAGE, "a change is begun and not ended");
+        return pf_fail(err, SLUICE_USAGE, "a change was begun but not ended");
     sluice_status status = pf_buffer_append(&batch->lines, lines, length, err);
     if (status == SLUICE_OK && length > 0 && lines[length - 1] != '\n')
         status = pf_buffer_append(&batch->lines, "\n", 1, err);
@@ -124,7 +124,7 @@ void sluice_batch_begin(sluice_batch *batch, sluice_op op, sluice_kind kind, con
     if (!entered)
         return;
     if (batch->building) {
-        refuse(batch, "a change is begun before the one before it is ended");
+        refuse(batch, "a change was begun before the previous one was ended");
         return;
     }
     batch->building = true;
@@ -168,13 +168,13 @@ static bool begin_value(sluice_batch *batch, sluice_part part, const char *name)
     }
     bool named = part == SLUICE_SET || part == SLUICE_IF || part == SLUICE_EQUALS;
     if ((named && !name) || (part == SLUICE_ROW_ID && name)) {
-        refuse(batch, named ? "a property is set or compared by its name" : "a row id has no name");
+        refuse(batch, named ? "setting or comparing a property requires its name" : "a row id has no name");
         return false;
     }
     if ((int)part != batch->part) {
         end_part(batch);
         if (batch->done & 1u << part) {
-            refuse(batch, "values of one part of a change do not follow each other");
+            refuse(batch, "the values of one part of a change must be consecutive");
             return false;
         }
         batch->part = (int)part;
@@ -183,7 +183,7 @@ static bool begin_value(sluice_batch *batch, sluice_part part, const char *name)
         if (name)
             st_json_object(&batch->json);
     } else if (!batch->object || !name) {
-        refuse(batch, "a part of a change is one value without a name, or several with names");
+        refuse(batch, "a part of a change must be one unnamed value or several named ones");
         return false;
     }
     if (name)
@@ -236,7 +236,7 @@ void sluice_batch_text(sluice_batch *batch, sluice_part part, const char *name, 
     if (!entered)
         return;
     if (!text && length > 0)
-        refuse(batch, "a text is missing (NULL)");
+        refuse(batch, "a string is missing (NULL)");
     else if (begin_value(batch, part, name))
         st_json_bytes_text(&batch->json, text ? text : "", length);
 }
@@ -262,7 +262,7 @@ sluice_status sluice_batch_end(sluice_batch *batch, sluice_error *err)
     PF_TRY(lib_need(batch, "the batch", err));
     LIB_GUARD(entered, &batch->guard, false, err);
     if (!batch->building)
-        return pf_fail(err, SLUICE_USAGE, "no change is begun");
+        return pf_fail(err, SLUICE_USAGE, "no change has been begun");
     batch->building = false;
     if (batch->status != SLUICE_OK) {
         batch->lines.length = batch->whole;

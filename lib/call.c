@@ -30,7 +30,7 @@ static sluice_status take_input(const op_call *call, const sluice_input *given, 
 {
     PF_TRY(lib_need(given->type, "an input's type", err));
     if ((given->path != NULL) == (given->stream != NULL))
-        return pf_fail(err, SLUICE_USAGE, "an input has either a path or a stream");
+        return pf_fail(err, SLUICE_USAGE, "an input needs either a path or a stream");
     (void)snprintf(name, sizeof(stream_name), "stream of %s", given->type);
     *input = (op_input){.type = given->type, .path = given->path ? given->path : name};
     return given->path ? SLUICE_OK : op_spool(call, given->stream, &input->arrow, err);

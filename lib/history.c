@@ -88,7 +88,7 @@ sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_cha
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     pf_id one = *st_graph_id(from->graph->graph), two = *st_graph_id(to->graph->graph);
     if (!pf_id_equal(&one, &two))
-        return pf_fail(err, SLUICE_USAGE, "the snapshots are of two graphs");
+        return pf_fail(err, SLUICE_USAGE, "the snapshots belong to different graphs");
     change_walk walk = {.each = each, .context = context, .from = from->snapshot, .to = to->snapshot};
     sluice_status status = compare(&walk, &failure);
     return finish(&walk, status, &failure, err);

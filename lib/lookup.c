@@ -38,8 +38,8 @@ static sluice_status choose_columns(sluice_rows *rows, const char *const *column
             found = st_type_find_property(type, columns[i]);
         }
         if (found < 0)
-            return pf_fail_private(err, SLUICE_USAGE, "a property that the type does not have",
-                                   "%s has no property \"%s\"", type->name, columns[i]);
+            return pf_fail_private(err, SLUICE_USAGE, "the type has no such property", "%s has no property \"%s\"",
+                                   type->name, columns[i]);
         rows->columns[i] = (uint32_t)found;
     }
     return SLUICE_OK;
@@ -79,7 +79,7 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
         return pf_fail_memory(err);
     PF_GOTO(status, failed, st_snapshot_type(snapshot->snapshot, type, &rows->type, err));
     if (rows->type->edge) {
-        status = pf_fail_private(err, SLUICE_USAGE, "a type of edges has no key", "%s is a type of edges", type);
+        status = pf_fail_private(err, SLUICE_USAGE, "an edge type has no key", "%s is an edge type", type);
         goto failed;
     }
     PF_GOTO(status, failed, choose_columns(rows, columns, column_count, err));
@@ -175,10 +175,9 @@ sluice_status sluice_links_open(sluice_snapshot *snapshot, const char *edge, slu
     PF_TRY(lib_need(edge, "the type", err));
     PF_TRY(st_snapshot_type(snapshot->snapshot, edge, &type, err));
     if (!type->edge)
-        return pf_fail_private(err, SLUICE_USAGE, "links are followed over a type of edges", "%s is a type of nodes",
-                               edge);
+        return pf_fail_private(err, SLUICE_USAGE, "links require an edge type", "%s is a node type", edge);
     if (direction != SLUICE_OUT && direction != SLUICE_IN)
-        return pf_fail(err, SLUICE_USAGE, "links are followed one way: SLUICE_OUT or SLUICE_IN");
+        return pf_fail(err, SLUICE_USAGE, "the direction must be SLUICE_OUT or SLUICE_IN");
     sluice_links *links = calloc(1, sizeof *links);
     if (!links)
         return pf_fail_memory(err);
@@ -223,7 +222,7 @@ static sluice_status take_key(void *context, const st_column *members, uint32_t 
 {
     sluice_links *links = context;
     if (count != links->width)
-        return pf_fail(err, SLUICE_CORRUPT, "an end has %u members, its type's key %u", (unsigned)count,
+        return pf_fail(err, SLUICE_CORRUPT, "an endpoint has %u members, but its type's key has %u", (unsigned)count,
                        (unsigned)links->width);
     PF_TRY(reserve(links, count, err));
     for (uint32_t i = 0; i < count; i++)
@@ -303,7 +302,7 @@ sluice_status sluice_links_get_int64(sluice_links *links, int64_t key, const int
     LIB_ENTER_SNAPSHOT(links->snapshot, err);
     PF_TRY(begin(links, &value, 1, err));
     if (!is_int64(st_links_end(links->links, false)) || !is_int64(st_links_end(links->links, true)))
-        return pf_fail(err, SLUICE_USAGE, "the keys at both ends must be one whole number: use sluice_links_get");
+        return pf_fail(err, SLUICE_USAGE, "both endpoint keys must be single integers: use sluice_links_get");
     if (!st_links_are_words(links->links))
         return numbers_of_values(links, ret_keys, ret_count, err);
     PF_TRY(st_links_words(links->links, &links->key.whole, &words, &count, err));

@@ -45,9 +45,9 @@ static sluice_value_kind kind_of(st_type type)
 
 static sluice_status refuse(const st_type_def *type, uint32_t member, sluice_error *err)
 {
-    (void)pf_fail_private(err, SLUICE_USAGE, "a value that is no key of its type", "value %u is no key of %s",
-                          (unsigned)member + 1, type->name);
-    pf_hint(err, "a key has one value for each member, of the member's type");
+    (void)pf_fail_private(err, SLUICE_USAGE, "a value is not a valid key of its type",
+                          "value %u is not a valid key of %s", (unsigned)member + 1, type->name);
+    pf_hint(err, "a key needs one value for each member, of the member's type");
     return SLUICE_USAGE;
 }
 

@@ -15,7 +15,7 @@ static sluice_status begin_write(sluice_graph *graph, const sluice_write_options
     if (!options)
         return SLUICE_OK;
     if (options->dry_run && call->op != &op_mutate_def && call->op != &op_load_def)
-        return pf_fail(err, SLUICE_USAGE, "this has no dry run");
+        return pf_fail(err, SLUICE_USAGE, "this operation does not support a dry run");
     call->actor = options->actor;
     call->context = options->context;
     call->advance = options->progress;

@@ -80,8 +80,7 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
     }
     if (good)
         return SLUICE_OK;
-    pf_fail_private(err, SLUICE_USAGE, "the value of an option is not understood", "--%s: \"%s\" is not %s%s",
-                    field->name, text,
+    pf_fail_private(err, SLUICE_USAGE, "invalid option value", "--%s: \"%s\" is not %s%s", field->name, text,
                     field->kind == OP_NUMBER   ? "a number"
                     : field->kind == OP_SIZE   ? "a size such as 512M"
                     : field->kind == OP_ID     ? "a UUID"

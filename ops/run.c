@@ -116,7 +116,7 @@ static void hint_at_nearest(st_graph *graph, const char *name, sluice_error *err
     if (err->hint[0] || st_ref_read(graph, name, &incarnation, NULL) != SLUICE_NOT_FOUND)
         return;
     if (!op_hint_at_near_branch(graph, name, err))
-        pf_hint(err, "`sluice branch list GRAPH` lists the branches, sluice branch create GRAPH NAME makes one");
+        pf_hint(err, "`sluice branch list GRAPH` lists the branches, sluice branch create GRAPH NAME creates one");
 }
 
 static void hint_at_branches(op_call *call, sluice_error *err)

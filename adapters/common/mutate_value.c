@@ -46,7 +46,7 @@ void mut_hint(mut_job *job, const char *fmt, ...)
 
 static void misfit(mut_job *job, const st_column_spec *spec, const char *name, const char *what)
 {
-    mut_fault(job, job->record, SLUICE_CONSTRAINT_TYPE, "column %s: %s is no %s", name, what,
+    mut_fault(job, job->record, SLUICE_CONSTRAINT_TYPE, "column %s: %s is not a valid %s", name, what,
               spec->type == ST_STRUCT ? "key" : st_type_name(spec->type));
 }
 
@@ -104,7 +104,8 @@ static sluice_status add_struct(mut_job *job, const st_column_spec *spec, const 
         if (value)
             PF_TRY(mut_value(job, member, &key, name, value, false, st_builder_child(builder, i), err));
         else
-            mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "column %s: the key has a member %s", name, member->name);
+            mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "column %s: the key needs the member %s", name,
+                      member->name);
         element = element ? element->next : NULL;
     }
     if (!mut_failed(job))
@@ -119,7 +120,7 @@ sluice_status mut_value(mut_job *job, const st_column_spec *spec, const wk_check
     if (node->kind == ST_NODE_NULL && may_null)
         return st_append_null(builder, err);
     if (node->kind == ST_NODE_NULL) {
-        mut_fault(job, job->record, SLUICE_CONSTRAINT_NULL, "column %s: a key has no null", name);
+        mut_fault(job, job->record, SLUICE_CONSTRAINT_NULL, "column %s: a key cannot be null", name);
         return SLUICE_OK;
     }
     if (spec->type == ST_STRUCT)
@@ -215,7 +216,7 @@ sluice_status mut_set(mut_job *job, mut_object *object, const st_node *members, 
             object->values[column] = row;
             object->records[column] = job->record;
         } else if (!mut_same(type, column, object->values[column], row)) {
-            mut_fault(job, job->record, SLUICE_CONSTRAINT_CHECK, "column %s: a key never changes", member->name);
+            mut_fault(job, job->record, SLUICE_CONSTRAINT_CHECK, "column %s: a key cannot be changed", member->name);
             mut_hint(job, "delete the object and insert another");
             return SLUICE_OK;
         }

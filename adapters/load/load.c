@@ -35,7 +35,7 @@ static sluice_status find_piece(size_t *ret_piece, sluice_error *err)
         return SLUICE_OK;
     value = text[0] >= '0' && text[0] <= '9' ? strtoull(text, &end, 10) : 0;
     if (end == NULL || *end != '\0' || value < 1 || value > WK_CHUNK)
-        return pf_fail(err, SLUICE_USAGE, "SLUICE_SPLIT is a number of bytes from 1 to %llu",
+        return pf_fail(err, SLUICE_USAGE, "SLUICE_SPLIT must be a number of bytes from 1 to %llu",
                        (unsigned long long)WK_CHUNK);
     *ret_piece = (size_t)value;
     return SLUICE_OK;
@@ -73,7 +73,7 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
     for (uint32_t i = 0; i < number; i++)
         if (pf_input_is_same_stream(spec->inputs[i].file, input->file))
             return pf_fail_private(err, SLUICE_USAGE, "a stream is given as two inputs",
-                                   "%s: a stream can be one input only: its bytes cannot be had twice",
+                                   "%s: a stream can be one input only: it cannot be read twice",
                                    pf_input_name(input->file));
     input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file);
     spec->spooled_count += input->spooled;
@@ -151,8 +151,8 @@ static sluice_status check_mode(const load_spec *spec, const st_type_def *type, 
 {
     if (spec->options->mode != CO_LOAD_UPSERT || (type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0))
         return SLUICE_OK;
-    (void)pf_fail_private(err, SLUICE_USAGE, "an input is of a type without a key, which no upsert can find",
-                          "type %s has no key: --mode upsert cannot tell which rows are there already", type->name);
+    (void)pf_fail_private(err, SLUICE_USAGE, "upsert requires a type with a key",
+                          "type %s has no key: --mode upsert cannot identify existing rows", type->name);
     pf_hint(err, "--mode insert adds the rows, --mode overwrite replaces them all");
     return SLUICE_USAGE;
 }
@@ -285,7 +285,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
     if (status != SLUICE_OK && answer->job.receipt.committed && spec->options->skip_bad_rows) {
         char operation[PF_ID_TEXT];
         pf_id_text(&answer->job.receipt.operation, operation);
-        pf_hint(err, "the load is committed; the same command with --op-id %s names the rows left out again",
+        pf_hint(err, "the load is committed; the same command with --op-id %s reports the skipped rows again",
                 operation);
     }
     return status;

@@ -159,7 +159,7 @@ sluice_status load_rejects_open(const load_spec *spec, pf_output **ret_output, s
     for (uint32_t i = 0; i < spec->input_count; i++)
         if (pf_input_is_file(spec->inputs[i].file, path))
             return pf_fail_private(err, SLUICE_USAGE, "the rejects file is also an input",
-                                   "--rejects %s: this file is an input, too", path);
+                                   "--rejects %s: this file is also an input", path);
     if (pf_path_is_inside(path, spec->options->graph_path))
         return pf_fail_private(err, SLUICE_USAGE, "the rejects file is inside the graph",
                                "--rejects %s: this is inside the graph's directory", path);

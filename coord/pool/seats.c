@@ -109,7 +109,7 @@ static sluice_status reap(co_supervisor *supervisor, uint32_t number, pf_deadlin
     bool ended = false;
     PF_TRY(pf_child_wait(&seat->child, deadline, &ended, &seat->wait_status, err));
     if (!ended)
-        return pf_fail(err, SLUICE_INTERNAL, "a worker that was killed does not end");
+        return pf_fail(err, SLUICE_INTERNAL, "a killed worker did not exit");
     seat->state = CO_SEAT_ENDED;
     seat->crashed = co_is_crash(seat->wait_status, seat->memory_kills);
     shm_slot_revoke(&supervisor->region, number);

@@ -74,7 +74,7 @@ typedef enum sluice_action {
 /* What is known about an outcome. UNKNOWN only where CURRENT cannot be read, or the operation waits for recovery. */
 typedef enum sluice_truth { SLUICE_FALSE, SLUICE_TRUE, SLUICE_UNKNOWN } sluice_truth;
 
-/* Where an operation stood; the stages A to H of docs/protocol.md, and what is outside them. */
+/* Where an operation stood; the stages A to H of docs/internals/protocol.md, and what is outside them. */
 typedef enum sluice_phase {
     SLUICE_PHASE_NONE,
     SLUICE_PHASE_OPEN,

@@ -94,7 +94,7 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     co_gc_report report = {0};
     if (age && !parse_duration(age, &options.age_us))
         return pf_fail_private(err, SLUICE_USAGE, "--older-than: not a duration",
-                               "--older-than: \"%s\" is no duration: a number and s, m, h, d or w, like 30d", age);
+                               "--older-than: \"%s\" is not a duration: a number and s, m, h, d or w, like 30d", age);
     PF_TRY(op_open(call, PF_WRITE, err));
     PF_TRY(op_check_cancelled(call, err));
     op_list_begin(call, "paths");

@@ -97,8 +97,8 @@ static sluice_status run_salvage(op_call *call, sluice_error *err)
     if (status != SLUICE_OK || co_salvage_is_whole(&report))
         return status;
     call->explained = true;
-    pf_fail(err, SLUICE_CORRUPT, "the table was not whole: what could be read is in the new graph");
-    pf_hint(err, "what is lost is named on standard output");
+    pf_fail(err, SLUICE_CORRUPT, "the table is damaged: its readable rows are in the new graph");
+    pf_hint(err, "the losses are listed on standard output");
     return SLUICE_CORRUPT;
 }
 

@@ -34,15 +34,14 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
     char word[PF_WORD_BYTES];
     if (state->salvage[0])
         pf_hint(err,
-                "`sluice salvage GRAPH %s --into salvaged` makes a graph of the rows of a damaged table that are "
-                "whole; a backup has all",
+                "`sluice salvage GRAPH %s --into salvaged` copies the intact rows of a damaged table into a new graph; "
+                "or restore a backup",
                 pf_word(word, state->salvage));
     else if (state->derived)
-        pf_hint(err, "remove the damaged file: `sluice index GRAPH` makes it anew from the rows; older generations "
-                     "miss it until "
-                     "`sluice gc GRAPH --keep 1` lets go of them");
+        pf_hint(err, "remove the damaged file: `sluice index GRAPH` rebuilds it; older generations lack it until "
+                     "`sluice gc GRAPH --keep 1` expires them");
     else
-        pf_hint(err, "`sluice recover GRAPH` settles what can be settled; what is damaged is named on standard output");
+        pf_hint(err, "`sluice recover GRAPH` resolves interrupted writes; the damage is listed on standard output");
 }
 
 static sluice_status note_problem(void *context, const char *object, const char *type, const char *problem,

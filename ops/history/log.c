@@ -11,8 +11,8 @@
 static const op_field log_fields[] = {
     {"all", 0, OP_FLAG, NULL, "include the commits that merges brought in, by time", 0},
     {"graph", 0, OP_FLAG, NULL, "like --all, with lines from each commit to its parents", 0},
-    {"limit", 'n', OP_NUMBER, "N", "the newest N only", 0},
-    {"audit", 0, OP_FLAG, NULL, "instead of commits: what recovery did with interrupted writes", 0},
+    {"limit", 'n', OP_NUMBER, "N", "show only the newest N", 0},
+    {"audit", 0, OP_FLAG, NULL, "list what recovery did with interrupted writes, instead of commits", 0},
     OP_READ_BRANCH_FIELD,
     {0},
 };

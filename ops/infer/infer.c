@@ -81,8 +81,8 @@ static sluice_status open_input(infer_job *job, uint32_t number, sluice_error *e
     if (to->type == job->type_count) {
         const st_type_def *known = job->base ? st_schema_find(job->base, input->type) : NULL;
         if (!st_name_is_valid(input->type, strlen(input->type), false))
-            return pf_fail_private(err, SLUICE_INVALID_NAME, "a name that no type may have",
-                                   "\"%s\" is no name for a type", input->type);
+            return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
+                                   input->type);
         job->types[job->type_count++] = (infer_type){.name = input->type,
                                                      .known = known != NULL,
                                                      .edge = known && known->edge,
@@ -181,10 +181,10 @@ static sluice_status name_bare_id(infer_type *type, wk_infer_column *column, slu
 {
     for (uint32_t i = 0; i < type->infer.count; i++)
         if (type->infer.columns[i].role == WK_ROLE_PROPERTY && strcmp(type->infer.columns[i].name, "id") == 0) {
-            (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an :ID without a name, beside a property called id",
+            (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an unnamed :ID conflicts with a property called id",
                                   "type %s: there is a column \":ID\" without a name, and another one called \"id\"",
                                   type->name);
-            pf_hint(err, "give the first one a name, for instance key:ID");
+            pf_hint(err, "give the first one a name, for example key:ID");
             return SLUICE_INPUT_SYNTAX;
         }
     free(column->name);

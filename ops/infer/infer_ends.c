@@ -96,14 +96,14 @@ static sluice_status find_candidates(end_search *s, int end, const st_schema *sc
         s->count[end] = kept;
     if (s->count[end] > 0)
         return SLUICE_OK;
-    (void)pf_fail_private(err, SLUICE_USAGE, "there is no node type with a key for the ends of an edge type",
-                          "there is no node type whose key the end \"%s\" of type %s could be",
+    (void)pf_fail_private(err, SLUICE_USAGE, "no node type has a key for the endpoints of an edge type",
+                          "no node type has a key that matches the endpoint \"%s\" of type %s",
                           end == 0 ? "from" : "to", s->type->name);
     const infer_type *keyless = infer_keyless(job);
     if (keyless)
-        pf_hint(err, "%.100s has no key: see what is said of it, or write a schema file", keyless->name);
+        pf_hint(err, "%.100s has no key: see the reason reported for it, or write a schema file", keyless->name);
     else
-        pf_hint(err, "give the files of its nodes, too, or write a schema file");
+        pf_hint(err, "include the files of its nodes, or write a schema file");
     return SLUICE_USAGE;
 }
 
@@ -216,9 +216,8 @@ static sluice_status check_end(pair_walk *w, const infer_rows *rows, uint64_t ro
                      end == 0 ? "from" : "to", w->s->type->ends[end], wk_shown(text.data, text.length, shown),
                      w->s->type->name);
         infer_place_of(rows->places[row], w->fault);
-        wk_hint(w->fault,
-                "correct or take out the row, or add the node; once a graph is there, `load` leaves such rows out "
-                "with --on-error skip");
+        wk_hint(w->fault, "correct or remove the row, or add the node; once the graph exists, `load` can skip such "
+                          "rows with --on-error skip");
         *w->end = end;
     }
     pf_buffer_free(&text);
@@ -285,10 +284,10 @@ static sluice_status give_up(end_search *s, int end, sluice_error *err)
     type->ends[0] = type->ends[1] = NULL;
     (void)infer_fail(s->job, &s->farthest[end], err);
     if (s->count[end] > 1)
-        pf_hint(err, "none of %u node types has all of these ends as keys; %.100s is the one that comes nearest",
-                s->count[end], s->nearest[end]);
+        pf_hint(err, "none of %u node types has all of these endpoints as keys; %.100s is the closest", s->count[end],
+                s->nearest[end]);
     else if (infer_keyless(s->job))
-        pf_hint(err, "%.100s has no key, so that no end can name its nodes: see what is said of it",
+        pf_hint(err, "%.100s has no key, so edges cannot refer to its nodes: see the reason reported for it",
                 infer_keyless(s->job)->name);
     return s->farthest[end].code;
 }

@@ -133,7 +133,8 @@ static sluice_status look(infer_job *job, infer_type *type, const uint32_t *key,
     *ret_unique = w.fits && twice == UINT64_MAX;
     *ret_twice = (wk_fault){0};
     if (!w.fits)
-        (void)snprintf(type->no_key, sizeof type->no_key, "a value of column %s is longer than a key may be (%u bytes)",
+        (void)snprintf(type->no_key, sizeof type->no_key,
+                       "a value of column %s exceeds the key length limit (%u bytes)",
                        count > 0 ? type->infer.columns[key[0]].heading : "_row_id", ST_KEY_BYTES_MAX);
     if (!w.fits)
         wk_fault_set(ret_twice, SLUICE_RESOURCE_LIMIT, "a key is longer than the limit of %u bytes", ST_KEY_BYTES_MAX);
@@ -167,7 +168,7 @@ static void tell_unfit(infer_type *type, const wk_infer_column *column)
     if (column->nullable || column->null)
         (void)snprintf(type->no_key, sizeof type->no_key, "column %s is empty in some row", column->heading);
     else
-        (void)snprintf(type->no_key, sizeof type->no_key, "column %s is a %s; keys are whole numbers or texts",
+        (void)snprintf(type->no_key, sizeof type->no_key, "column %s is a %s; keys must be integers or strings",
                        column->heading, st_type_name(column->type));
 }
 

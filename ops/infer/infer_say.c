@@ -28,7 +28,7 @@ static void add(say_line *line, const char *fmt, ...)
 static void add_columns(say_line *line, const infer_type *type)
 {
     add(line, ", %u %s%s", type->property_count, type->property_count == 1 ? "column" : "columns",
-        type->edge ? " beside from and to" : "");
+        type->edge ? " besides from and to" : "");
 }
 
 static void add_nodes(say_line *line, const infer_type *type)

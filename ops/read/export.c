@@ -92,7 +92,7 @@ static sluice_status export_type(op_call *call, export_job *job, const st_type_d
         pf_output_discard(out);
 done:
     if (status == SLUICE_ALREADY_EXISTS)
-        pf_hint(err, "--force replaces files that are there");
+        pf_hint(err, "--force replaces existing files");
     pf_buffer_free(&path);
     return status;
 }

@@ -63,10 +63,9 @@ static sluice_status run_get(op_call *call, sluice_error *err)
     }
     if (any)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_NOT_FOUND, "none of the keys is there");
+    pf_fail(err, SLUICE_NOT_FOUND, "none of the keys exists");
     pf_hint(err,
-            "get goes by the key; `sluice scan GRAPH %s --limit 10` shows some rows, and with --where finds them by "
-            "any column",
+            "get looks up keys; `sluice scan GRAPH %s --limit 10` shows some rows, and --where filters by any column",
             pf_word(word, type->name));
     st_key_hint(type, err);
     return SLUICE_NOT_FOUND;

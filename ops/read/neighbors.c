@@ -22,12 +22,11 @@ static sluice_status refuse_nodes(const st_schema *schema, const char *name, slu
         if (schema->types[i].edge)
             status = pf_buffer_append_format(&list, err, "%s%s", list.length ? ", " : "", schema->types[i].name);
     if (status == SLUICE_OK) {
-        status =
-            pf_fail_private(err, SLUICE_USAGE, "--edge names a type of nodes", "--edge: %s is a type of nodes", name);
+        status = pf_fail_private(err, SLUICE_USAGE, "--edge names a node type", "--edge: %s is a node type", name);
         if (list.length)
-            pf_hint(err, "types of edges: %.*s", (int)(list.length < 200 ? list.length : 200), (const char *)list.data);
+            pf_hint(err, "edge types: %.*s", (int)(list.length < 200 ? list.length : 200), (const char *)list.data);
         else
-            pf_hint(err, "the graph has no types of edges");
+            pf_hint(err, "the graph has no edge types");
     }
     pf_buffer_free(&list);
     return status;
@@ -41,7 +40,7 @@ sluice_status op_traverse(st_snapshot *snapshot, const op_traversal *from, st_ne
     bool found;
     PF_TRY(op_find_node(snapshot, from->type, &from->key, &found, &place, err));
     if (!found) {
-        pf_fail_private(err, SLUICE_NOT_FOUND, "the node is not there", "%s %s: not found", from->type->name,
+        pf_fail_private(err, SLUICE_NOT_FOUND, "the node does not exist", "%s %s: not found", from->type->name,
                         from->key_text);
         st_key_hint(from->type, err);
         return SLUICE_NOT_FOUND;

@@ -13,11 +13,11 @@
 static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
     {"columns", 0, OP_TEXT, "A,B", "print these columns, in this order", 0},
-    {"where", 0, OP_TEXT, "EXPR", "only rows that meet comparisons joined by and: age >= 18 and name != 'Ada'", 0},
+    {"where", 0, OP_TEXT, "EXPR", "print only matching rows, for example: age >= 18 and name != 'Ada'", 0},
     {"order-by", 0, OP_CHOICE, "key", "sort by key (edges by both endpoints); keeps the rows in memory", 0},
     {"limit", 0, OP_NUMBER, "N", "print no more than N rows", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
-     "how to print rows (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
+     "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
     OP_SNAPSHOT_FIELDS,
     {0},
 };

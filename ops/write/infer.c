@@ -21,11 +21,11 @@ static sluice_status check_schema_out(const char *path, const co_load_options *o
         return SLUICE_OK;
     for (uint32_t i = 0; i < options->input_count; i++)
         if (pf_path_is_input(path, options->inputs[i].path))
-            return pf_fail_private(err, SLUICE_USAGE, "the schema file is an input, too",
-                                   "--schema-out %s: this file is an input, too", path);
+            return pf_fail_private(err, SLUICE_USAGE, "the schema file is also an input",
+                                   "--schema-out %s: this file is also an input", path);
     if (options->graph_path && pf_path_is_inside(path, options->graph_path))
-        return pf_fail_private(err, SLUICE_USAGE, "the schema file lies in the graph",
-                               "--schema-out %s: this is inside the graph, whose files are its own", path);
+        return pf_fail_private(err, SLUICE_USAGE, "the schema file is inside the graph",
+                               "--schema-out %s: this is inside the graph's directory", path);
     return SLUICE_OK;
 }
 

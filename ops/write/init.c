@@ -6,7 +6,7 @@
 #include "ops/write/inputs.h"
 
 static const op_field fields[] = {
-    {"schema", 0, OP_TEXT, "FILE", "the types of the graph (JSON; - is standard input)", OP_INPUT},
+    {"schema", 0, OP_TEXT, "FILE", "the schema (JSON; - is standard input)", OP_INPUT},
     {"text", 0, OP_CONTENT, "TEXT", "the schema itself, instead of a file", 0},
     {"infer", 0, OP_FLAG, NULL, "infer the types from the files TYPE=FILE...", 0},
     {"mode", 0, OP_CHOICE, "optimistic|single|queued",
@@ -20,7 +20,7 @@ static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **r
     const char *file = op_text(call, "schema");
     bool infer = op_given(call, "infer");
     if (infer == (file || op_given(call, "text"))) {
-        pf_fail(err, SLUICE_USAGE, infer ? "--schema and --infer exclude each other" : "init wants a schema");
+        pf_fail(err, SLUICE_USAGE, infer ? "--schema and --infer cannot be combined" : "init requires a schema");
         pf_hint(err, "usage: sluice init GRAPH --schema FILE, or: sluice init GRAPH --infer TYPE=FILE...");
         return SLUICE_USAGE;
     }
@@ -31,7 +31,7 @@ static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **r
     }
     for (int i = op_field_index(call->op, "inputs"); fields[i].name; i++)
         if (call->values[i].given || call->input_count > 0)
-            return pf_fail(err, SLUICE_USAGE, "inputs and flags of inputs go with --infer");
+            return pf_fail(err, SLUICE_USAGE, "inputs and input flags require --infer");
     PF_TRY(op_read_content(call, file, ST_SCHEMA_FILE_MAX, storage, err));
     return st_schema_parse(op_text(call, "text"), op_number(call, "text"), file ? file : "schema", ret_schema, err);
 }

@@ -56,7 +56,7 @@ static sluice_status list_inputs(const op_call *call, co_load_options *options, 
 sluice_status op_read_inputs(op_call *call, co_load_options *options, pf_buffer *storage, sluice_error *err)
 {
     if (op_given(call, "columns") && !op_given(call, "no-header")) {
-        pf_fail(err, SLUICE_USAGE, "--columns goes with --no-header");
+        pf_fail(err, SLUICE_USAGE, "--columns requires --no-header");
         pf_hint(err, "it names the columns of a file without a header row; in one with a header row, --ignore-unknown "
                      "skips those that are not in the schema");
         return SLUICE_USAGE;

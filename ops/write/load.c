@@ -6,7 +6,7 @@
 
 static const op_field fields[] = {
     {"mode", 0, OP_CHOICE, "insert|upsert|overwrite",
-     "an existing key is an error, or is updated; or the whole types are replaced", 0},
+     "fail on existing keys (default), update them, or replace all rows of the types", 0},
     OP_WRITE_BRANCH_FIELD,
     OP_WORKERS_FIELD,
     OP_MEMORY_FIELD,
@@ -30,13 +30,12 @@ static sluice_status check_request(const op_call *call, sluice_error *err)
     if (!op_given(call, "inputs") && call->input_count == 0)
         return pf_fail(err, SLUICE_USAGE, "there is no input to load");
     if (op_given(call, "create-branch") && !op_given(call, "branch"))
-        return pf_fail(err, SLUICE_USAGE, "--create-branch goes with --branch, which names it");
+        return pf_fail(err, SLUICE_USAGE, "--create-branch requires --branch");
     if (op_given(call, "from") && !op_given(call, "create-branch"))
-        return pf_fail(err, SLUICE_USAGE, "--from goes with --create-branch");
+        return pf_fail(err, SLUICE_USAGE, "--from requires --create-branch");
     if (op_number(call, "on-error") == 1 || (!op_given(call, "max-errors") && !op_given(call, "rejects")))
         return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, "%s goes with --on-error skip",
-            op_given(call, "rejects") ? "--rejects" : "--max-errors");
+    pf_fail(err, SLUICE_USAGE, "%s requires --on-error skip", op_given(call, "rejects") ? "--rejects" : "--max-errors");
     pf_hint(err, "add: --on-error skip");
     return SLUICE_USAGE;
 }
@@ -50,7 +49,7 @@ static void warn(op_call *call, const co_load_result *result)
                 (unsigned long long)bare->rejected, bare->path, (unsigned long long)bare->line, bare->text);
     }
     if (result->unlisted && result->rejected > 0)
-        op_note(call, "this was done before, and %llu rows were left out then; they are not listed again",
+        op_note(call, "this load was already committed, with %llu rows skipped; they are not listed again",
                 (unsigned long long)result->rejected);
 }
 

@@ -45,8 +45,8 @@ static void put_conflict(op_call *call, const co_conflict *conflict)
 static sluice_status blame_memory(sluice_status status, sluice_error *err)
 {
     if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
-        pf_hint(err, "rows that both sides may have changed are compared in memory: give --memory more, or merge more "
-                     "often");
+        pf_hint(err,
+                "rows that both sides may have changed are compared in memory: increase --memory, or merge more often");
     return status;
 }
 

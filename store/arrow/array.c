@@ -347,7 +347,7 @@ static sluice_status get_day(const st_arrow_array *array, uint64_t row, st_arrow
         return SLUICE_OK;
     value->i64 = number / (DAY_SECONDS * 1000);
     if (number % (DAY_SECONDS * 1000))
-        return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a date64 of %lld ms is no whole day", (long long)number);
+        return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a date64 of %lld ms is not at midnight", (long long)number);
     return SLUICE_OK;
 }
 
@@ -402,7 +402,7 @@ static sluice_status get_plain(const st_arrow_array *array, uint64_t row, st_arr
     case ST_CLASS_TEXT:
     case ST_CLASS_BYTES:
         if (!find_text(array, row, &value->bytes, &value->length))
-            return pf_fail(err, SLUICE_CORRUPT, "a text leads out of its buffer");
+            return pf_fail(err, SLUICE_CORRUPT, "a string extends past its buffer");
         break;
     case ST_CLASS_LIST:
         value->items = array->items;
@@ -442,7 +442,7 @@ sluice_status st_arrow_get(const st_arrow_array *array, uint64_t row, st_arrow_v
     if (array->dictionary == NULL)
         return get_plain(array, row, ret_value, err);
     if (!index_of(array, row, &index))
-        return pf_fail(err, SLUICE_CORRUPT, "an index leads out of its dictionary");
+        return pf_fail(err, SLUICE_CORRUPT, "a dictionary index is out of range");
     uint32_t chunk = chunk_of(array->dictionary, index);
     const st_arrow_array *values = &array->dictionary->chunks[chunk];
     index -= array->dictionary->firsts[chunk];

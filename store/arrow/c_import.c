@@ -132,7 +132,7 @@ static sluice_status take_schema(st_c_input *input, sluice_error *err)
     if (code != 0)
         return producer_failed(input, code, err);
     if (!schema.format || strcmp(schema.format, FORMAT_STRUCT) != 0 || schema.dictionary)
-        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "a producer's stream is not one of batches with columns");
+        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "a producer's stream does not consist of record batches");
     else
         status = take_root(input, &schema, err);
     if (schema.release)
@@ -280,7 +280,7 @@ static sluice_status take_dictionary(in_column *column, const struct ArrowArray 
     PF_TRY(take_array(values, &column->values, 0, (uint64_t)values->length, &column->dictionary_values,
                       &column->dictionary_parts, err));
     if (st_arrow_first_bad(&column->dictionary_values) < column->dictionary_values.length)
-        return pf_fail(err, SLUICE_CORRUPT, "a text of a dictionary leads out of its buffer");
+        return pf_fail(err, SLUICE_CORRUPT, "a dictionary string extends past its buffer");
     column->dictionary =
         (st_arrow_dictionary){&column->dictionary_values, &column->first, 1, column->dictionary_values.length};
     into->dictionary = &column->dictionary;
@@ -328,7 +328,7 @@ static sluice_status take_column(st_c_input *input, uint32_t i, sluice_error *er
     if (column->field->has_dictionary)
         PF_TRY(take_dictionary(column, array, into, err));
     if (st_arrow_first_bad(into) < into->length)
-        return pf_fail(err, SLUICE_CORRUPT, "an index or a text leads out of its dictionary or buffer");
+        return pf_fail(err, SLUICE_CORRUPT, "a dictionary index or string offset is out of range");
     return SLUICE_OK;
 }
 

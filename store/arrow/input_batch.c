@@ -70,7 +70,7 @@ static sluice_status read_body(const st_open_batch *batch, uint64_t offset, uint
 static sluice_status no_room(sluice_error *err)
 {
     (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "there is not enough memory to unpack a compressed batch");
-    pf_hint(err, "give more --memory, fewer --workers, or a file that is not compressed or of smaller batches");
+    pf_hint(err, "use more --memory, fewer --workers, an uncompressed file or smaller batches");
     return SLUICE_RESOURCE_LIMIT;
 }
 
@@ -263,7 +263,7 @@ static sluice_status read_text(slice *s, uint32_t buffer, uint64_t width, sluice
         end = next;
     }
     if (rows == 0)
-        return damaged(err, "the offsets of a text do not ascend, or lead out of it");
+        return damaged(err, "string offsets are out of order or out of range");
     *s->count = rows;
     PF_TRY(fetch(s->batch, buffer + 1, from, end - from, &s->room->text, &bytes, err));
     PF_TRY(make_parts(s->room, 1, err));
@@ -440,6 +440,6 @@ sluice_status st_column_read(st_open_batch *batch, const st_column_place *place,
     }
     ret_array->length = *count;
     if (place->whole && *count < wanted)
-        return damaged(err, "the offsets of a text do not ascend, or lead out of it");
+        return damaged(err, "string offsets are out of order or out of range");
     return SLUICE_OK;
 }

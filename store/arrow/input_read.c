@@ -147,7 +147,7 @@ static sluice_status add_chunk(st_arrow_reader *reader, column *c, const st_arro
         return SLUICE_OK;
     PF_TRY(st_column_read(&memory->batch, &place, 0, &count, &memory->room, array, err));
     if (st_arrow_first_bad(array) < rows)
-        return pf_fail(err, SLUICE_CORRUPT, "a text of a dictionary leads out of its buffer");
+        return pf_fail(err, SLUICE_CORRUPT, "a dictionary string extends past its buffer");
     c->dictionary.length += count;
     return SLUICE_OK;
 }
@@ -219,7 +219,7 @@ static sluice_status read_column(st_arrow_reader *reader, uint32_t i, uint64_t f
     return *count
                ? SLUICE_OK
                : pf_fail(err, SLUICE_CORRUPT, "%s",
-                         array->dictionary ? "an index leads out of its dictionary" : "a text leads out of its buffer");
+                         array->dictionary ? "a dictionary index is out of range" : "a string extends past its buffer");
 }
 
 sluice_status st_arrow_read(st_arrow_reader *reader, uint32_t batch, uint64_t first, uint64_t wanted,

@@ -95,7 +95,7 @@ sluice_status st_ipc_check_batch(const st_arrow_batch *batch, uint64_t body_leng
     for (uint32_t i = 0; i < buffers; i++) {
         const st_arrow_buffer *buffer = &batch->buffers[i];
         if (buffer->offset % 8 || buffer->offset > body_length || buffer->length > body_length - buffer->offset)
-            return pf_fail(err, SLUICE_CORRUPT, "buffer %u lies outside of its batch", i);
+            return pf_fail(err, SLUICE_CORRUPT, "buffer %u is outside its batch", i);
     }
     return SLUICE_OK;
 }
@@ -119,7 +119,7 @@ static sluice_status decompress(reader *in, plain *buffer, uint64_t maximum, uin
     uint64_t size;
 
     if (buffer->length < ST_CODEC_MARK)
-        return pf_fail(err, SLUICE_CORRUPT, "buffer %u is no compressed buffer", number);
+        return pf_fail(err, SLUICE_CORRUPT, "buffer %u is not a compressed buffer", number);
     memcpy(&size, buffer->bytes, sizeof size);
     plain stored = {buffer->bytes + ST_CODEC_MARK, buffer->length - ST_CODEC_MARK};
     if (size == ST_CODEC_PLAIN) {
@@ -191,7 +191,7 @@ static sluice_status read_flat(reader *in, const st_column_spec *spec, st_column
     if (node->nulls) {
         column->validity = buffer.bytes;
         if (node->length - st_bits_count(buffer.bytes, 0, node->length) != node->nulls)
-            return pf_fail(err, SLUICE_CORRUPT, "the validity of buffer %u has another null count", in->buffer - 1);
+            return pf_fail(err, SLUICE_CORRUPT, "the validity of buffer %u has the wrong null count", in->buffer - 1);
     }
     if (spec->type == ST_STRUCT)
         return SLUICE_OK;

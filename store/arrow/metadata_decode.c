@@ -185,7 +185,7 @@ static void decode_schema(decoder *in, const st_fb_table *table, st_arrow_schema
     if (!table->view)
         in->view.bad = true;
     if (st_fb_u16(table, 0, 0) != 0)
-        in->unsupported = "says that numbers are big-endian: this reads little-endian only";
+        in->unsupported = "declares big-endian data; only little-endian is supported";
     decode_fields(in, table, 1, 0, &ret_schema->fields, &ret_schema->field_count);
     decode_pairs(in, table, 2, &ret_schema->metadata);
 }

@@ -43,7 +43,7 @@ static sluice_status check_names(const cJSON *node, sluice_error *err)
             distinct &= compare_names(&names[i - 1], &names[i]) != 0;
         free(names);
     }
-    return distinct ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "a JSON object has two members of one name");
+    return distinct ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "a JSON object has a duplicate member");
 }
 
 sluice_status st_json_parse(const void *bytes, size_t length, cJSON **ret_document, sluice_error *err)
@@ -56,8 +56,7 @@ sluice_status st_json_parse(const void *bytes, size_t length, cJSON **ret_docume
     st_tokens_begin(&tokens, text, length);
     if (tokens.at != text || !st_tokens_next(&tokens, &token) || !st_tokens_skip(&tokens, &token) ||
         !st_tokens_next(&tokens, &token))
-        return pf_fail(err, SLUICE_CORRUPT, "a JSON document is not well formed at byte %zu",
-                       (size_t)(tokens.at - text));
+        return pf_fail(err, SLUICE_CORRUPT, "a JSON document is malformed at byte %zu", (size_t)(tokens.at - text));
     cJSON *document = cJSON_ParseWithLength(text, length);
     if (!document)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a JSON document could not be held in memory");
@@ -108,7 +107,7 @@ sluice_status st_json_get_text(const cJSON *object, const char *name, const char
 {
     const cJSON *item = st_json_field(object, name);
     if (!cJSON_IsString(item))
-        return wrong_field(name, "a text", err);
+        return wrong_field(name, "a string", err);
     *ret_text = item->valuestring;
     return SLUICE_OK;
 }
@@ -181,7 +180,7 @@ sluice_status st_json_check_format(const cJSON *object, const char *expected, sl
 {
     const cJSON *item = st_json_field(object, "format");
     if (!cJSON_IsString(item))
-        return wrong_field("format", "a text", err);
+        return wrong_field("format", "a string", err);
     if (strcmp(item->valuestring, expected) == 0)
         return SLUICE_OK;
     if (same_kind(item->valuestring, expected))

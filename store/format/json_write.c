@@ -57,8 +57,7 @@ sluice_status st_json_end(st_json *json, bool final_newline, sluice_error *err)
         return SLUICE_OK;
     if (json->status == SLUICE_RESOURCE_LIMIT)
         return pf_fail_memory(err);
-    return pf_fail(err, json->status,
-                   "a JSON document could not be written: a text is not UTF-8 or a number not finite");
+    return pf_fail(err, json->status, "cannot write JSON: invalid UTF-8 or a non-finite number");
 }
 
 static void open_bracket(st_json *json, const char *bracket)

@@ -68,7 +68,7 @@ static bool open_container(st_tokens *tokens, st_token *ret_token, bool array)
 static bool close_container(st_tokens *tokens, st_token *ret_token, bool array)
 {
     if (tokens->depth == 0 || in_array(tokens) != array)
-        return fault(tokens, array ? "\"]\" closes nothing that is open" : "\"}\" closes nothing that is open");
+        return fault(tokens, array ? "unmatched \"]\"" : "unmatched \"}\"");
     tokens->at++;
     tokens->depth--;
     value_done(tokens);
@@ -180,12 +180,12 @@ static bool read_number(st_tokens *tokens, st_token *ret_token)
         p++;
     size_t whole = digits(p, end);
     if (whole == 0 || (whole > 1 && *p == '0'))
-        return fault(tokens, whole ? "a number begins with a superfluous zero" : "not a value");
+        return fault(tokens, whole ? "a number has a leading zero" : "not a value");
     p += whole;
     if (p < end && *p == '.') {
         size_t fraction = digits(p + 1, end);
         if (fraction == 0)
-            return fault(tokens, "no digit behind the point of a number");
+            return fault(tokens, "no digit after the decimal point");
         p += 1 + fraction;
     }
     if (p < end && (*p == 'e' || *p == 'E')) {
@@ -250,7 +250,7 @@ static bool read_name(st_tokens *tokens, st_token *ret_token)
         return false;
     skip_space(tokens);
     if (tokens->at == tokens->end || *tokens->at != ':')
-        return fault(tokens, "no \":\" behind a name");
+        return fault(tokens, "no \":\" after a name");
     tokens->at++;
     tokens->expect = EXPECT_VALUE;
     return true;
@@ -263,10 +263,10 @@ bool st_tokens_next(st_tokens *tokens, st_token *ret_token)
     if (tokens->at == tokens->end) {
         if (tokens->expect == EXPECT_NOTHING)
             return true;
-        return fault(tokens, "the text ends too early");
+        return fault(tokens, "unexpected end of input");
     }
     if (tokens->expect == EXPECT_NOTHING)
-        return fault(tokens, "something follows behind the end");
+        return fault(tokens, "unexpected data after the value");
     if (tokens->expect == EXPECT_COMMA_OR_CLOSE && *tokens->at == ',') {
         tokens->at++;
         tokens->expect = in_array(tokens) ? EXPECT_VALUE : EXPECT_NAME;

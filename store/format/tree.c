@@ -186,7 +186,7 @@ static sluice_status read_nodes(st_tree *tree, st_tokens *tokens, const char **r
             bool twice;
             PF_TRY(check_names(stack[depth].parent, &twice, ret_line, err));
             if (twice) {
-                *ret_problem = "a name stands twice in one object";
+                *ret_problem = "a name appears twice in one object";
                 return pf_fail(err, SLUICE_INPUT_SYNTAX, "not valid JSON: %s", *ret_problem);
             }
             depth--;

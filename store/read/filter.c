@@ -59,10 +59,9 @@ static sluice_status fail_at(const char *at, const char *wanted, sluice_error *e
 {
     at = skip_blanks(at);
     if (*at)
-        pf_fail_private(err, SLUICE_USAGE, "the filter is not understood", "filter: %s is wanted at \"%.40s\"", wanted,
-                        at);
+        pf_fail_private(err, SLUICE_USAGE, "invalid filter", "filter: expected %s at \"%.40s\"", wanted, at);
     else
-        pf_fail_private(err, SLUICE_USAGE, "the filter is not understood", "filter: %s is wanted at its end", wanted);
+        pf_fail_private(err, SLUICE_USAGE, "invalid filter", "filter: expected %s at the end", wanted);
     pf_hint(err, "for example: age >= 18 and name != 'Ada'");
     return SLUICE_USAGE;
 }
@@ -77,8 +76,8 @@ static sluice_status fail_operator(const char *name, const char *at, sluice_erro
         pf_hint(err, "without a value: %.80s = null; with one: %.80s != null", name, name);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (is_word(at, others[i]))
-            pf_hint(err, "filters only compare; what else there is to ask, a program that reads the rows can: "
-                         "--format csv, jsonl or arrow");
+            pf_hint(err, "filters only compare values; for other conditions, process the output of --format csv, jsonl "
+                         "or arrow");
     return status;
 }
 
@@ -161,7 +160,7 @@ static sluice_status check_bare(const char *text, st_type type, sluice_error *er
 {
     if (text[0] == '"') {
         (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter is in double quotes",
-                              "filter: the value %.40s is in double quotes, which names of columns have", text);
+                              "filter: the value %.40s is in double quotes, which are for column names", text);
         pf_hint(err, "put it in single quotes, as in: name != 'Ada'");
         return SLUICE_USAGE;
     }
@@ -169,9 +168,10 @@ static sluice_status check_bare(const char *text, st_type type, sluice_error *er
         at = skip_blanks(at);
         if (!is_word(at, "or"))
             continue;
-        (void)pf_fail_private(err, SLUICE_USAGE, "a filter has no or", "filter: there is no or, at \"%.40s\"", at);
-        pf_hint(err, "comparisons are joined by and only: scan once for each side; a value that holds this word stands "
-                     "in single quotes");
+        (void)pf_fail_private(err, SLUICE_USAGE, "filters do not support OR",
+                              "filter: OR is not supported, at \"%.40s\"", at);
+        pf_hint(err, "comparisons can only be joined by AND: scan once for each side; put a value that contains this "
+                     "word in single quotes");
         return SLUICE_USAGE;
     }
     size_t sign = strcspn(text, "=<>");
@@ -181,8 +181,8 @@ static sluice_status check_bare(const char *text, st_type type, sluice_error *er
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter holds an operator",
                           "filter: the value \"%.40s\" holds an operator", text);
-    pf_hint(err, "comparisons are joined by and, as in: age >= 18 and name != 'Ada'; a value that holds = < > && or || "
-                 "stands in single quotes");
+    pf_hint(err, "comparisons are joined by AND, as in: age >= 18 and name != 'Ada'; put a value that contains = < > "
+                 "&& or || in single quotes");
     return SLUICE_USAGE;
 }
 
@@ -200,9 +200,9 @@ static sluice_status find_column(const char *name, const st_column_spec *specs, 
     }
     pf_fail_private(err, SLUICE_USAGE, "the filter names an unknown column", "filter: no column \"%s\"", name);
     if (name[0] == '(' || is_word(name, "not"))
-        pf_hint(err, "a filter has no parentheses and no not: it is comparisons joined by and");
+        pf_hint(err, "filters support no parentheses or NOT, only comparisons joined by AND");
     else if (strcmp(name, "_row_id") == 0)
-        pf_hint(err, "no filter goes by _row_id; where a type has no key, `get` finds a row by it");
+        pf_hint(err, "filters cannot use _row_id; for a type without a key, `get` finds a row by it");
     else if (nearest.best)
         pf_hint(err, "did you mean %s?", nearest.best);
     return SLUICE_USAGE;
@@ -218,15 +218,16 @@ static sluice_status set_value(filter_clause *clause, const st_column_spec *spec
                    ? SLUICE_OK
                    : pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
     if (spec->type == ST_STRUCT)
-        return pf_fail(err, SLUICE_USAGE, "filter: an end with a key of several members cannot be compared");
+        return pf_fail(err, SLUICE_USAGE, "filter: an endpoint with a composite key cannot be compared");
     st_column_spec wide = *spec; /* a bound may have more digits than any value */
     if (st_type_kind(wide.type) == ST_DECIMAL)
         wide.type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(wide.type));
     PF_TRY(st_column_builder_new(&wide, &clause->value, err));
     sluice_status status = st_value_parse(&wide, text, literal->length - 1, clause->value, err);
     if (status != SLUICE_OK && status != SLUICE_RESOURCE_LIMIT)
-        return pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has another type",
-                               "filter: column %s: \"%s\" is no %s", spec->name, text, st_type_name(spec->type));
+        return pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
+                               "filter: column %s: \"%s\" is not a valid %s", spec->name, text,
+                               st_type_name(spec->type));
     PF_TRY(status);
     st_column view;
     st_builder_view(clause->value, &view);

@@ -11,8 +11,8 @@ void st_key_hint(const st_type_def *type, sluice_error *err)
 {
     char word[PF_WORD_BYTES];
     if (type->key_count == 0)
-        pf_hint(err, "%s has no key: its nodes go by _row_id, which `sluice scan GRAPH %s` shows", type->name,
-                pf_word(word, type->name));
+        pf_hint(err, "%s has no key: its nodes are identified by _row_id, which `sluice scan GRAPH %s` shows",
+                type->name, pf_word(word, type->name));
 }
 
 static sluice_status add_member(const st_type_def *type, st_key_values *key, const char *text, size_t length,
@@ -30,8 +30,8 @@ static sluice_status add_member(const st_type_def *type, st_key_values *key, con
     PF_TRY(st_column_builder_new(&spec, &key->builders[member], err));
     sluice_status status = st_value_parse(&spec, text, length, key->builders[member], err);
     if (status != SLUICE_OK && status != SLUICE_RESOURCE_LIMIT) {
-        pf_fail_private(err, SLUICE_USAGE, "a key has another type", "key of %s: %s: \"%.*s\" is no %s", type->name,
-                        spec.name, (int)(length < 300 ? length : 300), text,
+        pf_fail_private(err, SLUICE_USAGE, "a key has the wrong type", "key of %s: %s: \"%.*s\" is not a valid %s",
+                        type->name, spec.name, (int)(length < 300 ? length : 300), text,
                         type->key_count > 0 ? st_type_name(spec.type) : "row id");
         st_key_hint(type, err);
         return SLUICE_USAGE;
@@ -45,9 +45,9 @@ static sluice_status add_member(const st_type_def *type, st_key_values *key, con
 
 static sluice_status fail_members(const st_type_def *type, sluice_error *err)
 {
-    pf_fail_private(err, SLUICE_USAGE, "a key has another number of members", "a key of %s has %u members", type->name,
-                    (unsigned)type->key_count);
-    pf_hint(err, "give them joined by commas, or as a JSON array: '[\"a\", 1]'");
+    pf_fail_private(err, SLUICE_USAGE, "a key has the wrong number of members", "a key of %s has %u members",
+                    type->name, (unsigned)type->key_count);
+    pf_hint(err, "separate them with commas, or use a JSON array: '[\"a\", 1]'");
     return SLUICE_USAGE;
 }
 
@@ -65,7 +65,7 @@ static sluice_status parse_array(const st_type_def *type, const char *text, st_k
     for (const st_node *item = root->first; item && status == SLUICE_OK; item = item->next) {
         const char *member = item->kind != ST_NODE_BOOL ? item->text : item->boolean ? "true" : "false";
         status = member ? add_member(type, key, member, strlen(member), err)
-                        : pf_fail(err, SLUICE_USAGE, "a key's members are texts, numbers, true or false");
+                        : pf_fail(err, SLUICE_USAGE, "key members must be strings, numbers, true or false");
     }
     st_tree_free(tree);
     return status;
@@ -76,9 +76,8 @@ static sluice_status refuse_edges(const st_type_def *type, sluice_error *err)
     char word[PF_WORD_BYTES];
     if (!type->edge)
         return SLUICE_OK;
-    pf_fail_private(err, SLUICE_USAGE, "edges are not looked up by one key", "%s is a type of edges", type->name);
-    pf_hint(err,
-            "edges are scanned, here all of them: `sluice scan GRAPH %s`; one: --where \"from = KEY and to = KEY\"",
+    pf_fail_private(err, SLUICE_USAGE, "edges cannot be looked up by a single key", "%s is an edge type", type->name);
+    pf_hint(err, "list all edges with `sluice scan GRAPH %s`; for one, add --where \"from = KEY and to = KEY\"",
             pf_word(word, type->name));
     return SLUICE_USAGE;
 }

@@ -31,10 +31,9 @@ bool st_place_is_plain(const char *text)
 
 static sluice_status not_understood(const st_control *control, const char *text, sluice_error *err)
 {
-    pf_fail_private(err, SLUICE_USAGE, "a place is not understood",
-                    "\"%s\" is no commit id, generation number, time or checkpoint", text);
-    pf_hint(err,
-            "`sluice log GRAPH` lists commits with all three; a time is written 2026-01-31 or 2026-01-31T12:00:00Z");
+    pf_fail_private(err, SLUICE_USAGE, "invalid commit reference",
+                    "\"%s\" is not a commit id, generation number, time or checkpoint", text);
+    pf_hint(err, "`sluice log GRAPH` lists the commits; write a time as 2026-01-31 or 2026-01-31T12:00:00Z");
     st_control_hint_at_checkpoint(control, text, err);
     return SLUICE_USAGE;
 }

@@ -41,7 +41,7 @@ static sluice_status read_constant(const cJSON *item, const st_property *propert
         return SLUICE_OK;
     }
     if (!cJSON_IsString(item))
-        return corrupt(err, "a constant is no text");
+        return corrupt(err, "a constant is not a string");
     sluice_status status =
         st_constant_read(property->type, item->valuestring, strlen(item->valuestring), ret_value, err);
     return status == SLUICE_CONSTRAINT_TYPE ? corrupt(err, "a constant does not fit its type") : status;
@@ -139,7 +139,7 @@ static sluice_status read_members(const cJSON *items, const st_type_def *type, u
         uint64_t id;
         uint32_t index = 0;
         if (!cJSON_IsString(item) || !st_json_text_is_u64(item->valuestring, &id))
-            return corrupt(err, "a key member is no id");
+            return corrupt(err, "a key member is not an id");
         while (index < type->property_count && type->properties[index].id != id)
             index++;
         if (index == type->property_count)
@@ -215,7 +215,7 @@ static sluice_status read_limit(const cJSON *object, const char *name, uint64_t 
     if (!st_json_field(object, name))
         return SLUICE_OK;
     PF_TRY(st_json_get_u64(object, name, ret_limit, err));
-    return *ret_limit > 0 ? SLUICE_OK : corrupt(err, "a cardinality of none");
+    return *ret_limit > 0 ? SLUICE_OK : corrupt(err, "a cardinality of zero");
 }
 
 static sluice_status read_end(const cJSON *object, const char *name, const st_schema *schema, uint32_t *ret_index,
@@ -243,7 +243,7 @@ static sluice_status read_type(const cJSON *object, st_schema *schema, sluice_er
     if (type->table == 0 || !st_name_is_valid(name, strlen(name), false) || (!type->edge && strcmp(kind, "node") != 0))
         return corrupt(err, "a type without a proper id, name or kind");
     if (!type->edge && schema->type_count > 1 && schema->types[schema->type_count - 2].edge)
-        return corrupt(err, "a node type behind an edge type");
+        return corrupt(err, "a node type after an edge type");
     PF_TRY(copy_text(name, &type->name, err));
     if (type->edge) {
         PF_TRY(read_end(object, "from", schema, &type->from, err));
@@ -310,7 +310,7 @@ static sluice_status check_twins(const st_schema *schema, sluice_error *err)
         twins = twins || has_twins(names, type->property_count, sizeof(*names), compare_texts);
     }
     if (twins || has_twins(ids, count, sizeof(*ids), compare_u64))
-        status = corrupt(err, "an id or a name stands there twice");
+        status = corrupt(err, "a duplicate id or name");
 done:
     free(ids);
     free(names);

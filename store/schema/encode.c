@@ -1,5 +1,5 @@
 /*
- * The accepted schema as canonical JSON (schema.h, docs/format.md "Schema"), and its digests.
+ * The accepted schema as canonical JSON (schema.h, docs/internals/format.md "Schema"), and its digests.
  *
  * One writer makes both: with ids (the canonical form; its digest is the identity) and without (the shape). Constants
  * stand there as their text, whatever their type, so that no 64-bit number or float ever passes through a JSON number.

@@ -102,7 +102,7 @@ static sluice_status find_older(comparison *c, const st_type_def *type, const st
     if (!*ret_older)
         return misfit(c, "%s is renamed from \"%s\", which the graph does not have", type->name, type->renamed_from);
     if (st_schema_find(c->newer, type->renamed_from))
-        return misfit(c, "%s is renamed from \"%s\", which the file keeps besides", type->name, type->renamed_from);
+        return misfit(c, "%s is renamed from \"%s\", which the file also keeps", type->name, type->renamed_from);
     return SLUICE_OK;
 }
 
@@ -138,7 +138,7 @@ static sluice_status find_older_property(comparison *c, const st_type_def *older
         return misfit(c, "%s.%s is renamed from \"%s\", which the type does not have", type->name, property->name,
                       property->renamed_from);
     if (st_type_find_property(type, property->renamed_from) >= 0)
-        return misfit(c, "%s.%s is renamed from \"%s\", which the file keeps besides", type->name, property->name,
+        return misfit(c, "%s.%s is renamed from \"%s\", which the file also keeps", type->name, property->name,
                       property->renamed_from);
     return SLUICE_OK;
 }
@@ -296,13 +296,13 @@ static sluice_status compare_property(comparison *c, const st_type_def *older, c
     }
     if (comparable(before->type, after->type) && !same_constant(&before->default_value, &after->default_value)) {
         step.kind = ST_STEP_DEFAULT;
-        PF_TRY(add_step(c, step, "%s.%s has another default", type->name, after->name));
+        PF_TRY(add_step(c, step, "%s.%s has a new default", type->name, after->name));
     }
     bool holds = checks_hold(before, after);
     if (!holds || (comparable(before->type, after->type) && !checks_hold(after, before))) {
         step.kind = holds ? ST_STEP_LOOSEN_CHECKS : ST_STEP_TIGHTEN_CHECKS;
         PF_TRY(add_step(c, step, "%s.%s: its checks are %s", type->name, after->name,
-                        holds ? "looser" : "other ones, or tighter"));
+                        holds ? "looser" : "different or tighter"));
     }
     return SLUICE_OK;
 }
@@ -310,8 +310,8 @@ static sluice_status compare_property(comparison *c, const st_type_def *older, c
 static const char *what_old_rows_have(const st_property *added)
 {
     if (added->default_value.present && !added->default_value.is_null)
-        return ", its default in rows that are there";
-    return added->nullable ? ", null in rows that are there" : "";
+        return ", its default in existing rows";
+    return added->nullable ? ", null in existing rows" : "";
 }
 
 static sluice_status compare_properties(comparison *c, const st_type_def *older, const st_type_def *type)
@@ -409,7 +409,7 @@ static sluice_status compare_type(comparison *c, const st_type_def *older, const
     if (older->identity != type->identity ||
         !same_members(older, older->key, older->key_count, type, type->key, type->key_count)) {
         step.kind = ST_STEP_KEY;
-        PF_TRY(add_step(c, step, "%s has another key", type->name));
+        PF_TRY(add_step(c, step, "%s has a different key", type->name));
     }
     if (type->edge)
         PF_TRY(compare_edge(c, older, type, step));
@@ -448,7 +448,7 @@ static sluice_status compare_order(comparison *c)
     PF_TRY(st_schema_identity(c->newer, &newer, c->err));
     if (pf_sha256_equal(&older, &newer))
         return SLUICE_OK;
-    return add_step(c, step, "types or properties stand in another order");
+    return add_step(c, step, "types or properties are reordered");
 }
 
 sluice_status st_schema_evolve(const st_schema *older, st_schema *newer, st_evolution *ret_evolution, sluice_error *err)

@@ -22,7 +22,7 @@ sluice_status st_schema_fault(const st_schema_parser *parser, const st_node *at,
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     st_node_path(at, path, sizeof(path));
-    (void)snprintf(safe, sizeof(safe), "a fault in line %llu of the schema file", (unsigned long long)at->line);
+    (void)snprintf(safe, sizeof(safe), "error in line %llu of the schema file", (unsigned long long)at->line);
     return pf_fail_private(parser->err, code, safe, "%s:%llu: %s%s%s", parser->file, (unsigned long long)at->line, path,
                            path[0] ? ": " : "", text);
 }
@@ -76,7 +76,7 @@ static sluice_status check_name(const st_schema_parser *parser, const st_node *a
         return SLUICE_OK;
     sluice_status status = st_schema_fault(parser, at, SLUICE_INVALID_NAME, "\"%s\" is not allowed as a name", name);
     if (property_of_edge && (strcmp(name, "from") == 0 || strcmp(name, "to") == 0))
-        pf_hint(parser->err, "\"from\" and \"to\" are taken on edges: they are its ends");
+        pf_hint(parser->err, "\"from\" and \"to\" are reserved for the endpoints of edges");
     else
         pf_hint(parser->err, "names are 1 to 255 bytes of UTF-8 without control characters and / \\ = :, not \".\" or "
                              "\"..\", and do not begin with \"_\"");
@@ -199,7 +199,7 @@ static sluice_status add_member(const st_schema_parser *parser, const st_node *n
     PF_TRY(st_schema_property(parser, node, node->text, node->length, type, &index));
     for (uint32_t i = 0; i < *count; i++)
         if (members[i] == index)
-            return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" stands here twice", node->text);
+            return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" appears twice", node->text);
     if (st_type_is_nested(type->properties[index].type))
         return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX,
                                "\"%s\" is of type %s, which cannot be a key or unique", node->text,
@@ -239,7 +239,7 @@ static sluice_status parse_key(const st_schema_parser *parser, const st_node *ob
         type->identity = ST_EDGE_KEYED;
     } else if (type->key_count == 0) {
         sluice_status status = st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "the key of a node has no property");
-        pf_hint(parser->err, "leave \"key\" out for nodes that are known by a row id only");
+        pf_hint(parser->err, "omit \"key\" for nodes that are identified by row id");
         return status;
     }
     for (uint32_t i = 0; i < type->key_count; i++) {
@@ -294,7 +294,7 @@ static sluice_status parse_uniques(const st_schema_parser *parser, const st_node
         PF_TRY(parse_members(parser, tuple, type, &unique->properties, &unique->count));
         for (uint32_t i = 0; i + 1 < type->unique_count; i++)
             if (same_members(unique, &type->uniques[i]))
-                return st_schema_fault(parser, tuple, SLUICE_INPUT_SYNTAX, "the same unique tuple stands here twice");
+                return st_schema_fault(parser, tuple, SLUICE_INPUT_SYNTAX, "the same unique tuple appears twice");
     }
     return SLUICE_OK;
 }
@@ -307,7 +307,7 @@ static sluice_status parse_end(const st_schema_parser *parser, const st_node *ob
     const st_node *node = st_node_member(object, name);
     st_nearest nearest;
     if (!node)
-        return st_schema_fault(parser, object, SLUICE_INPUT_SYNTAX, "\"%s\" is missing: the node type at that end",
+        return st_schema_fault(parser, object, SLUICE_INPUT_SYNTAX, "\"%s\" is missing: the node type of that endpoint",
                                name);
     PF_TRY(st_schema_expect(parser, node, ST_NODE_STRING));
     st_nearest_begin(&nearest, node->text);

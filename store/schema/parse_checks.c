@@ -73,7 +73,7 @@ static sluice_status not_for_type(const st_schema_parser *parser, const st_node 
 static sluice_status refuse_nan(const st_schema_parser *parser, const st_node *node, const st_value *value)
 {
     if (is_float(value->type) && isnan(value->f64))
-        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "NaN equals nothing and is below and above nothing");
+        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "NaN cannot be compared");
     return SLUICE_OK;
 }
 
@@ -92,7 +92,7 @@ static sluice_status parse_length(const st_schema_parser *parser, const st_node 
     if (property->type != ST_STRING && property->type != ST_BYTES && st_type_kind(property->type) != ST_LIST)
         return not_for_type(parser, node, property);
     if (node->kind != ST_NODE_NUMBER || st_parse_u64(node->text, node->length, ret_value) != ST_PARSE_OK)
-        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "a whole number, 0 or more, was expected");
+        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "a non-negative integer was expected");
     *ret_present = true;
     return SLUICE_OK;
 }
@@ -133,7 +133,7 @@ static sluice_status check_enum(const st_schema_parser *parser, const st_node *n
     qsort(sorted, property->enumeration_count, sizeof(*sorted), compare_constants);
     for (uint32_t i = 1; i < property->enumeration_count && status == SLUICE_OK; i++)
         if (st_constant_compare(sorted[i - 1], sorted[i]) == 0)
-            status = st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "a value stands here twice");
+            status = st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "a value appears twice");
     free(sorted);
     return status;
 }
@@ -185,7 +185,7 @@ static sluice_status check_default_pattern(const st_schema_parser *parser, const
     st_pattern_free(pattern);
     if (match == ST_MATCH_YES)
         return SLUICE_OK;
-    return st_schema_fault(parser, at, SLUICE_INPUT_SYNTAX, "the default of \"%s\" breaks the check \"pattern\"",
+    return st_schema_fault(parser, at, SLUICE_INPUT_SYNTAX, "the default of \"%s\" fails the check \"pattern\"",
                            property->name);
 }
 
@@ -201,7 +201,7 @@ sluice_status st_schema_check_property(const st_schema_parser *parser, const st_
         return SLUICE_OK;
     const char *broken = broken_check(property, fallback);
     if (broken)
-        return st_schema_fault(parser, at, SLUICE_INPUT_SYNTAX, "the default of \"%s\" breaks the check \"%s\"",
+        return st_schema_fault(parser, at, SLUICE_INPUT_SYNTAX, "the default of \"%s\" fails the check \"%s\"",
                                property->name, broken);
     if (property->pattern)
         return check_default_pattern(parser, at, property);

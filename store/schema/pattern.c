@@ -35,7 +35,7 @@ sluice_status st_pattern_compile(const char *text, st_pattern **ret_pattern, slu
         PCRE2_UCHAR reason[128] = {0};
         (void)pcre2_get_error_message(code, reason, sizeof(reason));
         st_pattern_free(pattern);
-        return pf_fail(err, SLUICE_INPUT_SYNTAX, "not a pattern: %s at character %llu", (const char *)reason,
+        return pf_fail(err, SLUICE_INPUT_SYNTAX, "invalid pattern: %s at character %llu", (const char *)reason,
                        (unsigned long long)st_utf8_code_points(text, offset) + 1);
     }
     (void)pcre2_jit_compile(pattern->code, PCRE2_JIT_COMPLETE); /* without it the interpreter matches */

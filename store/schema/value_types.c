@@ -150,16 +150,17 @@ static sluice_status decode_json(st_type type, st_text_style style, const char *
 #define ITEMS       .decode = st_items_parse, .encode = st_items_text, .compare = st_items_compare, .json = ST_NODE_ARRAY
 #define NUMBER      .json = ST_NODE_NUMBER
 #define TEXT        .json = ST_NODE_STRING, .quoted = true
-#define FLOAT_HINT  "write a number with a point and without thousands marks, such as -1.5 or 2e10 (or NaN, Infinity)"
+#define FLOAT_HINT                                                                                                     \
+    "write a number with a decimal point and no thousands separators, such as -1.5 or 2e10 (or NaN, Infinity)"
 
 static const type_ops table[ST_KINDS] = {
     [ST_BOOL] = {FIXED(boolean), .json = ST_NODE_BOOL, .hint = "write true or false"},
     [ST_INT32] = {FIXED(i32), NUMBER,
-                  .hint = "write a whole number from -2147483648 to 2147483647, in digits only, such as -12"},
-    [ST_INT64] =
-        {FIXED(i64), NUMBER,
-         .hint = "write a whole number from -9223372036854775808 to 9223372036854775807, in digits only, such as -12"},
-    [ST_UINT64] = {FIXED(u64), NUMBER, .hint = "write a whole number from 0 to 18446744073709551615, in digits only"},
+                  .hint = "write an integer from -2147483648 to 2147483647, in digits only, such as -12"},
+    [ST_INT64] = {FIXED(i64), NUMBER,
+                  .hint =
+                      "write an integer from -9223372036854775808 to 9223372036854775807, in digits only, such as -12"},
+    [ST_UINT64] = {FIXED(u64), NUMBER, .hint = "write an integer from 0 to 18446744073709551615, in digits only"},
     [ST_FLOAT32] = {FIXED(f32), NUMBER, .hint = FLOAT_HINT},
     [ST_FLOAT64] = {FIXED(f64), NUMBER, .hint = FLOAT_HINT},
     [ST_DECIMAL] =
@@ -172,7 +173,7 @@ static const type_ops table[ST_KINDS] = {
          .hint = "write a time such as 2026-01-31T12:34:56.789Z, or with an offset such as +01:00 in place of the Z"},
     [ST_STRING] = {.compare = compare_bytes,
                    TEXT,
-                   .hint = "convert the file to UTF-8 first, for instance: iconv -f LATIN1 -t UTF-8"},
+                   .hint = "convert the file to UTF-8 first, for example: iconv -f LATIN1 -t UTF-8"},
     [ST_BYTES] = {.decode = decode_base64,
                   .encode = encode_base64,
                   .compare = compare_bytes,

@@ -300,7 +300,7 @@ static void what_does_not_fit_or_fails_is_refused_and_released(void **state)
     assert_int_equal(released, 2);
     make_one(&one, "l", 0, 1);
     one.from.schema.format = "l";
-    refuse(&one.from, SLUICE_UNSUPPORTED_FORMAT, "not one of batches");
+    refuse(&one.from, SLUICE_UNSUPPORTED_FORMAT, "does not consist of record batches");
     refuse(make_one(&one, "d:x", 0, 1), SLUICE_CORRUPT, "malformed");
     refuse(make_one(&one, "l", 0, 1), SLUICE_CORRUPT, "does not fit"); /* no values */
     make_one(&one, "l", 0, 1);
@@ -316,7 +316,7 @@ static void what_does_not_fit_or_fails_is_refused_and_released(void **state)
     taken.buffers = buffers;
     one.child.dictionary = &dictionary;
     one.array.dictionary = &taken;
-    refuse(&one.from, SLUICE_CORRUPT, "leads out of its dictionary");
+    refuse(&one.from, SLUICE_CORRUPT, "a dictionary index");
     assert_int_equal(released, 3);
 }
 

@@ -54,12 +54,12 @@ class Compressed(Sources):
         for name, packed in (("p.csv.gz", gzip.compress(TEXT.encode())), ("p.csv.zst", self.zstd(TEXT))):
             for cut in (0, 9, len(packed) // 2, len(packed) - 1):
                 self.write(name, packed[:cut])
-                self.refused_whole("INPUT_SYNTAX", 4, name, [name, "cut"])
+                self.refused_whole("INPUT_SYNTAX", 4, name, [name, "truncated"])
             for at in (len(packed) // 2, len(packed) - 2):  # the second is in the length (gzip) or the checksum (zstd)
                 self.write(name, packed[:at] + bytes([packed[at] ^ 0x55]) + packed[at + 1:])
                 self.refused_whole("INPUT_SYNTAX", 4, name, [name, "damaged"])
             self.write(name, packed + b"JUNKJUNKJUNKJUNK")
-            self.refused_whole("INPUT_SYNTAX", 4, name, [name, "behind the end"])
+            self.refused_whole("INPUT_SYNTAX", 4, name, [name, "trailing data"])
             self.write(name, TEXT)
             self.refused_whole("UNSUPPORTED_FORMAT", 7, name, [name])
         self.check_nothing_left()

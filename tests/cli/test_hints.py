@@ -191,7 +191,7 @@ class Hints(ProgramTest):
         os.mkdir(self.path("empty"))
         for code, said, words in (
                 ("UNSUPPORTED_FORMAT", "`init`", ("status", "empty")), ("UNSUPPORTED_FORMAT", "pyarrow.feather", ("load", GRAPH, "P=bad.arrow")),
-                ("UNSUPPORTED_FORMAT", "must not be called", ("load", GRAPH, "P=p.csv.zst")),
+                ("UNSUPPORTED_FORMAT", "remove .gz or .zst", ("load", GRAPH, "P=p.csv.zst")),
                 ("UNSUPPORTED_FILESYSTEM", "findmnt -T DIR", ("init", "/proc/sluice", "--schema", "s.json"))):
             self.assertIn(said, self.hint_of(code, *words))
         self.assertEqual(self.paste("findmnt -T .").returncode, 0)
@@ -229,7 +229,7 @@ class Hints(ProgramTest):
                 ("CONSTRAINT_NULL", '{"op": "update", "node": "P", "key": 1, "set": {"n": null}}', "`sluice schema show rules`"),
                 ("CONSTRAINT_CHECK", '{"op": "update", "node": "P", "key": 1, "set": {"n": 10}}', "`sluice schema show rules`"),
                 ("CONSTRAINT_CARDINALITY", '{"op": "insert", "edge": "K", "from": 1, "to": 3}', "`sluice schema show rules`"),
-                ("CONSTRAINT_UNIQUE", '{"op": "update", "node": "P", "key": 2, "set": {"e": "a"}}', "change or delete that one first")):
+                ("CONSTRAINT_UNIQUE", '{"op": "update", "node": "P", "key": 2, "set": {"e": "a"}}', "change or delete it first")):
             self.write("m.jsonl", line + "\n")
             hint = self.hint_of(code, "mutate", "rules", "m.jsonl")
             self.assertIn(said, hint)

@@ -181,10 +181,10 @@ class Infer(ProgramTest):
 
     def test_what_cannot_be_is_told_with_its_place(self):
         for name, text, words in [
-            ("a.jsonl", '{"id": 1}\n{"id": 2, "v": 1}\n\n{"id": 3, "v": "x"}\n', 'a.jsonl:4: column v: "x" is of no type that also holds'),
+            ("a.jsonl", '{"id": 1}\n{"id": 2, "v": 1}\n\n{"id": 3, "v": "x"}\n', 'a.jsonl:4: column v: "x" is of has no common type with'),
             ("a.jsonl", '{"id": 1}\n{"id": 2, "v": [1]}\n', 'a.jsonl:2: column v: "[1]" is a list'),
             ("a.jsonl", '{"id": 1}\n{"id": \n', "a.jsonl:2: not one JSON object"),
-            ("a.jsonl", '{"id": 1, "_x": 2}\n', 'a.jsonl:1: column "_x" has a name that no property may have'),
+            ("a.jsonl", '{"id": 1, "_x": 2}\n', 'a.jsonl:1: column "_x" is not a valid property name'),
             ("a.csv", "id,a/b\n1,2\n", 'a.csv:1: column "a/b" has a name'),
             ("a.csv", "id,v\n1,2\n3\n", "a.csv:3: there is 1 value for 2 columns"),
             ("a.csv", 'id,v\n1,"x\n', "a.csv:2: a quote opens here"),
@@ -201,7 +201,7 @@ class Infer(ProgramTest):
             self.assertIs(said.error["committed"], False)
         self.write("a.csv", ",".join("c%d" % i for i in range(4097)) + "\n")
         said = self.refused(10, "load", "none", "--infer", "T=a.csv")
-        self.assertIn('a.csv:1: column "c4096" is one too many for a type', said.err)
+        self.assertIn('a.csv:1: column "c4096" exceeds the property limit', said.err)
         self.write("a.jsonl", "".join('{"n%d": 1}\n' % i for i in range(9000)))
         self.assertIn("a.jsonl: a type has more than 8192 columns", self.refused(10, "load", "none", "--infer", "T=a.jsonl").err)
         self.refused(2, "load", "none", "--infer", "T=missing.csv")
@@ -255,7 +255,7 @@ class Infer(ProgramTest):
             made = self.run_program("init", graph, "--infer", *inputs, env={"SLUICE_SPLIT": dice.choice(["1", "100", "100000"]),
                                                                           "SLUICE_TEST_KEYS": dice.choice(["7", "100000"])})
             if made.code != 0:  # a column that no one type holds, which only JSON's own types can make
-                self.assertIn("no type that also holds", made.err, inputs)
+                self.assertIn("has no common type with", made.err, inputs)
                 continue
             self.assertEqual(self.load(*inputs, graph=graph)["rows"], {"P": 40, "Q": 40, "E": 30, "F": 30}, seed)
             self.clean(graph)

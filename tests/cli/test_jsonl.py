@@ -92,7 +92,7 @@ class Jsonl(ProgramTest):
         cases = [
             ('{"id": 1}\n\n{"id": 1}\n', "bad.jsonl:3: column id: the key \"1\" is already on line 1", "KEY_CONFLICT", 4),
             ('{"id": 1}\n{"id": 2, "n": 1.5}\n', "bad.jsonl:2: column n: \"1.5\" is not an int64", "CONSTRAINT_TYPE", 4),
-            ('{"id": 1}\n{"id": 2, "s": \n', "bad.jsonl:2: not one JSON object: the text ends too early", "INPUT_SYNTAX", 4),
+            ('{"id": 1}\n{"id": 2, "s": \n', "bad.jsonl:2: not one JSON object: unexpected end of input", "INPUT_SYNTAX", 4),
             ('{"id": 1}\n{"id": 2, "nam": "x"}\n', "bad.jsonl:2: column \"nam\": type P has no such property", "INPUT_SYNTAX", 4),
             ('{"id": 1}\n{"s": "x"}\n', "bad.jsonl:2: column \"id\" of type P is missing", "CONSTRAINT_NULL", 4),
         ]

@@ -22,7 +22,7 @@ PEOPLE = "id,name,mail\n1,Ada,a@x\n2,Bob,b@x\n3,Eve,\n"
 KNOWS = "from,to\n1,2\n"
 SKIP = r"(--on-error skip)"
 ADD = r"add: (--.*)"
-WHOLE_NUMBER = "whole number"
+WHOLE_NUMBER = "an integer"
 
 
 class Fault:
@@ -74,7 +74,7 @@ FAULTS = [
     value("age", "+5", "5", "CONSTRAINT_TYPE", ['"+5"', "int32"], "digits only"),
     value("age", '" 7"', "7", "CONSTRAINT_TYPE", ['" 7"', "int32"], "digits only"),
     value("big", "-1", "1", "CONSTRAINT_TYPE", ['"-1"', "uint64"], "from 0 to 18446744073709551615"),
-    value("score", '"1,5"', "1.5", "CONSTRAINT_TYPE", ['"1,5"', "float64"], "with a point"),
+    value("score", '"1,5"', "1.5", "CONSTRAINT_TYPE", ['"1,5"', "float64"], "with a decimal point"),
     value("ratio", "1e99", "1e9", "CONSTRAINT_TYPE", ['"1e99"', "float32"], "number"),
     value("ok", "yes", "true", "CONSTRAINT_TYPE", ['"yes"', "bool"], "true or false"),
     value("born", "31.01.2026", "2026-01-31", "CONSTRAINT_TYPE", ['"31.01.2026"', "date"], "2026-01-31"),
@@ -86,7 +86,7 @@ FAULTS = [
     value("born", "\\N", "", "CONSTRAINT_TYPE", ['"\\N"', "date"], ADD, ADD),
     value("age", "151", "", "CONSTRAINT_CHECK", ['"151"', "above the maximum", "150"], SKIP, SKIP),
     value("age", "-1", "", "CONSTRAINT_CHECK", ['"-1"', "below the minimum", '"0"'], SKIP, SKIP),
-    value("grade", "middle", "", "CONSTRAINT_CHECK", ['"middle"', "none of the values allowed"], 'allowed: "low", "high"', first_allowed),
+    value("grade", "middle", "", "CONSTRAINT_CHECK", ['"middle"', "not an allowed value"], 'allowed: "low", "high"', first_allowed),
     value("code", "x1", "XY1", "CONSTRAINT_CHECK", ['"x1"', "pattern"], r"must match \[A-Z\]\{2\}\[0-9\]\+"),
     Fault("id,name\n10,good\n11,far too long a name\n", 3, ["column name", "19 characters", "more than 10"], "CONSTRAINT_CHECK", SKIP),
     Fault("id,name\n10,good\n11,x\n", 3, ["column name", "1 characters", "fewer than 2"], "CONSTRAINT_CHECK", SKIP),
@@ -104,9 +104,9 @@ FAULTS = [
     Fault("id,name\n10,good\n11\n", 3, ["1 value for 2 columns"], "INPUT_SYNTAX", "needs its delimiter", edit("11\n", "11,other\n")),
     Fault("id,name\n10,good\n11,a, b\n", 3, ["3 values for 2 columns"], "INPUT_SYNTAX", "quotes around a value", edit("a, b", '"a, b"')),
     Fault("id,name\n10,good\n11,a, b\n", 3, ["3 values for 2 columns"], "INPUT_SYNTAX", SKIP),
-    Fault('id,name\n10,good\n11,"say "yes""\n', 3, ["column name", "text behind the closing quote"], "INPUT_SYNTAX", "written twice",
+    Fault('id,name\n10,good\n11,"say "yes""\n', 3, ["column name", "text after the closing quote"], "INPUT_SYNTAX", "written twice",
           edit('"yes"', '""yes""')),
-    Fault('id,name\n10,good\n11,"say \\"yes\\"!"\n', 3, ["column name", "text behind the closing quote"], "INPUT_SYNTAX", ADD),
+    Fault('id,name\n10,good\n11,"say \\"yes\\"!"\n', 3, ["column name", "text after the closing quote"], "INPUT_SYNTAX", ADD),
     Fault("id,name\n10,good\r11,other\n", 2, ["3 values for 2 columns"], "INPUT_SYNTAX", r"tr '\\r' '\\n'", edit("\r", "\n")),
     Fault("id,name\r10,good\r", 1, ["header", "carriage return"], "INPUT_SYNTAX", r"tr '\\r' '\\n'", edit("\r", "\n")),
     Fault("k\nnorth\rsouth\n", 2, ["column k", "carriage return"], "INPUT_SYNTAX", r"tr '\\r' '\\n'", edit("\r", "\n"), type="Q"),
@@ -122,8 +122,8 @@ FAULTS = [
     Fault("id;name\n10;good\n", 1, ['column "id;name"'], "INPUT_SYNTAX", ADD),
     Fault("id\tname\n10\tgood\n", 1, ["no such property"], "INPUT_SYNTAX", ADD),
     Fault("10,1\n11,2\n", 1, ['column "10"', "type Q has no such property"], "INPUT_SYNTAX", ADD, type="Q"),
-    Fault("id,name,\n10,good,x\n", 2, ["column 3 has no name", '"x"'], "INPUT_SYNTAX", "give the column a name", edit("name,\n", "name,mail\n")),
-    Fault("", 1, ["empty", "no header"], "INPUT_SYNTAX", "give the file a heading", lambda content, hint: b"id,name\n10,good\n"),
+    Fault("id,name,\n10,good,x\n", 2, ["column 3 has no name", '"x"'], "INPUT_SYNTAX", "name the column", edit("name,\n", "name,mail\n")),
+    Fault("", 1, ["empty", "no header"], "INPUT_SYNTAX", "add a header row", lambda content, hint: b"id,name\n10,good\n"),
     Fault("frm,to\n1,3\n", 1, ['column "frm"', "type K has no such property"], "INPUT_SYNTAX", 'did you mean "from"', edit("frm", "from"), type="K"),
     Fault("who,whom\n1,3\n", 1, ['column "who"', "type K has no such property"], "INPUT_SYNTAX", "columns from and to", edit("who,whom", "from,to"), type="K"),
     Fault("from\n1\n", 1, ['column "to"', "missing"], "INPUT_SYNTAX", "columns from and to", edit("from\n1", "from,to\n1,3"), type="K"),
@@ -141,9 +141,9 @@ FAULTS = [
     Fault("from,to\n1,2\n1,3\n", 2, ["columns from, to", "already exists"], "KEY_CONFLICT", r"(--mode upsert)", type="K"),
     Fault("from,to\n1,1\n1,3\n", 3, ["column from", 'P "1"', "at most 2 edges of type K"], "CONSTRAINT_CARDINALITY", SKIP, type="K"),
     # compressed files, names of files
-    Fault(WHOLE_GZIP[:-6], None, ["bad.csv.gz"], "INPUT_SYNTAX", "get or make the file again", lambda content, hint: WHOLE_GZIP, name="bad.csv.gz"),
-    Fault(WHOLE_GZIP + b"junk", None, ["bad.csv.gz"], "INPUT_SYNTAX", "behind the end", lambda content, hint: WHOLE_GZIP, name="bad.csv.gz"),
-    Fault("id,name\n10,good\n", None, ["plain.csv.gz"], "UNSUPPORTED_FORMAT", "must not be called .gz", lambda content, hint: content, name="plain.csv.gz", exit=7,
+    Fault(WHOLE_GZIP[:-6], None, ["bad.csv.gz"], "INPUT_SYNTAX", "download or create the file again", lambda content, hint: WHOLE_GZIP, name="bad.csv.gz"),
+    Fault(WHOLE_GZIP + b"junk", None, ["bad.csv.gz"], "INPUT_SYNTAX", "trailing data", lambda content, hint: WHOLE_GZIP, name="bad.csv.gz"),
+    Fault("id,name\n10,good\n", None, ["plain.csv.gz"], "UNSUPPORTED_FORMAT", "remove .gz or .zst", lambda content, hint: content, name="plain.csv.gz", exit=7,
           fixed_name="plain.csv"),
     Fault("id,name\n10,good\n", None, ["people.dat", "format"], "USAGE", r"(--format csv)", name="people.dat", exit=2),
     # JSON Lines
@@ -217,11 +217,11 @@ class Messages(ProgramTest):
                 (("P=people.csv", "--on-eror", "skip"), 2, "did you mean --on-error?"),
                 (("P=people.csv", "--on-error", "skp"), 2, "fail|skip"),
                 (("P=people.csv", "--on-error", "skip", "--max-errors", "-1"), 2, "--max-errors"),
-                (("P=people.csv", "--on-error", "skip", "--rejects"), 2, "--rejects wants a value"),
+                (("P=people.csv", "--on-error", "skip", "--rejects"), 2, "--rejects requires a value"),
                 (("PP=people.csv",), 2, 'did you mean "P"?'),
                 (("P=nowhere.csv",), 2, "nowhere.csv: no such file"),
                 (("people.csv",), 2, "Person=people.csv"),
-                (("P=knows.csv",), 4, "from and to are columns of edges"),
+                (("P=knows.csv",), 4, "from and to are edge columns"),
                 (("K=people.csv",), 4, "people.csv:1: ")):
             said = self.refused(exit_status, "load", "G", *words)
             self.assertIn(said_too, said.err)

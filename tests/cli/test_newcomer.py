@@ -25,7 +25,7 @@ class Inferred(ProgramTest):
         self.write("links.csv", "person,friend\n1,2\n")
         said = self.told("P=p.csv", "K=k.csv", "L=links.csv")
         self.assertEqual(said["P"], "nodes, key id, 2 columns")
-        self.assertEqual(said["K"], "edges from P to P, 1 column beside from and to")
+        self.assertEqual(said["K"], "edges from P to P, 1 column besides from and to")
         self.assertEqual(said["L"], "nodes without a key, 2 columns: none is called id, key, L_id or Lid (a file of edges has columns from and to)")
         self.assertEqual(list(said), ["P", "L", "K"])
         self.assertEqual(self.lines("init", "G", "--infer", "P=p.csv", "K=k.csv")[0], "P: nodes, key id, 2 columns")
@@ -34,14 +34,14 @@ class Inferred(ProgramTest):
 
     def test_why_a_column_is_no_key_is_told(self):
         for text, why in (("album_id,t\n1,a\n2,b\n1,c\n", 'column album_id has "1" twice, on line 2 and line 4'), ("id,t\n1,a\n,b\n", "column id is empty in some row"),
-                          ("id,t\n1.5,a\n", "column id is a float64; keys are whole numbers or texts"), ("id,t\n%s,a\n" % ("x" * 1100), "longer than a key may be"),
+                          ("id,t\n1.5,a\n", "column id is a float64; keys must be integers or strings"), ("id,t\n%s,a\n" % ("x" * 1100), "exceeds the key length limit"),
                           ("id,key\n1,a\n1,a\n", 'column id has "1" twice, on line 2 and line 3'), ("_row_id,t\n1,a\n", "_row_id names them")):
             self.write("a.csv", text)
             said = self.told("Album=a.csv")["Album"]
             self.assertTrue(said.startswith("nodes without a key"), said)
             self.assertIn(why, said)
         self.write("a.csv", "_row_id,t\n%s,a\n" % ("x" * 1100))
-        self.assertIn("a name is longer than a key may be", self.refused(10, "load", "none", "--infer", "Album=a.csv").err)
+        self.assertIn("a name exceeds the key length limit", self.refused(10, "load", "none", "--infer", "Album=a.csv").err)
         self.write("a.csv", "id\n1\n2\n")
         self.write("b.csv", "id\n3\n2\n")
         self.assertIn('column id has "2" twice, on line 3 of a.csv and line 3 of b.csv', self.told("A=a.csv", "A=b.csv")["A"])
@@ -81,7 +81,7 @@ class Asked(ProgramTest):
         self.load("WROTE=w.csv")
 
     def test_types_of_edges_are_listed_to_who_names_nodes(self):
-        self.assertEqual(self.hint(2, "neighbors", "G", "Person", "1", "--edge", "Note"), "types of edges: KNOWS, SAW, WROTE")
+        self.assertEqual(self.hint(2, "neighbors", "G", "Person", "1", "--edge", "Note"), "edge types: KNOWS, SAW, WROTE")
 
     def test_headings_without_ends_are_told_to_have_them_however_many_columns_there_are(self):
         for name, text in (("e.csv", "a,b\n1,3\n"), ("e.csv", "a,b,w\n1,3,5\n"), ("e.csv", "x,a,b\n0,1,3\n"), ("e.jsonl", '{"a": 1, "b": 3}\n')):
@@ -101,12 +101,12 @@ class Asked(ProgramTest):
 
     def test_what_no_filter_has_is_told_with_what_there_is(self):
         for text, said in (("name is null", "without a value: name = null; with one: name != null"), ("name IS NOT NULL", "name != null"), ("name like 'A%'", "filters only compare"),
-                           ("id in (1, 2)", "filters only compare"), ("name = Ada or name = Bob", "joined by and only"), ("age > 18 OR id = 1", "joined by and only"),
-                           ("(age > 18)", "no parentheses"), ("not age > 18", "no not"), ('name = "Ada"', "single quotes"), ("nam = Ada", "did you mean name"),
+                           ("id in (1, 2)", "filters only compare"), ("name = Ada or name = Bob", "only be joined by AND"), ("age > 18 OR id = 1", "only be joined by AND"),
+                           ("(age > 18)", "no parentheses"), ("not age > 18", "or NOT"), ('name = "Ada"', "single quotes"), ("nam = Ada", "did you mean name"),
                            ("_row_id = 7", "`get` finds a row by it"), ("age > 18 and", "for example"), ("age >", "for example")):
             self.assertIn(said, self.hint(2, "scan", "G", "Person", "--where", text), text)
         for text in ("age > 18 and", "age >", ""):
-            self.assertIn("is wanted at its end", self.refused(2, "scan", "G", "Person", "--where", text).err)
+            self.assertIn(" at the end", self.refused(2, "scan", "G", "Person", "--where", text).err)
         self.assertEqual(self.where("name = 'Ada or Bob'"), [])
 
     def mutation(self, code, text):
@@ -145,13 +145,13 @@ class Asked(ProgramTest):
 
     def test_an_inferred_schema_replaces_no_input_and_nothing_of_the_graph(self):
         self.write("c.csv", "id\n1\n")
-        for path, said in (("c.csv", "an input, too"), ("G/../c.csv", "an input, too"), ("G/s.json", "inside the graph")):
+        for path, said in (("c.csv", "also an input"), ("G/../c.csv", "also an input"), ("G/s.json", "inside the graph")):
             self.assertIn(said, self.refused(2, "load", "G", "--infer", "C=c.csv", "--schema-out", path).err)
         self.assertEqual(self.read("c.csv"), "id\n1\n")
 
     def test_a_bare_value_does_not_swallow_another_comparison(self):
         for where in ("name != x && age > 99", "name = z, id = 1", "name = a || b", "name === x", "name => x", "age > 1 & age < 9"):
-            self.assertIn("joined by and", self.hint(2, "scan", "G", "Person", "--where", where))
+            self.assertIn("joined by AND", self.hint(2, "scan", "G", "Person", "--where", where))
         for where in ("name = 'z, id = 1'", "name = AT&T, Inc!"):
             self.assertEqual(self.rows("Person", "G", "--where", where), [])
         self.done("init", "H", "--schema", self.write("h.json", {"nodes": {"B": {"properties": {"b": "bytes"}}}}))
@@ -175,18 +175,18 @@ class Asked(ProgramTest):
     def test_the_sep_line_of_excel_is_told_as_that(self):
         self.write("x.csv", "sep=;\r\nid;name\r\n70;a\r\n")
         for words in (("Person=x.csv",), ("X=x.csv", "--infer")):
-            self.assertIn("(tail -n +2), and give --delimiter ';'", self.hint(4, "load", "G", *words))
+            self.assertIn("(tail -n +2), and pass --delimiter ';'", self.hint(4, "load", "G", *words))
             self.assertIn("tail -n +2", self.hint(4, "load", "G", *words, "--delimiter", ";"))
 
     def test_a_parquet_file_leads_to_the_recipe(self):
         self.write("p.parquet", b"PAR1" + bytes(60))
         for code, more in ((2, ()), (7, ("--format", "arrow"))):
-            self.assertIn('docs/operations.md "Parquet"', self.hint(code, "load", "G", "Person=p.parquet", *more))
+            self.assertIn('docs/loading.md "Parquet"', self.hint(code, "load", "G", "Person=p.parquet", *more))
 
     def test_the_check_of_a_configuration_warns_of_missing_folders(self):
         self.write("c.json", {"socket": "/nowhere/s", "graphs": [{"path": "G"}, {"path": "/nowhere/H"}]})
         self.assertEqual(self.done("serve", "--config", "c.json", "--check").err.splitlines(),
-                         ["sluice: warning: the graph /nowhere/H is not there", "sluice: warning: the directory of the socket /nowhere/s is not there"])
+                         ["sluice: warning: the graph /nowhere/H does not exist", "sluice: warning: the directory of the socket /nowhere/s does not exist"])
 
     def test_slips_and_guesses_are_led_on(self):
         self.done("branch", "create", "G", "draft")

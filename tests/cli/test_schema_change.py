@@ -228,7 +228,7 @@ class SchemaChange(ProgramTest):
         self.person["properties"]["name"] = "int32"
         self.apply_refused(4, "export the type")
         self.person["key"] = "name"
-        self.apply_refused(4, "another key")
+        self.apply_refused(4, "a different key")
         del self.person["properties"]["age"]
         self.assertIn("--allow-data-loss", self.apply_refused(2, "with 2 values").err)
         del self.schema["nodes"]["Note"]

@@ -283,7 +283,7 @@ class Skip(ProgramTest):
         self.assertEqual(self.done("count", graph, "--json").document, {"P": 0, "K": 0})
         for flag in (("--rejects", "bad.jsonl"), ("--max-errors", "1")):
             said = self.refused(2, "load", graph, "P=p.csv", *flag)
-            self.assertIn("%s goes with --on-error skip" % flag[0], said.err)
+            self.assertIn("%s requires --on-error skip" % flag[0], said.err)
 
     def test_an_old_rejects_file_stands_until_the_new_one_is_whole(self):
         graph = self.graph()

@@ -69,27 +69,27 @@ static const header_case cases[] = {
     {"P", "id,Name\n", "1.2 INPUT_SYNTAX column \"Name\": type P has no such property\n"},
     {"P", "id, name\n", "1.2 INPUT_SYNTAX column \" name\": type P has no such property\n"},
     {"P", "id,name,name\n1,a,b\n", "1.3 INPUT_SYNTAX column \"name\" is named twice\n"},
-    {"P", "id,id:ID\n", "1.2 INPUT_SYNTAX columns \"id\" and \"id:ID\" stand for the same thing twice\n"},
+    {"P", "id,id:ID\n", "1.2 INPUT_SYNTAX columns \"id\" and \"id:ID\" supply the same value twice\n"},
     {"P", "name\na\n", "1.2 INPUT_SYNTAX column \"id\" of type P is missing\n"},
-    {"P", "id,name:text\n", "1.2 INPUT_SYNTAX column \"name:text\" has a type that is not known\n"},
+    {"P", "id,name:text\n", "1.2 INPUT_SYNTAX column \"name:text\" has an unknown type\n"},
     {"P", "id,name:string[]\n",
      "1.2 INPUT_SYNTAX column \"name:string[]\" is an array, and its property is no list or vector\n"},
     {"P", "id,:int\n", "1.2 INPUT_SYNTAX column \":int\" has a type and no name\n"},
-    {"P", "id,:START_ID\n", "1.2 INPUT_SYNTAX column \":START_ID\" gives an end to a node\n"},
+    {"P", "id,:START_ID\n", "1.2 INPUT_SYNTAX column \":START_ID\" gives an endpoint to a node\n"},
     {"P", "id,from\n", "1.2 INPUT_SYNTAX column \"from\": type P has no such property\n"},
     {"P", "id,_row_id\n", "1.2 INPUT_SYNTAX column \"_row_id\": type P has no such property\n"},
     {"P", "id,_commit\n", "1.2 INPUT_SYNTAX column \"_commit\": type P has no such property\n"},
-    {"Q", ":ID\n", "1.1 INPUT_SYNTAX column \":ID\" stands for a key of several properties\n"},
+    {"Q", ":ID\n", "1.1 INPUT_SYNTAX column \":ID\" refers to a composite key\n"},
     {"K", ":ID,from,to\n", "1.1 INPUT_SYNTAX column \":ID\" gives an id to an edge\n"},
     {"K", "from\n1\n", "1.2 INPUT_SYNTAX column \"to\" of type K is missing\n"},
-    {"K", "from,src,to\n", "1.2 INPUT_SYNTAX columns \"from\" and \"src\" stand for the same thing twice\n"},
+    {"K", "from,src,to\n", "1.2 INPUT_SYNTAX columns \"from\" and \"src\" supply the same value twice\n"},
     {"C", "from.a,to\nx,1\n", "1.3 INPUT_SYNTAX column \"from.b\" of type C is missing\n"},
-    {"C", "from,from.a,to\n", "1.2 INPUT_SYNTAX column \"from.a\" is given whole and by its members\n"},
+    {"C", "from,from.a,to\n", "1.2 INPUT_SYNTAX column \"from.a\" is given both as one column and by its members\n"},
     {"C", "from.c,from.a,from.b,to\n", "1.1 INPUT_SYNTAX column \"from.c\": type C has no such property\n"},
     {"P", "id,\"name\nx\"\n", "1.2 INPUT_SYNTAX column \"name\\x0ax\": type P has no such property\n"},
     {"P", "id,\"na", "1.1 INPUT_SYNTAX a quote opens here and is never closed\n"},
     {"P", "\nid,\"n\nx\",\"q\n", "3.1 INPUT_SYNTAX a quote opens here and is never closed\n"},
-    {"P", "id,\"name\"x\n", "1.2 INPUT_SYNTAX header, column 2: text behind a closing quote\n"},
+    {"P", "id,\"name\"x\n", "1.2 INPUT_SYNTAX header, column 2: text after a closing quote\n"},
     {"P", "id\r1\r2\r", "1.1 INPUT_SYNTAX header, column 1: a carriage return without a line feed, outside quotes\n"},
 };
 
@@ -147,7 +147,7 @@ static void a_near_name_is_offered(void **state)
     ASSERT_OK(st_schema_parse(schema, strlen(schema), "schema", &parsed, &err));
     ASSERT_OK(wk_mapping_make(parsed, st_schema_find(parsed, "P"), names, 2, 0, &mapping, &fault, &err));
     assert_true(fault.present);
-    assert_string_equal(fault.hint, "did you mean \"name\"? (--ignore-unknown leaves it out)");
+    assert_string_equal(fault.hint, "did you mean \"name\"? (--ignore-unknown skips it)");
     st_schema_free(parsed);
 }
 

@@ -37,14 +37,14 @@ static const row_case cases[] = {
      "[1][-][-]\n2.1 INPUT_SYNTAX not one JSON object: not a value (byte 1 of the record)\n"},
     {"P", "\xff\xfe{\"id\":1}\n",
      "1.1 INPUT_SYNTAX an input is not UTF-8: it starts with a UTF-16 or UTF-32 byte order mark\n"},
-    {"P", "{\"id\":1}{\"id\":2}\n", NOT_ONE("something follows behind the end", "9")},
+    {"P", "{\"id\":1}{\"id\":2}\n", NOT_ONE("unexpected data after the value", "9")},
     {"P", "[{\"id\":1}]\n", "1.1 INPUT_SYNTAX not one JSON object: another value\n"},
     {"P", "7\n", "1.1 INPUT_SYNTAX not one JSON object: another value\n"},
     {"P", "{\n\"id\":1}\n",
-     NOT_ONE("the text ends too early", "2") "2.1 INPUT_SYNTAX not one JSON object: another value\n"},
+     NOT_ONE("unexpected end of input", "2") "2.1 INPUT_SYNTAX not one JSON object: another value\n"},
     {"P", "{\"id\":1,}\n", NOT_ONE("a name in quotes was expected", "9")},
     {"P", "{'id':1}\n", NOT_ONE("a name in quotes was expected", "2")},
-    {"P", "{\"id\":01}\n", NOT_ONE("a number begins with a superfluous zero", "7")},
+    {"P", "{\"id\":01}\n", NOT_ONE("a number has a leading zero", "7")},
     {"P", "{\"id\":+1}\n", NOT_ONE("not a value", "7")},
     {"P", "{\"id\":NaN}\n", NOT_ONE("not a value", "7")},
     {"P", "{\"id\":1,\"s\":\"a\tb\"}\n", NOT_ONE("control character in a string", "15")},
@@ -53,7 +53,7 @@ static const row_case cases[] = {
     {"P", "{\"id\":1,\"s\":\"\xa0\"}\n", NOT_ONE("not UTF-8", "16")},
     {"P", "{\"id\":1,\"s\":\"\xed\xa0\x80\"}\n", NOT_ONE("not UTF-8", "18")},
     {"P", "{\"id\":1,\"s\":\"abc\n{\"id\":2}\n", NOT_ONE("the text ends inside a string", "17") "[2][-][-]\n"},
-    {"P", "{\"id\":1} // x\n", NOT_ONE("something follows behind the end", "10")},
+    {"P", "{\"id\":1} // x\n", NOT_ONE("unexpected data after the value", "10")},
     /* strings */
     {"P", "{\"id\":1,\"s\":\"\\\"\\\\\\/\\b\\f\\n\\r\\t\\u00e9\\ud83d\\ude00x\"}\n",
      "[1][\"\\/\b\f\n\r\t\xc3\xa9\xf0\x9f\x98\x80x][-]\n"},
@@ -163,7 +163,7 @@ static void a_nul_byte_is_refused_wherever_it_stands(void **state)
     table_request request = {.schema = schema, .type = "P", .name = "t.jsonl", .text = text, .length = sizeof text - 1};
     char *got = table_read(&request);
     assert_string_equal(got, "1.1 INPUT_SYNTAX not one JSON object: U+0000 in a string (byte 15 of the record)\n"
-                             "2.1 INPUT_SYNTAX not one JSON object: no \":\" behind a name (byte 6 of the record)\n"
+                             "2.1 INPUT_SYNTAX not one JSON object: no \":\" after a name (byte 6 of the record)\n"
                              "3.1 INPUT_SYNTAX not one JSON object: not a value (byte 1 of the record)\n[3][-][-]\n");
     free(got);
 }

@@ -34,7 +34,7 @@ static const row_case cases[] = {
     {"P", "id,s\n1,a,b\n2,c\n", "2.1 INPUT_SYNTAX there are 3 values for 2 columns\n[2][c]\n"},
     {"P", "id,s\n1,a,\n", "2.1 INPUT_SYNTAX there are 3 values for 2 columns\n"},
     {"P", "id,s\n\n\n1,a\n\n2,\"b\nc\"\n3\n", "[1][a]\n[2][b\nc]\n8.1 INPUT_SYNTAX there is 1 value for 2 columns\n"},
-    {"P", "id,s\n1,\"a\"b\n2,c\n", "2.2 INPUT_SYNTAX column s: there is text behind the closing quote\n[2][c]\n"},
+    {"P", "id,s\n1,\"a\"b\n2,c\n", "2.2 INPUT_SYNTAX column s: there is text after the closing quote\n[2][c]\n"},
     {"P", "id,s\n1,a\rb\n",
      "2.2 INPUT_SYNTAX column s: there is a carriage return without a line feed outside quotes\n"},
     {"P", "id,s\n1,\"a\rb\"\n", "[1][a\rb]\n"},
@@ -82,7 +82,7 @@ static const row_case cases[] = {
      "3.1 CONSTRAINT_CHECK column name: \"abcde\" has 5 characters, more than 4\n"},
     {"C", "code\nAB12\nAB12x\nab1\n",
      "[-][-][AB12][-][-]\n3.1 CONSTRAINT_CHECK column code: \"AB12x\" is not of the column's "
-     "pattern\n4.1 CONSTRAINT_CHECK column code: \"ab1\" is not of the column's pattern\n"},
+     "pattern\n4.1 CONSTRAINT_CHECK column code: \"ab1\" is not a match for the column's pattern\n"},
     {"C", "color\nred\ngreen\n",
      "[-][-][-][red][-]\n3.1 CONSTRAINT_CHECK column color: \"green\" is none of the values "
      "allowed\n"},
@@ -92,8 +92,8 @@ static const row_case cases[] = {
     {"C", "age,name\n,\n", "[-][-][-][-][-]\n"},
     /* keys (K-04) */
     {"F", "k\n-0.0\nNaN\nInfinity\n",
-     "[-0.0]\n3.1 CONSTRAINT_CHECK column k: \"NaN\" is no value for a key\n4.1 "
-     "CONSTRAINT_CHECK column k: \"Infinity\" is no value for a key\n"},
+     "[-0.0]\n3.1 CONSTRAINT_CHECK column k: \"NaN\" is not a valid key value\n4.1 "
+     "CONSTRAINT_CHECK column k: \"Infinity\" is not a valid key value\n"},
     {"S", "k\n\"\"\n", "[]\n"},
     {"K", "from,to.a,to.b\nx,a,\n", "2.3 CONSTRAINT_NULL column to.b: there is no value, and it may not be null\n"},
     {"K", "from,to\nx,\"[1]\"\n",

@@ -216,7 +216,7 @@ static void junk_behind_the_end_is_refused(void **state)
                 add(packings[p], &packed, "id,name\n1,a\n", 12);
                 ASSERT_OK(pf_buffer_append(&packed, junk[i], strlen(junk[i]), &err));
                 ASSERT_FAILS(SLUICE_INPUT_SYNTAX, unpack(packings[p], packed.data, packed.length, piece, NULL));
-                assert_non_null(strstr(err.text, "behind the end"));
+                assert_non_null(strstr(err.text, "trailing data"));
                 pf_buffer_free(&packed);
             }
 }

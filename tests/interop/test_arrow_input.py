@@ -412,16 +412,16 @@ class ArrowInput(ProgramTest):
 
     def test_types_that_cannot_become_a_property_are_refused_with_their_names(self):
         for name, values, kind, shown in (
-                ("flag", [1.0], pyarrow.float64(), "float64 cannot become bool"),
-                ("i64", [True], pyarrow.bool_(), "bool cannot become int64"),
-                ("flag", [1], pyarrow.int8(), "int8 cannot become bool"),
-                ("text", [1], pyarrow.int64(), "int64 cannot become string"),
-                ("text", [b"x"], pyarrow.binary(), "binary cannot become string"),
-                ("f64", [[1.0]], pyarrow.list_(pyarrow.float64()), "list<float64> cannot become float64"),
-                ("day", [datetime.time(1)], pyarrow.time32("s"), "time cannot become date"),
-                ("moment", [datetime.timedelta(1)], pyarrow.duration("us"), "duration cannot become timestamp"),
-                ("moment", [1], pyarrow.int64(), "int64 cannot become timestamp"),
-                ("f64", [decimal.Decimal(1)], pyarrow.decimal256(10, 2), "decimal256 cannot become float64")):
+                ("flag", [1.0], pyarrow.float64(), "float64 cannot be converted to bool"),
+                ("i64", [True], pyarrow.bool_(), "bool cannot be converted to int64"),
+                ("flag", [1], pyarrow.int8(), "int8 cannot be converted to bool"),
+                ("text", [1], pyarrow.int64(), "int64 cannot be converted to string"),
+                ("text", [b"x"], pyarrow.binary(), "binary cannot be converted to string"),
+                ("f64", [[1.0]], pyarrow.list_(pyarrow.float64()), "list<float64> cannot be converted to float64"),
+                ("day", [datetime.time(1)], pyarrow.time32("s"), "time cannot be converted to date"),
+                ("moment", [datetime.timedelta(1)], pyarrow.duration("us"), "duration cannot be converted to timestamp"),
+                ("moment", [1], pyarrow.int64(), "int64 cannot be converted to timestamp"),
+                ("f64", [decimal.Decimal(1)], pyarrow.decimal256(10, 2), "decimal256 cannot be converted to float64")):
             said = self.refuse(one(name, kind, values), f"column {name}: Arrow's {shown}")
             self.assertIn("cast the column to", said)
 

@@ -174,7 +174,7 @@ static void what_cannot_be_taken_is_refused_by_column_and_row_and_released(void 
         const char *text;
     } cases[] = {
         {"tsn:", 1, SLUICE_CONSTRAINT_TYPE, "row 2: column v: a timestamp of 1001 ns is finer than microseconds"},
-        {"ttn", 1, SLUICE_UNSUPPORTED_FORMAT, "column v: Arrow's time cannot become a property"},
+        {"ttn", 1, SLUICE_UNSUPPORTED_FORMAT, "column v: Arrow's time cannot be converted to a property"},
         {"l", -1, SLUICE_IO, "the producer of a stream failed"}};
 
     (void)state;

@@ -240,7 +240,7 @@ class Mutate(ProgramTest):
             (4, "CONSTRAINT_NULL", {**update, "key": None, "set": {"age": 1}}, "id"),
             (4, "CONSTRAINT_CHECK", {**update, "set": {"age": 151}}, "above the maximum"),
             (4, "CONSTRAINT_CHECK", {**update, "set": {"name": "x" * 21}}, "21 characters"),
-            (4, "CONSTRAINT_CHECK", {**update, "set": {"id": 5}}, "a key never changes"),
+            (4, "CONSTRAINT_CHECK", {**update, "set": {"id": 5}}, "a key cannot be changed"),
             (4, "CONSTRAINT_UNIQUE", {**update, "key": 2, "set": {"email": "a@x"}}, "email"),
             (4, "CONSTRAINT_ENDPOINT", knows(1, 77), "no Person 77"),
             (4, "CONSTRAINT_NULL", {"op": "insert", "node": "Person", "set": {"id": 5}}, "name"),

@@ -336,7 +336,7 @@ class Hosted(ServeTest):
         self.serve(env={"SLUICE_FAILPOINT": "gates.after=stop"})
         result = self.say(self.mutate(insert(1)))
         self.assertEqual((result.code, result.error["code"]), (1, "TIMEOUT"))
-        self.assertIn("hint: try again; with the same operation id it is done once", result.err)
+        self.assertIn("hint: try again; with the same operation id it is applied at most once", result.err)
         self.assertTrue(result.error["operation_id"])
         self.end()
         self.configure("G")

@@ -39,10 +39,10 @@ static sluice_status add_column(spooler *s, uint32_t i, sluice_error *err)
     char text[ST_ARROW_TYPE_TEXT];
 
     if (!st_arrow_field_is_readable(field)) {
-        (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a column of a stream is of a type that no property has",
-                              "column %.200s: Arrow's %s cannot become a property", name,
+        (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a column of a stream has an unsupported type",
+                              "column %.200s: Arrow's %s cannot be converted to a property", name,
                               st_arrow_field_text(field, text));
-        pf_hint(err, "leave the column out, or cast it");
+        pf_hint(err, "omit the column, or cast it");
         return SLUICE_UNSUPPORTED_FORMAT;
     }
     s->specs[i] = (st_column_spec){.name = (char *)(uintptr_t)name,

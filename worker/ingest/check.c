@@ -85,7 +85,7 @@ static bool refuse_other(wk_fault *fault, const char *name, const st_value *valu
     char list[sizeof fault->hint] = "", shown[WK_SHOWN_ROOM];
     size_t used = 0;
 
-    (void)refuse(fault, name, value, "none of the values allowed", NULL);
+    (void)refuse(fault, name, value, "not an allowed value", NULL);
     for (uint32_t i = 0; i < property->enumeration_count && used < sizeof list; i++)
         used += (size_t)snprintf(list + used, sizeof list - used, "%s%s", i ? ", " : "",
                                  show(&property->enumeration[i], shown));
@@ -132,12 +132,12 @@ static bool check_property(const wk_check *check, const char *name, const st_val
     case ST_MATCH_YES:
         return true;
     case ST_MATCH_LIMIT:
-        return refuse(fault, name, value, "too hard for the column's pattern (its match limit is reached)", NULL);
+        return refuse(fault, name, value, "too complex for the column's pattern (its match limit is reached)", NULL);
     case ST_MATCH_NO:
         break;
     }
-    (void)refuse(fault, name, value, "not of the column's pattern", NULL);
-    wk_hint(fault, "the whole text must match %.200s", property->pattern);
+    (void)refuse(fault, name, value, "not a match for the column's pattern", NULL);
+    wk_hint(fault, "the entire value must match %.200s", property->pattern);
     return false;
 }
 
@@ -146,6 +146,6 @@ bool wk_check_value(const wk_check *check, const char *name, const st_column *co
     st_value value = st_constant_view(column->type, st_column_datum(column, row));
 
     if (check->is_key && !isfinite(value.f64))
-        return refuse(fault, name, &value, "no value for a key", NULL);
+        return refuse(fault, name, &value, "not a valid key value", NULL);
     return check->property == NULL || check_property(check, name, &value, fault);
 }

@@ -108,7 +108,7 @@ static sluice_status too_long(const wk_csv *csv, sluice_error *err)
     (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "a record is longer than the limit of %llu bytes",
                   (unsigned long long)csv->record_max);
     if (csv->by_memory)
-        pf_hint(err, "--memory allows no more: give more memory, or fewer workers");
+        pf_hint(err, "the limit follows from --memory: use more memory or fewer workers");
     return SLUICE_RESOURCE_LIMIT;
 }
 

@@ -100,7 +100,7 @@ static sluice_status check_flags(const wk_dialect *dialect, sluice_error *err)
     if (dialect->no_header && dialect->header_first_only)
         return pf_fail(err, SLUICE_USAGE, "--no-header and --header first cannot be combined");
     if (dialect->columns != NULL && !dialect->no_header)
-        return pf_fail(err, SLUICE_USAGE, "--columns goes with --no-header");
+        return pf_fail(err, SLUICE_USAGE, "--columns requires --no-header");
     if (dialect->columns != NULL && !st_utf8_is_valid(dialect->columns, strlen(dialect->columns)))
         return pf_fail(err, SLUICE_USAGE, "--columns is not valid UTF-8");
     if (dialect->null_token == NULL)

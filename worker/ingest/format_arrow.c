@@ -63,16 +63,16 @@ static void check_types(const st_arrow_input *input, const wk_columns *columns, 
             bool whole_end = spec->type == ST_STRUCT && st_arrow_field_class(field) == ST_CLASS_TEXT;
             if (whole_end || (spec->type != ST_STRUCT && wk_arrow_fits(field, spec->type)))
                 continue;
-            wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: Arrow's %s cannot become %s", target->name,
+            wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: Arrow's %s cannot be converted to %s", target->name,
                          st_arrow_field_text(field, text), st_type_name(spec->type));
-            (void)snprintf(fault->hint, sizeof fault->hint, "cast the column to %s first, or leave it out of the file",
+            (void)snprintf(fault->hint, sizeof fault->hint, "cast the column to %s first, or remove it from the file",
                            spec->type == ST_STRUCT ? "a struct of the key's members" : st_type_name(spec->type));
         } else if ((target->kind != WK_TARGET_IGNORE || target->names != WK_NAMES_NOTHING) &&
                    (!st_arrow_field_is_flat(field) ||
                     (target->kind == WK_TARGET_LABEL && st_arrow_field_class(field) != ST_CLASS_TEXT))) {
-            wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %u (\"%s\"): Arrow's %s is no text", i + 1,
+            wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %u (\"%s\"): Arrow's %s is not text", i + 1,
                          target->name, st_arrow_field_text(field, text));
-            (void)snprintf(fault->hint, sizeof fault->hint, "cast the column to text, or leave it out of the file");
+            (void)snprintf(fault->hint, sizeof fault->hint, "cast the column to text, or remove it from the file");
         }
     }
 }

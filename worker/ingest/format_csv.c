@@ -157,7 +157,7 @@ static sluice_status add_field(wk_rows *rows, wk_record *record, uint32_t i, wk_
     if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name[0] ? target->name : "without a name",
                        (field->flags & WK_FIELD_JUNK)
-                           ? "there is text behind the closing quote"
+                           ? "there is text after the closing quote"
                            : "there is a carriage return without a line feed outside quotes");
         if (field->flags & WK_FIELD_JUNK)
             wk_hint_quote((const char *)record->text + field->start, field->length, rows->input->lexer.has_escape,
@@ -181,7 +181,7 @@ static sluice_status add_field(wk_rows *rows, wk_record *record, uint32_t i, wk_
             wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column %u has no name, and holds %s", i + 1,
                          wk_shown(record->text + field->start, field->length, shown));
         if (fault->present)
-            wk_hint(fault, "give the column a name in the heading (a name of x:IGNORE leaves it out)");
+            wk_hint(fault, "name the column in the header row (the name x:IGNORE skips it)");
         break;
     case WK_TARGET_IGNORE:
         break;
@@ -281,7 +281,7 @@ static sluice_status survey_input(const wk_input *input, const wk_input *owner, 
     else
         PF_GOTO(status, done, read_header(owner, &storage, &names, &count, ret_fault, err));
     if (!ret_fault->present && count > 0 && wk_is_sep_line(&names[0])) {
-        wk_fault_set(ret_fault, SLUICE_INPUT_SYNTAX, "this line is no heading");
+        wk_fault_set(ret_fault, SLUICE_INPUT_SYNTAX, "this line is not a header row");
         wk_hint_sep_line(&names[0], ret_fault);
     }
     if (ret_fault->present)

@@ -52,7 +52,7 @@ static void refuse(resolver *r, uint32_t field, const char *what, const wk_name 
 
     r->fault->column = field;
     wk_fault_set(r->fault, SLUICE_INPUT_SYNTAX, "column %s %s", wk_shown(name->text, name->length, shown), what);
-    wk_hint(r->fault, "correct the heading; a name of x:IGNORE leaves a column out");
+    wk_hint(r->fault, "correct the header row; the name x:IGNORE skips a column");
 }
 
 /* Gives a place to an input column; false when another one has it already. */
@@ -61,9 +61,9 @@ static bool fill(resolver *r, uint32_t field, uint32_t *place, const wk_name *na
     if (*place != UNFILLED) {
         refuse(r, field, "is named twice", name);
         if (!text_is(name, r->mapping->targets[*place].name))
-            wk_fault_set(r->fault, SLUICE_INPUT_SYNTAX, "columns \"%s\" and \"%.*s\" stand for the same thing twice",
+            wk_fault_set(r->fault, SLUICE_INPUT_SYNTAX, "columns \"%s\" and \"%.*s\" supply the same value twice",
                          r->mapping->targets[*place].name, (int)name->length, name->text);
-        wk_hint(r->fault, "leave one of them out; a name of x:IGNORE does that");
+        wk_hint(r->fault, "remove one of them, or name it x:IGNORE");
         return false;
     }
     *place = field;
@@ -79,7 +79,7 @@ static void take_column(resolver *r, uint32_t field, uint32_t column, const wk_n
     if (r->type->edge && column < 2)
         for (uint32_t m = 0; m < ST_KEY_MEMBERS_MAX; m++)
             if (r->ends[column][m] != UNFILLED)
-                refuse(r, field, "is given whole and by its members", name);
+                refuse(r, field, "is given both as one column and by its members", name);
 }
 
 static void take_member(resolver *r, uint32_t field, unsigned end, uint32_t member, const wk_name *name)
@@ -89,7 +89,7 @@ static void take_member(resolver *r, uint32_t field, unsigned end, uint32_t memb
         return;
     }
     if (r->filled_by[end] != UNFILLED)
-        refuse(r, field, "is given whole and by its members", name);
+        refuse(r, field, "is given both as one column and by its members", name);
     else if (fill(r, field, &r->ends[end][member], name)) {
         r->mapping->targets[field].kind = WK_TARGET_MEMBER;
         r->mapping->targets[field].column = end;
@@ -214,7 +214,7 @@ static void take_id(resolver *r, uint32_t field, const wk_name *name, const wk_n
     else if (r->type->key_count == 1)
         take_column(r, field, r->type->key[0], whole);
     else
-        refuse(r, field, "stands for a key of several properties", whole);
+        refuse(r, field, "refers to a composite key", whole);
 }
 
 static void take_typed(resolver *r, uint32_t field, const wk_name *whole)
@@ -233,9 +233,9 @@ static void take_typed(resolver *r, uint32_t field, const wk_name *whole)
         if (r->type->edge)
             take_column(r, field, text_is_caseless(&word, "END_ID"), whole);
         else
-            refuse(r, field, "gives an end to a node", whole);
+            refuse(r, field, "gives an endpoint to a node", whole);
     } else if (!wk_heading_type(&heading, &type))
-        refuse(r, field, "has a type that is not known", whole);
+        refuse(r, field, "has an unknown type", whole);
     else if (name.length == 0)
         refuse(r, field, "has a type and no name", whole);
     else if (!take_plain(r, field, &name))
@@ -263,10 +263,10 @@ static void unknown(resolver *r, uint32_t field, const wk_name *name)
         st_nearest_offer(&nearest, "to");
     }
     if (nearest.best)
-        (void)snprintf(r->fault->hint, sizeof r->fault->hint, "did you mean \"%s\"? (--ignore-unknown leaves it out)",
+        (void)snprintf(r->fault->hint, sizeof r->fault->hint, "did you mean \"%s\"? (--ignore-unknown skips it)",
                        nearest.best);
     else
-        (void)snprintf(r->fault->hint, sizeof r->fault->hint, "--ignore-unknown leaves such columns out");
+        (void)snprintf(r->fault->hint, sizeof r->fault->hint, "--ignore-unknown skips such columns");
 }
 
 /* Is there no name of an end, neither taken as one nor a synonym? Then the unknown columns are most likely the ends. */
@@ -314,8 +314,8 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
             continue;
         unknown(r, i, &name);
         if (lacks_ends(r, names, count))
-            wk_hint(r->fault, "a file of edges has columns from and to (or src and dst, source and target): call %s so",
-                    count == 2 ? "the two" : "those of its ends");
+            wk_hint(r->fault, "an edge file needs columns from and to (or src and dst, source and target): rename %s",
+                    count == 2 ? "the two columns" : "its endpoint columns");
     }
 }
 
@@ -349,8 +349,7 @@ static void missing(resolver *r, const char *name, const char *member)
                  member ? member : "", r->type->name);
     if (r->mapping->field_count > 0 && r->type->edge && (strcmp(name, "from") == 0 || strcmp(name, "to") == 0))
         wk_hint(r->fault,
-                "edges name their ends in columns from and to, or src and dst, source and target, :START_ID and "
-                ":END_ID");
+                "endpoints belong in columns from and to, or src and dst, source and target, :START_ID and :END_ID");
     else
         wk_hint(r->fault, "add the column, or give the property a default in the schema");
 }
@@ -498,7 +497,7 @@ static void check_fields(const wk_lexer *lexer, wk_record *record, const char **
         unsigned flags = record->fields[i].flags;
         fault->column = i;
         if (flags & WK_FIELD_JUNK) {
-            wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "header, column %u: text behind a closing quote", i + 1);
+            wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "header, column %u: text after a closing quote", i + 1);
             wk_hint_quote((const char *)record->text + record->fields[i].start, record->fields[i].length,
                           lexer->has_escape, fault);
         } else if (flags & WK_FIELD_BARE_CR) {
@@ -518,7 +517,7 @@ static void check_record(const wk_record *record, uint64_t *ret_line, wk_fault *
     *ret_line = record ? record->line : 1;
     if (record == NULL) {
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "the file is empty: there is no header");
-        wk_hint(fault, "leave the input out of the command, or give the file a heading");
+        wk_hint(fault, "omit this input, or add a header row");
     } else if (record->unclosed) {
         *ret_line = record->open_line;
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "a quote opens here and is never closed");
@@ -627,6 +626,6 @@ sluice_status wk_columns_given(const st_type_def *type, const char *columns, pf_
     wk_lexer_make(&lexer, &commas);
     PF_TRY(wk_header_read(&lexer, &source, 0, storage, ret_names, ret_count, &line, &fault, err));
     if (fault.present)
-        return pf_fail_private(err, SLUICE_USAGE, "--columns is not well formed", "--columns: %s", fault.text);
+        return pf_fail_private(err, SLUICE_USAGE, "--columns is malformed", "--columns: %s", fault.text);
     return SLUICE_OK;
 }

@@ -28,29 +28,29 @@ void wk_hint_null(const char *text, size_t length, wk_fault *fault)
 
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strlen(words[i]) == length && memcmp(words[i], text, length) == 0)
-            wk_hint(fault, "if this stands for no value, add: --null '%s'", words[i]);
+            wk_hint(fault, "if this means null, add: --null '%s'", words[i]);
 }
 
 void wk_hint_quote(const char *text, size_t length, bool has_escape, wk_fault *fault)
 {
     if (!has_escape && length > 0 && memmem(text, length, "\\\"", 2) != NULL)
-        wk_hint(fault, "if a backslash stands before quotes in this file, add: --escape '\\'");
+        wk_hint(fault, "if this file escapes quotes with a backslash, add: --escape '\\'");
     else
         wk_hint(fault, "a quote inside quotes is written twice, as in \"say \"\"yes\"\"\"");
 }
 
 void wk_hint_line_end(wk_fault *fault)
 {
-    wk_hint(fault, "lines end with LF or CR LF; convert the file first, for instance: tr '\\r' '\\n'");
+    wk_hint(fault, "lines end with LF or CR LF; convert the file first, for example: tr '\\r' '\\n'");
 }
 
 void wk_hint_count(uint64_t given, uint32_t wanted, wk_fault *fault)
 {
     if (given > wanted)
-        wk_hint(fault, "put quotes around a value that holds the delimiter, or --on-error skip to leave such rows out");
-    else
         wk_hint(fault,
-                "a value that is not there still needs its delimiter, or --on-error skip to leave such rows out");
+                "put quotes around a value that contains the delimiter, or use --on-error skip to skip such rows");
+    else
+        wk_hint(fault, "a missing value still needs its delimiter; or use --on-error skip to skip such rows");
 }
 
 /* One name that holds what often delimits names. */
@@ -119,10 +119,10 @@ bool wk_is_sep_line(const wk_name *first)
 
 void wk_hint_sep_line(const wk_name *first, wk_fault *fault)
 {
-    static const char what[] = "the first line is Excel's note of the delimiter: take it away (tail -n +2)";
+    static const char what[] = "the first line is Excel's delimiter declaration: remove it (tail -n +2)";
 
     if (first->length == 5 && (first->text[4] == ';' || first->text[4] == '|'))
-        wk_hint(fault, "%s, and give --delimiter '%c'", what, first->text[4]);
+        wk_hint(fault, "%s, and pass --delimiter '%c'", what, first->text[4]);
     else
         wk_hint(fault, "%s", what);
 }
@@ -139,7 +139,7 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
         to |= is_word(&names[i], "to");
     }
     if (from && to && !type->edge) {
-        wk_hint(fault, "from and to are columns of edges: is it the file of another type?");
+        wk_hint(fault, "from and to are edge columns: does this file belong to another type?");
         return;
     }
 
@@ -151,5 +151,5 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
         return;
     if (!any_known && !all_plain && count == type->property_count + (type->edge ? 2 : 0) &&
         list_columns(type, list, sizeof list))
-        wk_hint(fault, "if the first line is no heading, add: --no-header --columns %s", list);
+        wk_hint(fault, "if the file has no header row, add: --no-header --columns %s", list);
 }

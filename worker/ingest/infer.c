@@ -234,14 +234,14 @@ sluice_status wk_infer_value(wk_infer_column *column, wk_kind kind, const char *
     case WK_KIND_LIST:
     case WK_KIND_OBJECT:
         return set_unfit(column, place,
-                         kind == WK_KIND_LIST ? "is a list, which no property holds"
-                                              : "is an object, which no property holds",
+                         kind == WK_KIND_LIST ? "is a list, which is not supported"
+                                              : "is an object, which is not supported",
                          text, length, err);
     }
     column->natural &= natural;
     column->can &= can;
     if (before != 0 && column->can == 0)
-        return set_unfit(column, place, "is of no type that also holds the values before it", text, length, err);
+        return set_unfit(column, place, "has no common type with the earlier values", text, length, err);
     return SLUICE_OK;
 }
 
@@ -332,11 +332,11 @@ static void decide(wk_infer *infer, wk_infer_column *column, bool ignore_unknown
         return;
     }
     if (!valid)
-        refuse(column, "has a name that no property may have", fault);
+        refuse(column, "is not a valid property name", fault);
     else if (column->unfit)
         *fault = *column->unfit;
     if (fault->present) {
-        (void)snprintf(fault->hint, sizeof fault->hint, "--ignore-unknown leaves such columns out");
+        (void)snprintf(fault->hint, sizeof fault->hint, "--ignore-unknown skips such columns");
         return;
     }
     column->nullable = column->null || column->records < infer->records;
@@ -345,7 +345,7 @@ static void decide(wk_infer *infer, wk_infer_column *column, bool ignore_unknown
     if (!column->valued)
         column->type = ST_STRING;
     else if (!choose(column->natural, &column->type) && !choose(column->can, &column->type))
-        refuse(column, "has values that no one type holds", fault);
+        refuse(column, "has values with no common type", fault);
 }
 
 void wk_infer_finish(wk_infer *infer, bool ignore_unknown, wk_fault *ret_fault)
@@ -361,7 +361,7 @@ void wk_infer_finish(wk_infer *infer, bool ignore_unknown, wk_fault *ret_fault)
         properties += column->role == WK_ROLE_PROPERTY;
         if (properties <= ST_SCHEMA_PROPERTIES_MAX || ret_fault->present)
             continue;
-        refuse(column, "is one too many for a type", ret_fault);
+        refuse(column, "exceeds the property limit", ret_fault);
         ret_fault->code = SLUICE_RESOURCE_LIMIT;
         (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "a type has at most %u properties",
                        ST_SCHEMA_PROPERTIES_MAX);

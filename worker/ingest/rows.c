@@ -211,8 +211,8 @@ sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_d
     if (target->kind == WK_TARGET_COLUMN && property && property->nullable)
         return st_append_null(rows->builders[column], err);
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_NULL, target->name, "there is no value, and it may not be null");
-    wk_hint(fault, "give it a value%s, or --on-error skip to leave such rows out",
-            wk_rows_slot(rows, target).spec->type == ST_STRING ? " (an empty text is \"\")" : "");
+    wk_hint(fault, "give it a value%s, or use --on-error skip to skip such rows",
+            wk_rows_slot(rows, target).spec->type == ST_STRING ? " (an empty string is \"\")" : "");
     return SLUICE_OK;
 }
 
@@ -268,7 +268,7 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         return too_long(target, length, fault);
     if (slot.spec->type == ST_STRING && length > 0 && memchr(text, 0, length) != NULL) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name, "there is a NUL byte in the text");
-        wk_hint(fault, "take such bytes out first, for instance: tr -d '\\000'");
+        wk_hint(fault, "remove such bytes first, for example: tr -d '\\000'");
         return SLUICE_OK;
     }
     if (slot.spec->type == ST_STRUCT) {
@@ -413,7 +413,7 @@ static sluice_status add_name(wk_rows *rows, wk_record *record, uint32_t i, wk_f
     if (rows->names[which] == NULL)
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name, "the first record of the file has no such name");
     else if (length > ST_KEY_BYTES_MAX)
-        wk_rows_refuse(fault, SLUICE_RESOURCE_LIMIT, target->name, "a name is longer than a key may be");
+        wk_rows_refuse(fault, SLUICE_RESOURCE_LIMIT, target->name, "a name exceeds the key length limit");
     else if (length > 0 && !st_utf8_is_valid(text, length))
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name, "a name is not UTF-8");
     else if (length > 0 && memchr(text, 0, length) != NULL)

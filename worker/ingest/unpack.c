@@ -23,33 +23,33 @@ typedef struct unpacking {
 
 static sluice_status fail_damaged(const unpacking *u, const char *kind, const char *why, sluice_error *err)
 {
-    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a compressed input is damaged", "%s: the %s data are damaged: %s",
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a compressed input is damaged", "%s: damaged %s stream: %s",
                           u->flow->name, kind, why);
-    pf_hint(err, "get or make the file again; no part of it was loaded");
+    pf_hint(err, "download or create the file again; nothing was loaded");
     return SLUICE_INPUT_SYNTAX;
 }
 
 static sluice_status fail_cut(const unpacking *u, const char *kind, sluice_error *err)
 {
-    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a compressed input is cut",
-                          "%s: the %s data end too early: the file is cut", u->flow->name, kind);
-    pf_hint(err, "get or make the file again; no part of it was loaded");
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a compressed input is truncated", "%s: truncated %s stream",
+                          u->flow->name, kind);
+    pf_hint(err, "download or create the file again; nothing was loaded");
     return SLUICE_INPUT_SYNTAX;
 }
 
 static sluice_status fail_junk(const unpacking *u, const char *kind, sluice_error *err)
 {
-    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a compressed input goes on behind its end",
-                          "%s: behind the end of the %s data there is something else", u->flow->name, kind);
-    pf_hint(err, "what is behind the end may be a part of the input that was damaged; no part of it was loaded");
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a compressed input has trailing data",
+                          "%s: trailing data after the %s stream", u->flow->name, kind);
+    pf_hint(err, "the trailing data may be a damaged part of the input; nothing was loaded");
     return SLUICE_INPUT_SYNTAX;
 }
 
 static sluice_status fail_not_packed(const unpacking *u, const char *kind, sluice_error *err)
 {
-    (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "an input is not compressed as its name says",
-                          "%s: this is no %s file, whatever its name says", u->flow->name, kind);
-    pf_hint(err, "a file that is not compressed must not be called .gz or .zst");
+    (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "an input's compression does not match its name",
+                          "%s: not a %s file, despite its name", u->flow->name, kind);
+    pf_hint(err, "remove .gz or .zst from the name of an uncompressed file");
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 
@@ -96,7 +96,7 @@ static sluice_status fail_inflate(const unpacking *u, const gzip *g, int code, s
         return pf_fail_memory(err);
     if (g->header.done == -1)
         return u->members > 0 ? fail_junk(u, "gzip", err) : fail_not_packed(u, "gzip", err);
-    return fail_damaged(u, "gzip", g->stream.msg ? g->stream.msg : "not to be understood", err);
+    return fail_damaged(u, "gzip", g->stream.msg ? g->stream.msg : "invalid data", err);
 }
 
 static sluice_status inflate_piece(unpacking *u, gzip *g, sluice_error *err)
@@ -121,7 +121,7 @@ static sluice_status inflate_piece(unpacking *u, gzip *g, sluice_error *err)
     if (code == Z_STREAM_END) {
         u->members++;
         if (!begin_member(g))
-            return pf_fail(err, SLUICE_INTERNAL, "zlib does not begin another member");
+            return pf_fail(err, SLUICE_INTERNAL, "zlib cannot start the next member");
     }
     return SLUICE_OK;
 }
@@ -134,7 +134,7 @@ static sluice_status unpack_gzip(unpacking *u, sluice_error *err)
     if (inflateInit2(&g.stream, GZIP_ONLY) != Z_OK)
         return pf_fail_memory(err);
     if (!begin_member(&g)) {
-        status = pf_fail(err, SLUICE_INTERNAL, "zlib does not begin");
+        status = pf_fail(err, SLUICE_INTERNAL, "cannot initialize zlib");
         goto done;
     }
     for (;;) {
@@ -180,7 +180,7 @@ static sluice_status fail_zstd(const unpacking *u, size_t code, sluice_error *er
         (void)pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a compressed input needs more memory than is allowed",
                               "%s: unpacking it needs a window of more than %u MiB", u->flow->name,
                               1u << (window_log() - 20));
-        pf_hint(err, window_log() < WK_UNPACK_WINDOW_LOG ? "give --memory more, or unpack it first: zstd -d --long=31"
+        pf_hint(err, window_log() < WK_UNPACK_WINDOW_LOG ? "increase --memory, or unpack it first: zstd -d --long=31"
                                                          : "unpack it first: zstd -d --long=31");
         return SLUICE_RESOURCE_LIMIT;
     case ZSTD_error_dictionary_wrong:
@@ -227,7 +227,7 @@ static sluice_status unpack_zstd(unpacking *u, sluice_error *err)
     if (z.stream == NULL)
         return pf_fail_memory(err);
     if (ZSTD_isError(ZSTD_DCtx_setParameter(z.stream, ZSTD_d_windowLogMax, window_log()))) {
-        status = pf_fail(err, SLUICE_INTERNAL, "zstd does not take the limit of its window");
+        status = pf_fail(err, SLUICE_INTERNAL, "cannot set the zstd window limit");
         goto done;
     }
     for (;;) {
