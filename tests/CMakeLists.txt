@@ -1,6 +1,6 @@
 # The tests, one folder per area, each test labelled with its area:
-#   tests/<area>/test_*.c    a cmocka program of its own, linked against all modules. The other .c files of the folder help its
-#                            tests; tests/support/*.c help all of them.
+#   tests/<area>/test_*.c    a cmocka program, linked with the others of its area into one executable (support/area.h). The
+#                            other .c files of the folder help its tests; tests/support/*.c help all of them.
 #   tests/<area>/test_*.py   a script, run with the Python of build/venv when that is there (scripts/setup makes it; pyarrow and
 #                            polars live in it), else the machine's.
 #   tests/<area>/test_*.sh   a script, run with bash.
@@ -47,6 +47,8 @@ function(sluice_script_test area script interpreter)
     ENVIRONMENT "${script_environment}")
 endfunction()
 
+set(standalone test_fork_allocation) # programs that replace functions of the C library
+
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/*)
 foreach(area_dir ${areas})
   if(NOT IS_DIRECTORY ${area_dir})
@@ -74,9 +76,21 @@ foreach(area_dir ${areas})
   endif()
   foreach(source ${programs})
     get_filename_component(program ${source} NAME_WE)
-    add_executable(${program} ${source})
-    target_link_libraries(${program} PRIVATE ${libraries} sluice_options)
-    add_test(NAME ${area}.${program} COMMAND ${program})
+    set(executable area_${area})
+    if(program IN_LIST standalone)
+      set(executable ${program})
+    else()
+      set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS TEST_PROGRAM="${program}"
+        COMPILE_OPTIONS "-include;tests/support/area.h")
+      file(CREATE_LINK ${executable} ${CMAKE_CURRENT_BINARY_DIR}/${program} SYMBOLIC)
+    endif()
+    if(NOT TARGET ${executable})
+      add_executable(${executable})
+      target_link_libraries(${executable} PRIVATE ${libraries} sluice_options)
+      target_compile_options(${executable} PRIVATE -O0) # most tests take longer to optimize than to run
+    endif()
+    target_sources(${executable} PRIVATE ${source})
+    add_test(NAME ${area}.${program} COMMAND ${CMAKE_CURRENT_BINARY_DIR}/${program})
     set_tests_properties(${area}.${program} PROPERTIES LABELS ${area} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
   endforeach()
   file(GLOB scripts CONFIGURE_DEPENDS ${area_dir}/test_*.py)

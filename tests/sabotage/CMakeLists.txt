@@ -22,4 +22,5 @@ foreach(test coord/test_die_at_every_call coord/test_interrupt_at_every_call coo
   get_filename_component(program ${test} NAME)
   add_executable(sabotage_${program} ${CMAKE_CURRENT_SOURCE_DIR}/../${test}.c $<TARGET_OBJECTS:sluice_sabotaged>)
   target_link_libraries(sabotage_${program} PRIVATE sluice_test_${area} sluice_options)
+  target_compile_options(sabotage_${program} PRIVATE -O0)
 endforeach()
