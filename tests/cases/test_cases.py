@@ -10,6 +10,8 @@ import os
 import subprocess
 import sys
 
+from support.program import seed_of_run
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 LATER = {}
 HEAVY = ["R001", "R003", "R011", "R031", "R088"]    # many rows: whole, but not in small pieces, and not under sanitizers
@@ -35,9 +37,11 @@ def main():
         print("LATER %s needs %s" % (case, LATER[case]))
     limits = ["--time-factor", "6" if sanitized else "3", "--rss-factor", "0" if sanitized else "1"]
     quick = sanitized and not long
-    pieces = [] if quick else ["--split-env", "SLUICE_SPLIT=16,64"]
+    pieces = [] if quick else ["--split-env", "SLUICE_SPLIT=16,64" if long else "SLUICE_SPLIT=16"]
     light = [case for case in cases if case not in LATER and case not in HEAVY + LONG]
-    failed = run(light, *limits, *pieces, "--workers", "3" if quick else "1,3").returncode
+    if quick:
+        light = light[seed_of_run() % 5::5]
+    failed = run(light, *limits, *pieces, "--workers", "1,3" if long else "3").returncode
     if long:
         failed |= run(HEAVY + LONG, *limits, *pieces, "--effort", "3").returncode
         for case in sorted(LATER):

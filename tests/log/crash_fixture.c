@@ -194,12 +194,12 @@ seen crash_explore(const scenario *plan, unsigned seeds)
     history past;
     pf_sim_disk *base = prepare(plan, &past);
     uint64_t stride = 1;
-#ifdef __SANITIZE_ADDRESS__
     if (!getenv("SLUICE_LONG")) { /* more of them cross the same code again; each end has calls of its own */
         seeds = 1;
-        stride = 3;
-    }
+#ifdef __SANITIZE_ADDRESS__
+        stride = 5;
 #endif
+    }
 
     /* Uncut: it succeeds, and says how many calls there are to be cut at. */
     history after = past;

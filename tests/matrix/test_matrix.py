@@ -10,23 +10,14 @@ import os
 import random
 import re
 import shutil
-import subprocess
 
 from matrix.cells import RECOVERERS, Cells
 from matrix.writers import WRITERS
-from support.program import main
+from support.program import main, seed_of_run
 
 # The ledger: failpoints that neither a writer of the table nor init passes, and why. Checked both ways.
 DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/test_gc.py strikes here",
         "gc.after_segment": "likewise"}
-
-
-def seed_of_run():
-    """SLUICE_SEED, else the commit's id, else (outside a Git checkout) 0."""
-    commit = subprocess.run("git rev-parse --verify HEAD", shell=True, cwd=os.path.dirname(__file__), capture_output=True).stdout
-    seed = int(os.environ.get("SLUICE_SEED") or int(commit[:8] or b"0", 16))
-    print("SLUICE_SEED=%d" % seed, flush=True)
-    return seed
 
 
 class Matrix(Cells):

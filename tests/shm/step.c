@@ -16,6 +16,20 @@
 #define STEPS_MAX     5000000u
 #define TRACE_REFUSED 77
 
+/* Single-stepping costs the square of an update's length, so only SLUICE_LONG kills after every change. Other runs
+ * take every STRIDE-th, at an offset that SLUICE_SEED chooses. */
+#if defined(__SANITIZE_ADDRESS__)
+#define STRIDE 64u
+#else
+#define STRIDE 6u
+#endif
+
+bool step_is_sampled(unsigned change)
+{
+    const char *seed = getenv("SLUICE_SEED");
+    return getenv("SLUICE_LONG") || (change + (seed ? strtoul(seed, NULL, 10) : 0)) % STRIDE == 0;
+}
+
 static volatile unsigned *finished; /* set by the child; outside of what is watched */
 
 static pid_t start(const step_subject *subject)

@@ -25,5 +25,7 @@ bool step_is_possible(const char **ret_why);
 /* Runs the subject in a child; kills it after change number `kill_after` (0: lets it run to its end), and reaps it.
  * Returns the changes seen; less than kill_after: it ended before. */
 unsigned step_run(const step_subject *subject, unsigned kill_after);
+/* Does this run kill after that change? */
+bool step_is_sampled(unsigned change);
 
 #endif

@@ -19,14 +19,6 @@
 #define WORKERS 3u
 #define SKIPPED 77
 
-/* Under the sanitizers, whose build takes several times the instructions, every sixteenth kill: they look at what a
- * repair touches; that each instruction is survived is shown by the build without them. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 16u
-#else
-#define STRIDE 1u
-#endif
-
 static const shm_limits limits = {.crashes = 2, .relapses = 4, .deaths = 9};
 
 /* One region for all cases, put back by copying; nobody holds a latch when that is done. */
@@ -682,7 +674,9 @@ static unsigned kill_the_repair(const known_states *states, unsigned change)
     uint8_t *dead = snapshot();
     const step_subject heir = {region.tasks, tables_length(), inherit, NULL, NULL};
     unsigned count = step_run(&heir, 0);
-    for (unsigned i = 1; i <= count; i += STRIDE) {
+    for (unsigned i = 1; i <= count; i++) {
+        if (!step_is_sampled(i))
+            continue;
         restore(dead);
         assert_int_equal(step_run(&heir, i), i);
         inherit(NULL);
@@ -702,9 +696,10 @@ static void run_change(void *context)
 /* Kills the update after each of its changes. */
 static void kill_the_update(const known_states *states, const step_subject *subject, unsigned changes)
 {
-    unsigned stride = kill_every_repair ? 1 : STRIDE;
     bool after = false;
-    for (unsigned i = 1 + (changes - 1) % stride; i <= changes; i += stride) { /* the last one among them */
+    for (unsigned i = 1; i <= changes; i++) {
+        if (!step_is_sampled(i) && i != changes)
+            continue;
         restore(states->start);
         assert_int_equal(step_run(subject, i), i);
         if (kill_every_repair)

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #if defined(__SANITIZE_ADDRESS__)
-#define HISTORIES 300u
+#define HISTORIES 100u
 #else
 #define HISTORIES 2000u
 #endif

@@ -6,8 +6,8 @@
             self.load("Person=people.csv")            # fails the test unless it ends with 0
             self.refused(4, "load", "G", "P=bad.csv")  # must end with this status; returns what it said
 
-Under the sanitizers a process takes four times as long. What they look for is seen in few of many like runs; so there a test takes
-some() of its cases, where an ordinary build, and SLUICE_LONG=1 in any, takes them all; and of the commands of one shape that succeed in a
+Under the sanitizers a process takes four times as long. What they look for is seen in few of many like runs; so there a file runs
+a sample of its tests, and a test takes some() of its cases, where an ordinary build, and SLUICE_LONG=1 in any, takes them all; and of the commands of one shape that succeed in a
 class only the first looks for leaks as it ends (those that are refused all do).
 """
 
@@ -255,5 +255,23 @@ class ProgramTest(unittest.TestCase):
         self.assertEqual(self.done("verify", graph, "--json").document["problems"], [])
 
 
+def seed_of_run():
+    """SLUICE_SEED, else the commit's id, else (outside a Git checkout) 0."""
+    commit = subprocess.run("git rev-parse --verify HEAD", shell=True, cwd=os.path.dirname(__file__), capture_output=True).stdout
+    seed = int(os.environ.get("SLUICE_SEED") or int(commit[:8] or b"0", 16))
+    print("SLUICE_SEED=%d" % seed, flush=True)
+    return seed
+
+
+class SampledLoader(unittest.TestLoader):
+    """Every fifth test of a file, and at least one; the seed chooses which."""
+
+    def loadTestsFromModule(self, module, **options):
+        tests = [test for suite in super().loadTestsFromModule(module, **options) for test in suite]
+        chosen = tests[seed_of_run() % min(5, len(tests))::5]
+        print("sampled under the sanitizers: %d of %d tests" % (len(chosen), len(tests)), flush=True)
+        return self.suiteClass(chosen)
+
+
 def main():
-    unittest.main(verbosity=2)
+    unittest.main(verbosity=2, testLoader=SampledLoader() if SAMPLED else unittest.defaultTestLoader)
