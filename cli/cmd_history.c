@@ -30,8 +30,12 @@ static sluice_status render_log(cli_run *run, const st_node *entry, sluice_error
     return cli_render_row(run, &commit_columns[op_given(&run->call, "graph") ? 0 : 1], entry, err);
 }
 
-const cli_command cli_log = {"log", "GRAPH", "List the commits of a branch, newest first.",
-                             1,     1,       .forms = {{&op_log_def, .render = render_log}}};
+const cli_command cli_log = {.name = "log",
+                             .operands = "GRAPH",
+                             .summary = "List the commits of a branch, newest first.",
+                             .least = 1,
+                             .most = 1,
+                             .forms = {{&op_log_def, .render = render_log}}};
 
 /* The commit, then each commit around it, then the figures to plot. */
 static sluice_status render_show(cli_run *run, const st_node *document, sluice_error *err)
@@ -58,11 +62,12 @@ static sluice_status render_show(cli_run *run, const st_node *document, sluice_e
     return cli_plot_hosted(run, run->graph, err);
 }
 
-const cli_command cli_show = {"show",
-                              "GRAPH COMMIT",
-                              "Print a commit and its history: by id, generation, time, checkpoint or branch.",
-                              2,
-                              2,
+const cli_command cli_show = {.name = "show",
+                              .operands = "GRAPH COMMIT",
+                              .summary =
+                                  "Print a commit and its history: by id, generation, time, checkpoint or branch.",
+                              .least = 2,
+                              .most = 2,
                               .forms = {{&op_show_def, .render = render_show}}};
 
 static sluice_status render_diff(cli_run *run, const st_node *entry, sluice_error *err)
@@ -82,11 +87,19 @@ static sluice_status render_diff(cli_run *run, const st_node *entry, sluice_erro
 }
 
 const cli_command cli_diff = {
-    "diff", "GRAPH A B", "List the changes from A to B: each a commit, generation, time, checkpoint or branch.",
-    3,      3,           .forms = {{&op_diff_def, .render = render_diff}}};
+    .name = "diff",
+    .operands = "GRAPH A B",
+    .summary = "List the changes from A to B: each a commit, generation, time, checkpoint or branch.",
+    .least = 3,
+    .most = 3,
+    .forms = {{&op_diff_def, .render = render_diff}}};
 
-const cli_command cli_changes = {"changes", "GRAPH", "List row changes after a cursor, in commit order.",
-                                 1,         1,       .forms = {{.op = &op_changes_def}}};
+const cli_command cli_changes = {.name = "changes",
+                                 .operands = "GRAPH",
+                                 .summary = "List row changes after a cursor, in commit order.",
+                                 .least = 1,
+                                 .most = 1,
+                                 .forms = {{.op = &op_changes_def}}};
 
 #define NAME_AND_PLACE " {$name}{commit? at commit {commit.id}, generation {commit.generation}}\n"
 static const char created[] = CLI_REPEATED "created" NAME_AND_PLACE;
@@ -99,11 +112,11 @@ static const cli_column branch_columns[] = {{"branch", "{branch?{branch}|?}", 0,
                                             {"from", "{from?{from.branch?{from.branch}|(deleted)}}", 0, 0},
                                             {0}};
 
-const cli_command cli_branch = {"branch",
-                                "create|list|delete GRAPH [NAME]",
-                                "Create, list and delete branches.",
-                                2,
-                                3,
+const cli_command cli_branch = {.name = "branch",
+                                .operands = "create|list|delete GRAPH [NAME]",
+                                .summary = "Create, list and delete branches.",
+                                .least = 2,
+                                .most = 3,
                                 .forms = {{&op_branch_create_def, .operands = "GRAPH NAME [--from B]", .text = created},
                                           {&op_branch_list_def, .operands = "GRAPH", .columns = branch_columns},
                                           {&op_branch_delete_def, .operands = "GRAPH NAME", .text = deleted}}};
@@ -113,11 +126,11 @@ static const cli_column checkpoint_columns[] = {
     {"generation", "{generation}", CLI_RIGHT, 0}, {"time", "{time}", 0, 0},     {0}};
 
 const cli_command cli_checkpoint = {
-    "checkpoint",
-    "create|list|delete GRAPH [NAME]",
-    "Create, list and delete checkpoints: named commits that gc keeps.",
-    2,
-    3,
+    .name = "checkpoint",
+    .operands = "create|list|delete GRAPH [NAME]",
+    .summary = "Create, list and delete checkpoints: named commits that gc keeps.",
+    .least = 2,
+    .most = 3,
     .forms = {{&op_checkpoint_create_def, .operands = "GRAPH NAME [--branch B] [--at PLACE]", .text = created},
               {&op_checkpoint_list_def, .operands = "GRAPH", .lenient = true, .columns = checkpoint_columns},
               {&op_checkpoint_delete_def, .operands = "GRAPH NAME", .text = deleted}}};

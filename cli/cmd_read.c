@@ -10,26 +10,35 @@ static sluice_status render_count(cli_run *run, const st_node *counts, sluice_er
                                         : cli_render_table(run, columns, counts ? counts->first : NULL, err);
 }
 
-const cli_command cli_count = {"count",
-                               "GRAPH [TYPE]",
-                               "Print the number of rows of a type, or of every type.",
-                               1,
-                               2,
+const cli_command cli_count = {.name = "count",
+                               .operands = "GRAPH [TYPE]",
+                               .summary = "Print the number of rows of a type, or of every type.",
+                               .least = 1,
+                               .most = 2,
                                .forms = {{&op_count_def, .render = render_count}}};
 
-const cli_command cli_get = {"get", "GRAPH TYPE KEY...", "Print nodes by key.",
-                             3,     UINT32_MAX,          .forms = {{&op_get_def, .text = "{.*{@}: {.:json}\n}\n"}}};
+const cli_command cli_get = {.name = "get",
+                             .operands = "GRAPH TYPE KEY...",
+                             .summary = "Print nodes by key.",
+                             .least = 3,
+                             .most = UINT32_MAX,
+                             .forms = {{&op_get_def, .text = "{.*{@}: {.:json}\n}\n"}}};
 
-const cli_command cli_scan = {"scan", "GRAPH TYPE", "Print the rows of a type.", 2, 2, .forms = {{.op = &op_scan_def}}};
+const cli_command cli_scan = {.name = "scan",
+                              .operands = "GRAPH TYPE",
+                              .summary = "Print the rows of a type.",
+                              .least = 2,
+                              .most = 2,
+                              .forms = {{.op = &op_scan_def}}};
 
 static const cli_column neighbor_columns[] = {
     {"type", "{type}", 0, 0}, {"key", "{key}", 0, 0}, {"depth", "{depth}", CLI_RIGHT, 0}, {0}};
 
-const cli_command cli_neighbors = {"neighbors",
-                                   "GRAPH TYPE KEY",
-                                   "Print the nodes reachable from a node.",
-                                   3,
-                                   3,
+const cli_command cli_neighbors = {.name = "neighbors",
+                                   .operands = "GRAPH TYPE KEY",
+                                   .summary = "Print the nodes reachable from a node.",
+                                   .least = 3,
+                                   .most = 3,
                                    .forms = {{&op_neighbors_def, .columns = neighbor_columns}}};
 
 static sluice_status render_description(cli_run *run, const st_node *type, sluice_error *err)
@@ -55,17 +64,18 @@ static sluice_status render_description(cli_run *run, const st_node *type, sluic
     return first ? cli_render_table(run, columns, first, err) : SLUICE_OK;
 }
 
-const cli_command cli_describe = {"describe",
-                                  "GRAPH [TYPE]",
-                                  "Print statistics of each column of a type; without a type, list the types.",
-                                  1,
-                                  2,
+const cli_command cli_describe = {.name = "describe",
+                                  .operands = "GRAPH [TYPE]",
+                                  .summary =
+                                      "Print statistics of each column of a type; without a type, list the types.",
+                                  .least = 1,
+                                  .most = 2,
                                   .forms = {{&op_describe_def, .render = render_description}}};
 
 const cli_command cli_export = {
-    "export",
-    "GRAPH DIR",
-    "Write one file per type: DIR/TYPE.csv, .jsonl or .arrow.",
-    2,
-    2,
+    .name = "export",
+    .operands = "GRAPH DIR",
+    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl or .arrow.",
+    .least = 2,
+    .most = 2,
     .forms = {{&op_export_def, .text = "{rows*{$directory}/{@}.{extension}: {rows} rows, {bytes} bytes\n}"}}};

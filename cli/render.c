@@ -49,10 +49,7 @@ static bool is_true(const st_node *node)
 static sluice_status append_json(pf_buffer *out, const st_node *node, sluice_error *err)
 {
     pf_buffer text = {0};
-    st_json json;
-    st_json_begin(&json, &text);
-    op_put_node(&json, node);
-    sluice_status status = st_json_end(&json, false, err);
+    sluice_status status = st_node_write(node, ST_JSON_DEPTH, &text, err);
     if (status == SLUICE_OK)
         status = op_append_visible(out, text.data, text.length, err);
     pf_buffer_free(&text);
@@ -171,6 +168,7 @@ static sluice_status on_document(void *context, const st_node *document, sluice_
 {
     cli_run *run = context;
     run->rendered = true;
+    cli_progress_clear(&run->progress);
     if (run->form->render)
         return run->form->render(run, document, err);
     if (run->form->columns)

@@ -2,6 +2,7 @@
  * Graph handles: creating, opening and closing.
  */
 #include "lib/call.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,17 @@ static void destroy_graph(void *handle)
     free(graph);
 }
 
+/* The program may change its working directory while the handle is open. */
+static sluice_status make_absolute(const char *path, char **ret_path, sluice_error *err)
+{
+    const char *slash = strrchr(path, '/');
+    char *folder, *absolute;
+    PF_TRY(pf_path_folder(path, &folder, err));
+    *ret_path = asprintf(&absolute, "%s%s", folder, slash ? slash + 1 : path) < 0 ? NULL : absolute;
+    free(folder);
+    return *ret_path ? SLUICE_OK : pf_fail_memory(err);
+}
+
 sluice_status sluice_open(const char *path, sluice_access access, sluice_graph **ret_graph, sluice_error *err)
 {
     PF_TRY(lib_need(ret_graph, "ret_graph", err));
@@ -22,10 +34,9 @@ sluice_status sluice_open(const char *path, sluice_access access, sluice_graph *
     sluice_graph *graph = calloc(1, sizeof *graph);
     if (!graph)
         return pf_fail_memory(err);
-    graph->path = strdup(path);
-    sluice_status status = graph->path
-                               ? op_graph_open(path, access == SLUICE_WRITE ? PF_WRITE : PF_READ, &graph->graph, err)
-                               : pf_fail_memory(err);
+    sluice_status status = make_absolute(path, &graph->path, err);
+    if (status == SLUICE_OK)
+        status = op_graph_open(path, access == SLUICE_WRITE ? PF_WRITE : PF_READ, &graph->graph, err);
     if (status != SLUICE_OK) {
         free(graph->path);
         free(graph);

@@ -64,33 +64,11 @@ void op_put_array(st_json *json, const char *name)
     st_json_array(json);
 }
 
-/* The depth is bounded by ST_TOKENS_DEPTH. NOLINTNEXTLINE(misc-no-recursion) */
 void op_put_node(st_json *json, const st_node *node)
 {
-    switch (node->kind) {
-    case ST_NODE_OBJECT:
-    case ST_NODE_ARRAY:
-        (node->kind == ST_NODE_OBJECT ? st_json_object : st_json_array)(json);
-        for (const st_node *part = node->first; part; part = part->next) {
-            if (node->kind == ST_NODE_OBJECT)
-                st_json_name(json, part->name);
-            op_put_node(json, part);
-        }
-        (node->kind == ST_NODE_OBJECT ? st_json_object_end : st_json_array_end)(json);
-        break;
-    case ST_NODE_STRING:
-        st_json_bytes_text(json, node->text, node->length);
-        break;
-    case ST_NODE_NUMBER:
-        st_json_raw(json, node->text, node->length);
-        break;
-    case ST_NODE_BOOL:
-        st_json_bool(json, node->boolean);
-        break;
-    case ST_NODE_NULL:
-        st_json_null(json);
-        break;
-    }
+    st_json_raw(json, "", 0); /* the comma, if one is due */
+    if (json->status == SLUICE_OK)
+        json->status = st_node_write(node, ST_JSON_DEPTH, json->buffer, NULL);
 }
 
 sluice_status op_with_document(const void *text, size_t length,
@@ -182,12 +160,8 @@ static sluice_status code_named(const char *name)
 static void read_details(const st_node *details, sluice_error *error)
 {
     pf_buffer text = {0};
-    st_json json;
-    if (!details || details->kind != ST_NODE_OBJECT)
-        return;
-    st_json_begin(&json, &text);
-    op_put_node(&json, details);
-    if (st_json_end(&json, false, NULL) == SLUICE_OK && text.length < sizeof error->details)
+    if (details && details->kind == ST_NODE_OBJECT && st_node_write(details, ST_JSON_DEPTH, &text, NULL) == SLUICE_OK &&
+        text.length < sizeof error->details)
         pf_details(error, "%.*s", (int)text.length, (const char *)text.data);
     pf_buffer_free(&text);
 }

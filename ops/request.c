@@ -70,7 +70,7 @@ void op_request_free(op_call *call)
 
 static bool is_scalar(const st_node *node)
 {
-    return (node->kind == ST_NODE_STRING || node->kind == ST_NODE_NUMBER) && strlen(node->text) == node->length;
+    return node->kind == ST_NODE_STRING || node->kind == ST_NODE_NUMBER;
 }
 
 static sluice_status decode_value(const op_field *field, const st_node *node, op_value *value, sluice_error *err)
@@ -86,13 +86,13 @@ static sluice_status decode_value(const op_field *field, const st_node *node, op
             PF_TRY(op_append(value, item->text, err));
         return node->kind == ST_NODE_ARRAY && !item
                    ? SLUICE_OK
-                   : pf_fail(err, SLUICE_USAGE, "\"%s\" must be an array of strings without NUL", node->name);
+                   : pf_fail(err, SLUICE_USAGE, "\"%s\" must be an array of strings", node->name);
     }
     if (field->kind == OP_CONTENT && node->kind == ST_NODE_STRING)
         value->number = node->length;
     else if (field->kind == OP_CONTENT || !is_scalar(node))
         return pf_fail(err, SLUICE_USAGE, "\"%s\" must be %s", node->name,
-                       field->kind == OP_NUMBER || field->kind == OP_SIZE ? "a number" : "a string without NUL");
+                       field->kind == OP_NUMBER || field->kind == OP_SIZE ? "a number" : "a string");
     return op_parse_value(field, node->text, value, err);
 }
 
@@ -103,8 +103,7 @@ static sluice_status decode_member(op_call *call, const st_node *member, sluice_
     st_nearest nearest;
     uint32_t count = 0;
     for (; fields[count].name; count++)
-        if (strcmp(op_member_name(&fields[count], names[count]), member->name) == 0 &&
-            strlen(member->name) == member->name_length)
+        if (strcmp(op_member_name(&fields[count], names[count]), member->name) == 0)
             return member->kind == ST_NODE_NULL ? SLUICE_OK
                                                 : decode_value(&fields[count], member, &call->values[count], err);
     st_nearest_begin(&nearest, member->name);

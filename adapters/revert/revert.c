@@ -117,7 +117,7 @@ static sluice_status digest_request(const co_revert_request *request, pf_sha256 
 sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_receipt *ret_receipt, sluice_error *err)
 {
     revert_job job = {.request = request};
-    wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
+    wk_executor executor = request->executor ? *request->executor : (wk_executor){.workers = 1, .epoch = pf_id_new()};
     co_request write = {.branch = request->branch,
                         .operation = request->operation,
                         .operation_given = request->operation_given,

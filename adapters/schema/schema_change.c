@@ -200,18 +200,11 @@ static sluice_status digest_request(const co_schema_request *request, pf_sha256 
     return SLUICE_OK;
 }
 
-static void ignore_progress(void *context, uint64_t rows, uint64_t bytes)
-{
-    (void)context;
-    (void)rows;
-    (void)bytes;
-}
-
 sluice_status co_schema_apply(st_graph *graph, const co_schema_request *request, co_receipt *ret_receipt,
                               sluice_error *err)
 {
     schema_writer context = {request};
-    wk_executor executor = {.workers = 1, .advance = ignore_progress, .epoch = pf_id_new()};
+    wk_executor executor = request->executor ? *request->executor : (wk_executor){.workers = 1, .epoch = pf_id_new()};
     co_request write = {.branch = request->branch,
                         .operation = request->operation,
                         .operation_given = request->operation_given,

@@ -25,10 +25,11 @@ typedef struct co_schema_request {
     size_t length;
     const char *file;
     bool allow_data_loss;
-    pf_id operation;      /* never nil */
-    bool operation_given; /* by --op-id */
-    pf_id if_head;        /* nil: unconditional */
-    const char *message;  /* NULL: none */
+    pf_id operation;             /* never nil */
+    bool operation_given;        /* by --op-id */
+    pf_id if_head;               /* nil: unconditional */
+    const char *message;         /* NULL: none */
+    const wk_executor *executor; /* NULL: one that is never cancelled */
 } co_schema_request;
 /* Plans and applies, as one commit; a file that changes nothing makes none. Refused steps fail with their own code;
  * USAGE when data would be lost that nobody allowed to. */

@@ -69,7 +69,8 @@ static sluice_status run_maintain(op_call *call, sluice_error *err)
                                    .if_head = op_arg(call, "if-head")->id,
                                    .message = op_text(call, "message"),
                                    .progress_context = call,
-                                   .progress = op_on_progress};
+                                   .progress = op_on_progress,
+                                   .cancelled = op_on_cancelled};
     co_maintain_result result = {0};
     sluice_status status;
     if (options.kind == CO_OPTIMIZE) {

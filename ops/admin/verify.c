@@ -58,11 +58,11 @@ static sluice_status note_problem(void *context, const char *object, const char 
     return op_item_end(state->call, err);
 }
 
-static void show_objects(void *context, uint64_t objects)
+static sluice_status show_objects(void *context, uint64_t objects, sluice_error *err)
 {
     verifying *state = context;
     state->count.done = objects;
-    (void)op_progress(state->call, &state->count, NULL);
+    return op_progress(state->call, &state->count, err);
 }
 
 /* How many objects there are, about: what nothing names is not checked. */
@@ -85,7 +85,10 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
     /* A handle of its own: the caches of a long-lived one would hide damage on disk. */
     PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
     op_list_begin(call, "problems");
-    sluice_status status = count_objects(&state, graph, err);
+    pf_volume_leave_to_parent(st_graph_volume(graph));
+    sluice_status status = call->graph && !pf_id_equal(st_graph_id(graph), st_graph_id(call->graph))
+                               ? pf_fail(err, SLUICE_NOT_FOUND, "the graph has moved since it was opened")
+                               : count_objects(&state, graph, err);
     if (status == SLUICE_OK)
         status =
             st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);

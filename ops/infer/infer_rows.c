@@ -72,6 +72,9 @@ static sluice_status flush(row_walk *w, sluice_error *err)
     static const uint64_t no_ids[BATCH_ROWS];
     infer_rows rows = {.rows = wk_rows_length(w->rows), .places = w->places};
 
+    const co_load_options *options = w->job->spec.options;
+    if (options->cancelled && options->cancelled(options->progress_context))
+        return pf_fail(err, SLUICE_CANCELLED, "inference was cancelled");
     if (rows.rows == 0)
         return SLUICE_OK;
     for (unsigned end = 0; w->columns.type->edge && end < 2; end++)

@@ -15,7 +15,9 @@ static const op_field fields[] = {
 
 static sluice_status run_revert(op_call *call, sluice_error *err)
 {
-    co_revert_request request = {.branch = op_text(call, "branch"),
+    wk_executor executor = op_executor(call);
+    co_revert_request request = {.executor = &executor,
+                                 .branch = op_text(call, "branch"),
                                  .to = op_text(call, "to"),
                                  .operation = op_operation_id(call),
                                  .operation_given = op_given(call, "op-id"),

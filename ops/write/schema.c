@@ -81,7 +81,9 @@ done:
 
 static sluice_status apply_change(op_call *call, const char *file, sluice_error *err)
 {
-    co_schema_request request = {.branch = op_text(call, "branch"),
+    wk_executor executor = op_executor(call);
+    co_schema_request request = {.executor = &executor,
+                                 .branch = op_text(call, "branch"),
                                  .text = op_text(call, "text"),
                                  .length = op_number(call, "text"),
                                  .file = file,

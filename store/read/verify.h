@@ -18,13 +18,16 @@ typedef struct st_index_sums { /* of the adjacency file that was looked at last,
     uint64_t *sums;
 } st_index_sums;
 
+/* A failure, such as CANCELLED, ends the check. */
+typedef sluice_status st_verify_watch_fn(void *context, uint64_t objects, sluice_error *err);
+
 typedef struct st_verify {
     st_graph *graph;
     bool quick;
     st_problem_fn *each;
     void *context;
     uint64_t checked;
-    void (*watch)(void *context, uint64_t objects); /* objects below tables/ so far; NULL: nobody looks on */
+    st_verify_watch_fn *watch;                      /* objects below tables/ so far; NULL: nobody looks on */
     bool (*known)(void *context, const char *path); /* what need not be looked at again; NULL: nothing */
     st_path_set seen;                               /* objects that were checked already */
     st_path_set reported;                           /* files below tables/ that were named as damaged */
@@ -61,8 +64,7 @@ void st_path_set_free(st_path_set *set);
 sluice_status st_verify_rows(st_verify *verify, const char *branch, sluice_error *err);
 
 /* st_graph_verify while somebody looks on; both functions get `context`. */
-sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each,
-                                      void (*watch)(void *context, uint64_t objects), void *context,
-                                      uint64_t *ret_checked, sluice_error *err);
+sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_verify_watch_fn *watch,
+                                      void *context, uint64_t *ret_checked, sluice_error *err);
 
 #endif

@@ -64,7 +64,7 @@ sluice_status st_verify_first(st_verify *verify, const char *path, bool *ret_fir
     PF_TRY(st_path_set_add(&verify->seen, path, ret_first, err));
     verify->checked += *ret_first;
     if (*ret_first && verify->watch)
-        verify->watch(verify->context, verify->seen.count);
+        return verify->watch(verify->context, verify->seen.count, err);
     return SLUICE_OK;
 }
 

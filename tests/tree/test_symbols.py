@@ -24,11 +24,32 @@ def uses():
     return [(file, name, defined[name]) for file, name, kind in rows if kind == "U" and name in defined]
 
 
+def bypasses_operations(user, symbol, definer):
+    """The command touches no graph. The library only reads, through a handle that the operations layer opened."""
+    if not user.startswith(("cli/", "lib/")):
+        return False
+    allowed = ("cli/", "lib/", "host/", "ops/", "platform/", "store/format/", "store/schema/", "store/arrow/")
+    if user.startswith("lib/"):
+        if symbol in ("st_graph_close", "st_graph_id", "st_graph_volume", "st_layout_find"):
+            return False
+        allowed += ("store/read/", "store/fragment/")
+    return not definer.startswith(allowed)
+
+
 class Layers(unittest.TestCase):
     def test_symbols_are_used_downward(self):
         found = uses()
         self.assertIn(("adapters/revert/revert.c", "co_write_run", "coord/write.c"), found)
         self.assertEqual([], [use for use in found if not may_use(use[0], use[2])])
+
+    def test_front_ends_reach_graphs_through_operations(self):
+        self.assertEqual([], [use for use in uses() if bypasses_operations(*use)])
+        for planted in (
+            ("cli/x.c", "st_snapshot_open", "store/read/snapshot.c"),
+            ("lib/x.c", "st_graph_open", "store/graph/open.c"),
+            ("lib/x.c", "co_merge", "adapters/merge/merge.c"),
+        ):
+            self.assertTrue(bypasses_operations(*planted), planted)
 
     def test_upward_and_sideways_uses_are_refused(self):
         for user, used in (

@@ -1,0 +1,206 @@
+/*
+ * sluice_call: requests, options, results after failures, cancellation, and the spelling of fields in errors.
+ */
+#include "lib_fixture.h"
+#include "tests/support/folder.h"
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define OPTIONS(...) (&(sluice_call_options){.size = sizeof(sluice_call_options), __VA_ARGS__})
+#define PERSON(id)   "{\"op\":\"insert\",\"node\":\"Person\",\"set\":{\"id\":" #id "}}\n"
+
+static sluice_error err;
+static char result[32768];
+
+static sluice_status call(sluice_graph *graph, const char *operation, const char *request,
+                          const sluice_call_options *options)
+{
+    char *text;
+    size_t length;
+    sluice_status status = sluice_call(graph, operation, request, options, &text, &length, &err);
+    assert_int_equal(snprintf(result, sizeof result, "%s", text ? text : ""), length);
+    sluice_free(text);
+    return status;
+}
+
+/* Two commits, and the fixture's directory as the working directory. */
+static sluice_graph *filled(void **state)
+{
+    lib_fixture *fixture = *state;
+    assert_int_equal(chdir(fixture->folder), 0);
+    (void)lib_commit(fixture->graph, PERSON(1));
+    (void)lib_commit(fixture->graph, PERSON(2) "{\"op\":\"insert\",\"edge\":\"KNOWS\",\"from\":1,\"to\":2}\n");
+    return fixture->graph;
+}
+
+static int leave(void **state)
+{
+    return chdir("..") | lib_fixture_free(state);
+}
+
+static void a_bad_request_names_its_fault(void **state)
+{
+    static const char *const cases[][3] = {
+        {"optimise", NULL, "optimise"},
+        {"count", "{", "JSON"},
+        {"count", "[]", "object"},
+        {"count", "{\"typ\":\"Person\"}", "typ"},
+        {"count", "{\"type\":\"Person\\u0000x\"}", "U+0000"},
+        {"scan", "{\"type\":null}", "--type"},
+        {"gc", "{\"dry_run\":\"true\"}", "dry_run"},
+        {"gc", "{\"keep\":0}", "--keep"},
+        {"gc", "{\"keep\":-1}", "--keep"},
+        {"gc", "{\"keep\":1.5}", "--keep"},
+        {"index", "{\"types\":\"KNOWS\"}", "array"},
+        {"index", "{\"types\":[\"KNOWS\",{}]}", "array"},
+        {"index", "{\"op_id\":\"7\"}", "UUID"},
+        {"mutate", "{}", "text"},
+        {"mutate", "{\"text\":7}", "string"},
+        {"changes", "{\"follow\":true}", "--follow"},
+    };
+    sluice_graph *graph = filled(state);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        ASSERT_FAILS(SLUICE_USAGE, call(graph, cases[i][0], cases[i][1], NULL));
+        if (!strstr(err.text, cases[i][2]))
+            fail_msg("%s: %s", cases[i][1], err.text);
+    }
+    ASSERT_FAILS(SLUICE_USAGE, call(NULL, "count", NULL, NULL));
+    ASSERT_FAILS(SLUICE_USAGE, call(graph, "count", NULL, &(sluice_call_options){0}));
+}
+
+static void no_operation_writes_through_a_read_handle(void **state)
+{
+    sluice_graph *reader;
+    char *list, name[40], before[sizeof result];
+    unsigned count = 0;
+    ASSERT_OK(call(filled(state), "log", NULL, NULL));
+    memcpy(before, result, sizeof before);
+    ASSERT_OK(sluice_open(((lib_fixture *)*state)->path, SLUICE_READ, &reader, &err));
+    ASSERT_OK(sluice_call(NULL, "operations", NULL, NULL, &list, NULL, &err));
+    for (char *rest = list, *line; *(line = strsep(&rest, "\n")); count++) {
+        assert_int_equal(sscanf(line, "{\"operation\":\"%39[a-z_]", name), 1);
+        sluice_status status = call(reader, name, NULL, NULL);
+        if (status != SLUICE_USAGE && status != (strstr(line, "\"writes\":true") ? SLUICE_PERMISSION : SLUICE_OK))
+            fail_msg("%s: %s", name, sluice_status_name(status));
+    }
+    assert_true(count > 30);
+    ASSERT_OK(call(reader, "log", NULL, NULL));
+    assert_string_equal(result, before);
+    sluice_free(list);
+    sluice_close(reader);
+}
+
+static void a_snapshot_is_exported_inferred_and_loaded(void **state)
+{
+    sluice_graph *graph = filled(state);
+    sluice_snapshot *snapshot;
+    struct ArrowArrayStream stream;
+    ASSERT_OK(sluice_snapshot_open(graph, NULL, NULL, &snapshot, &err));
+    (void)lib_commit(graph, PERSON(3));
+    ASSERT_FAILS(SLUICE_USAGE, call(graph, "count", "{\"at\":1}", OPTIONS(.snapshot = snapshot)));
+    ASSERT_OK(call(graph, "export", "{\"directory\":\"out\"}", OPTIONS(.snapshot = snapshot)));
+    ASSERT_OK(sluice_scan(snapshot, "Person", NULL, &stream, &err));
+    sluice_snapshot_close(snapshot);
+    const sluice_input input = {.type = "P", .stream = &stream};
+    ASSERT_OK(call(NULL, "infer", NULL, OPTIONS(.inputs = &input, .input_count = 1)));
+    assert_non_null(strstr(result, "\"age\""));
+    assert_null(stream.release);
+    ASSERT_OK(call(NULL, "init", "{\"infer\":true,\"inputs\":[\"P=out/Person.csv\"]}", OPTIONS(.path = "copy")));
+    ASSERT_OK(call(NULL, "load", "{\"inputs\":[\"P=out/Person.csv\"]}", OPTIONS(.path = "copy")));
+    ASSERT_OK(call(NULL, "scan", "{\"type\":\"P\",\"columns\":\"id\",\"format\":\"csv\"}", OPTIONS(.path = "copy")));
+    assert_string_equal(result, "id\n1\n2\n");
+}
+
+static void verify_reports_damage_that_the_handle_has_cached_over(void **state)
+{
+    sluice_graph *graph = filled(state);
+    glob_t files;
+    ASSERT_OK(call(graph, "optimize", NULL, NULL));
+    ASSERT_OK(call(graph, "verify", NULL, NULL));
+    sluice_free(lib_get(graph, "Person", "1"));
+    assert_int_equal(glob("*/tables/*/*/*.arrow", 0, NULL, &files), 0);
+    assert_int_equal(unlink(files.gl_pathv[0]), 0);
+    ASSERT_FAILS(SLUICE_CORRUPT, call(graph, "verify", NULL, NULL));
+    assert_non_null(strstr(result, strrchr(files.gl_pathv[0], '/')));
+    globfree(&files);
+}
+
+static bool always(void *context)
+{
+    (void)context;
+    return true;
+}
+
+static bool refuse_output(void *context, const void *bytes, size_t length)
+{
+    (void)context, (void)bytes, (void)length;
+    return false;
+}
+
+static void a_cancelled_call_says_whether_it_committed(void **state)
+{
+    static const char *const cases[][2] = {
+        {"optimize", NULL},
+        {"index", NULL},
+        {"verify", NULL},
+        {"describe", NULL},
+        {"changes", NULL},
+        {"gc", "{\"keep\":1}"},
+        {"revert", "{\"to\":1}"},
+        {"scan", "{\"type\":\"Person\"}"},
+        {"export", "{\"directory\":\"out\",\"force\":true}"},
+        {"infer", "{\"inputs\":[\"P=out/Person.csv\"]}"},
+        {"schema_apply", "{\"allow_data_loss\":true,\"text\":\"{\\\"nodes\\\":{\\\"N\\\":{\\\"properties\\\":{}}}}\"}"},
+    };
+    sluice_graph *graph = filled(state);
+    ASSERT_OK(call(graph, "export", "{\"directory\":\"out\"}", NULL));
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        if (call(graph, cases[i][0], cases[i][1], OPTIONS(.cancelled = always)) != SLUICE_CANCELLED ||
+            err.committed != SLUICE_FALSE)
+            fail_msg("%s: %s", cases[i][0], err.text);
+    ASSERT_OK(call(graph, "log", "{\"limit\":1}", NULL));
+    assert_non_null(strstr(result, "\"generation\":3,"));
+    ASSERT_FAILS(SLUICE_CANCELLED, call(graph, "revert", "{\"to\":1}", OPTIONS(.output = refuse_output)));
+    assert_int_equal(err.committed, SLUICE_TRUE);
+    /* The cancelled export has left the earlier file intact. */
+    ASSERT_OK(call(graph, "load", "{\"inputs\":[\"Person=out/Person.csv\"]}", NULL));
+    assert_int_equal(lib_count(graph, "Person"), 2);
+}
+
+static void fields_are_spelled_for_each_front_end(void **state)
+{
+    static const char *const cases[][3] = {
+        {"add: --on-error skip", "add: \"on_error\": \"skip\"", "add: on_error='skip'"},
+        {"--columns needs --no-header.", "\"columns\" needs \"no_header\": true.", "columns needs no_header=True."},
+        {"(--delimiter tab)", "(\"delimiter\": \"\\t\")", "(delimiter='\\t')"},
+        {"--quote '\"', --keep 3", "\"quote\": \"\\\"\", \"keep\": 3", "quote='\"', keep=3"},
+        {"--op-id or --unheard-of", "\"op_id\" or --unheard-of", "operation or --unheard-of"},
+        {"`x --keep 1` \"a --keep\"", "`x --keep 1` \"a --keep\"", "`x --keep 1` \"a --keep\""},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        for (sluice_spelling spelling = SLUICE_SPELL_JSON; spelling <= SLUICE_SPELL_PYTHON; spelling++) {
+            (void)snprintf(err.hint, sizeof err.hint, "%s", cases[i][0]);
+            sluice_error_spell(&err, spelling);
+            assert_string_equal(err.hint, cases[i][1 + spelling]);
+        }
+    }
+}
+
+#define IN_GRAPH(name) cmocka_unit_test_setup_teardown(name, lib_fixture_make, leave)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_GRAPH(a_bad_request_names_its_fault),
+        IN_GRAPH(no_operation_writes_through_a_read_handle),
+        IN_GRAPH(a_snapshot_is_exported_inferred_and_loaded),
+        IN_GRAPH(verify_reports_damage_that_the_handle_has_cached_over),
+        IN_GRAPH(a_cancelled_call_says_whether_it_committed),
+        cmocka_unit_test(fields_are_spelled_for_each_front_end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
