@@ -6,6 +6,7 @@
  */
 #include "lib/batch.h"
 #include "store/format/json.h"
+#include "store/schema/value.h"
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -239,6 +240,21 @@ void sluice_batch_text(sluice_batch *batch, sluice_part part, const char *name, 
         refuse(batch, "a string is missing (NULL)");
     else if (begin_value(batch, part, name))
         st_json_bytes_text(&batch->json, text ? text : "", length);
+}
+
+void sluice_batch_value(sluice_batch *batch, sluice_part part, const char *name, const char *json, size_t length)
+{
+    st_datum_room room = {0};
+    st_datum value;
+    if (!begin_value(batch, part, name))
+        return;
+    batch->status = st_datum_parse(ST_JSON, (st_text_style){0}, json, json ? length : 0, &room, &value, &batch->error);
+    if (batch->status == SLUICE_CONSTRAINT_TYPE)
+        batch->status =
+            pf_fail(&batch->error, SLUICE_USAGE, "a value is not valid JSON within the limits of the type json");
+    else if (batch->status == SLUICE_OK)
+        st_json_raw(&batch->json, value.bytes ? value.bytes : "null", value.bytes ? value.length : 4);
+    pf_buffer_free(&room.buffer);
 }
 
 void sluice_batch_flag(sluice_batch *batch, sluice_flag flag)

@@ -16,7 +16,8 @@ struct sluice_rows {
     st_table_reader *reader;
     uint32_t *columns; /* properties */
     uint32_t width, fragments;
-    int32_t *places; /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
+    int32_t *places;  /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
+    pf_buffer *texts; /* per column: the text of a decimal or list */
     lib_key key;
     lib_closer closer;
 };
@@ -49,7 +50,8 @@ static sluice_status make_places(sluice_rows *rows, sluice_error *err)
 {
     size_t count = (size_t)rows->fragments * rows->width;
     rows->places = malloc((count + 1) * sizeof *rows->places);
-    if (!rows->places)
+    rows->texts = calloc((size_t)rows->width + 1, sizeof *rows->texts);
+    if (!rows->places || !rows->texts)
         return pf_fail_memory(err);
     for (size_t i = 0; i < count; i++)
         rows->places[i] = NOT_LOOKED_UP;
@@ -63,6 +65,9 @@ static void destroy_rows(void *handle)
         lib_snapshot_release(rows->snapshot);
     free(rows->columns);
     free(rows->places);
+    for (uint32_t i = 0; rows->texts && i < rows->width; i++)
+        pf_buffer_free(&rows->texts[i]);
+    free(rows->texts);
     free(rows);
 }
 
@@ -117,7 +122,17 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
         PF_TRY(st_table_reader_column(rows->reader, opened, batch, rows->columns[i], &column, err));
     else
         PF_TRY(st_fragment_column(opened, batch, (uint32_t)*place, &column, err));
-    *ret_value = lib_value_at(&column, row);
+    if ((st_type_kind(column.type) != ST_DECIMAL && st_type_kind(column.type) != ST_LIST) ||
+        st_column_is_null(&column, row)) {
+        *ret_value = lib_value_at(&column, row);
+        return SLUICE_OK;
+    }
+    pf_buffer *text = &rows->texts[i];
+    text->length = 0;
+    PF_TRY(st_value_text(&column, row, text, err));
+    if (text->length > UINT32_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the text of a list exceeds 4 GiB: read it with a scan");
+    *ret_value = (sluice_value){.kind = SLUICE_TEXT, .length = (uint32_t)text->length, .bytes = text->data};
     return SLUICE_OK;
 }
 

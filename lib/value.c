@@ -15,30 +15,14 @@ st_type lib_key_type(const st_type_def *type, uint32_t i)
 
 static sluice_value_kind kind_of(st_type type)
 {
-    switch (type) {
-    case ST_BOOL:
-        return SLUICE_BOOL;
-    case ST_INT32:
-    case ST_INT64:
-    case ST_DATE:
-    case ST_TIMESTAMP:
-        return SLUICE_INT64;
-    case ST_UINT64:
-    case ST_ROW_ID:
-        return SLUICE_UINT64;
-    case ST_FLOAT32:
-    case ST_FLOAT64:
-        return SLUICE_REAL;
-    case ST_STRING:
-        return SLUICE_TEXT;
-    case ST_BYTES:
-        return SLUICE_BYTES;
-    case ST_COMMIT_ID:
-    case ST_STRUCT:
-        break;
-    }
-    PF_NEVER("a type of a property");
-    return SLUICE_NULL;
+    static const sluice_value_kind kinds[ST_KINDS] = {
+        [ST_BOOL] = SLUICE_BOOL,     [ST_INT32] = SLUICE_INT64,     [ST_INT64] = SLUICE_INT64,
+        [ST_DATE] = SLUICE_INT64,    [ST_TIMESTAMP] = SLUICE_INT64, [ST_UINT64] = SLUICE_UINT64,
+        [ST_ROW_ID] = SLUICE_UINT64, [ST_FLOAT32] = SLUICE_REAL,    [ST_FLOAT64] = SLUICE_REAL,
+        [ST_STRING] = SLUICE_TEXT,   [ST_JSON] = SLUICE_TEXT,       [ST_BYTES] = SLUICE_BYTES,
+        [ST_VECTOR] = SLUICE_BYTES};
+    PF_ASSERT(kinds[st_type_kind(type)] != SLUICE_NULL); /* decimals and lists are formatted by the caller */
+    return kinds[st_type_kind(type)];
 }
 
 /* ---- keys ---- */

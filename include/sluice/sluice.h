@@ -245,6 +245,9 @@ void sluice_batch_uint64(sluice_batch *batch, sluice_part part, const char *name
 void sluice_batch_double(sluice_batch *batch, sluice_part part, const char *name, double value); /* float32, float64 */
 /* string; also any other value as its text ("2026-01-31", base64 of bytes). */
 void sluice_batch_text(sluice_batch *batch, sluice_part part, const char *name, const char *text, size_t length);
+/* Any value as JSON text, which is copied: the way to set a json property, for which sluice_batch_text sets a JSON
+ * string. Text that is not exactly one JSON value makes sluice_batch_end fail with USAGE. */
+void sluice_batch_value(sluice_batch *batch, sluice_part part, const char *name, const char *json, size_t length);
 void sluice_batch_flag(sluice_batch *batch, sluice_flag flag);
 sluice_status sluice_batch_end(sluice_batch *batch, sluice_error *err);
 

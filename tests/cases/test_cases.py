@@ -21,7 +21,7 @@ LONG = ["R054"]                             # many rows, many times
 def run(cases, *more):
     program = os.environ["SLUICE"]
     scratch = os.environ.get("SLUICE_TEST_DIR") or os.environ["SLUICE_BUILD_DIR"]
-    return subprocess.run([sys.executable, os.path.join(HERE, "run-cases"), "--sluice", program, "--tmp", scratch, *more, *cases],
+    return subprocess.run([sys.executable, os.path.join(HERE, "run-cases"), "--sluice", program, "--tmp", scratch, "--have", "list", *more, *cases],
                           stdin=subprocess.DEVNULL)
 
 

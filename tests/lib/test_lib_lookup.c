@@ -16,6 +16,8 @@ static const char schema[] =
     "\"born\":\"date?\",\"seen\":\"timestamp?\",\"good\":\"bool?\",\"big\":\"uint64?\",\"raw\":\"bytes?\"}},"
     "\"T\":{\"key\":\"name\",\"properties\":{\"name\":\"string\"}},"
     "\"C\":{\"key\":[\"land\",\"number\"],\"properties\":{\"land\":\"string\",\"number\":\"int64\"}},"
+    "\"X\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"l\":\"list<date>\",\"v\":\"vector<2>\",\"d\":\"decimal(4,"
+    "2)\",\"j\":\"json\"}},"
     "\"N\":{\"properties\":{\"text\":\"string?\"}}},"
     "\"edges\":{\"PP\":{\"from\":\"P\",\"to\":\"P\"},\"PT\":{\"from\":\"P\",\"to\":\"T\"},"
     "\"CC\":{\"from\":\"C\",\"to\":\"C\"},\"TT\":{\"from\":\"T\",\"to\":\"T\"}}}";
@@ -379,6 +381,37 @@ static void links_lead_to_keys_of_every_form(void **state)
     }
 }
 
+static void lists_vectors_decimals_and_json_are_written_and_read(void **state)
+{
+    static const char *const given[][2] = {
+        {"id", "1"}, {"l", "[\"2026-01-31\",\n null]"}, {"v", "[0.5, 2]"}, {"d", "1.5"}, {"j", "{\"a\": 1}"}};
+    static const float vector[] = {0.5F, 2};
+    fixture *f = *state;
+    sluice_error err = {0};
+    sluice_batch *batch = NULL;
+    sluice_rows *rows = NULL;
+    sluice_value key = whole(1), values[5];
+    bool found = false;
+    ASSERT_OK(sluice_batch_new(&batch, &err));
+    sluice_batch_begin(batch, SLUICE_INSERT, SLUICE_NODE, "X");
+    sluice_batch_value(batch, SLUICE_SET, "j", "1,\"d\":2", 7);
+    ASSERT_FAILS(SLUICE_USAGE, sluice_batch_end(batch, &err));
+    sluice_batch_begin(batch, SLUICE_INSERT, SLUICE_NODE, "X");
+    for (size_t i = 0; i < 5; i++)
+        sluice_batch_value(batch, SLUICE_SET, given[i][0], given[i][1], strlen(given[i][1]));
+    ASSERT_OK(sluice_batch_end(batch, &err));
+    ASSERT_OK(sluice_commit(f->graph, batch, NULL, NULL, &err));
+    sluice_batch_free(batch);
+    ASSERT_OK(sluice_rows_open(newest(f), "X", NULL, 0, &rows, &err));
+    ASSERT_OK(sluice_rows_get(rows, &key, 1, values, &found, &err));
+    assert_text(&values[1], "[\"2026-01-31\",null]");
+    assert_int_equal(values[2].length, sizeof vector);
+    assert_memory_equal(values[2].bytes, vector, sizeof vector);
+    assert_text(&values[3], "1.50");
+    assert_text(&values[4], "{\"a\":1}");
+    sluice_rows_close(rows);
+}
+
 #define IN_GRAPH(name) cmocka_unit_test_setup_teardown(name, make, unmake)
 
 int main(void)
@@ -388,6 +421,7 @@ int main(void)
         IN_GRAPH(a_row_is_the_newest_of_its_snapshot),
         IN_GRAPH(rows_are_found_by_keys_of_every_form),
         IN_GRAPH(a_property_that_came_later_has_its_initial_value),
+        IN_GRAPH(lists_vectors_decimals_and_json_are_written_and_read),
         IN_GRAPH(what_is_no_key_is_refused),
         IN_GRAPH(links_are_every_edge_with_an_index_and_without),
         IN_GRAPH(links_lead_to_keys_of_every_form),
