@@ -1,5 +1,6 @@
 #include "ops/field.h"
 #include "platform/check.h"
+#include "store/schema/scalar.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -14,22 +15,6 @@ static bool parse_number(const char *text, uint64_t *ret_number, const char **re
     *ret_number = number;
     *ret_end = at;
     return at > text && number <= INT64_MAX;
-}
-
-static bool parse_size(const char *text, uint64_t *ret_size)
-{
-    static const char units[] = "KMGT";
-    uint64_t factor = 1;
-    const char *end;
-    if (!parse_number(text, ret_size, &end))
-        return false;
-    if (*end) {
-        const char *unit = strchr(units, *end & ~0x20);
-        if (!unit || (strcmp(end + 1, "") != 0 && strcmp(end + 1, "iB") != 0 && strcmp(end + 1, "B") != 0))
-            return false;
-        factor = UINT64_C(1) << (10 * (unit - units + 1));
-    }
-    return pf_mul_u64(*ret_size, factor, ret_size) && *ret_size <= INT64_MAX;
 }
 
 static bool parse_choice(const char *choices, const char *text, uint64_t *ret_which)
@@ -63,7 +48,7 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
         good = parse_number(text, &value->number, &end) && !*end;
         break;
     case OP_SIZE:
-        good = parse_size(text, &value->number);
+        good = st_parse_size(text, &value->number);
         break;
     case OP_ID:
         good = pf_id_parse(text, &value->id) && !pf_id_is_nil(&value->id);

@@ -50,47 +50,27 @@ static sluice_status each_flat_name(op_rows *rows, name_fn *each, sluice_error *
     return SLUICE_OK;
 }
 
-static bool is_number(st_type type)
-{
-    return type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_FLOAT32 || type == ST_FLOAT64 ||
-           type == ST_ROW_ID;
-}
-
 static sluice_status head_of_table(op_rows *rows, uint32_t column, const st_column_spec *spec, const char *name,
                                    sluice_error *err)
 {
-    if (is_number(spec->type))
+    if (st_type_is_number(spec->type))
         op_table_right(&rows->table, column);
     return op_table_text(&rows->table, name, err);
-}
-
-/* A text as a CSV field: quoted when it must be, and when it is empty (the unquoted empty field is null). */
-static sluice_status append_csv(pf_buffer *line, const uint8_t *text, size_t length, sluice_error *err)
-{
-    bool plain = length > 0;
-    for (size_t i = 0; plain && i < length; i++)
-        plain = text[i] != ',' && text[i] != '"' && text[i] != '\n' && text[i] != '\r';
-    if (plain && text[0] != ' ' && text[length - 1] != ' ' && text[0] != '\t' && text[length - 1] != '\t')
-        return pf_buffer_append(line, text, length, err);
-    PF_TRY(pf_buffer_append(line, "\"", 1, err));
-    size_t start = 0;
-    for (size_t i = 0; i < length; i++) {
-        if (text[i] != '"')
-            continue;
-        PF_TRY(pf_buffer_append(line, text + start, i + 1 - start, err));
-        start = i; /* the quote again */
-    }
-    PF_TRY(pf_buffer_append(line, text + start, length - start, err));
-    return pf_buffer_append(line, "\"", 1, err);
 }
 
 static sluice_status head_of_csv(op_rows *rows, uint32_t column, const st_column_spec *spec, const char *name,
                                  sluice_error *err)
 {
-    (void)spec;
+    bool marked = false;
+    for (uint32_t i = 0; i < rows->count; i++)
+        marked |= rows->specs[i] == spec && rows->csv->has_null[i];
     if (column > 0)
         PF_TRY(pf_buffer_append(&rows->line, ",", 1, err));
-    return append_csv(&rows->line, (const uint8_t *)name, strlen(name), err);
+    rows->cell.length = 0;
+    PF_TRY(pf_buffer_append_text(&rows->cell, name, err));
+    if (marked)
+        PF_TRY(pf_buffer_append_format(&rows->cell, err, ":%s{empty:null}", st_type_name(spec->type)));
+    return op_csv_cell(rows->csv, (const char *)rows->cell.data, rows->cell.length, &rows->line, err);
 }
 
 static sluice_status print_line(op_rows *rows, sluice_error *err)
@@ -129,16 +109,20 @@ static void let_texts_be_cut(op_rows *rows)
     uint32_t column = rows->row_id;
     for (uint32_t i = 0; i < rows->count; i++) {
         st_type type = rows->specs[i]->type;
-        if ((type == ST_STRING || type == ST_BYTES) && rows->specs[i]->property != 0)
+        if (st_type_has_offsets(type) && rows->specs[i]->property != 0)
             op_table_may_cut(&rows->table, column);
         column += type == ST_STRUCT ? rows->specs[i]->child_count : 1;
     }
 }
 
 sluice_status op_rows_begin(op_rows *rows, op_format format, pf_output *out, const st_column_spec *const *specs,
-                            uint32_t count, bool row_id, sluice_error *err)
+                            uint32_t count, bool row_id, op_csv *csv, sluice_error *err)
 {
-    *rows = (op_rows){.format = format, .out = out, .specs = specs, .count = count, .row_id = row_id};
+    *rows = (op_rows){.format = format, .out = out, .specs = specs, .count = count, .row_id = row_id, .csv = csv};
+    if (csv->spreadsheet && format != OP_FORMAT_CSV)
+        return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
+    if (count > sizeof csv->has_null / sizeof *csv->has_null)
+        return pf_fail(err, SLUICE_USAGE, "more columns than a type can have");
     switch (format) {
     case OP_FORMAT_TABLE:
         if (flat_columns(rows) == 0)
@@ -196,13 +180,15 @@ static sluice_status add_csv_value(op_rows *rows, const st_column *column, uint6
         PF_TRY(pf_buffer_append(&rows->line, ",", 1, err));
     if (st_column_is_null(column, row))
         return SLUICE_OK;
-    if (column->type == ST_STRING) {
-        const int32_t *offsets = column->offsets + row;
-        return append_csv(&rows->line, column->data + offsets[0], (size_t)(offsets[1] - offsets[0]), err);
+    if (!column->offsets)
+        return st_value_text(column, row, &rows->line, err);
+    st_datum text = st_column_datum(column, row);
+    if (column->type != ST_STRING) {
+        rows->cell.length = 0;
+        PF_TRY(st_datum_text(column->type, text, &rows->cell, err));
+        text = (st_datum){rows->cell.data, rows->cell.length};
     }
-    size_t before = rows->line.length;
-    PF_TRY(st_value_text(column, row, &rows->line, err));
-    return rows->line.length > before ? SLUICE_OK : pf_buffer_append_text(&rows->line, "\"\"", err); /* no bytes */
+    return op_csv_cell(rows->csv, text.bytes, text.length, &rows->line, err);
 }
 
 static sluice_status add_csv_row(op_rows *rows, const st_column *const *columns, uint64_t row, uint64_t row_id,
@@ -215,6 +201,8 @@ static sluice_status add_csv_row(op_rows *rows, const st_column *const *columns,
     }
     for (uint32_t i = 0; i < rows->count; i++) {
         uint32_t members = columns[i]->type == ST_STRUCT ? columns[i]->child_count : 0;
+        if (st_column_is_null(columns[i], row))
+            rows->csv->has_null[i] = true;
         if (members == 0)
             PF_TRY(add_csv_value(rows, columns[i], row, first, err));
         for (uint32_t k = 0; k < members; k++)
@@ -281,6 +269,7 @@ void op_rows_free(op_rows *rows)
 {
     op_table_free(&rows->table);
     pf_buffer_free(&rows->line);
+    pf_buffer_free(&rows->cell);
     pf_buffer_free(&rows->names);
     free(rows->name_ends);
     op_arrow_free(rows->arrow);

@@ -14,6 +14,7 @@
 #define OPS_OUTPUT_ROWS_H
 
 #include "ops/output/arrow.h"
+#include "ops/output/csv.h"
 #include "ops/output/table.h"
 #include "ops/output/text.h"
 #include "store/format/json.h"
@@ -34,15 +35,16 @@ typedef struct op_rows {
     uint32_t count;
     bool row_id;
     op_table table;
-    pf_buffer line;
+    op_csv *csv;
+    pf_buffer line, cell;
     pf_buffer names; /* jsonl: `"name":` of each column, one behind the other */
     size_t *name_ends;
     op_arrow *arrow;
 } op_rows;
 
-/* `specs` must outlive the rows. Freed by op_rows_free, also when this fails. */
+/* `specs` and `csv` must outlive the rows. Freed by op_rows_free, also when this fails. */
 sluice_status op_rows_begin(op_rows *rows, op_format format, pf_output *out, const st_column_spec *const *specs,
-                            uint32_t count, bool row_id, sluice_error *err);
+                            uint32_t count, bool row_id, op_csv *csv, sluice_error *err);
 /* One row: `columns` as in specs. */
 sluice_status op_rows_add(op_rows *rows, const st_column *const *columns, uint64_t row, uint64_t row_id,
                           sluice_error *err);

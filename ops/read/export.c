@@ -10,6 +10,7 @@ static const op_field fields[] = {
     {"directory", 0, OP_TEXT, "DIR", "the directory for the files", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
     {"format", 0, OP_CHOICE, "csv|jsonl|arrow", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
+    OP_SPREADSHEET_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
 };
@@ -19,6 +20,7 @@ static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_AR
 typedef struct export_job {
     op_call *call;
     op_work count; /* rows of all types, and bytes of the files that are whole */
+    op_csv csv;
 } export_job;
 
 static sluice_status show_progress(export_job *job, uint64_t rows, const pf_output *out, sluice_error *err)
@@ -27,6 +29,24 @@ static sluice_status show_progress(export_job *job, uint64_t rows, const pf_outp
     now.done += rows;
     now.bytes += pf_output_bytes(out);
     return op_progress(job->call, &now, err);
+}
+
+/* An empty CSV field loads as the default. Only a column that would lose a null this way gets an option in its header. */
+static sluice_status find_hidden_null(export_job *job, const st_type_def *type, uint32_t column, sluice_error *err)
+{
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    sluice_status status;
+    bool *found = &job->csv.has_null[column];
+
+    *found = false;
+    if (!op_csv_hides_null(type, column))
+        return SLUICE_OK;
+    PF_TRY(st_scan_open(job->call->snapshot, type, &column, 1, &scan, err));
+    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch && !*found)
+        *found = batch->columns[0].nulls > 0;
+    st_scan_close(scan);
+    return status;
 }
 
 static sluice_status write_rows(export_job *job, const st_type_def *type, op_format format, pf_output *out,
@@ -49,7 +69,9 @@ static sluice_status write_rows(export_job *job, const st_type_def *type, op_for
     }
     for (uint32_t i = 0; i < count; i++)
         specs[i] = &layout[i];
-    PF_GOTO(status, done, op_rows_begin(&rows, format, out, specs, count, op_has_row_id(type), err));
+    for (uint32_t i = 0; format == OP_FORMAT_CSV && i < count; i++)
+        PF_GOTO(status, done, find_hidden_null(job, type, i, err));
+    PF_GOTO(status, done, op_rows_begin(&rows, format, out, specs, count, op_has_row_id(type), &job->csv, err));
     for (;;) {
         const st_batch *batch;
         PF_GOTO(status, done, st_scan_next(scan, &batch, err));
@@ -99,7 +121,7 @@ done:
 
 static sluice_status run_export(op_call *call, sluice_error *err)
 {
-    export_job job = {.call = call, .count = {.unit = "rows"}};
+    export_job job = {.call = call, .count = {.unit = "rows"}, .csv = {.spreadsheet = op_given(call, "spreadsheet")}};
     uint64_t rows = 0, bytes = 0;
     PF_TRY(op_pin(call, err));
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
@@ -126,7 +148,10 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     }
     st_json_object_end(json);
     op_put_number(json, "bytes", job.count.bytes);
-    return op_end(call, err);
+    PF_TRY(op_end(call, err));
+    if (job.csv.has_formula)
+        op_note(call, OP_FORMULA_WARNING);
+    return SLUICE_OK;
 }
 
 const op_def op_export_def = {.name = "export", .traits = OP_LOCAL, .fields = fields, .run = run_export};

@@ -18,6 +18,7 @@ static const op_field fields[] = {
     {"limit", 0, OP_NUMBER, "N", "print no more than N rows", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
      "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
+    OP_SPREADSHEET_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
 };
@@ -309,14 +310,22 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
     op_format format =
         call->detail || op_given(call, "format") ? (op_format)op_number(call, "format") : OP_FORMAT_JSONL;
     scan_plan scan = {0};
+    op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     sluice_status status;
     PF_GOTO(status, done, prepare(call, &scan, err));
-    PF_GOTO(status, done,
-            op_rows_begin(&scan.rows, format, call->out, scan.printed_specs, scan.printed_count, scan.row_id, err));
+    PF_GOTO(
+        status, done,
+        op_rows_begin(&scan.rows, format, call->out, scan.printed_specs, scan.printed_count, scan.row_id, &csv, err));
     PF_GOTO(status, done,
             op_given(call, "order-by") ? scan_sorted(call, &scan, err)
                                        : walk(call, &scan, true, print_each, NULL, err));
     status = op_rows_end(&scan.rows, err);
+    if (csv.has_formula)
+        op_note(call, OP_FORMULA_WARNING);
+    for (uint32_t i = 0; i < scan.printed_count; i++)
+        if (csv.has_null[i] && op_csv_hides_null(scan.type, scan.printed[i]))
+            op_note(call, "warning: loading this CSV would turn null in %s into its default; export keeps null",
+                    scan.printed_specs[i]->name);
 done:
     free_scan(&scan);
     return status;

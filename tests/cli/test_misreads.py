@@ -74,6 +74,35 @@ class Misreads(ProgramTest):
             self.write("p.csv", f"id,s\n1,{'word ' * 12000}\n2,{'word ' * 12000}!\n")
             self.assertRegex(self.refused(4, "load", graph, "P=p.csv").err, "(?s)p.csv:3: .*must match")
 
+    def test_null_survives_a_csv_export_where_there_is_a_default(self):
+        properties = {
+            "id": "int64",
+            "n": {"type": "decimal(3,1)?", "default": 5},
+            "s": {"type": "string?", "default": "x"},
+        }
+        self.init({"nodes": {"P": {"key": "id", "properties": properties}}}, "D")
+        self.load("P=" + self.write("p.jsonl", '{"id":1,"n":null}\n{"id":2,"s":""}\n'), graph="D")
+        self.done("export", "D", "out")
+        self.assertEqual(self.read("out/P.csv").splitlines()[0], 'id,"n:decimal(3,1){empty:null}",s')
+        self.load("P=out/P.csv", "--mode", "overwrite", graph="D")
+        self.assertEqual(self.rows("P", "D"), [{"id": 1, "n": None, "s": "x"}, {"id": 2, "n": "5.0", "s": ""}])
+        self.assertIn("null in n into its default", self.done("scan", "D", "P", "--format", "csv").err)
+
+    def test_formulas_are_exact_with_one_warning_or_neutralised_on_request(self):
+        text = 'id,s\n1,=1+1\n2,"\t@a"\n3,-2+3\n4,+a\n-5,-5\n-6,a=b\n'
+        self.load("P=" + self.write("p.csv", text), "M=p.csv")
+        scan = ("scan", "G", "P", "--columns", "id,s", "--format", "csv")
+        exact, safe = self.done(*scan), self.done(*scan, "--spreadsheet")
+        self.assertEqual((exact.out, exact.err.count("formula")), (text, 1))
+        self.assertEqual(
+            (safe.out, safe.err), ("""id,s\n1,"'=1+1"\n2,"'\t@a"\n3,"'-2+3"\n4,"'+a"\n-5,-5\n-6,a=b\n""", "")
+        )
+        self.assertEqual(self.done(*scan, "--where", "id < 0").err, "")
+        self.assertEqual(self.done("export", "G", "out").err.count("formula"), 1)
+        self.done("export", "G", "safe", "--spreadsheet")
+        self.assertIn("'=1+1", self.read("safe/M.csv"))
+        self.refused(2, "scan", "G", "P", "--spreadsheet")
+
 
 if __name__ == "__main__":
     main()

@@ -70,7 +70,8 @@ static char *printed(op_format format, const st_column_spec *const *which, uint3
     char *folder = test_folder_make();
     char *path = test_path(folder, "out");
     ASSERT_OK(pf_output_open(path, PF_OUTPUT_NEW, &out, &err));
-    ASSERT_OK(op_rows_begin(&rows, format, out, which, count, row_id, &err));
+    op_csv csv = {0};
+    ASSERT_OK(op_rows_begin(&rows, format, out, which, count, row_id, &csv, &err));
     for (uint64_t row = 0; row < row_count; row++)
         ASSERT_OK(op_rows_add(&rows, data, row, 100 + row, &err));
     ASSERT_OK(op_rows_end(&rows, &err));

@@ -71,7 +71,7 @@ class Types(ProgramTest):
     def test_every_export_reloads_to_the_same_rows(self):
         self.fill()
         self.assertEqual({field.name: field.type for field in self.exported().schema}, ARROW)
-        for form in ("jsonl", "arrow"):
+        for form in ("csv", "jsonl", "arrow"):
             self.done("export", "G", form, "--format", form)
             self.load(f"T={form}/T.{form}", "--mode", "overwrite", "--compress")
             self.assertEqual(self.table(), ROWS, form)

@@ -1,0 +1,30 @@
+/*
+ * Text cells of CSV output. They are exact unless the user asks for `spreadsheet`: then a cell that a spreadsheet would
+ * run as a formula gets an apostrophe in front.
+ */
+#ifndef OPS_OUTPUT_CSV_H
+#define OPS_OUTPUT_CSV_H
+
+#include "store/schema/schema.h"
+
+#define OP_SPREADSHEET_FIELD                                                                                           \
+    {                                                                                                                  \
+        "spreadsheet", 0, OP_FLAG, NULL, "CSV: put ' before text that a spreadsheet would run as a formula", 0         \
+    }
+#define OP_FORMULA_WARNING                                                                                             \
+    "warning: a spreadsheet would run some text in this CSV as a formula; --spreadsheet prevents that"
+
+/* Options and findings of CSV output; zero it first. */
+typedef struct op_csv {
+    bool spreadsheet;
+    bool has_formula; /* one was written as it is */
+    /* Per printed column, set when it writes a null. If set beforehand, its header says {empty:null}. */
+    bool has_null[ST_SCHEMA_PROPERTIES_MAX + 2];
+} op_csv;
+
+/* Appends a cell, quoted when it must be and when it is empty (the unquoted empty field is null). */
+sluice_status op_csv_cell(op_csv *csv, const char *text, size_t length, pf_buffer *line, sluice_error *err);
+/* Would a null of this column, numbered as in the type's layout, be loaded from CSV as a default? */
+bool op_csv_hides_null(const st_type_def *type, uint32_t column);
+
+#endif
