@@ -128,6 +128,7 @@ sluice_status op_request_decode(op_call *call, const st_node *request, sluice_er
 static void encode_value(st_json *json, const op_field *field, const op_value *value)
 {
     const char *choice = field->value;
+    const char byte = (char)value->number;
     switch (field->kind) {
     case OP_FLAG:
         st_json_bool(json, true);
@@ -146,7 +147,7 @@ static void encode_value(st_json *json, const op_field *field, const op_value *v
         st_json_id(json, &value->id);
         break;
     case OP_BYTE:
-        st_json_bytes_text(json, &(char){(char)value->number}, 1);
+        st_json_bytes_text(json, &byte, 1);
         break;
     case OP_CHOICE:
         for (uint64_t i = 0; i < value->number; i++)

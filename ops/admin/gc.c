@@ -25,14 +25,15 @@ static bool parse_duration(const char *text, int64_t *ret_us)
     } units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}, {'w', 604800}};
     int64_t number = 0;
     size_t digits = strspn(text, "0123456789");
-    if (digits == 0 || digits > 13 || strlen(text) != digits + 1)
+    size_t most = text[digits] == 's' ? 13 : 9; /* sluice_gc gives its whole range in seconds */
+    if (digits == 0 || digits > most || strlen(text) != digits + 1)
         return false;
     for (size_t i = 0; i < digits; i++)
         number = number * 10 + (text[i] - '0');
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (units[i].letter != text[digits])
             continue;
-        number *= units[i].seconds; /* below 10^13 * 604800 */
+        number *= units[i].seconds; /* below 10^15 */
         *ret_us = (number < LONGEST_S ? number : LONGEST_S) * 1000000;
         return true;
     }
