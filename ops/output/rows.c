@@ -176,13 +176,15 @@ static sluice_status add_table_row(op_rows *rows, const st_column *const *column
 
 static sluice_status add_csv_value(op_rows *rows, const st_column *column, uint64_t row, bool first, sluice_error *err)
 {
+    if (rows->line.length == rows->line.capacity)
+        PF_TRY(pf_buffer_reserve(&rows->line, 1, err));
     if (!first)
-        PF_TRY(pf_buffer_append(&rows->line, ",", 1, err));
+        rows->line.data[rows->line.length++] = ',';
     if (st_column_is_null(column, row))
         return SLUICE_OK;
-    if (!column->offsets)
-        return st_value_text(column, row, &rows->line, err);
     st_datum text = st_column_datum(column, row);
+    if (!column->offsets)
+        return st_datum_text(column->type, text, &rows->line, err);
     if (column->type != ST_STRING) {
         rows->cell.length = 0;
         PF_TRY(st_datum_text(column->type, text, &rows->cell, err));

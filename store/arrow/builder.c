@@ -249,13 +249,19 @@ sluice_status st_append_datum(st_column_builder *builder, st_datum value, sluice
 {
     if (!value.bytes)
         return st_append_null(builder, err);
-    if (builder->type == ST_BOOL)
-        return st_append_bool(builder, *(const uint8_t *)value.bytes != 0, err);
-    if (st_type_has_offsets(builder->type))
-        return st_append_bytes(builder, value.bytes, value.length, err);
-    PF_ASSERT(value.length == st_type_width(builder->type));
+    size_t width = st_type_width(builder->type);
+    if (width == 0)
+        return builder->type == ST_BOOL ? st_append_bool(builder, *(const uint8_t *)value.bytes != 0, err)
+                                        : st_append_bytes(builder, value.bytes, value.length, err);
+    PF_ASSERT(value.length == width);
     PF_TRY(st_builder_room_(builder, err));
-    memcpy(builder->values + builder->length++ * value.length, value.bytes, value.length);
+    uint8_t *to = builder->values + builder->length++ * width;
+    if (width == sizeof(uint32_t)) /* a copy of constant size needs no call */
+        memcpy(to, value.bytes, sizeof(uint32_t));
+    else if (width == sizeof(uint64_t))
+        memcpy(to, value.bytes, sizeof(uint64_t));
+    else
+        memcpy(to, value.bytes, width);
     return SLUICE_OK;
 }
 

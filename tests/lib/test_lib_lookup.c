@@ -402,6 +402,10 @@ static void lists_vectors_decimals_and_json_are_written_and_read(void **state)
     ASSERT_OK(sluice_batch_end(batch, &err));
     ASSERT_OK(sluice_commit(f->graph, batch, NULL, NULL, &err));
     sluice_batch_free(batch);
+    struct ArrowArrayStream stream; /* out and in again as Arrow */
+    sluice_input input = {.type = "X", .stream = &stream};
+    ASSERT_OK(sluice_scan(newest(f), "X", NULL, &stream, &err));
+    ASSERT_OK(sluice_load(f->graph, &input, 1, SLUICE_LOAD_OVERWRITE, NULL, NULL, &err));
     ASSERT_OK(sluice_rows_open(newest(f), "X", NULL, 0, &rows, &err));
     ASSERT_OK(sluice_rows_get(rows, &key, 1, values, &found, &err));
     assert_text(&values[1], "[\"2026-01-31\",null]");
