@@ -80,9 +80,9 @@ static sluice_status refuse_option(const cli_run *run, const char *name, sluice_
     while (op_field_index(other->op, name) < 0)
         other++;
     if (other->flag)
-        pf_fail(err, SLUICE_USAGE, "--%s goes with --%s", name, other->flag);
+        pf_fail(err, SLUICE_USAGE, "--%s requires --%s", name, other->flag);
     else
-        pf_fail(err, SLUICE_USAGE, "--%s goes with %s %s", name, other->op->name,
+        pf_fail(err, SLUICE_USAGE, "--%s requires %s %s", name, other->op->name,
                 other->op->verb ? other->op->verb : "alone");
     return hint_at_usage(run, err);
 }

@@ -7,10 +7,9 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
 {
     static const char head[] = "graph {graph_id}, {mode} writers, on {filesystem}"
                                "{journal?| without a journal: check the file system after a power loss}\n";
-    static const char branch[] = "\nbranch {branch?{branch}|?}: "
-                                 "{damaged?CORRUPT, run sluice verify|generation {generation}, head {head}, {time}}"
-                                 "{pending?, its end is not acknowledged yet}"
-                                 "{suspect?, SUSPECT after an I/O error: run sluice recover}\n";
+    static const char branch[] = "\nbranch {branch?{branch}|?}: {damaged?CORRUPT, run sluice verify|generation "
+                                 "{generation}, head {head}, {time}}{pending?, its last commit is not acknowledged "
+                                 "yet}{suspect?, SUSPECT after an I/O error: run sluice recover}\n";
     static const cli_column types[] = {{"type", "{type}", 0, 0},
                                        {"kind", "{kind}", 0, 0},
                                        {"rows", "{rows}", CLI_RIGHT, 0},
@@ -18,10 +17,9 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
                                        {"fragments", "{fragments}", CLI_RIGHT, 0},
                                        {"indexed", "{indexed}", CLI_RIGHT, 0},
                                        {0}};
-    static const char tail[] = "{intents?\n}{intents*intent {id}: {kind}, {stage}, {classification}\n}"
-                               "{gates*held: {gate} of {branch}\n}"
-                               "{unknown_entries?\n{unknown_entries} {unknown_entries=1?entry that is|entries that are}"
-                               " not Sluice's in the graph's folder\n}";
+    static const char tail[] = "{intents?\n}{intents*intent {id}: {kind}, {stage}, {classification}\n}{gates*held: "
+                               "{gate} of {branch}\n}{unknown_entries?\n{unknown_entries} {unknown_entries=1?entry "
+                               "that is|entries that are} not Sluice's in the graph's directory\n}";
     PF_TRY(cli_render(run, head, status, err));
     for (const st_node *one = op_member_first(status, "branches"); one; one = one->next) {
         PF_TRY(cli_render(run, branch, one, err));
@@ -71,8 +69,8 @@ const cli_command cli_recover = {"recover", "GRAPH", "Complete or discard interr
 #define EXPIRED "{dry_run?would }let go of {generations} generations, and {segments} log segments\n"
 static const char gc_text[] = "{path?{path} ({bytes:size})|"
                               "{dry_run?would free|freed} {files} files, {bytes:size}, of {attempts} dead attempts}\n"
-                              "{generations?" EXPIRED "|{segments?" EXPIRED "}}"
-                              "{damaged?{damaged} log segments are damaged and stay; sluice verify names them\n}";
+                              "{generations?" EXPIRED "|{segments?" EXPIRED
+                              "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}";
 
 const cli_command cli_gc = {"gc", "GRAPH", "Remove orphaned files, and optionally expire old history.",
                             1,    1,       .forms = {{&op_gc_def, .text = gc_text}}};

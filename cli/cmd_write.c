@@ -53,7 +53,7 @@ static sluice_status default_to_standard_input(cli_run *run, sluice_error *err)
 
 const cli_command cli_mutate = {"mutate",
                                 "GRAPH [FILE]",
-                                "Insert, update, delete and assert single objects, as one commit.",
+                                "Insert, update, delete and assert individual rows, as one commit.",
                                 1,
                                 2,
                                 .run = default_to_standard_input,
@@ -96,9 +96,8 @@ const cli_command cli_revert = {"revert",
 
 static sluice_status render_schema_change(cli_run *run, const st_node *result, sluice_error *err)
 {
-    static const char plan[] = "{steps?|nothing to change\n}"
-                               "{steps*{text} ({cost}{rows?: {rows}}{why?: {why}})\n}"
-                               "{violation?the rows that are there do not allow it: {violation}\n}";
+    static const char plan[] = "{steps?|nothing to change\n}{steps*{text} ({cost}{rows?: {rows}}{why?: "
+                               "{why}})\n}{violation?existing rows do not allow it: {violation}\n}";
     static const char applied[] = "{commit?" CLI_REPEATED CLI_COMMIT "|nothing to do}\n";
     return cli_render(run, op_member(result, "steps") ? plan : applied, result, err);
 }

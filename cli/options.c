@@ -79,7 +79,7 @@ static sluice_status take_option(word_parser *parser, uint32_t which, const char
         return inline_value ? pf_fail(err, SLUICE_USAGE, "--%s takes no value", shown) : SLUICE_OK;
     if (!inline_value) {
         if (parser->at == parser->count)
-            return pf_fail(err, SLUICE_USAGE, "--%s wants a value: %s", shown, option->value);
+            return pf_fail(err, SLUICE_USAGE, "--%s requires a value: %s", shown, option->value);
         inline_value = parser->words[parser->at++];
     }
     return option->kind == OP_LIST ? op_append(value, inline_value, err)

@@ -61,7 +61,7 @@ static sluice_status require_descriptor(void *context, const char *path, sluice_
     for (const st_node *name = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->first : NULL; name; name = name->next)
         if (strcmp(name->text, path) == 0)
             return SLUICE_OK;
-    pf_fail(err, SLUICE_PERMISSION, "a supervisor of another user opens no file for this one");
+    pf_fail(err, SLUICE_PERMISSION, "a supervisor does not open files for other users");
     pf_hint(err, "name each file in \"inputs\" and send its descriptor");
     return SLUICE_PERMISSION;
 }

@@ -159,7 +159,7 @@ static sluice_status validate(const op_call *call, sluice_error *err)
             return SLUICE_USAGE;
         }
         if (field->traits & OP_POSITIVE && value->given && value->number == 0)
-            return pf_fail(err, SLUICE_USAGE, "--%s is at least 1", field->name);
+            return pf_fail(err, SLUICE_USAGE, "--%s must be at least 1", field->name);
         if (value->number > UINT32_MAX && strcmp(field->name, "workers") == 0)
             return pf_fail(err, SLUICE_USAGE, "--workers is too large");
     }

@@ -407,7 +407,7 @@ static sluice_status get_plain(const st_arrow_array *array, uint64_t row, st_arr
     case ST_CLASS_LIST:
         value->items = array->items;
         if (!find_items(array, row, &value->u64, &value->length))
-            return pf_fail(err, SLUICE_CORRUPT, "a list leads out of its items");
+            return pf_fail(err, SLUICE_CORRUPT, "a list extends past its items");
         break;
     case ST_CLASS_DAY:
         return get_day(array, row, value, err);

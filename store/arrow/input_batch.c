@@ -375,7 +375,7 @@ static sluice_status read_list(slice *s, uint32_t buffer, sluice_error *err)
         end = next;
     }
     if (rows == 0)
-        return damaged(err, "the offsets of a list do not ascend, or lead out of its items");
+        return damaged(err, "list offsets are out of order or out of range");
     *s->count = rows;
     array->items = &s->room->items;
     PF_TRY(read_items(s, end, false, err));

@@ -114,8 +114,7 @@ static sluice_status type_fault(const st_schema_parser *parser, const st_node *n
     sluice_status status = st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" is not a type", node->text);
     pf_hint(parser->err,
             "%s%s%stypes are bool, int32, int64, uint64, float32, float64, string, bytes, date, timestamp, "
-            "decimal(P,S), list<T>, vector<N>, json, "
-            "each with \"?\" behind it when it may be null",
+            "decimal(P,S), list<T>, vector<N>, json; append \"?\" to allow null",
             nearest.best ? "did you mean \"" : "", nearest.best ? nearest.best : "", nearest.best ? "\"? " : "");
     return status;
 }

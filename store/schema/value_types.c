@@ -182,7 +182,7 @@ static const type_ops table[ST_KINDS] = {
     [ST_JSON] = {.decode = decode_json,
                  .compare = compare_bytes,
                  .json = ST_NODE_OBJECT,
-                 .hint = "write one JSON value, such as {\"a\":[1,2]}; a text needs its double quotes"},
+                 .hint = "write one JSON value, such as {\"a\":[1,2]}; a string needs double quotes"},
     [ST_LIST] = {ITEMS,
                  .hint = "write a list such as [1,2] or [\"a\",\"b\"]; for a;b, name the column as in tags:string[]"},
     [ST_VECTOR] = {ITEMS, .hint = "write a list of exactly the vector's length, such as [0.5,-1,2e-3]"},

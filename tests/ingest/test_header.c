@@ -73,7 +73,7 @@ static const header_case cases[] = {
     {"P", "name\na\n", "1.2 INPUT_SYNTAX column \"id\" of type P is missing\n"},
     {"P", "id,name:text\n", "1.2 INPUT_SYNTAX column \"name:text\" has an unknown type\n"},
     {"P", "id,name:string[]\n",
-     "1.2 INPUT_SYNTAX column \"name:string[]\" is an array, and its property is no list or vector\n"},
+     "1.2 INPUT_SYNTAX column \"name:string[]\" is an array, but its property is not a list or vector\n"},
     {"P", "id,:int\n", "1.2 INPUT_SYNTAX column \":int\" has a type and no name\n"},
     {"P", "id,:START_ID\n", "1.2 INPUT_SYNTAX column \":START_ID\" gives an endpoint to a node\n"},
     {"P", "id,from\n", "1.2 INPUT_SYNTAX column \"from\": type P has no such property\n"},

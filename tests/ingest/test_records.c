@@ -81,11 +81,11 @@ static const row_case cases[] = {
      "2.1 CONSTRAINT_CHECK column name: \"\xc3\xa9\" has 1 characters, fewer than 2\n"
      "3.1 CONSTRAINT_CHECK column name: \"abcde\" has 5 characters, more than 4\n"},
     {"C", "code\nAB12\nAB12x\nab1\n",
-     "[-][-][AB12][-][-]\n3.1 CONSTRAINT_CHECK column code: \"AB12x\" is not of the column's "
+     "[-][-][AB12][-][-]\n3.1 CONSTRAINT_CHECK column code: \"AB12x\" is not a match for the column's "
      "pattern\n4.1 CONSTRAINT_CHECK column code: \"ab1\" is not a match for the column's pattern\n"},
     {"C", "color\nred\ngreen\n",
-     "[-][-][-][red][-]\n3.1 CONSTRAINT_CHECK column color: \"green\" is none of the values "
-     "allowed\n"},
+     "[-][-][-][red][-]\n3.1 CONSTRAINT_CHECK column color: \"green\" is not an allowed "
+     "value\n"},
     {"C", "w\n-1.5\n-1.6\nNaN\n",
      "[-][-][-][-][-1.5]\n3.1 CONSTRAINT_CHECK column w: \"-1.6\" is below the minimum \"-1.5\"\n"
      "4.1 CONSTRAINT_CHECK column w: \"NaN\" is not between the bounds\n"},

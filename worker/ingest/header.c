@@ -183,7 +183,7 @@ static void take_style(resolver *r, uint32_t field, const wk_name *whole)
     if (heading.malformed)
         refuse(r, field, "has something after its type that is not understood", whole);
     else if (heading.array && !st_type_has_items(type))
-        refuse(r, field, "is an array, and its property is no list or vector", whole);
+        refuse(r, field, "is an array, but its property is not a list or vector", whole);
     target->style.separator = heading.array ? ';' : 0;
     while (heading.options.length > 0 && !r->fault->present) {
         wk_name key = take_until(&heading.options, ':'), value = take_until(&heading.options, ',');
@@ -195,7 +195,7 @@ static void take_style(resolver *r, uint32_t field, const wk_name *whole)
             refuse(r, field, "has an option other than timezone, label, id-type and empty:null", whole);
     }
     if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))
-        refuse(r, field, "has a time zone, and is no timestamp property", whole);
+        refuse(r, field, "has a time zone, but is not a timestamp property", whole);
 }
 
 /* `x:ID`: the property x, else the key. */
