@@ -29,27 +29,41 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
     return cli_render(run, tail, status, err);
 }
 
-const cli_command cli_status = {"status", "GRAPH", "Show branches, sizes, pending intents and held gates.",
-                                1,        1,       .forms = {{&op_status_def, .render = render_status}}};
+const cli_command cli_status = {.name = "status",
+                                .operands = "GRAPH",
+                                .summary = "Show branches, sizes, pending intents and held gates.",
+                                .least = 1,
+                                .most = 1,
+                                .forms = {{&op_status_def, .render = render_status}}};
 
 static const char maintain_text[] =
     "{tables*{@}: {before.fragments} -> {after.fragments} fragments, {before.bytes:size} -> {after.bytes:size}"
     "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"
     "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|nothing to do}\n";
 
-const cli_command cli_optimize = {
-    "optimize", "GRAPH [TYPE...]", "Compact small fragments and deleted rows into a few large fragments.",
-    1,          UINT32_MAX,        .forms = {{&op_optimize_def, .text = maintain_text}}};
+const cli_command cli_optimize = {.name = "optimize",
+                                  .operands = "GRAPH [TYPE...]",
+                                  .summary = "Compact small fragments and deleted rows into a few large fragments.",
+                                  .least = 1,
+                                  .most = UINT32_MAX,
+                                  .forms = {{&op_optimize_def, .text = maintain_text}}};
 
-const cli_command cli_index = {
-    "index", "GRAPH [TYPE...]", "Build the adjacency for traversals, and rebuild missing key runs.",
-    1,       UINT32_MAX,        .forms = {{&op_index_def, .text = maintain_text}}};
+const cli_command cli_index = {.name = "index",
+                               .operands = "GRAPH [TYPE...]",
+                               .summary = "Build the adjacency for traversals, and rebuild missing key runs.",
+                               .least = 1,
+                               .most = UINT32_MAX,
+                               .forms = {{&op_index_def, .text = maintain_text}}};
 
 static const char verify_text[] =
     "{problem?{object}{type?, of {type}}: {problem}\n}{ok?ok: {checked} objects checked\n}";
 
-const cli_command cli_verify = {"verify", "GRAPH", "Check every reachable byte of a graph for damage.",
-                                1,        1,       .forms = {{&op_verify_def, .text = verify_text}}};
+const cli_command cli_verify = {.name = "verify",
+                                .operands = "GRAPH",
+                                .summary = "Check every reachable byte of a graph for damage.",
+                                .least = 1,
+                                .most = 1,
+                                .forms = {{&op_verify_def, .text = verify_text}}};
 
 static sluice_status render_recovered(cli_run *run, const st_node *intent, sluice_error *err)
 {
@@ -63,8 +77,12 @@ static sluice_status render_recovered(cli_run *run, const st_node *intent, sluic
     return intent ? cli_render_row(run, columns, intent, err) : cli_print(run, err, "nothing to recover\n");
 }
 
-const cli_command cli_recover = {"recover", "GRAPH", "Complete or discard interrupted writes.",
-                                 1,         1,       .forms = {{&op_recover_def, .render = render_recovered}}};
+const cli_command cli_recover = {.name = "recover",
+                                 .operands = "GRAPH",
+                                 .summary = "Complete or discard interrupted writes.",
+                                 .least = 1,
+                                 .most = 1,
+                                 .forms = {{&op_recover_def, .render = render_recovered}}};
 
 #define EXPIRED "{dry_run?would }let go of {generations} generations, and {segments} log segments\n"
 static const char gc_text[] = "{path?{path} ({bytes:size})|"
@@ -72,19 +90,23 @@ static const char gc_text[] = "{path?{path} ({bytes:size})|"
                               "{generations?" EXPIRED "|{segments?" EXPIRED
                               "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}";
 
-const cli_command cli_gc = {"gc", "GRAPH", "Remove orphaned files, and optionally expire old history.",
-                            1,    1,       .forms = {{&op_gc_def, .text = gc_text}}};
+const cli_command cli_gc = {.name = "gc",
+                            .operands = "GRAPH",
+                            .summary = "Remove orphaned files, and optionally expire old history.",
+                            .least = 1,
+                            .most = 1,
+                            .forms = {{&op_gc_def, .text = gc_text}}};
 
 static const char backup_text[] = "{first?backed up|brought up to date} {branches} {branches=1?branch|branches}: "
                                   "copied {copied.files} files, {copied.bytes:size}; "
                                   "{reused.files} files, {reused.bytes:size} were there; "
                                   "removed {removed.files} files; {seconds:1} s\n";
 
-const cli_command cli_backup = {"backup",
-                                "GRAPH DEST",
-                                "Copy a live graph to another directory, incrementally.",
-                                2,
-                                2,
+const cli_command cli_backup = {.name = "backup",
+                                .operands = "GRAPH DEST",
+                                .summary = "Copy a live graph to another directory, incrementally.",
+                                .least = 2,
+                                .most = 2,
                                 .forms = {{&op_backup_def, .text = backup_text}}};
 
 static const char salvage_text[] =
@@ -95,9 +117,10 @@ static const char salvage_text[] =
     "known to be lost: {lost_rows} rows; left out by a rule: {rejected}"
     "{deletions_unknown?; rows that were deleted may be among these}\n}";
 
-const cli_command cli_salvage = {"salvage",
-                                 "GRAPH TYPE",
-                                 "Rebuild one table from the intact data of a damaged graph, in a new graph.",
-                                 2,
-                                 2,
+const cli_command cli_salvage = {.name = "salvage",
+                                 .operands = "GRAPH TYPE",
+                                 .summary =
+                                     "Rebuild one table from the intact data of a damaged graph, in a new graph.",
+                                 .least = 2,
+                                 .most = 2,
                                  .forms = {{&op_salvage_def, .text = salvage_text}}};

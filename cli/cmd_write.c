@@ -6,11 +6,11 @@
 #define UNCHANGED "{$dry-run?checked; nothing was changed|nothing to do}"
 #define DRY_RUN   "dry run: nothing was changed\n"
 
-const cli_command cli_init = {"init",
-                              "GRAPH --schema FILE | GRAPH --infer TYPE=FILE...",
-                              "Create a graph in the directory GRAPH.",
-                              1,
-                              UINT32_MAX,
+const cli_command cli_init = {.name = "init",
+                              .operands = "GRAPH --schema FILE | GRAPH --infer TYPE=FILE...",
+                              .summary = "Create a graph in the directory GRAPH.",
+                              .least = 1,
+                              .most = UINT32_MAX,
                               .forms = {{&op_init_def, .text = "{path}\ngraph {graph_id}\n"}}};
 
 #define REPLACED "new: {inserted}, updated: {updated}, removed: {deleted}\n"
@@ -28,11 +28,11 @@ static sluice_status check_infer(cli_run *run, sluice_error *err)
 }
 
 const cli_command cli_load = {
-    "load",
-    "GRAPH TYPE=FILE...",
-    "Load files into a graph, as one commit.",
-    2,
-    UINT32_MAX,
+    .name = "load",
+    .operands = "GRAPH TYPE=FILE...",
+    .summary = "Load files into a graph, as one commit.",
+    .least = 2,
+    .most = UINT32_MAX,
     .options = &infer_option,
     .option_count = 1,
     .run = check_infer,
@@ -51,11 +51,11 @@ static sluice_status default_to_standard_input(cli_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-const cli_command cli_mutate = {"mutate",
-                                "GRAPH [FILE]",
-                                "Insert, update, delete and assert individual rows, as one commit.",
-                                1,
-                                2,
+const cli_command cli_mutate = {.name = "mutate",
+                                .operands = "GRAPH [FILE]",
+                                .summary = "Insert, update, delete and assert individual rows, as one commit.",
+                                .least = 1,
+                                .most = 2,
                                 .run = default_to_standard_input,
                                 .forms = {{&op_mutate_def, .text = mutate_text}}};
 
@@ -76,22 +76,22 @@ static sluice_status render_merge(cli_run *run, const st_node *result, sluice_er
     return cli_render(run, op_member(result, "conflicts") ? conflicts : merged, result, err);
 }
 
-const cli_command cli_merge = {"merge",
-                               "GRAPH SOURCE",
-                               "Merge a branch into another, as one commit.",
-                               2,
-                               2,
+const cli_command cli_merge = {.name = "merge",
+                               .operands = "GRAPH SOURCE",
+                               .summary = "Merge a branch into another, as one commit.",
+                               .least = 2,
+                               .most = 2,
                                .forms = {{&op_merge_def, .render = render_merge}}};
 
 static const char revert_text[] =
     "{commit?" CLI_CHANGES "\n" CLI_REPEATED CLI_COMMIT "|{dry_run?" CLI_CHANGES "|nothing to do}}\n"
     "{dry_run?" DRY_RUN "}";
 
-const cli_command cli_revert = {"revert",
-                                "GRAPH --to PLACE",
-                                "Restore an older state of a branch, as a new commit.",
-                                1,
-                                1,
+const cli_command cli_revert = {.name = "revert",
+                                .operands = "GRAPH --to PLACE",
+                                .summary = "Restore an older state of a branch, as a new commit.",
+                                .least = 1,
+                                .most = 1,
                                 .forms = {{&op_revert_def, .text = revert_text}}};
 
 static sluice_status render_schema_change(cli_run *run, const st_node *result, sluice_error *err)
@@ -103,11 +103,11 @@ static sluice_status render_schema_change(cli_run *run, const st_node *result, s
 }
 
 const cli_command cli_schema = {
-    "schema",
-    "show|plan|apply GRAPH [FILE]",
-    "Print the schema, or plan or apply a change to it.",
-    2,
-    3,
+    .name = "schema",
+    .operands = "show|plan|apply GRAPH [FILE]",
+    .summary = "Print the schema, or plan or apply a change to it.",
+    .least = 2,
+    .most = 3,
     .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},
               {&op_schema_plan_def, .operands = "GRAPH FILE", .lenient = true, .render = render_schema_change},
               {&op_schema_apply_def, .operands = "GRAPH FILE", .lenient = true, .render = render_schema_change}}};

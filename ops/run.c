@@ -16,7 +16,12 @@ sluice_status op_graph_open(const char *path, pf_access access, st_graph **ret_g
 
 sluice_status op_open(op_call *call, pf_access access, sluice_error *err)
 {
-    return call->graph ? SLUICE_OK : op_graph_open(call->path, access, &call->graph, err);
+    if (call->graph)
+        return SLUICE_OK;
+    PF_TRY(op_graph_open(call->path, access, &call->graph, err));
+    if (!call->owns_process) /* a child that the program forks must not inherit the locks */
+        pf_volume_leave_to_parent(st_graph_volume(call->graph));
+    return SLUICE_OK;
 }
 
 sluice_status op_pin(op_call *call, sluice_error *err)
