@@ -181,7 +181,7 @@ class Infer(ProgramTest):
 
     def test_what_cannot_be_is_told_with_its_place(self):
         for name, text, words in [
-            ("a.jsonl", '{"id": 1}\n{"id": 2, "v": 1}\n\n{"id": 3, "v": "x"}\n', 'a.jsonl:4: column v: "x" is of has no common type with'),
+            ("a.jsonl", '{"id": 1}\n{"id": 2, "v": 1}\n\n{"id": 3, "v": "x"}\n', 'a.jsonl:4: column v: "x" has no common type with'),
             ("a.jsonl", '{"id": 1}\n{"id": 2, "v": [1]}\n', 'a.jsonl:2: column v: "[1]" is a list'),
             ("a.jsonl", '{"id": 1}\n{"id": \n', "a.jsonl:2: not one JSON object"),
             ("a.jsonl", '{"id": 1, "_x": 2}\n', 'a.jsonl:1: column "_x" is not a valid property name'),

@@ -72,7 +72,7 @@ class Asked(ProgramTest):
 
     def test_nodes_without_a_key_are_asked_for_by_row_id(self):
         for code, words in ((2, ("get", "G", "Note", "hello")), (8, ("get", "G", "Note", "999")), (8, ("neighbors", "G", "Note", "999")), (2, ("neighbors", "G", "Note", "x"))):
-            self.assertEqual(self.hint(code, *words), "Note has no key: its nodes go by _row_id, which `sluice scan G Note` shows")
+            self.assertEqual(self.hint(code, *words), "Note has no key: its nodes are identified by _row_id, which `sluice scan G Note` shows")
         row = self.rows("Note")[0]["_row_id"]
         self.done("get", "G", "Note", str(row))
         self.write("w.csv", "from,to\n1,999\n")
