@@ -185,7 +185,7 @@ class Infer(ProgramTest):
             ("a.jsonl", '{"id": 1}\n{"id": 2, "v": [1]}\n', 'a.jsonl:2: column v: "[1]" is a list'),
             ("a.jsonl", '{"id": 1}\n{"id": \n', "a.jsonl:2: not one JSON object"),
             ("a.jsonl", '{"id": 1, "_x": 2}\n', 'a.jsonl:1: column "_x" is not a valid property name'),
-            ("a.csv", "id,a/b\n1,2\n", 'a.csv:1: column "a/b" has a name'),
+            ("a.csv", "id,a/b\n1,2\n", 'a.csv:1: column "a/b" is not a valid property name'),
             ("a.csv", "id,v\n1,2\n3\n", "a.csv:3: there is 1 value for 2 columns"),
             ("a.csv", 'id,v\n1,"x\n', "a.csv:2: a quote opens here"),
             ("a.csv", "id,v\n1,\udcff\n".encode("utf-8", "surrogateescape"), "a.csv:2: column v: the value is not valid UTF-8"),
