@@ -1,6 +1,8 @@
 /* See lib/guard.h. */
 #include "lib/guard.h"
+#include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/process.h"
 
 enum { IN_CALL = 1, IN_CLOSE = 2, OCCUPANT = IN_CALL | IN_CLOSE };
 
@@ -16,6 +18,28 @@ static lib_closer *queue_of(uintptr_t state)
     return (lib_closer *)(state & ~(uintptr_t)OCCUPANT);
 }
 
+void lib_guard_lock(lib_guard *guard)
+{
+    if (guard && guard->sharer)
+        PF_ALWAYS(pthread_mutex_lock(&guard->mutex) == 0);
+}
+
+void lib_guard_unlock(lib_guard *guard)
+{
+    if (guard && guard->sharer)
+        PF_ALWAYS(pthread_mutex_unlock(&guard->mutex) == 0);
+}
+
+static void run_closer(lib_guard *guard, lib_closer closer)
+{
+    if (!guard->sharer || guard->sharer == pf_pid())
+        lib_guard_lock(guard);
+    else if (pthread_mutex_trylock(&guard->mutex) != 0)
+        return; /* forked while a stream was read: the handle is inconsistent, so its memory stays */
+    closer.release(closer.handle);
+    lib_guard_unlock(guard);
+}
+
 /* Runs queued closes until there are none, then frees the guard or destroys its handle. */
 static void vacate(lib_guard *guard, uintptr_t occupant)
 {
@@ -25,7 +49,7 @@ static void vacate(lib_guard *guard, uintptr_t occupant)
         occupant = IN_CLOSE;
         for (lib_closer *closer = queue_of(atomic_exchange(&guard->state, occupant)), *next; closer; closer = next) {
             next = closer->next;
-            closer->close(closer->handle);
+            run_closer(guard, *closer);
         }
     }
     guard->destroy(guard->handle);
@@ -33,7 +57,8 @@ static void vacate(lib_guard *guard, uintptr_t occupant)
 
 void lib_guard_init(lib_guard *guard, void (*destroy)(void *handle), void *handle)
 {
-    *guard = (lib_guard){.holds = 1, .destroy = destroy, .handle = handle};
+    *guard =
+        (lib_guard){.mutex = PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP, .holds = 1, .destroy = destroy, .handle = handle};
 }
 
 lib_guard *lib_guard_enter(lib_guard *guard, bool exclusive, sluice_error *err)
@@ -56,6 +81,7 @@ lib_guard *lib_guard_enter(lib_guard *guard, bool exclusive, sluice_error *err)
         }
         pf_backoff(attempt, PF_FOREVER);
     }
+    lib_guard_lock(guard);
     guard->depth++;
     guard->exclusive = exclusive;
     return guard;
@@ -67,21 +93,22 @@ void lib_guard_leave(lib_guard **entered)
     if (!guard)
         return;
     guard->exclusive = false;
+    lib_guard_unlock(guard);
     if (--guard->depth > 0)
         return;
     atomic_store_explicit(&guard->thread, NULL, memory_order_relaxed);
     vacate(guard, IN_CALL);
 }
 
-void lib_guard_defer(lib_guard *guard, lib_closer *closer, void (*close)(void *handle), void *handle)
+void lib_guard_defer(lib_guard *guard, lib_closer *closer, void (*release)(void *handle), void *handle)
 {
     if (is_inside(guard) && !guard->exclusive) {
-        close(handle);
+        run_closer(guard, (lib_closer){.release = release, .handle = handle});
         return;
     }
     uintptr_t state = atomic_load(&guard->state);
     do {
-        *closer = (lib_closer){.next = queue_of(state), .close = close, .handle = handle};
+        *closer = (lib_closer){.next = queue_of(state), .release = release, .handle = handle};
     } while (!atomic_compare_exchange_weak(&guard->state, &state,
                                            (uintptr_t)closer | (state ? state & OCCUPANT : IN_CLOSE)));
     if (state == 0)

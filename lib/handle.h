@@ -17,6 +17,7 @@ struct sluice_graph {
     char *path;
     pf_id epoch; /* of its writes: nobody else knows it */
     lib_guard guard;
+    void (*reread)(void); /* see sluice_share_streams */
 };
 
 struct sluice_snapshot {

@@ -9,6 +9,7 @@
 _Static_assert(SLUICE_CURSOR_TEXT == ST_CURSOR_TEXT, "a cursor as text");
 
 typedef struct change_walk {
+    lib_guard *guard, *other_guard;
     sluice_change_fn *each;
     void *context;
     bool stopped;
@@ -29,7 +30,11 @@ static sluice_status tell(change_walk *walk, const char *members, sluice_change 
         PF_TRY(pf_buffer_append_format(&walk->name, err, "{%s}%c", members, '\0'));
         change->name = (const char *)walk->name.data;
     }
+    lib_guard_unlock(walk->other_guard);
+    lib_guard_unlock(walk->guard);
     walk->stopped = !walk->each(walk->context, change);
+    lib_guard_lock(walk->guard);
+    lib_guard_lock(walk->other_guard);
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
 }
 
@@ -89,7 +94,12 @@ sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_cha
     pf_id one = *st_graph_id(from->graph->graph), two = *st_graph_id(to->graph->graph);
     if (!pf_id_equal(&one, &two))
         return pf_fail(err, SLUICE_USAGE, "the snapshots belong to different graphs");
-    change_walk walk = {.each = each, .context = context, .from = from->snapshot, .to = to->snapshot};
+    change_walk walk = {.guard = entered,
+                        .other_guard = in_other,
+                        .each = each,
+                        .context = context,
+                        .from = from->snapshot,
+                        .to = to->snapshot};
     sluice_status status = compare(&walk, &failure);
     return finish(&walk, status, &failure, err);
 }
@@ -181,7 +191,7 @@ sluice_status sluice_feed_read(sluice_feed *feed, sluice_change_fn *each, void *
     LIB_GUARD(in_feed, &feed->guard, false, err);
     LIB_ENTER(feed->graph, err);
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
-    change_walk walk = {.each = each, .context = context};
+    change_walk walk = {.guard = entered, .each = each, .context = context};
     sluice_status status = st_feed_read(feed->feed, tell_event, &walk, &failure);
     return finish(&walk, status, &failure, err);
 }

@@ -116,6 +116,7 @@ done:
 /* ---- neighbours ---- */
 
 typedef struct neighbor_walk {
+    lib_guard *guard;
     sluice_neighbor_fn *each;
     void *context;
     pf_buffer key;
@@ -129,7 +130,9 @@ static sluice_status tell_neighbor(void *context, const st_type_def *type, const
     walk->key.length = 0;
     PF_TRY(st_key_to_json(key, key_count, row, &walk->key, err));
     PF_TRY(pf_buffer_append(&walk->key, "", 1, err));
+    lib_guard_unlock(walk->guard);
     walk->stopped = !walk->each(walk->context, type->name, (const char *)walk->key.data, depth);
+    lib_guard_lock(walk->guard);
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
 }
 
@@ -143,6 +146,7 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
     neighbor_walk walk = {.each = each, .context = context};
     sluice_error failure = {0};
     LIB_ENTER_SNAPSHOT(snapshot, err);
+    walk.guard = entered;
     PF_TRY(find_type(snapshot, type, &from.type, err));
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     if ((unsigned)given.direction > SLUICE_BOTH)

@@ -2,6 +2,7 @@
  * Arrow C streams that a program may hold: each keeps its snapshot open and reads inside the graph's guard.
  */
 #include "lib/handle.h"
+#include "platform/process.h"
 #include <errno.h>
 #include <stdlib.h>
 
@@ -9,17 +10,25 @@ typedef struct guarded_stream {
     struct ArrowArrayStream inner;
     sluice_snapshot *snapshot;
     _Atomic(const char *) refusal; /* the last error, unless that came from `inner` */
+    bool ended;
     lib_closer closer;
 } guarded_stream;
 
-static lib_guard *enter(guarded_stream *stream)
+sluice_status sluice_share_streams(sluice_graph *graph, void (*reread)(void), sluice_error *err)
 {
-    sluice_graph *graph = stream->snapshot->graph;
-    bool inherited = lib_check(graph, NULL) != SLUICE_OK;
-    lib_guard *entered = inherited ? NULL : lib_guard_enter(&graph->guard, false, NULL);
-    if (!entered)
-        stream->refusal = inherited ? LIB_INHERITED : "the graph's handle is in use by another call";
-    return entered;
+    LIB_ENTER(graph, err);
+    if (entered->sharer || entered->holds > 1 || entered->depth > 1)
+        return pf_fail(err, SLUICE_USAGE, "streams are shared once, before the handle is used");
+    graph->reread = reread;
+    entered->sharer = pf_pid();
+    lib_guard_lock(entered); /* leaving unlocks it */
+    return SLUICE_OK;
+}
+
+static int refuse(guarded_stream *stream, const char *reason)
+{
+    stream->refusal = reason;
+    return EIO;
 }
 
 static int inner_result(guarded_stream *stream, int error_number)
@@ -39,9 +48,23 @@ static int get_schema(struct ArrowArrayStream *outer, struct ArrowSchema *out)
 static int get_next(struct ArrowArrayStream *outer, struct ArrowArray *out)
 {
     guarded_stream *stream = outer->private_data;
-    LIB_SCOPED(entered) = enter(stream);
+    sluice_graph *graph = stream->snapshot->graph;
+    lib_guard *guard = &graph->guard;
     out->release = NULL;
-    return entered ? inner_result(stream, stream->inner.get_next(&stream->inner, out)) : EIO;
+    if (lib_check(graph, NULL) != SLUICE_OK)
+        return refuse(stream, LIB_INHERITED);
+    LIB_SCOPED(entered) = guard->sharer ? NULL : lib_guard_enter(guard, false, NULL);
+    if (!entered && !guard->sharer)
+        return refuse(stream, "the graph's handle is in use by another call");
+    lib_guard_lock(guard);
+    bool reread = stream->ended;
+    int error_number = guard->exclusive ? refuse(stream, "a write's callback read a stream of the same handle")
+                                        : inner_result(stream, stream->inner.get_next(&stream->inner, out));
+    stream->ended = error_number == 0 && !out->release;
+    lib_guard_unlock(guard);
+    if (reread && graph->reread)
+        graph->reread();
+    return error_number;
 }
 
 static const char *get_last_error(struct ArrowArrayStream *outer)

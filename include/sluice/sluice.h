@@ -147,6 +147,12 @@ typedef struct sluice_scan_options {
 sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                           struct ArrowArrayStream *ret_stream, sluice_error *err);
 
+/* For programs that hand streams to an engine with threads of its own. From now on any thread may read this handle's
+ * streams at any time: get_next and calls on the handle wait for each other instead of being refused. A stream does not
+ * wait for the callbacks of sluice_neighbors, sluice_diff and sluice_feed_read. `reread` (NULL allowed) is called by a
+ * thread that reads a stream again after its end. USAGE: called twice, or a snapshot or feed is open. */
+sluice_status sluice_share_streams(sluice_graph *graph, void (*reread)(void), sluice_error *err);
+
 /* One node as a JSON object. `key` is JSON: a text or number; of several members an array; of a type without key the
  * row id. *ret_json NULL (and SLUICE_OK): there is none. USAGE: not a key of this type. */
 sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char *key, char **ret_json,
