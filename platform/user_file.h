@@ -69,6 +69,8 @@ sluice_status pf_input_read_all(const char *path, size_t limit, pf_buffer *buffe
 /* A file without a name in TMPDIR (default /var/tmp), gone with its last descriptor: bytes to be read again. */
 typedef struct pf_scratch pf_scratch;
 sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err);
+/* Takes over such a file from the parent process. */
+sluice_status pf_scratch_adopt(int descriptor, pf_scratch **ret_scratch, sluice_error *err);
 sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err);
 /* As pf_input_read_at. */
 sluice_status pf_scratch_read_at(pf_scratch *scratch, uint64_t offset, void *bytes, size_t length, size_t *ret_got,

@@ -64,6 +64,18 @@ sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status pf_scratch_adopt(int descriptor, pf_scratch **ret_scratch, sluice_error *err)
+{
+    off_t bytes = lseek(descriptor, 0, SEEK_END);
+    if (bytes < 0)
+        return fail_scratch(errno, err);
+    *ret_scratch = malloc(sizeof **ret_scratch);
+    if (*ret_scratch == NULL)
+        return pf_fail_memory(err);
+    **ret_scratch = (pf_scratch){.fd = descriptor, .bytes = (uint64_t)bytes};
+    return SLUICE_OK;
+}
+
 sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err)
 {
     const char *from = bytes;

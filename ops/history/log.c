@@ -33,7 +33,7 @@ static sluice_status open_log(op_call *call, st_log **ret_log, sluice_error *err
 }
 
 /* The fields that log and show have in common; the object stays open. */
-static st_json *begin_commit(op_call *call, const st_generation *generation, uint32_t index, bool counts)
+static st_json *begin_commit(op_call *call, const st_generation *generation, uint32_t index)
 {
     const st_commit *commit = &generation->commits[index];
     st_json *json = op_begin(call);
@@ -51,11 +51,9 @@ static st_json *begin_commit(op_call *call, const st_generation *generation, uin
     op_put_time(call, commit->time_us);
     op_put_text(json, "message", commit->message);
     op_put_id(json, "operation_id", &commit->operation);
-    if (counts) {
-        op_put_number(json, "inserted", commit->inserted);
-        op_put_number(json, "updated", commit->updated);
-        op_put_number(json, "deleted", commit->deleted);
-    }
+    op_put_number(json, "inserted", commit->inserted);
+    op_put_number(json, "updated", commit->updated);
+    op_put_number(json, "deleted", commit->deleted);
     return json;
 }
 
@@ -125,7 +123,7 @@ static sluice_status list_commit(void *context, const st_generation *generation,
     if (list->left == 0)
         return SLUICE_OK;
     list->left--;
-    st_json *json = begin_commit(list->call, generation, index, list->call->detail);
+    st_json *json = begin_commit(list->call, generation, index);
     if (list->call->detail)
         op_put_id(json, "merged", &commit->parents[1]);
     if (list->draws)
@@ -191,7 +189,7 @@ static sluice_status show_document(op_call *call, const st_generation *generatio
                                    const st_schema *schema, sluice_error *err)
 {
     const st_commit *commit = &generation->commits[index];
-    st_json *json = begin_commit(call, generation, index, true);
+    st_json *json = begin_commit(call, generation, index);
     op_put_number(json, "rejected", commit->rejected);
     st_json_name(json, "schema");
     st_json_sha256(json, &generation->schema_identity);

@@ -178,7 +178,7 @@ class Spine(ProgramTest):
         self.assertEqual([entry["kind"] for entry in log], ["load", "load", "init"])
         self.assertEqual([entry["commit"] for entry in log][:2], [second["commit"]["id"], result["commit"]["id"]])
         self.assertEqual(set(log[0]), {"commit", "generation", "index", "parents", "kind", "actor", "time", "message",
-                                       "operation_id"})
+                                       "operation_id", "inserted", "updated", "deleted"})
         self.assertEqual(log[0]["parents"], [log[1]["commit"]])
         self.assertEqual(log[0]["message"], "one more")
         self.assertRegex(log[0]["time"], TIME)

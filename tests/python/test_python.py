@@ -305,7 +305,7 @@ class Package(unittest.TestCase):
         self.assertEqual(pins(), 0)
 
     def test_the_guide_gives_a_frame_in_six_lines(self):
-        with open(os.path.join(SOURCE, "docs/embedding.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs/python.md"), encoding="utf-8") as file:
             script = re.search(r"\n\$ python3 -c '\n(.*?)'\n", file.read(), re.S).group(1)
         self.assertEqual(len(script.splitlines()), 6)
         with open(os.path.join(self.folder.name, "people.csv"), "w", encoding="utf-8") as file:
@@ -341,7 +341,7 @@ class Package(unittest.TestCase):
                 ("did you mean \"a\"? (--ignore-unknown leaves it out)", "did you mean \"a\"? (ignore_unknown=True leaves it out)"),
                 ("if this stands for no value, add: --null 'NA'", "if this stands for no value, add: null='NA'"),
                 ("`sluice gc GRAPH --keep 1` makes room", "`sluice gc GRAPH --keep 1` makes room")):
-            self.assertEqual(sluice._for_python(said), wanted)
+            self.assertEqual(sluice.SluiceError({"code": "USAGE", "message": "", "hint": said}).hint, wanted)
         with sluice.Graph.create(os.path.join(self.folder.name, "flags"), SCHEMA) as graph:
             graph.load({"Person": pyarrow.table({"id": [1], "name": ["a"], "age": [3]})})
             with self.assertRaises(sluice.SluiceError) as caught:
@@ -474,12 +474,13 @@ class Package(unittest.TestCase):
         said = subprocess.run([sys.executable, "-c", script, target], check=True, stdout=subprocess.PIPE, text=True,
                               env=dict(os.environ, PYTHONPATH=target, SLUICE_LIBRARY="")).stdout
         self.assertEqual(said, "0.1.0\n")
+        self.assertIn(b"0.1.0", subprocess.check_output([os.path.join(target, "bin/sluice"), "version"], env={"PYTHONPATH": target}))
 
     def copy_of_package(self):
         """pip builds in the folder itself: not in the sources."""
         copy = os.path.join(self.folder.name, "package")
         shutil.copytree(os.path.join(SOURCE, "python"), os.path.join(copy, "python"))
-        for name in ("pyproject.toml", "setup.py"):
+        for name in ("pyproject.toml", "README.md"):
             shutil.copy(os.path.join(SOURCE, name), copy)
         return copy
 

@@ -53,6 +53,8 @@ def all_bars(sizes, depth, commits, fragments):
     for large in sizes[1:]:
         bars += of_load(large, kuzu, (*bare, 1.4))
         bars.append(Bar("peak memory of the load of %s" % large, "", ("load", large, "sluice --index", "anonymous memory"), None, 1228.8, unit=" MiB"))
+    bars += [Bar("load of %s from Python, %s" % (small, what), "the command", ("inputs", small, "python, " + form, "call"),
+                 ("inputs", small, form, "wall"), 1.15) for form, what in (("csv", "CSV files"), ("arrow", "Arrow tables"))]
     one = ("commits", "1 writer", "sluice", "commits")
     bars += [Bar("one writer, small synced commits, library", "bare flush loop", ("commits", "1 writer", "sluice", "commits beside flushes"),
                  ("commits", "1 writer", "sluice", "bare flushes"), 0.85, least=True),

@@ -46,7 +46,7 @@ class Bench:
         """The release preset, with the programs that measure; the others need nothing but a compiler."""
         say = {"cwd": ROOT, "check": True, "stdout": subprocess.DEVNULL}
         subprocess.run(["cmake", "--preset", "release", "-B", self.builds, "-DSLUICE_TESTS=ON"], **say)
-        subprocess.run(["cmake", "--build", self.builds, "--target", "sluice", *PROGRAMS], **say)
+        subprocess.run(["cmake", "--build", self.builds, "--target", "sluice", "sluice_shared", *PROGRAMS], **say)
 
     def compile_limits(self):
         """What stands by itself: the maker of the files, and the machine's limits."""

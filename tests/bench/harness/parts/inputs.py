@@ -3,8 +3,9 @@
 import copy
 import json
 import os
+import shutil
 
-from harness.bench import SCHEMA
+from harness.bench import ROOT, SCHEMA
 
 TEXT_KEYS = "csv, texts for keys"
 REWRITTEN = {"csv, CR LF": lambda line, keys: line[:-1] + "\r\n",
@@ -50,6 +51,14 @@ def run(bench):
         load("N=" + files["csv"][0])
         bench.keep("inputs", graph[0], "csv, the edges alone", number, load("E=" + files["csv"][1]))
 
+    def from_python(form, number):
+        bench.new_graph("inputs/graph")
+        python = shutil.which(os.path.join(ROOT, "build/venv/bin/python")) or bench.python
+        env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
+        ran = bench.run(python, os.path.join(ROOT, "tests/bench/bench_python.py"), "inputs/graph", *files[form], env=env)
+        bench.keep("inputs", graph[0], "python, " + form, number, ran)
+
     subjects = {name: lambda number, name=name: whole(name, number) for name in files}
+    subjects.update({"python, " + form: lambda number, form=form: from_python(form, number) for form in ("csv", "arrow")})
     bench.in_turns("inputs", graph[0], {**subjects, "csv, the edges alone": edges_later})
     bench.remove("inputs")

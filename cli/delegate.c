@@ -1,0 +1,92 @@
+/* See cli/delegate.h. */
+#include "cli/delegate.h"
+#include "ops/op.h"
+#include "platform/failpoint.h"
+#include "platform/watch.h"
+#include "store/schema/scalar.h"
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { VERSION, GRAPH, ACTOR, OPERATION, REQUEST, FIRST_INPUT };
+enum { INPUT_TYPE, INPUT_KIND, INPUT_SOURCE, PER_INPUT };
+
+typedef char stream_name[300];
+
+/* A closed pipe means that the caller has died. Its write dies too, as it would have in the library. */
+static void send_event(void *context, const char *json)
+{
+    (void)context;
+    if (fprintf(stderr, "%s\n", json) < 0 || fflush(stderr) != 0)
+        pf_leave(1);
+}
+
+static sluice_status read_input(char *const *arguments, op_input *input, stream_name name, sluice_error *err)
+{
+    int64_t descriptor = 0;
+    *input = (op_input){.type = arguments[INPUT_TYPE], .path = arguments[INPUT_SOURCE]};
+    if (strcmp(arguments[INPUT_KIND], "file") == 0)
+        return SLUICE_OK;
+    if (st_parse_i64(input->path, strlen(input->path), &descriptor) != ST_PARSE_OK || descriptor < 0 ||
+        descriptor > INT_MAX)
+        return pf_fail(err, SLUICE_USAGE, "an Arrow input is not a descriptor");
+    (void)snprintf(name, sizeof(stream_name), "stream of %s", input->type);
+    input->path = name;
+    return pf_scratch_adopt((int)descriptor, &input->arrow, err);
+}
+
+static sluice_status run_request(op_call *call, const char *request, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    sluice_status status = st_tree_parse(request, strlen(request), UINT16_MAX, &tree, &problem, &line, err);
+    if (status == SLUICE_INPUT_SYNTAX)
+        return pf_fail(err, SLUICE_USAGE, "the request is not JSON: %s", problem);
+    PF_TRY(status);
+    PF_GOTO(status, done, op_request_decode(call, st_tree_root(tree), err));
+    PF_GOTO(status, done, pf_output_open("-", PF_OUTPUT_REPLACE, &call->out, err));
+    PF_GOTO(status, done, op_run(call, err));
+    status = pf_output_flush(call->out, err);
+done:
+    pf_output_discard(call->out);
+    op_request_free(call);
+    st_tree_free(tree);
+    return status;
+}
+
+static sluice_status run(op_call *call, char *const *arguments, uint32_t count, sluice_error *err)
+{
+    call->op = count >= FIRST_INPUT ? op_find(arguments[OPERATION]) : NULL;
+    if (!call->op || strcmp(arguments[VERSION], SLUICE_VERSION) != 0 || (count - FIRST_INPUT) % PER_INPUT != 0)
+        return pf_fail(err, SLUICE_USAGE, "the command is version " SLUICE_VERSION " and does not match the library");
+    call->path = arguments[GRAPH];
+    call->actor = arguments[ACTOR];
+    call->input_count = (count - FIRST_INPUT) / PER_INPUT;
+    op_input *inputs = calloc((size_t)call->input_count + 1, sizeof *inputs);
+    stream_name *names = calloc((size_t)call->input_count + 1, sizeof *names);
+    sluice_status status = inputs && names ? pf_failpoints_init(err) : pf_fail_memory(err);
+    for (size_t i = 0; i < call->input_count && status == SLUICE_OK; i++)
+        status = read_input(&arguments[FIRST_INPUT + i * PER_INPUT], &inputs[i], names[i], err);
+    call->inputs = inputs;
+    if (status == SLUICE_OK)
+        status = run_request(call, arguments[REQUEST], err);
+    for (size_t i = 0; inputs && i < call->input_count; i++)
+        pf_scratch_close(inputs[i].arrow);
+    free(inputs);
+    free(names);
+    return status;
+}
+
+int cli_delegate(char *const *arguments, uint32_t count)
+{
+    sluice_error err = {0};
+    op_call call = {.owns_process = true, .progress = true, .event = send_event};
+    sluice_status status = run(&call, arguments, count, &err);
+    if (status != SLUICE_OK) {
+        op_mark_committed(&call, &err);
+        op_send_error(&call, &err);
+    }
+    return sluice_status_exit(status);
+}

@@ -1,0 +1,17 @@
+/*
+ * Runs one operation for a program that embeds the library and so cannot fork workers: the Python package.
+ *
+ *   sluice --delegate VERSION GRAPH ACTOR OPERATION REQUEST [TYPE file PATH | TYPE arrow DESCRIPTOR]...
+ *
+ * The request, the result (on standard output) and the events (lines on standard error) are those of sluice_call. A
+ * failure is an "error" event. Like the library, it never asks a host. The interface is private, hence VERSION.
+ */
+#ifndef CLI_DELEGATE_H
+#define CLI_DELEGATE_H
+
+#include <stdint.h>
+
+/* Takes the arguments after --delegate and returns the exit status. */
+int cli_delegate(char *const *arguments, uint32_t count);
+
+#endif

@@ -1,0 +1,102 @@
+"""Runs an operation in the `sluice` command, which unlike the library may fork workers. See cli/delegate.h."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+from typing import IO, Iterator
+
+from . import _library
+from ._operation import Operation
+from ._sources import Input
+from ._values import to_json
+from .errors import SluiceError, from_document, refusal
+
+
+def find() -> str | None:
+    """The command that was built or installed with the library."""
+    directory = _library.directory
+    beside = directory and os.pathsep.join(os.path.join(directory, each) for each in ("", "../bin", "../../bin"))
+    return shutil.which("sluice", path=beside)
+
+
+def scratch_directory() -> str:
+    return os.environ.get("TMPDIR") or "/var/tmp"  # as in the library: /tmp is often in memory
+
+
+def _spool(given: Input, file: IO[bytes]) -> None:
+    import pyarrow.ipc
+
+    try:
+        with pyarrow.ipc.new_stream(file, given.rows.schema) as writer:
+            for batch in given.rows:
+                writer.write_batch(batch)
+        file.flush()
+    except (OSError, pyarrow.ArrowException) as error:
+        raise refusal("IO", "a stream could not be copied to a temporary file",
+                      text=f"copying the stream of {given.type} to {scratch_directory()}: {error}") from error
+
+
+@contextlib.contextmanager
+def _started(words: list[str], output: IO[bytes], descriptors: list[int]) -> Iterator[subprocess.Popen[bytes]]:
+    """An exception in the block cancels the command and waits for it."""
+    # In its own session, or the terminal's Ctrl-C and ours would make the two signals that kill without cleaning up.
+    with subprocess.Popen(words, stdout=output, stderr=subprocess.PIPE, pass_fds=descriptors,
+                          start_new_session=True) as process:
+        try:
+            yield process
+        except BaseException:
+            try:
+                process.send_signal(signal.SIGTERM)
+                process.communicate()
+            finally:
+                process.kill()  # still running only after a second interrupt
+            raise
+
+
+def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
+    assert process.stderr
+    failure, other = None, b""
+    for line in process.stderr:
+        if not (line.startswith(b'{"event":') and line.endswith(b"}\n")):
+            other = line
+        elif (event := json.loads(line))["event"] == "error":
+            failure = from_document(event)
+        else:
+            operation.on_event(event)
+    if process.wait() != 0 or failure or not hasattr(operation, "receipt"):
+        message = f"the sluice command exited with status {process.returncode} and no result"
+        raise failure or SluiceError({"code": "INTERNAL", "message": message,
+                                      "text": f"{message} {other.decode(errors='replace')}".strip(),
+                                      "hint": "log() shows whether the write was committed"})
+
+
+def run(operation: Operation, path: str) -> None:
+    command = find()
+    if command is None:
+        raise refusal("NOT_FOUND", "worker processes need the sluice command, which is not installed with the library",
+                      "install the package with pip, or pass workers=0")
+    words = [command, "--delegate", _library.version(), path, operation.actor or "python", operation.name,
+             to_json(operation.request)]
+    descriptors = []
+    with contextlib.ExitStack() as files:
+        for given in operation.inputs:
+            if isinstance(given.rows, str):
+                descriptors += [int(own) for own in re.findall(r"^/(?:dev|proc/self)/fd/(\d+)$", given.rows)]
+                words += [given.type, "file", given.rows]
+            else:
+                file = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
+                _spool(given, file)
+                descriptors.append(file.fileno())
+                words += [given.type, "arrow", str(file.fileno())]
+        output = files.enter_context(tempfile.TemporaryFile())
+        with _started(words, output, descriptors) as process:
+            _follow(process, operation)
+        output.seek(0)
+        operation.output = output.read()

@@ -1,0 +1,153 @@
+"""Runs operations on a graph of this machine: in the calling thread, or in the command's worker processes.
+
+A graph has two C handles. Writes queue for one and reads for the other, so a long load blocks no read, and its
+source and progress callback may read the graph. Operations that read everything open the graph for themselves.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import tempfile
+import warnings
+from typing import TYPE_CHECKING, Any, Iterator
+
+from . import _command
+from ._call import Call, Handle, c_text
+from ._library import ffi, lib, string
+from ._operation import Operation
+from ._sources import Input
+from ._values import Path, to_json
+from .errors import SluiceError, refusal
+
+if TYPE_CHECKING:
+    import pyarrow
+
+POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
+_SHORT_READS = ("branch_list", "checkpoint_list", "log")
+_LONG_READS = ("describe", "export", "status", "verify")
+_WARN_OF_REREAD = ffi.callback("void(void)", lambda: warnings.warn(
+    "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
+    RuntimeWarning, stacklevel=2))
+
+
+class Local:
+    def __init__(self, path: Path, write: bool, created: Handle | None = None) -> None:
+        def open_handle() -> Handle:
+            return Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE if write else lib.SLUICE_READ)
+
+        self.writer = created or open_handle()
+        self.reader = open_handle()
+        Call().run(lib.sluice_share_streams, self.reader, _WARN_OF_REREAD)
+        self._writable = write
+        self._path, self._identity, self._pid = os.path.realpath(path), os.stat(path), os.getpid()
+
+    def close(self) -> None:
+        self.writer.close()
+        self.reader.close()
+
+    def id(self) -> str:
+        text = ffi.new("char[37]")
+        lib.sluice_graph_id(self.reader.pointer(), text)
+        return string(text)
+
+    def _is_at_path(self) -> bool:
+        """Whether opening the path again is the same as using a handle, which otherwise decides."""
+        self.writer.pointer()
+        try:
+            return self._pid == os.getpid() and os.path.samestat(self._identity, os.stat(self._path))
+        except OSError:
+            return False
+
+    def _uses_pool(self, operation: Operation) -> bool:
+        request = operation.request
+        if request.get("workers") == 0:
+            del request["workers"]
+            return False
+        if request.get("workers") is None and request.get("memory") is None:
+            # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
+            return (sum(each.size for each in operation.inputs) >= POOL_BYTES and not request.get("op_id")
+                    and self._writable and self._is_at_path() and _command.find() is not None)
+        if not self._writable or not self._is_at_path():
+            raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
+                                   "not moved since", "open the graph again")
+        return True
+
+    def run(self, operation: Operation) -> Operation:
+        with rows_in_files(operation):
+            if self._uses_pool(operation):
+                with self.writer.lock.mutex:
+                    _command.run(operation, self._path)
+            elif operation.name in _LONG_READS and self._is_at_path():
+                call_library(operation, path=self._path)
+            else:
+                call_library(operation, self.reader if operation.name in _SHORT_READS else self.writer)
+        return operation
+
+
+@contextlib.contextmanager
+def rows_in_files(operation: Operation) -> Iterator[None]:
+    """Replaces inputs of mappings with JSON Lines files, in which, unlike in Arrow, absent and null differ."""
+    def in_file(given: Input) -> Input:
+        if isinstance(given.rows, str) or hasattr(given.rows, "schema"):
+            return given
+        if operation.request.get("format") not in (None, "jsonl"):
+            raise ValueError("dicts cannot be loaded together with format=")
+        file = files.enter_context(tempfile.NamedTemporaryFile(prefix="dicts-", suffix=".jsonl",
+                                                               dir=_command.scratch_directory()))
+        file.writelines(to_json(row).encode() + b"\n" for row in given.rows)
+        file.flush()
+        return Input(given.type, file.name, file.tell())
+
+    with contextlib.ExitStack() as files:
+        operation.inputs = [in_file(given) for given in operation.inputs]
+        yield
+
+
+def _export(reader: pyarrow.RecordBatchReader, call: Call) -> Any:
+    import pyarrow
+
+    def batches() -> Iterator[pyarrow.RecordBatch]:
+        try:
+            yield None
+            yield from reader
+        except (KeyboardInterrupt, SystemExit) as interrupt:  # Arrow would reduce it to an error number
+            call.fail(interrupt)
+            raise
+
+    started, stream = batches(), call.keep(ffi.new("struct ArrowArrayStream *"))
+    next(started)  # from here on it resumes inside its `try`
+    pyarrow.RecordBatchReader.from_batches(reader.schema, started)._export_to_c(int(ffi.cast("uintptr_t", stream)))
+    return stream
+
+
+def call_library(operation: Operation, graph: Handle | None = None, path: str | None = None) -> None:
+    call, result, length = Call(), ffi.new("char **"), ffi.new("size_t *")
+    inputs = ffi.new("sluice_input[]", len(operation.inputs))
+    options = ffi.new("sluice_call_options *", {
+        "size": ffi.sizeof("sluice_call_options"), "path": call.text(path),
+        "actor": call.text(operation.actor or "python"), "inputs": inputs, "input_count": len(inputs)})
+    if operation.name not in _SHORT_READS:  # a scan may be waiting for these while it holds the interpreter's lock
+        options.event = call.callback("void(void *, char *)",
+                                      lambda text: operation.on_event(json.loads(string(text))), None)
+        options.cancelled = call.callback("bool(void *)", bool, True)  # false, until a callback has raised
+    try:
+        for slot, given in zip(inputs, operation.inputs):
+            slot.type = call.text(given.type)
+            if isinstance(given.rows, str):
+                slot.path = call.text(given.rows)
+            else:
+                slot.stream = _export(given.rows, call)
+        call.run(lib.sluice_call, graph or ffi.NULL, c_text(operation.name), c_text(to_json(operation.request)),
+                 options, result, length)
+        operation.output = ffi.buffer(result[0], length[0])[:]
+    except SluiceError as error:
+        if result[0] and operation.name in ("merge", "verify"):
+            error.report = json.loads(string(result[0]))
+        raise
+    finally:
+        lib.sluice_free(result[0])
+        for slot in inputs:
+            if slot.stream and slot.stream.release:  # C was never reached
+                slot.stream.release(slot.stream)

@@ -1,0 +1,42 @@
+"""One operation of the library's table, independent of what runs it: a request, its events and its result."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from typing import Any, Callable, Sequence
+
+from ._sources import Input
+from ._values import Document, from_microseconds
+from .results import Receipt, Reject
+
+Progress = Callable[[int, int], Any]
+
+
+@dataclasses.dataclass
+class Operation:
+    name: str
+    request: Document
+    inputs: Sequence[Input] = ()
+    actor: str | None = None
+    progress: Progress | None = None
+    rejects: list[Reject] | None = None
+    output: bytes = b""
+    receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
+
+    def on_event(self, event: Document) -> None:
+        if event["event"] == "receipt":
+            event["time"] = from_microseconds(event["time_us"])
+            self.receipt = Receipt(*(event[name] for name in Receipt._fields))
+        elif event["event"] == "reject" and self.rejects is not None:
+            self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
+        elif event["event"] == "progress" and self.progress is not None:
+            self.progress(event["rows" if "rows" in event else "done"], event["bytes"])
+
+    @property
+    def document(self) -> Document:
+        return dict(json.loads(self.output))
+
+    @property
+    def lines(self) -> list[Document]:
+        return [json.loads(line) for line in self.output.splitlines()]

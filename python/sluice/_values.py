@@ -1,0 +1,104 @@
+"""Python values as the library takes them, and back."""
+
+from __future__ import annotations
+
+import base64
+import datetime
+import decimal
+import json
+import os
+import sys
+import uuid
+from typing import Any, Callable, Collection, Mapping, Union
+
+Path = Union[str, "os.PathLike[str]"]
+Place = Union[str, int, datetime.date]
+Schema = Union[Path, Mapping[str, Any]]
+Document = dict[str, Any]
+
+EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+
+
+def _as_json(value: Any) -> Any:
+    pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")
+    if pandas and (value is pandas.NA or value is pandas.NaT):
+        return None
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return base64.b64encode(value).decode("ascii")
+    if isinstance(value, datetime.date):
+        return value.isoformat()
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    if isinstance(value, decimal.Decimal):
+        return format(value, "f")
+    if isinstance(value, Mapping):
+        return dict(value)
+    if numpy and isinstance(value, numpy.ndarray):
+        return value.tolist() if value.dtype.kind in "biuf" else list(value)
+    if numpy and isinstance(value, numpy.generic):
+        if value.dtype.kind == "M":
+            return None if numpy.isnat(value) else str(value)
+        if value.dtype.kind in "biuf":
+            return float(value) if value.dtype.kind == "f" else value.item()
+    raise TypeError(f"a value of type {type(value).__name__} cannot be stored in a graph")
+
+
+_encode = json.JSONEncoder(default=_as_json, ensure_ascii=False, allow_nan=False).encode
+
+
+def to_json(value: Any) -> str:
+    try:
+        return _encode(value)
+    except ValueError as error:
+        if "float" not in str(error):
+            raise
+        raise ValueError('NaN and infinity are ambiguous here: use None for a missing value, or the strings "NaN", '
+                         '"Infinity" and "-Infinity" for floats') from None
+
+
+def from_microseconds(microseconds: int) -> datetime.datetime:
+    return EPOCH + datetime.timedelta(microseconds=microseconds)
+
+
+def from_timestamp(text: str) -> datetime.datetime:
+    seconds, _, fraction = text.rstrip("Z").partition(".")
+    return datetime.datetime.fromisoformat(f"{seconds}.{fraction:0<6}+00:00")
+
+
+_FROM_TEXT: dict[str, Callable[[str], Any]] = {
+    "timestamp": from_timestamp, "date": datetime.date.fromisoformat, "bytes": base64.b64decode,
+    "decimal": decimal.Decimal, "float32": float, "float64": float,
+}
+
+
+def from_json(value: Any, type_name: str) -> Any:
+    """A property's value as Python's own type."""
+    if value is None:
+        return None
+    kind, _, item = type_name.rstrip("?>").partition("<")
+    if item:
+        return [from_json(each, item if kind == "list" else "float32") for each in value]
+    convert = _FROM_TEXT.get(kind.partition("(")[0])
+    return convert(value) if convert else value
+
+
+def place(at: Place | None) -> str | None:
+    if isinstance(at, datetime.date):
+        return at.isoformat()
+    return None if at is None else str(at)
+
+
+def choice(word: str, choices: Collection[str]) -> str:
+    if word not in choices:
+        raise ValueError(f"{word!r} is none of {', '.join(choices)}")
+    return word
+
+
+def schema_text(schema: Schema) -> bytes:
+    """A schema file, from a mapping, JSON text or a path."""
+    if isinstance(schema, str) and schema.lstrip("\ufeff \t\r\n").startswith("{"):
+        return schema.encode()
+    if isinstance(schema, (str, os.PathLike)):
+        with open(schema, "rb") as file:
+            return file.read()
+    return to_json(schema).encode()

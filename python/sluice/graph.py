@@ -1,0 +1,305 @@
+"""Graphs. Rows are read through `snapshot`; other methods, but for `changes` and `backup`, are requests to `_run`."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
+
+from . import copies
+from ._call import Handle, c_text
+from ._library import lib
+from ._local import Local, call_library, rows_in_files
+from ._operation import Operation, Progress
+from ._sources import Sources, resolve
+from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
+from .errors import MergeConflict, SluiceError, refusal
+from .feed import Feed
+from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, MergeReceipt, Neighbor, Receipt,
+                      Reject)
+from .snapshot import Snapshot
+
+if TYPE_CHECKING:
+    import pandas
+    import polars
+    import pyarrow
+
+_MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
+
+
+def _decoded(content: bytes, name: str) -> str:
+    try:
+        return content.decode()
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise refusal("INPUT_SYNTAX", f"{name}:{line}: invalid UTF-8") from None
+
+
+def _dialect(columns: str | Sequence[str] | None = None, **fields: Any) -> Document:
+    for name in ("delimiter", "quote", "escape"):
+        character = fields.get(name)
+        if character is not None and (len(character) != 1 or not character.isascii()):
+            raise ValueError(f"{name} is one ASCII character, not {character!r}")
+    if columns is not None and not isinstance(columns, str):
+        columns = ",".join('"' + name.replace('"', '""') + '"' for name in columns)
+    return {**fields, "columns": columns}
+
+
+def infer_schema(data: Sources, **dialect: Any) -> Document:
+    """The schema with which `data` would load. Takes the sources of Graph.load and its arguments for reading files."""
+    operation = Operation("infer", _dialect(**dialect), resolve(data))
+    with rows_in_files(operation):
+        call_library(operation)
+    return operation.document
+
+
+class Graph:
+    """A graph, made by `create` or `open`. A context manager."""
+
+    def __init__(self, handle: Local, path: str) -> None:
+        self._local = handle
+        self.path = path
+
+    @classmethod
+    def create(cls, path: Path, schema: Schema, *, mode: str = "optimistic") -> Graph:
+        """Creates a graph in the new directory `path` and opens it for writing."""
+        text = schema_text(schema)
+        created = Handle("graph").open(lib.sluice_create, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
+        return cls(Local(path, True, created), os.fspath(path))
+
+    @classmethod
+    def open(cls, path: Path, *, write: bool = True) -> Graph:
+        """Opens a graph; write=False changes nothing on disk."""
+        return cls(Local(path, write), os.fspath(path))
+
+    def close(self) -> None:
+        """Closes the graph. Its snapshots, scans and feeds stay valid, and calls in progress complete."""
+        self._local.close()
+
+    def __enter__(self) -> Graph:
+        return self
+
+    def __exit__(self, *exception: Any) -> None:
+        self.close()
+
+    @property
+    def id(self) -> str:
+        """The graph's UUID."""
+        return self._local.id()
+
+    def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
+             rejects: list[Reject] | None = None, **request: Any) -> Operation:
+        fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
+        return self._local.run(Operation(name, fields, resolve(data), actor, progress, rejects))
+
+    # ---- reading ----
+
+    def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
+        """Pins the head of a branch (default: main), or a commit, generation, checkpoint or time on it."""
+        return Snapshot(self, branch, at)
+
+    def count(self, type: str, *, branch: str | None = None, at: Place | None = None) -> int:
+        """The number of rows of a type."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.count(type)
+
+    def get(self, type: str, key: Any, *, typed: bool = False, branch: str | None = None,
+            at: Place | None = None) -> Document | None:
+        """A node by its key, or None. typed=True returns dates, timestamps, decimals and bytes as Python objects."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.get(type, key, typed=typed)
+
+    def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out", depth: int = 1,
+                  branch: str | None = None, at: Place | None = None) -> list[Neighbor]:
+        """The nodes reachable from one node over at most `depth` edges, breadth first."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.neighbors(type, key, edge=edge, direction=direction, depth=depth)
+
+    def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
+             limit: int | None = None, branch: str | None = None, at: Place | None = None) -> pyarrow.RecordBatchReader:
+        """The rows of a type, readable once. The reader pins their state until it is closed or deleted."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.scan(type, columns=columns, where=where, limit=limit)
+
+    def to_arrow(self, type: str, *, branch: str | None = None, at: Place | None = None,
+                 **choice: Any) -> pyarrow.Table:
+        """The rows of a type as a table, which unlike a scan can be queried repeatedly; takes the arguments of scan."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.to_arrow(type, **choice)
+
+    def to_polars(self, type: str, *, branch: str | None = None, at: Place | None = None,
+                  **choice: Any) -> polars.DataFrame:
+        """The rows of a type as a polars frame; takes the arguments of scan."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.to_polars(type, **choice)
+
+    def to_pandas(self, type: str, *, branch: str | None = None, at: Place | None = None,
+                  **choice: Any) -> pandas.DataFrame:
+        """The rows of a type as a pandas frame; takes the arguments of scan."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.to_pandas(type, **choice)
+
+    def describe(self, type: str | None = None, *, branch: str | None = None,
+                 at: Place | None = None) -> dict[str, Document]:
+        """Row counts and column statistics of one type or all, by type name."""
+        return {each["type"]: each for each in self._run("describe", type=type, branch=branch, at=place(at)).lines}
+
+    def export(self, directory: Path, *, format: str = "csv", force: bool = False, branch: str | None = None,
+               at: Place | None = None, progress: Progress | None = None, **flags: Any) -> Document:
+        """Writes each type to a file in `directory`. Other arguments are the flags of `sluice export`."""
+        return self._run("export", directory=os.fspath(directory), format=format, force=force, branch=branch,
+                         at=place(at), progress=progress, **flags).document
+
+    # ---- writing ----
+
+    def mutate(self, changes: str | bytes | Iterable[Mapping[str, Any]], *, branch: str | None = None,
+               message: str | None = None, actor: str | None = None, operation: str | None = None,
+               if_head: str | None = None, dry_run: bool = False) -> Receipt:
+        """Commits changes atomically: dicts or JSON Lines, as `sluice mutate` takes them."""
+        if isinstance(changes, bytes):
+            changes = _decoded(changes, "batch")
+        elif not isinstance(changes, str):
+            changes = "\n".join(map(to_json, changes))
+        if changes and not changes.endswith("\n"):
+            changes += "\n"  # as a C batch does, so that a retry has the same digest
+        return self._run("mutate", text=changes, branch=branch, message=message, actor=actor, op_id=operation,
+                         if_head=if_head, dry_run=bool(dry_run)).receipt
+
+    def load(self, data: Sources, *, mode: str = "insert", branch: str | None = None, message: str | None = None,
+             actor: str | None = None, operation: str | None = None, if_head: str | None = None, dry_run: bool = False,
+             progress: Progress | None = None, on_error: str = "fail", max_errors: int | None = None,
+             rejects: list[Reject] | None = None, create_branch: bool = False, start: str | None = None,
+             ignore_unknown: bool = False, format: str | None = None, delimiter: str | None = None,
+             quote: str | None = None, escape: str | None = None, null: str | None = None, no_header: bool = False,
+             columns: str | Sequence[str] | None = None, index: bool = False, compress: bool = False,
+             workers: int | None = None, memory: int | str | None = None, **flags: Any) -> Receipt:
+        """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
+
+        `progress` receives rows and bytes. on_error="skip" skips at most `max_errors` bad rows and appends them to
+        `rejects`. create_branch=True creates `branch` at `start`. `workers`, `memory` or a large input start worker
+        processes; workers=0 never does. Other arguments are the flags of `sluice load`.
+        """
+        skips = choice(on_error, ("fail", "skip")) == "skip"
+        if max_errors is not None and max_errors < 1:
+            raise ValueError("max_errors is at least 1")
+        dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
+                           no_header=bool(no_header), ignore_unknown=bool(ignore_unknown))
+        return self._run("load", mode=choice(mode, ("insert", "upsert", "overwrite")), data=data, branch=branch,
+                         message=message, actor=actor, op_id=operation, if_head=if_head, dry_run=bool(dry_run),
+                         progress=progress, on_error=on_error, max_errors=max_errors if skips else None,
+                         rejects=rejects, create_branch=bool(create_branch), from_=start if create_branch else None,
+                         index=bool(index), compress=bool(compress), workers=workers, memory=memory, **dialect,
+                         **flags).receipt
+
+    def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
+                     message: str | None = None, operation: str | None = None, if_head: str | None = None) -> Receipt:
+        """Changes the schema of a branch, as one commit."""
+        return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch, message=message,
+                         allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head).receipt
+
+    # ---- history ----
+
+    def log(self, branch: str | None = None, *, limit: int | None = None) -> list[Commit]:
+        """The commits of a branch, newest first."""
+        return [Commit(each["commit"], tuple(each["parents"]), each["operation_id"], each["generation"], each["index"],
+                       from_timestamp(each["time"]), each["kind"], each["actor"], each["message"], each["inserted"],
+                       each["updated"], each["deleted"]) for each in self._run("log", branch=branch, limit=limit).lines]
+
+    def diff(self, a: Place, b: Place, *, branch: str | None = None) -> list[Change]:
+        """The changes between two places on a branch, or between the heads of two branches."""
+        with self._place_or_branch(branch, a) as older, self._place_or_branch(branch, b) as newer:
+            return older.diff(newer)
+
+    def _place_or_branch(self, branch: str | None, name: Place) -> Snapshot:
+        try:
+            return self.snapshot(branch, name)
+        except SluiceError as error:
+            if error.code != "USAGE" or all(found.name != name for found in self.branches()):
+                raise
+        return self.snapshot(str(name))
+
+    def changes(self, since: Place | None = None, *, branch: str | None = None) -> Feed:
+        """The changes of a branch after a cursor, commit or other place (default: all of them)."""
+        return Feed(self, branch, since)
+
+    def revert(self, to: Place, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
+               if_head: str | None = None) -> Receipt:
+        """Publishes an older state as a new commit."""
+        return self._run("revert", to=place(to), branch=branch, message=message, op_id=operation,
+                         if_head=if_head).receipt
+
+    def branches(self) -> list[Branch]:
+        """All branches."""
+        return [Branch(each["branch"], None, 0, None) if each["damaged"] else
+                Branch(each["branch"], each["head"], each["generation"], from_timestamp(each["time"]))
+                for each in self._run("branch_list").lines]
+
+    def create_branch(self, name: str, start: str | None = None) -> None:
+        """Creates a branch at a branch, commit or checkpoint (default: main)."""
+        self._run("branch_create", name=name, from_=start)
+
+    def delete_branch(self, name: str) -> None:
+        """Deletes a branch."""
+        self._run("branch_delete", name=name)
+
+    def merge(self, source: str, *, into: str | None = None, on_conflict: str = "fail", delete_source: bool = False,
+              message: str | None = None, operation: str | None = None, if_head: str | None = None) -> MergeReceipt:
+        """Merges a branch into another (default: main), as one commit, or raises MergeConflict."""
+        try:
+            done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
+                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs")),
+                             delete_source=bool(delete_source))
+        except MergeConflict as error:
+            error.conflicts = [Conflict(*map(each.get, Conflict._fields)) for each in error.report.get("conflicts", ())]
+            raise
+        return MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
+
+    def checkpoints(self) -> list[Checkpoint]:
+        """All checkpoints."""
+        return [Checkpoint(each["checkpoint"], each["commit"], each["generation"], each["index"],
+                           from_timestamp(each["time"])) for each in self._run("checkpoint_list").lines]
+
+    def create_checkpoint(self, name: str, *, branch: str | None = None, at: Place | None = None) -> None:
+        """Names the head of a branch, or a place on it, and protects it from gc."""
+        self._run("checkpoint_create", name=name, branch=branch, at=place(at))
+
+    def delete_checkpoint(self, name: str) -> None:
+        """Deletes a checkpoint."""
+        self._run("checkpoint_delete", name=name)
+
+    # ---- maintenance ----
+
+    def optimize(self, *types: str, branch: str | None = None, workers: int | None = None,
+                 memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
+                 **flags: Any) -> Document:
+        """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as compress=True."""
+        return self._run("optimize", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
+                         op_id=operation, **flags).document
+
+    def index(self, *types: str, branch: str | None = None, workers: int | None = None,
+              memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
+              **flags: Any) -> Document:
+        """Builds the adjacency of edge types (default: all). Other arguments are the flags of `sluice index`."""
+        return self._run("index", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
+                         op_id=operation, **flags).document
+
+    def gc(self, *, keep: int = 0, keep_seconds: int = 0, dry_run: bool = False) -> Collected:
+        """Removes orphaned files; with limits, also expires the history beyond them."""
+        removed = self._run("gc", keep=keep or None, older_than=f"{keep_seconds}s" if keep_seconds else None,
+                            dry_run=bool(dry_run)).document
+        return Collected(removed["files"], removed["bytes"], removed["generations"])
+
+    def status(self) -> Document:
+        """Branches, sizes, pending intents and held gates."""
+        return self._run("status").document
+
+    def verify(self, *, quick: bool = False) -> Document:
+        """Checks every byte, or with quick=True the structure. Damage raises CORRUPT, with the findings in `report`."""
+        return self._run("verify", quick=quick).document
+
+    def recover(self, *, probe: bool = False) -> list[Document]:
+        """Completes or discards the writes of dead processes and lists them; probe=True changes nothing."""
+        return self._run("recover", probe=probe).lines
+
+    def backup(self, destination: Path, *, progress: Callable[[Copied], Any] | None = None) -> Copied:
+        """Copies the live graph to a directory; a later backup to the same directory copies only what is new."""
+        return copies.backup(self._local.writer, destination, progress)

@@ -1,0 +1,44 @@
+"""Scans written as Parquet files."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from typing import TYPE_CHECKING, Any, Mapping
+
+from ._values import Path
+
+if TYPE_CHECKING:
+    import pyarrow
+
+
+def to_parquet(reader: pyarrow.RecordBatchReader, path: Path, **options: Any) -> int:
+    """Writes a scan batch by batch and returns the number of rows. Options are pyarrow.parquet.ParquetWriter's.
+
+    A local file gets its name only once it is complete.
+    """
+    if hasattr(path, "write"):
+        return _write_parquet(reader, path, options)
+    if options.get("filesystem") or "://" in os.fspath(path) or os.path.exists(path) and not os.path.isfile(path):
+        return _write_parquet(reader, os.fspath(path), options)
+    whole = os.path.realpath(path)
+    part = "%s.%s.part" % (whole, os.urandom(4).hex())
+    try:
+        rows = _write_parquet(reader, part, options)
+        if os.path.exists(whole):
+            shutil.copymode(whole, part)
+        os.replace(part, whole)
+        return rows
+    finally:
+        if os.path.exists(part):
+            os.remove(part)
+
+
+def _write_parquet(reader: pyarrow.RecordBatchReader, path: Any, options: Mapping[str, Any]) -> int:
+    import pyarrow.parquet
+    rows = 0
+    with pyarrow.parquet.ParquetWriter(path, reader.schema, **options) as writer:
+        for batch in reader:
+            writer.write_batch(batch)
+            rows += batch.num_rows
+    return rows

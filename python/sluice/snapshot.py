@@ -1,0 +1,132 @@
+"""Snapshots: reads of one pinned state."""
+
+from __future__ import annotations
+
+import datetime
+import json
+from typing import TYPE_CHECKING, Any, Sequence
+
+from ._call import Call, Handle, c_text, collect
+from ._library import ffi, lib, string
+from ._values import Document, Place, choice, from_json, from_microseconds, place, to_json
+from .feed import change_from_c
+from .results import Change, Neighbor
+
+if TYPE_CHECKING:
+    import pandas
+    import polars
+    import pyarrow
+
+    from .graph import Graph
+
+_DIRECTIONS = {"out": lib.SLUICE_OUT, "in": lib.SLUICE_IN, "both": lib.SLUICE_BOTH}
+
+
+class Snapshot:
+    """One state of one branch, pinned until it is closed. A context manager."""
+
+    def __init__(self, graph: Graph, branch: str | None, at: Place | None) -> None:
+        self._handle = Handle("snapshot", graph._local.reader.lock).open(
+            lib.sluice_snapshot_open, graph._local.reader, c_text(branch), c_text(place(at)))
+        position = ffi.new("sluice_place *")
+        lib.sluice_snapshot_place(self._handle.pointer(), position)
+        self.commit: str = string(position.commit)
+        self.generation: int = position.generation
+        self.index: int = position.index
+        self.time: datetime.datetime = from_microseconds(position.time_us)
+
+    def close(self) -> None:
+        """Releases the pin. Scans that came from the snapshot stay valid."""
+        self._handle.close()
+
+    def __enter__(self) -> Snapshot:
+        return self
+
+    def __exit__(self, *exception: Any) -> None:
+        self.close()
+
+    def _read_json(self, function: Any, *arguments: Any) -> Any:
+        text = ffi.new("char **")
+        try:
+            Call().run(function, self._handle, *arguments, text, ffi.NULL)
+            return json.loads(string(text[0]) or "null")
+        finally:
+            lib.sluice_free(text[0])
+
+    def schema(self) -> Document:
+        """The schema, as in a schema file."""
+        return dict(self._read_json(lib.sluice_snapshot_schema))
+
+    def count(self, type: str) -> int:
+        """The number of rows of a type."""
+        rows = ffi.new("uint64_t *")
+        Call().run(lib.sluice_count, self._handle, c_text(type), rows)
+        return int(rows[0])
+
+    def get(self, type: str, key: Any, *, typed: bool = False) -> Document | None:
+        """A node by its key (a list for a composite key), or None.
+
+        Dates, timestamps, decimals and bytes are text, as in JSON; typed=True makes them Python objects.
+        """
+        node: Document | None = self._read_json(lib.sluice_get, c_text(type), c_text(to_json(key)))
+        if node and typed:
+            for name, declared in self.schema()["nodes"][type]["properties"].items():
+                node[name] = from_json(node[name], declared if isinstance(declared, str) else declared["type"])
+        return node
+
+    def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out",
+                  depth: int = 1) -> list[Neighbor]:
+        """The nodes reachable from one node over at most `depth` edges, breadth first."""
+        fields = {"edge": c_text(edge), "depth": depth, "direction": _DIRECTIONS[choice(direction, _DIRECTIONS)]}
+        return collect("sluice_neighbor_fn",
+                       lambda name, found, distance: Neighbor(string(name), json.loads(string(found)), distance),
+                       lib.sluice_neighbors, self._handle, c_text(type), c_text(to_json(key)),
+                       ffi.new("sluice_neighbor_options *", fields))
+
+    def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
+             limit: int | None = None) -> pyarrow.RecordBatchReader:
+        """The rows of a type, readable once. `where` is comparisons joined by and: "age >= 18 and name != 'Ada'"."""
+        import pyarrow
+
+        call, stream = Call(), ffi.new("struct ArrowArrayStream *")
+        options = ffi.new("sluice_scan_options *", {"where": call.text(where), "limit": limit or 0})
+        if columns is not None:
+            options.columns = call.keep(ffi.new("char *[]", [*map(call.text, columns), ffi.NULL]))
+            options.column_count = len(columns)
+        try:
+            call.run(lib.sluice_scan, self._handle, c_text(type), options, stream)
+            reader = pyarrow.RecordBatchReader._import_from_c(int(ffi.cast("uintptr_t", stream)))
+        finally:
+            if stream.release:
+                stream.release(stream)
+        if limit != 0:
+            return reader
+        empty = pyarrow.RecordBatch.from_pylist([], reader.schema)
+        return pyarrow.RecordBatchReader.from_batches(reader.schema, [empty])
+
+    def to_arrow(self, type: str, **choice: Any) -> pyarrow.Table:
+        """The rows of a type as a table, which unlike a scan can be queried repeatedly; takes the arguments of scan."""
+        import pyarrow
+
+        return pyarrow.Table.from_batches([batch for batch in self.scan(type, **choice)])  # read_all defers Ctrl-C
+
+    def to_polars(self, type: str, **choice: Any) -> polars.DataFrame:
+        """The rows of a type as a polars frame; takes the arguments of scan."""
+        import polars
+
+        frame = polars.from_arrow(self.to_arrow(type, **choice))
+        assert isinstance(frame, polars.DataFrame)
+        return frame
+
+    def to_pandas(self, type: str, **choice: Any) -> pandas.DataFrame:
+        """The rows of a type as a pandas frame with nullable integers and booleans; takes the arguments of scan."""
+        import pandas
+        import pyarrow
+
+        dtypes = {pyarrow.int32(): pandas.Int32Dtype(), pyarrow.int64(): pandas.Int64Dtype(),
+                  pyarrow.uint64(): pandas.UInt64Dtype(), pyarrow.bool_(): pandas.BooleanDtype()}
+        return self.to_arrow(type, **choice).to_pandas(types_mapper=dtypes.get)
+
+    def diff(self, to: Snapshot) -> list[Change]:
+        """The changes that lead from this state to another of the same graph."""
+        return collect("sluice_change_fn", change_from_c, lib.sluice_diff, self._handle, to._handle)

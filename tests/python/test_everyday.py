@@ -1,0 +1,370 @@
+#!/usr/bin/env python3
+"""The Python package under threads and Ctrl-C, with frames as people have them, maintenance, and worker processes.
+
+One file, because importing the frame libraries costs more than most of these tests.
+"""
+
+import concurrent.futures
+import datetime
+import decimal
+import gc
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+import uuid
+import warnings
+from unittest import mock
+
+from test_python import SOURCE, duckdb, numpy, pandas, polars, pyarrow, sluice
+
+SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int32?", "s": "string?",
+                                                     "t": "timestamp?"}}},
+          "edges": {"E": {"from": "P", "to": "P"}}}
+
+
+def insert(key, **values):
+    return [{"op": "insert", "node": "P", "set": {"id": key, **values}}]
+
+
+def nodes(count, first=0):
+    return pyarrow.table({"id": numpy.arange(first, first + count)})
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(dir=os.environ.get("SLUICE_TEST_DIR") or os.path.realpath("."))
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+        self.graph = sluice.Graph.create(self.folder / "g", SCHEMA)
+        self.addCleanup(self.graph.close)
+
+    def rows(self, *columns):
+        return sorted(self.graph.to_polars("P", columns=["id", *columns]).rows())
+
+    def write(self, name, text):
+        (self.folder / name).write_text(text)
+        return self.folder / name
+
+    def python(self, script, **environment):
+        return subprocess.run([sys.executable, "-c", script], cwd=self.folder, capture_output=True, text=True,
+                              timeout=120, env=dict(os.environ, PYTHONPATH=f"{SOURCE}/python", **environment))
+
+
+class Threads(Case):
+    def test_eight_threads_that_write_scan_follow_and_close_lose_nothing(self):
+        graph, rounds = self.graph, 200 if os.environ.get("SLUICE_LONG") else 12
+        feed, acknowledged, followed, shared = graph.changes(), [], [], []
+
+        def step(key):
+            graph.mutate(insert(key)) if key % 5 else graph.load({"P": nodes(1, key)})
+            acknowledged.append(key)
+            self.assertEqual(graph.get("P", key)["id"], key)
+            shared.append((key, graph.snapshot(), graph.scan("P")))
+            followed.extend(feed.read(3))
+            cycle = [graph.snapshot(), graph.scan("P"), graph.changes()]
+            cycle.append(cycle)  # finalized by whichever thread collects next
+            other, snapshot, reader = shared.pop(0)
+            snapshot.close()
+            self.assertIn(other, reader.read_all()["id"].to_pylist())
+            gc.collect(1)
+
+        def work(first):
+            with self.assertRaisesRegex(ValueError, "the graph is closed"):
+                for key in range(first, 10**9, 8):
+                    step(key)
+                    if len(acknowledged) >= 8 * rounds:
+                        graph.close()
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(work, range(8)))
+        keys = [change.name["key"] for change in followed + feed.read() if change.change == "insert"]
+        self.assertEqual(sorted(keys), sorted(acknowledged))
+        with sluice.Graph.open(graph.path) as self.graph:
+            self.assertEqual(self.rows(), [(key,) for key in sorted(acknowledged)])
+            self.assertEqual(self.graph.verify()["problems"], [])
+
+    def test_a_waiting_feed_blocks_nobody_and_can_be_closed(self):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool, self.graph.changes() as feed:
+            feed.wait(0)
+            waiting = pool.submit(feed.wait, 600)
+            self.assertEqual(self.graph.count("P"), 0)
+            self.graph.mutate(insert(1))
+            self.assertTrue(waiting.result(60))
+            following = pool.submit(list, feed)
+            feed.close()
+            self.assertRaisesRegex(ValueError, "closed", following.result, 60)
+
+    def test_duckdb_reads_the_graph_from_its_threads_while_it_is_loaded(self):
+        self.graph.load({"P": nodes(100)})
+        database = duckdb.connect(config={"threads": 4})
+        database.register("a", self.graph.scan("P"))
+        database.register("b", self.graph.scan("P"))
+        edges = database.sql('select a.id as "from", b.id as "to" from a join b on a.id + 1 = b.id')
+        counts = []
+        self.graph.load({"E": edges}, progress=lambda *_: counts.append(self.graph.count("P")))
+        self.assertEqual((self.graph.count("E"), set(counts)), (99, {100}))
+
+    def test_a_scan_does_not_wait_for_the_callback_of_another_threads_read(self):
+        self.graph.load({"P": nodes(2), "E": {"from": [0], "to": [1]}})
+        for read in (lambda: self.graph.neighbors("P", 0), lambda: self.graph.diff(1, 2), self.graph.changes().read):
+            readers = [self.graph.scan("P")]
+            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                def in_callback(_text, readers=readers, pool=pool):
+                    if readers:
+                        self.assertEqual(pool.submit(polars.DataFrame, readers.pop()).result(60).height, 2)
+
+                with mock.patch("json.loads", in_callback):
+                    read()
+            self.assertEqual(readers, [])
+
+    def test_a_child_forked_during_a_write_is_refused_instead_of_hanging(self):
+        done = self.python("""if True:
+            import os, threading, sluice
+            graph, inside, forked = sluice.Graph.open("g"), threading.Event(), threading.Event()
+            def pause(*_):
+                inside.set()
+                forked.wait()
+            threading.Thread(target=lambda: graph.load({"P": [{"id": 1}]}, progress=pause)).start()
+            inside.wait()
+            if os.fork() == 0:
+                try:
+                    graph.create_branch("b")
+                except sluice.SluiceError as error:
+                    print(error.code, flush=True)
+                os._exit(0)
+            os.wait()
+            forked.set()""")
+        self.assertEqual((done.stdout, self.rows()), ("USAGE\n", [(1,)]), done.stderr)
+
+
+class Interrupts(Case):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+
+    def interrupted(self, function, callback=1):
+        """Sends SIGINT as C enters its n-th callback: where Python first sees a signal that arrived during the call."""
+        def trace(frame, _event, _argument):
+            nonlocal callback
+            callback -= frame.f_code.co_name == "forward"
+            if callback == 0:
+                signal.raise_signal(signal.SIGINT)
+
+        with self.assertRaises(KeyboardInterrupt):
+            sys.settrace(trace)
+            try:
+                function()
+            finally:
+                sys.settrace(None)
+
+    def test_no_write_commits_and_no_read_returns_a_part(self):
+        graph = self.graph
+        graph.load({"P": nodes(9), "E": {"from": [0] * 9, "to": range(9)}})
+        graph.create_branch("side")
+        graph.mutate(insert(10), branch="side")
+        graph.mutate(insert(11))
+        before = graph.log()
+        wider = {**SCHEMA, "edges": {**SCHEMA["edges"], "F": {"from": "P", "to": "P"}}}
+        calls = [lambda: graph.mutate(insert(12)), lambda: graph.load({"P": nodes(5, 20)}),
+                 lambda: graph.load({"P": self.write("p.csv", "id\n30\n")}, progress=lambda *_: None),
+                 lambda: graph.merge("side"), lambda: graph.revert(2), lambda: graph.apply_schema(wider),
+                 graph.optimize, graph.index, lambda: graph.gc(keep=1), graph.verify, graph.describe,
+                 lambda: graph.backup(self.folder / "copy"), lambda: graph.diff(1, 2), lambda: graph.neighbors("P", 0)]
+        for number, call in enumerate(calls):
+            with self.subTest(number):
+                self.interrupted(call)
+                self.assertEqual(graph.log(), before)
+
+    def test_a_feed_skips_nothing(self):
+        self.graph.load({"P": nodes(9)})
+        everything = self.graph.changes().read()
+        with self.graph.changes() as feed:
+            start = feed.cursor
+            self.interrupted(feed.read, 5)
+            self.assertEqual(feed.cursor, start)
+            self.assertEqual(next(iter(feed)), everything[0])  # as after a `break`
+            self.assertEqual(feed.cursor, everything[0].cursor)
+            self.assertEqual(feed.read(), everything[1:])
+
+    def test_an_interrupt_in_the_source_stays_an_interrupt(self):
+        def batches():
+            yield from nodes(5).to_batches()
+            signal.raise_signal(signal.SIGINT)
+
+        for workers in (None, 2):
+            with self.assertRaises(KeyboardInterrupt):
+                self.graph.load({"P": pyarrow.RecordBatchReader.from_batches(nodes(0).schema, batches())},
+                                workers=workers)
+        self.assertEqual(self.rows(), [])
+
+    def test_a_load_that_waits_for_input_stops(self):
+        os.mkfifo(path := self.folder / "p.csv")
+
+        def feed_and_interrupt():
+            with open(path, "w") as pipe:
+                print("id", *range(50000), sep="\n", file=pipe, flush=True)  # more than a pipe holds
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+                stopped.wait(60)
+
+        for workers in (None, 2):
+            with self.subTest(workers):
+                stopped = threading.Event()
+                feeding = threading.Thread(target=feed_and_interrupt, daemon=True)
+                feeding.start()
+                self.assertRaises(KeyboardInterrupt, self.graph.load, {"P": path}, workers=workers)
+                self.assertTrue(feeding.is_alive())
+                stopped.set()
+                feeding.join()
+                self.assertRaises(ChildProcessError, os.wait)
+                self.assertEqual(self.rows(), [])
+
+
+class Frames(Case):
+    def loads_as(self, source, expected, *columns):
+        for workers in (None, 1):
+            self.graph.load({"P": source}, mode="overwrite", workers=workers)
+            self.assertEqual(self.rows(*columns), expected)
+
+    def test_missing_values_and_filters_of_pandas_also_through_parquet(self):
+        frame = pandas.DataFrame({"id": [1, 2, 3, 4], "n": [1, 2, None, 4], "s": numpy.nan}).query("id != 2")
+        frame.to_parquet(self.folder / "p.parquet")
+        for source in (frame, self.folder / "p.parquet"):
+            self.loads_as(source, [(1, 1, None), (3, None, None), (4, 4, None)], "n", "s")
+        for inexact in ({"id": [9], "n": [1.5]}, {"id": [2.0**60]}):
+            self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_TYPE", self.graph.load, {"P": inexact})
+
+    def test_directories_globs_and_lists(self):
+        table = pyarrow.table({"id": [1, 2, 3], "s": ["007", "a/b", None]})
+        pyarrow.parquet.write_to_dataset(table, self.folder / "parts", partition_cols=["s"])
+        pyarrow.parquet.write_table(pyarrow.table({"n": [7], "id": [4]}), self.folder / "parts/z.parquet")
+        self.write("parts/_SUCCESS", "")
+        for source in ("parts", "parts/**/*.parquet"):
+            self.loads_as(self.folder / source, [(1, "007", None), (2, "a/b", None), (3, None, None), (4, None, 7)],
+                          "s", "n")
+        files = [self.write("a[1].csv", "id\n1\n"), self.write("a1.csv", "id\n2\n")]
+        self.loads_as(files, [(1,), (2,)])
+        self.loads_as([self.folder / "*.csv", nodes(1)], [(0,), (1,), (2,)])
+        self.assertRaisesRegex(sluice.SluiceError, r"\*\.tsv", self.graph.load, {"P": self.folder / "*.tsv"})
+        self.assertRaisesRegex(ValueError, "empty list", self.graph.load, {"P": []}, mode="overwrite")
+
+    def test_lazy_frames_dicts_uuids_and_decimals(self):
+        name = uuid.UUID(int=7)
+        self.loads_as(polars.LazyFrame({"id": [1, 2]}).filter(polars.col("id") > 1), [(2,)])
+        self.loads_as({"id": [1], "s": [decimal.Decimal("1.25")]}, [(1, "1.25")], "s")
+        for source in (pandas.DataFrame({"id": [1, 2], "s": [None, name]}), [{"id": 1}, {"id": 2, "s": name}],
+                       {"id": [1, 2], "s": pyarrow.array([None, name.bytes], pyarrow.uuid())}):
+            self.loads_as(source, [(1, None), (2, str(name))], "s")
+        self.graph.load({"P": iter([{"id": 1, "s": "a"}, {"id": 2, "n": 5}])}, mode="upsert")
+        self.assertEqual(self.rows("n", "s"), [(1, None, "a"), (2, 5, str(name))])
+
+    def test_values_in_mutations_and_back(self):
+        moment = datetime.datetime(2026, 1, 31, 12, 0, 0, 500000, datetime.timezone.utc)
+        self.graph.mutate(insert(1, n=pandas.NA, t=pandas.NaT) + insert(2, t=pandas.Timestamp(moment)))
+        self.assertEqual(self.graph.get("P", 1, typed=True), {"id": 1, "n": None, "s": None, "t": None})
+        self.assertEqual(self.graph.get("P", 2, typed=True)["t"], moment)
+        self.assertRaisesRegex(ValueError, "use None", self.graph.mutate, insert(3, n=numpy.nan))
+
+    def test_lists_vectors_and_decimals(self):
+        types = {"id": "int64", "days": "list<date>?", "v": "vector<2>", "price": "decimal(20,2)"}
+        row = {"id": 1, "days": [datetime.date(2026, 1, 31)], "v": numpy.array([0.5, 2], "float32"),
+               "price": decimal.Decimal("123456789012345678.10")}
+        with sluice.Graph.create(self.folder / "h", {"nodes": {"P": {"key": "id", "properties": types}}}) as graph:
+            graph.mutate(insert(1, **row))
+            graph.load({"P": graph.to_pandas("P").assign(id=2)})
+            graph.load({"P": graph.to_polars("P").with_columns(polars.col("id") + 2)}, workers=1)
+            for key in (1, 2, 3):
+                self.assertEqual(graph.get("P", key, typed=True), {**row, "id": key, "v": [0.5, 2]})
+
+    def test_a_table_can_be_queried_repeatedly_and_a_scan_warns(self):
+        self.graph.load({"P": nodes(3)})
+        database = duckdb.connect()
+        database.register("p", self.graph.to_arrow("P"))
+        for _ in range(2):
+            self.assertEqual(database.sql("select count(*) from p a join p b using (id)").fetchall(), [(3,)])
+        database.register("p", self.graph.scan("P"))
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always", RuntimeWarning)
+            self.assertEqual((database.sql("select count(*) from p").fetchall(), caught), ([(3,)], []))
+            database.sql("select count(*) from p").fetchall()
+        self.assertIn("to_arrow", str(caught[0].message))
+
+    def test_a_graph_is_created_from_frames(self):
+        data = {"City": pandas.DataFrame({"id": ["a", "b"], "area": [1.5, None]}),
+                "ROAD": self.write("roads.csv", "from,to\na,b\n")}
+        with sluice.Graph.create(self.folder / "h", sluice.infer_schema(data)) as graph:
+            graph.load(data)
+            self.assertEqual(graph.get("City", "a"), {"id": "a", "area": 1.5})
+            self.assertEqual(graph.neighbors("City", "a"), [("City", "b", 1)])
+
+
+class Maintenance(Case):
+    def test_a_graph_is_compacted_indexed_described_exported_and_verified(self):
+        graph = self.graph
+        for key, workers in ((0, None), (2, 2)):
+            graph.load({"P": nodes(1, key)})
+            graph.load({"P": nodes(1, key + 1), "E": [{"from": key, "to": key + 1}]})
+            self.assertEqual(graph.optimize("P", workers=workers)["tables"]["P"]["after"]["fragments"], 1)
+            self.assertEqual(graph.index(workers=workers)["commit"]["id"], graph.log()[0].commit)
+        self.assertEqual([each["rows"] for each in graph.status()["branches"][0]["types"]], [4, 2])
+        self.assertEqual(graph.describe("P")["P"]["columns"][0]["maximum"], 3)
+        self.assertEqual(graph.export(self.folder / "out", at=2)["rows"], {"P": 1, "E": 0})
+        self.assertEqual((self.folder / "out/P.csv").read_text(), "id,n,s,t\n0,,,\n")
+        self.assertEqual((graph.recover(), graph.verify()["ok"]), ([], True))
+        for fragment in (self.folder / "g").rglob("*.arrow"):
+            fragment.unlink()
+        with self.assertRaisesRegex(sluice.SluiceError, "CORRUPT") as caught:
+            graph.verify()
+        self.assertTrue(caught.exception.report["problems"])
+
+    def test_a_library_of_another_version_is_refused(self):
+        self.assertIn(f'version = "{sluice.version()}"', pathlib.Path(SOURCE, "pyproject.toml").read_text())
+        for version, reason in (("0.0.9", "is version 0.0.9"), (sluice.version(), "lacks sluice_")):
+            source = self.write("old.c", f'const char *sluice_version(void) {{ return "{version}"; }}')
+            subprocess.run(["cc", "-shared", "-fPIC", "-o", self.folder / "old.so", source], check=True)
+            self.assertRegex(self.python("import sluice", SLUICE_LIBRARY="./old.so").stderr, "ImportError.*" + reason)
+
+
+class Workers(Case):
+    def test_the_pool_gives_the_same_receipts_rejects_and_errors(self):
+        data = {"P": [self.write("p.txt", "id;n\n1;1\n2;x\n"), nodes(3)]}
+
+        def outcome(branch, **pool):
+            rejects, progress = [], []
+            options = dict(branch=branch, format="csv", delimiter=";", **pool)
+            receipt = self.graph.load(data, create_branch=True, on_error="skip", rejects=rejects, actor="me",
+                                      progress=lambda rows, _: progress.append(rows), **options)
+            head = self.graph.log(branch)[0]
+            self.assertEqual((head.commit, head.time, head.actor), (receipt.commit, receipt.time, "me"))
+            with self.assertRaisesRegex(sluice.SluiceError, "stream of P.*mode='upsert'") as caught:
+                self.graph.load({"P": nodes(1)}, branch=branch, **pool)
+            return receipt[5:], rejects, progress[-1], {**vars(caught.exception), "operation_id": None}
+
+        self.assertEqual(outcome("a"), outcome("b", workers=2, memory="256M"))
+        self.assertRaisesRegex(sluice.SluiceError, "memory", self.graph.load, {"P": nodes(1)}, memory=1000)
+        with sluice.Graph.open(self.graph.path, write=False) as reader:
+            self.assertRaises(sluice.SluiceError, reader.load, {"P": nodes(1)}, workers=2)
+
+    def test_large_inputs_use_the_pool_unasked(self):
+        with mock.patch("sluice._local.POOL_BYTES", 800), mock.patch("subprocess.Popen", wraps=subprocess.Popen) as spy:
+            self.graph.load({"P": nodes(99)})
+            self.graph.load({"P": nodes(100, 100)}, workers=0)
+            self.assertEqual(spy.call_count, 0)
+            self.graph.load({"P": nodes(100, 200)})
+            self.assertEqual((spy.call_count, self.graph.count("P")), (1, 299))
+
+    def test_a_killed_command_leaves_the_outcome_unknown(self):
+        command = self.write("sluice", "#!/bin/sh\necho oops >&2\nkill -9 $$\n")
+        command.chmod(0o700)
+        with mock.patch("sluice._command.find", return_value=command):
+            with self.assertRaisesRegex(sluice.SluiceError, "oops") as caught:
+                self.graph.load({"P": nodes(1)}, workers=1)
+        self.assertIsNone(caught.exception.committed)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
