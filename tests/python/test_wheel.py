@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+"""Installs into a fresh virtual environment: the wheel built from the sdist, and a git URL. Each is a full build."""
+
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SOURCE = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"])
+MANYLINUX = re.compile(r"lib(c|m|dl|rt|pthread|z|expat|gcc_s|stdc\+\+)\.so")  # what every such system has
+USE = """
+import pyarrow, pyarrow.parquet, sluice
+pyarrow.parquet.write_table(pyarrow.table({"id": [3]}), "p.parquet")
+with sluice.Graph.open("g") as graph:
+    graph.load({"P": "p.parquet"}, workers=2)
+    print(graph.optimize(workers=2)["tables"]["P"]["after"]["fragments"], graph.verify()["ok"], graph.count("P"))
+"""
+
+
+@unittest.skipUnless(os.environ.get("SLUICE_LONG") and "asan" not in os.environ["SLUICE_BUILD_DIR"], "slow")
+class Installed(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(dir=os.environ.get("SLUICE_TEST_DIR") or os.path.realpath("."))
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def call(self, *words):
+        environment = {name: value for name, value in os.environ.items() if not name.startswith(("SLUICE", "PYTHON"))}
+        done = subprocess.run(words, cwd=self.folder, env=environment, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
+        return done.stdout
+
+    def install_and_use(self, requirement):
+        self.call(sys.executable, "-m", "venv", "venv")
+        self.call("venv/bin/pip", "install", "--no-compile", requirement)
+        (self.folder / "p.csv").write_text("id\n1\n2\n")
+        self.call("venv/bin/sluice", "init", "g", "--infer", "P=p.csv")
+        self.call("venv/bin/sluice", "load", "g", "P=p.csv")
+        self.assertEqual(self.call("venv/bin/python", "-c", USE), "1 True 3\n")
+
+    def test_the_wheel_needs_no_build_dependency(self):
+        self.call(SOURCE / "scripts/wheel", "dist")
+        (wheel,) = self.folder.glob("dist/sluice-*-py3-none-manylinux*.whl")
+        self.install_and_use(wheel)
+        (site,) = self.folder.glob("venv/lib/python*/site-packages")
+        needed = re.findall(r"(\S+) => (\S+)", self.call("ldd", site / "sluice/sluice", *site.glob("sluice/*.so*")))
+        outside = {name for name, path in needed if not path.startswith(str(site))}
+        self.assertIn("libc.so.6", outside)
+        self.assertEqual([name for name in outside if not MANYLINUX.match(name)], [])
+        self.assertGreaterEqual(len(list(site.glob("sluice-*.dist-info/licenses/lib*"))),
+                                len(os.listdir(site / "sluice.libs")))
+
+    def test_a_git_url(self):
+        self.install_and_use("git+" + SOURCE.as_uri())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
