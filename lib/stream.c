@@ -99,6 +99,7 @@ sluice_status lib_stream_wrap(sluice_snapshot *snapshot, struct ArrowArrayStream
     stream->inner = *outer;
     stream->snapshot = snapshot;
     lib_snapshot_hold(snapshot);
-    *outer = (struct ArrowArrayStream){get_schema, get_next, get_last_error, release, stream};
+    *outer = (struct ArrowArrayStream){get_schema, get_next, get_last_error, release, NULL};
+    outer->private_data = stream;
     return SLUICE_OK;
 }

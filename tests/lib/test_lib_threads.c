@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define WRITERS 2u
@@ -164,13 +165,13 @@ static void *call_and_close_everything(void *context)
     REFUSED(sluice_revert, all->graph, "1", NULL, NULL);
     REFUSED(sluice_gc, all->graph, NULL, NULL);
     REFUSED(sluice_backup, all->graph, NULL, NULL, NULL, NULL);
-    REFUSED(sluice_branches, all->graph, NULL, NULL);
+    REFUSED(sluice_branches, all->graph, (sluice_branch_fn *)abort, NULL);
     REFUSED(sluice_branch_create, all->graph, "side", NULL);
     REFUSED(sluice_branch_delete, all->graph, "side");
-    REFUSED(sluice_checkpoints, all->graph, NULL, NULL);
+    REFUSED(sluice_checkpoints, all->graph, (sluice_checkpoint_fn *)abort, NULL);
     REFUSED(sluice_checkpoint_create, all->graph, "one", NULL, NULL);
     REFUSED(sluice_checkpoint_delete, all->graph, "one");
-    REFUSED(sluice_log, all->graph, NULL, NULL, NULL);
+    REFUSED(sluice_log, all->graph, NULL, (sluice_log_fn *)abort, NULL);
     REFUSED(sluice_snapshot_open, all->graph, NULL, NULL, &got.snapshot);
     REFUSED(sluice_snapshot_schema, all->snapshot, &text, NULL);
     REFUSED(sluice_count, all->snapshot, "Person", &rows);
