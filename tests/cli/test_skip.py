@@ -301,7 +301,7 @@ class Skip(ProgramTest):
         said = self.refused(10, *self.words(graph, "--rejects", "/dev/full"))
         self.assertIs(said.error["committed"], True)
         self.assertEqual(said.error["code"], "NO_SPACE")
-        flag = said.err.split("the same command with ")[1].split(" names")[0].split()
+        flag = said.err.split("the same command with ")[1].split(" reports")[0].split()
         again = self.done(*self.words(graph, "--rejects", "bad.jsonl", *flag)).document
         self.assertEqual((again["repeated"], again["rejected"], again["rows"]), (True, len(LEFT_OUT), ROWS))
         self.check_rejects(self.rejects())
