@@ -3,6 +3,10 @@
  */
 #include "cli/render.h"
 
+#define READERS                                                                                                        \
+    "{readers*a reader{pid? (process {pid}, {process})} keeps "                                                        \
+    "{generation?generations {generation} to {head}|all generations} of {branch?{branch}|a deleted branch}\n}"
+
 static sluice_status render_status(cli_run *run, const st_node *status, sluice_error *err)
 {
     static const char head[] = "graph {graph_id}, {mode} writers, on {filesystem}"
@@ -19,7 +23,7 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
                                        {0}};
     static const char tail[] = "{intents?\n}{intents*intent {id}: {kind}, {stage}, {classification}\n}{gates*held: "
                                "{gate} of {branch}\n}{unknown_entries?\n{unknown_entries} {unknown_entries=1?entry "
-                               "that is|entries that are} not Sluice's in the graph's directory\n}";
+                               "that is|entries that are} not Sluice's in the graph's directory\n}" READERS;
     PF_TRY(cli_render(run, head, status, err));
     for (const st_node *one = op_member_first(status, "branches"); one; one = one->next) {
         PF_TRY(cli_render(run, branch, one, err));
@@ -85,10 +89,11 @@ const cli_command cli_recover = {.name = "recover",
                                  .forms = {{&op_recover_def, .render = render_recovered}}};
 
 #define EXPIRED "{dry_run?would }let go of {generations} generations, and {segments} log segments\n"
-static const char gc_text[] = "{path?{path} ({bytes:size})|"
-                              "{dry_run?would free|freed} {files} files, {bytes:size}, of {attempts} dead attempts}\n"
-                              "{generations?" EXPIRED "|{segments?" EXPIRED
-                              "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}";
+static const char gc_text[] =
+    "{path?{path} ({bytes:size})|"
+    "{dry_run?would free|freed} {files} files, {bytes:size}, of {attempts} dead attempts}\n"
+    "{generations?" EXPIRED "|{segments?" EXPIRED
+    "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}" READERS;
 
 const cli_command cli_gc = {.name = "gc",
                             .operands = "GRAPH",

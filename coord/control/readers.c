@@ -24,7 +24,7 @@ static sluice_status match_ref(void *context, const char *name, uint64_t incarna
 {
     branch_name *wanted = context;
 
-    if (incarnation != wanted->incarnation || wanted->name)
+    if (!name || incarnation != wanted->incarnation || wanted->name)
         return SLUICE_OK;
     wanted->name = strdup(name);
     return wanted->name ? SLUICE_OK : pf_fail_memory(err);

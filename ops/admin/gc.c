@@ -2,7 +2,7 @@
  * gc: removes orphaned files, and expires history if the request limits it.
  */
 #include "coord/control/gc.h"
-#include "ops/operation.h"
+#include "ops/admin/readers.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -108,6 +108,7 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     op_put_number(json, "segments", report.segments);
     op_put_number(json, "damaged", report.damaged);
     op_put_bool(json, "dry_run", dry);
+    PF_TRY(op_put_readers(call, err));
     return op_end(call, err);
 }
 

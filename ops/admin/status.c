@@ -3,7 +3,7 @@
  */
 #include "coord/recovery/recover.h"
 #include "locks/oslock.h"
-#include "ops/operation.h"
+#include "ops/admin/readers.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -323,6 +323,7 @@ static sluice_status report_status(op_call *call, const graph_status *status, sl
     op_put_bool(json, "journal", filesystem->journal);
     put_branches(call, status);
     put_intents(json, status);
+    PF_TRY(op_put_readers(call, err));
     op_put_number(json, "unknown_entries", status->unknown_entries);
     return op_end(call, err);
 }

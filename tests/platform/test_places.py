@@ -73,6 +73,22 @@ class Copies(Places):
                 self.refused(6, "scan", "mixed", "P")
                 self.refused(6, "verify", "mixed")
 
+    def test_gc_and_status_name_a_reader_that_holds_space_back(self):
+        self.init(SCHEMA)
+        self.load("P=" + self.write("p.csv", "id,v\n" + "".join(f"{i},{'x' * 9000}\n" for i in range(300))))
+        reader = self.start("scan", "G", "P", "--json")
+        reader.stdout.peek(1)
+        self.assertEqual(self.beside("status", "G", "--json").document["readers"], [])
+        self.beside("load", "G", "P=" + self.write("p.csv", "id\n1\n"), "--mode", "overwrite")
+        expected = {"branch": "main", "generation": 2, "head": 3, "pid": reader.pid, "process": "sluice"}
+        for words in (("status", "G"), ("gc", "G", "--keep", "1")):
+            self.assertEqual(self.beside(*words, "--json").document["readers"], [expected])
+            self.assertIn(f"(process {reader.pid}, sluice) keeps generations 2 to 3 of main", self.beside(*words).out)
+        self.assertEqual(self.finish(reader).code, 0)
+        freed = self.done("gc", "G", "--keep", "1", "--json").document
+        self.assertEqual(freed["readers"], [])
+        self.assertGreater(freed["bytes"], 300 * 9000)
+
     def test_a_reader_whose_pin_is_not_seen_gets_an_error(self):
         self.init(SCHEMA)
         for part in (0, 1):  # each is more than a pipe holds
