@@ -240,6 +240,7 @@ static void a_link_swapped_in_at_any_moment_leads_nowhere(void **state)
         } else {
             assert_int_equal(status, SLUICE_UNSUPPORTED_FILESYSTEM);
             refused++;
+            (void)usleep(100); /* on a busy machine the child may be waiting for this processor */
         }
     }
     story->stop = 1;
