@@ -249,7 +249,11 @@ class Graph:
                              on_conflict=choice(on_conflict, ("fail", "ours", "theirs")),
                              delete_source=bool(delete_source))
         except MergeConflict as error:
-            error.conflicts = [Conflict(*map(each.get, Conflict._fields)) for each in error.report.get("conflicts", ())]
+            error.conflicts = []
+            for each in error.report.get("conflicts", ()):
+                conflict = Conflict(*map(each.get, Conflict._fields))
+                conflict.values = each["values"]
+                error.conflicts.append(conflict)
             raise
         return MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
 

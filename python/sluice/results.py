@@ -48,9 +48,7 @@ class MergeReceipt(NamedTuple):
     source_deleted: bool
 
 
-class Conflict(NamedTuple):
-    """What stood in the way of a merge; `ours` and `theirs` are the commits that last wrote it."""
-
+class _ConflictFields(NamedTuple):
     kind: str
     type: Optional[str]
     key: Any
@@ -58,6 +56,14 @@ class Conflict(NamedTuple):
     text: Optional[str]
     ours: Optional[str]
     theirs: Optional[str]
+
+
+class Conflict(_ConflictFields):
+    """What stood in the way of a merge; `ours` and `theirs` are the commits that last wrote it.
+
+    `values` maps "base", "ours" and "theirs" to each side's value. It is not part of the tuple, which programs unpack."""
+
+    values: Dict[str, Any] = {}
 
 
 class Change(NamedTuple):

@@ -229,6 +229,7 @@ class Package(unittest.TestCase):
         with self.assertRaises(sluice.MergeConflict) as caught:
             self.graph.merge("side")
         self.assertEqual([(c.kind, c.type, c.key, c.property) for c in caught.exception.conflicts], [("divergent-update", "Person", 1, "name")])
+        self.assertEqual([caught.exception.conflicts[0].values[side] for side in ("ours", "theirs")], ["two", "one"])
         self.assertFalse(caught.exception.committed)
         merged = self.graph.merge("side", on_conflict="ours", delete_source=True, message="mine")
         self.assertEqual((merged.outcome, merged.source_deleted, len(merged.receipt.commit)), ("merged", True, 36))
