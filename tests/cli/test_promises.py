@@ -87,19 +87,20 @@ class Promises(ProgramTest):
 
     def test_what_is_kept_and_shown_for_others_names_nothing_of_the_user(self):
         canaries = {"folder": "Kanarienordner", "type": "Geheimtyp", "property": "Geheimfeld", "value": "Geheimwert4711", "key": "8150815",
-                    "branch": "Geheimzweig", "message": "Geheimsatz", "variable": "Geheimschluessel", "file": "geheimdatei"}
+                    "branch": "Geheimzweig", "message": "Geheimsatz", "variable": "Geheimschluessel", "file": "geheimdatei", "vector": "4711.25"}
         if ctypes.CDLL(None).unshare(CLONE_NEWUTS) == 0:  # else the machine's own name is the canary
             socket.sethostname("geheimrechner")
         os.mkdir(self.path(canaries["folder"]))
         graph = canaries["folder"] + "/G"
         kind, field = canaries["type"], canaries["property"]
-        self.write("s.json", {"nodes": {kind: {"key": "id", "properties": {"id": "int64", field: "string", "n": "int32?"}, "unique": [[field]]}}})
+        self.write("s.json", {"nodes": {kind: {"key": "id", "properties": {"id": "int64", field: "string", "n": "int32?", "v": "vector<2>?"}, "unique": [[field]]}}})
         secret = {"SLUICE_TOKEN": canaries["variable"], "AWS_SECRET_ACCESS_KEY": canaries["variable"]}
         message = ("--message", canaries["message"])
         self.done("init", graph, "--schema", "s.json", env=secret)
         row = '{"op": "insert", "node": "%s", "set": {"id": %%s, "%s": "%%s"}}\n' % (kind, field)
         self.write(canaries["file"] + ".jsonl", row % (canaries["key"], canaries["value"]))
         self.write(canaries["file"] + ".csv", "id,%s,n\n%s,%s,x\n" % (field, canaries["key"], canaries["value"]))
+        self.write("vector.csv", "id,%s,v\n2,a,[%s]\n" % (field, canaries["vector"]))
         self.write("good.csv", "id,%s,n\n1,%s-1,1\n" % (field, canaries["value"]))
         self.write("void.jsonl", '{"op": "delete", "node": "%s", "key": 99%s}\n' % (kind, canaries["key"]))
         self.done("mutate", graph, canaries["file"] + ".jsonl", *message, env=secret)
@@ -108,6 +109,7 @@ class Promises(ProgramTest):
         for code, words in ((4, ("mutate", graph, canaries["file"] + ".jsonl")), (4, ("load", graph, "%s=%s.csv" % (kind, canaries["file"]))),
                             (8, ("scan", graph, kind, "--branch", canaries["branch"] + "x")), (2, ("scan", graph, kind + "x")),
                             (2, ("load", graph, "%s=%s-missing.csv" % (kind, canaries["file"]))), (8, ("mutate", graph, "void.jsonl")),
+                            (4, ("load", graph, kind + "=vector.csv")),
                             (8, ("count", canaries["folder"] + "/none")), (8, ("branch", "create", graph, canaries["branch"]))):
             said = self.refused(code, *words, *(message if words[0] in ("load", "mutate") else ()), "--json", env=secret)
             shown.append(json.dumps(json.loads(said.out.splitlines()[-1])["error"]))
