@@ -76,7 +76,7 @@ def c_text(text: Path | None) -> Any:
         return ffi.NULL
     if not isinstance(text, (str, os.PathLike)):
         raise TypeError(f"a str is wanted, not {type(text).__name__}")
-    data = os.fsencode(text) if isinstance(text, os.PathLike) else text.encode("utf-8", "surrogateescape")
+    data = text.encode("utf-8", "surrogateescape") if isinstance(text, str) else os.fsencode(text)
     if b"\0" in data:
         raise ValueError("a name or path contains U+0000")
     return ffi.new("char[]", data)
@@ -114,7 +114,7 @@ class Call:
     def run(self, function: Any, *arguments: Any) -> None:
         """Calls function(*arguments, err) under the locks of the Handles among the arguments, and raises its error."""
         err = ffi.new("sluice_error *")
-        mutexes = sorted((each.lock.mutex for each in arguments if isinstance(each, Handle)), key=id)
+        mutexes = sorted([each.lock.mutex for each in arguments if type(each) is Handle], key=id)
         status = _call_locked(mutexes, function, (*arguments, err))
         if self._failure.args:
             try:
@@ -127,7 +127,7 @@ class Call:
 
 def _call_locked(mutexes: list[threading.RLock], function: Any, arguments: tuple[Any, ...]) -> Any:
     if not mutexes:
-        return function(*[each.pointer() if isinstance(each, Handle) else each for each in arguments])
+        return function(*[each.pointer() if type(each) is Handle else each for each in arguments])
     with mutexes[0]:  # unlike acquire and release, `with` cannot leak the lock at an interrupt
         return _call_locked(mutexes[1:], function, arguments)
 

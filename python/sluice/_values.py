@@ -48,7 +48,7 @@ _encode = json.JSONEncoder(default=_as_json, ensure_ascii=False, allow_nan=False
 
 def to_json(value: Any) -> str:
     try:
-        return _encode(value)
+        return str(value) if type(value) is int else _encode(value)
     except ValueError as error:
         if "float" not in str(error):
             raise

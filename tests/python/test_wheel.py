@@ -50,7 +50,7 @@ class Installed(unittest.TestCase):
         outside = {name for name, path in needed if not path.startswith(str(site))}
         self.assertIn("libc.so.6", outside)
         self.assertEqual([name for name in outside if not MANYLINUX.match(name)], [])
-        self.assertGreaterEqual(len(list(site.glob("sluice-*.dist-info/licenses/lib*"))),
+        self.assertGreaterEqual(len(list(site.glob("sluice-*.dist-info/licenses/bundled/lib*"))),
                                 len(os.listdir(site / "sluice.libs")))
 
     def test_a_git_url(self):
