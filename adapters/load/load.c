@@ -60,7 +60,7 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
 {
     const co_load_input *given = &spec->options->inputs[number];
     load_input *input = &spec->inputs[number];
-    wk_dialect dialect = spec->options->dialect;
+    wk_dialect dialect = given->dialect ? *given->dialect : spec->options->dialect;
 
     input->type = given->type;
     input->path = given->path;
@@ -68,10 +68,14 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
         dialect.format = given->format;
     PF_TRY(wk_dialect_resolve(&dialect, given->path, &input->dialect, &input->format, &input->packing, err));
     find_header(spec, number);
+    if (given->source) {
+        spec->descriptors[number] = pf_scratch_descriptor(given->scratch);
+        return SLUICE_OK;
+    }
     PF_TRY(given->scratch ? pf_scratch_input(given->scratch, given->path, &input->file, err)
                           : pf_input_open(given->path, &input->file, err));
     for (uint32_t i = 0; i < number; i++)
-        if (pf_input_is_same_stream(spec->inputs[i].file, input->file))
+        if (spec->inputs[i].file && pf_input_is_same_stream(spec->inputs[i].file, input->file))
             return pf_fail_private(err, SLUICE_USAGE, "a stream is given as two inputs",
                                    "%s: a stream can be one input only: it cannot be read twice",
                                    pf_input_name(input->file));

@@ -7,7 +7,7 @@
 #include "coord/pool/pool.h"
 #include "coord/write.h"
 #include "platform/user_file.h"
-#include "worker/ingest/dialect.h"
+#include "worker/ingest/format.h"
 
 typedef enum co_load_mode { CO_LOAD_INSERT, CO_LOAD_UPSERT, CO_LOAD_OVERWRITE } co_load_mode;
 
@@ -16,6 +16,10 @@ typedef struct co_load_input {
     const char *path;          /* as named in the command; for messages on the terminal only */
     const pf_scratch *scratch; /* its bytes lie here; NULL: in the file of that path */
     const char *format;        /* NULL: as the dialect says */
+    /* From a plan: */
+    const wk_dialect *dialect; /* instead of the load's */
+    const wk_source *source;   /* its plain bytes, which are a part of `scratch` */
+    wk_remap remap;
 } co_load_input;
 
 typedef struct co_load_options {

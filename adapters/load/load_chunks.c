@@ -27,10 +27,10 @@ sluice_status load_files_open(load_job *job, sluice_error *err)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < spec->input_count; i++) {
         wk_input *input = &job->files[i].input;
-        input->format = wk_format_find(spec->inputs[i].format);
+        input->remap = spec->options->inputs[i].remap;
         input->dialect = &spec->inputs[i].dialect;
         input->state = &job->files[i].state;
-        input->format->prepare(input);
+        wk_input_prepare(input, spec->inputs[i].format);
     }
     return SLUICE_OK;
 }
@@ -40,7 +40,9 @@ static sluice_status open_source(load_job *job, uint32_t input, sluice_error *er
     const load_input *from = &job->spec->inputs[input];
     load_file *file = &job->files[input];
 
-    if (from->spooled)
+    if (!from->file)
+        file->input.source = *job->spec->options->inputs[input].source;
+    else if (from->spooled)
         PF_TRY(load_spool_open(job, input, err));
     else
         file->input.source = (wk_source){.context = from->file, .size = from->identity.size, .read = read_input};
@@ -214,7 +216,8 @@ done:
 sluice_status load_inputs_check(load_job *job, sluice_error *err)
 {
     for (uint32_t i = 0; i < job->spec->input_count; i++)
-        PF_TRY(pf_input_check(job->spec->inputs[i].file, &job->spec->inputs[i].identity, err));
+        if (job->spec->inputs[i].file)
+            PF_TRY(pf_input_check(job->spec->inputs[i].file, &job->spec->inputs[i].identity, err));
     return SLUICE_OK;
 }
 
@@ -296,6 +299,10 @@ sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_e
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const load_file *file = &job->files[i];
         PF_GOTO(status, done, describe_input(&job->spec->inputs[i], &text, err));
+        for (uint32_t h = 0; h < file->input.remap.count; h++) {
+            const wk_name *name = &file->input.remap.headings[h];
+            PF_GOTO(status, done, pf_buffer_append_format(&text, err, "%.*s\n", (int)name->length, name->text));
+        }
         for (uint32_t c = 0; c < file->chunks; c++) {
             wk_boundaries boundaries = {0};
             PF_GOTO(status, done, read_boundaries(job, file->first_task + c, &buffer, &boundaries, err));

@@ -50,8 +50,8 @@ typedef struct load_input {
     bool has_header;
     uint32_t header_of; /* the input whose header names its columns: itself, or with --header first the type's first */
     wk_packing packing;
-    bool spooled; /* its plain bytes are copied into the attempt first */
-    pf_input *file;
+    bool spooled;               /* its plain bytes are copied into the attempt first */
+    pf_input *file;             /* NULL: the caller gave a source */
     pf_input_identity identity; /* when it was opened */
 } load_input;
 

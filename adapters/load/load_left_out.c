@@ -157,7 +157,8 @@ sluice_status load_rejects_open(const load_spec *spec, pf_output **ret_output, s
         return pf_fail(err, SLUICE_USAGE,
                        "--rejects needs a file; without it, bad rows are reported on standard error");
     for (uint32_t i = 0; i < spec->input_count; i++)
-        if (pf_input_is_file(spec->inputs[i].file, path))
+        if (spec->inputs[i].file ? pf_input_is_file(spec->inputs[i].file, path)
+                                 : pf_path_is_input(path, spec->inputs[i].path))
             return pf_fail_private(err, SLUICE_USAGE, "the rejects file is also an input",
                                    "--rejects %s: this file is also an input", path);
     if (pf_path_is_inside(path, spec->options->graph_path))

@@ -16,14 +16,37 @@
 
 typedef struct wk_rows wk_rows;
 
-typedef struct wk_input { /* as its format reads it */
-    const struct wk_format_ops *format;
-    const wk_dialect *dialect; /* resolved */
-    wk_source source;
-    uint64_t mark;  /* bytes of its byte-order mark */
-    wk_lexer lexer; /* of text */
-    void **state;   /* where a format keeps what it found out about the input, until `release` */
-} wk_input;
+typedef struct wk_input wk_input;
+
+typedef struct wk_remap {    /* what a plan changes about an input; zero: nothing */
+    const wk_name *headings; /* replace its column names, by position */
+    uint32_t count;
+    bool extracted; /* see format_mapped.c */
+    bool sampled;   /* types were inferred from a sample: a value that would have changed them is a fault */
+} wk_remap;
+
+typedef enum wk_cell_kind {
+    WK_CELL_ABSENT,
+    WK_CELL_NULL,
+    WK_CELL_BARE,   /* CSV: text that may stand for any type */
+    WK_CELL_QUOTED, /* the same, but never a word for null */
+    WK_CELL_STORED, /* the text of a value in a typed column */
+    WK_CELL_STRING, /* JSON, from here on */
+    WK_CELL_NUMBER,
+    WK_CELL_BOOL,
+    WK_CELL_LIST,
+    WK_CELL_OBJECT
+} wk_cell_kind;
+
+typedef struct wk_cell { /* a value, read without a schema */
+    wk_cell_kind kind;
+    const char *text;
+    size_t length;
+} wk_cell;
+
+#define WK_UNTYPED    ST_KINDS  /* a column of a text file */
+#define WK_UNREADABLE ST_STRUCT /* a typed column that no property can hold */
+typedef sluice_status wk_column_fn(void *context, wk_name name, st_type type, sluice_error *err);
 
 typedef struct wk_columns { /* of an input, under a schema */
     const st_schema *schema;
@@ -90,7 +113,27 @@ typedef struct wk_format_ops {
     const char *(*text)(const wk_input *input, wk_record *record, uint32_t i, size_t *ret_length);
     /* Appends a record as the rejects file shows it; NULL: its text as it stands. */
     sluice_status (*show)(wk_record *record, pf_buffer *buffer, sluice_error *err);
+    /* For inference, where all records have the same columns. `columns` lists them; in text, by the first record.
+     * `cell` reads field i, or sets the fault of a malformed record. A STORED text is valid until the next call. */
+    sluice_status (*columns)(const wk_input *input, wk_column_fn *each, void *context, wk_fault *ret_fault,
+                             sluice_error *err);
+    sluice_status (*cell)(const wk_input *input, wk_record *record, uint32_t i, wk_cell *ret_cell, wk_fault *fault,
+                          sluice_error *err);
 } wk_format_ops;
+
+struct wk_input { /* as its format reads it */
+    const struct wk_format_ops *format;
+    const wk_dialect *dialect; /* resolved */
+    wk_source source;
+    uint64_t mark;  /* bytes of its byte-order mark */
+    wk_lexer lexer; /* of text */
+    void **state;   /* where a format keeps what it found out about the input, until `release` */
+    wk_remap remap;
+    wk_format_ops derived; /* `format` may point here */
+};
+
+/* Sets the format of an input that has its dialect, state and remap. It must not be moved afterwards. */
+void wk_input_prepare(wk_input *input, wk_format format);
 
 extern const wk_format_ops wk_csv_ops, wk_jsonl_ops, wk_arrow_ops;
 const wk_format_ops *wk_format_find(wk_format format);

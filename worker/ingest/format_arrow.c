@@ -106,6 +106,8 @@ static sluice_status map(const wk_input *input, const wk_input *owner, wk_column
         return SLUICE_OK;
     }
     PF_TRY(names_of(state->input, &names, err));
+    if (input->remap.headings && input->remap.count == state->input->leaf_count)
+        memcpy(names, input->remap.headings, input->remap.count * sizeof *names);
     PF_GOTO(status, done,
             wk_mapping_make(columns->schema, columns->type, names, state->input->leaf_count, wk_columns_allow(columns),
                             &columns->mapping, ret_fault, err));
@@ -430,6 +432,49 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
 
 /* ---- inference ---- */
 
+static st_type inferred_type(const st_arrow_field *field)
+{
+    if (!st_arrow_field_is_readable(field))
+        return WK_UNREADABLE;
+    st_arrow_class class = st_arrow_field_class(field);
+    if ((class == ST_CLASS_UNSIGNED && field->width < 64) || (class == ST_CLASS_EXACT && field->scale <= 0))
+        return ST_INT64;
+    return class == ST_CLASS_NOTHING ? WK_UNTYPED : wk_arrow_type(field);
+}
+
+static sluice_status list_columns(const wk_input *input, wk_column_fn *each, void *context, wk_fault *ret_fault,
+                                  sluice_error *err)
+{
+    wk_arrow_state *state = NULL;
+
+    PF_TRY(wk_arrow_state_get(input, &state, err));
+    if (!state->input) {
+        *ret_fault = state->fault;
+        ret_fault->line = 1;
+    }
+    for (uint32_t i = 0; state->input && i < state->input->leaf_count; i++) {
+        const char *name = state->input->leaves[i].name;
+        PF_TRY(each(context, (wk_name){name, strlen(name)}, inferred_type(state->input->leaves[i].field), err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_t i, wk_cell *ret_cell, wk_fault *fault,
+                               sluice_error *err)
+{
+    arrow_reader *r = (arrow_reader *)record;
+    st_arrow_value value = {.class = ST_CLASS_NOTHING};
+
+    (void)input;
+    if (r->slots[i] != NO_SLOT && get(r, i, &value, NULL) != SLUICE_OK)
+        return refuse_field(r, i, fault, err);
+    r->text.length = 0;
+    PF_TRY(wk_arrow_text(&value, &r->text, err));
+    *ret_cell = (wk_cell){value.class == ST_CLASS_NOTHING ? WK_CELL_NULL : WK_CELL_STORED,
+                          r->text.length ? (const char *)r->text.data : "", r->text.length};
+    return SLUICE_OK;
+}
+
 /* What the file's own schema says of a column. */
 static sluice_status survey_leaf(wk_infer_column *column, const st_arrow_field *field, const wk_infer_place *here,
                                  sluice_error *err)
@@ -529,6 +574,8 @@ const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .place = place,
                                     .close = close_reader,
                                     .add = add,
+                                    .columns = list_columns,
+                                    .cell = read_cell,
                                     .survey = survey_input,
                                     .text = text_of,
                                     .show = show};

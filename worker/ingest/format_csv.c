@@ -42,6 +42,9 @@ static sluice_status map(const wk_input *input, const wk_input *owner, wk_column
     uint32_t count = 0;
     sluice_status status;
 
+    if (input->remap.headings)
+        return wk_mapping_make(columns->schema, columns->type, input->remap.headings, input->remap.count,
+                               wk_columns_allow(columns), &columns->mapping, ret_fault, err);
     if (given)
         PF_GOTO(status, done, wk_columns_given(columns->type, input->dialect->columns, &storage, &names, &count, err));
     else
@@ -119,6 +122,41 @@ static bool is_null_token(const wk_dialect *dialect, const wk_field *field, cons
            memcmp(text, token, field->length) == 0;
 }
 
+static void refuse_backslash(const wk_input *input, const wk_target *target, wk_fault *fault)
+{
+    wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name,
+                   "a backslash sequence may be a character's code or plain text");
+    wk_hint(fault, "%s",
+            input->lexer.dump ? "octal and hexadecimal codes are not read: write the character itself"
+                              : "a plain backslash is written twice; if this is a database dump, where \\n "
+                                "is a line break, add: --null '\\N'");
+}
+
+static void refuse_field(const wk_input *input, const wk_record *record, uint32_t i, wk_fault *fault)
+{
+    const wk_target *target = &record->mapping->targets[i];
+    const wk_field *field = &record->fields[i];
+
+    wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name[0] ? target->name : "without a name",
+                   (field->flags & WK_FIELD_JUNK) ? "there is text after the closing quote"
+                                                  : "there is a carriage return without a line feed outside quotes");
+    if (field->flags & WK_FIELD_JUNK)
+        wk_hint_quote((const char *)record->text + field->start, field->length, input->lexer.has_escape, fault);
+    else
+        wk_hint_line_end(fault);
+}
+
+static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fault)
+{
+    fault->column = 0;
+    wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "there %s %llu value%s for %u column%s", record->count == 1 ? "is" : "are",
+                 (unsigned long long)record->count, record->count == 1 ? "" : "s", wanted, wanted == 1 ? "" : "s");
+    wk_hint_count(record->count, wanted, fault);
+    for (uint32_t i = 0; i < record->kept; i++)
+        if (record->fields[i].flags & WK_FIELD_BARE_CR) /* rather one that was meant to end a line */
+            wk_hint_line_end(fault);
+}
+
 /* The text still has its escapes when a null token is looked for: that is compared as it stands. */
 static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record *record, uint32_t i, wk_fault *fault,
                                sluice_error *err)
@@ -132,12 +170,7 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
         return wk_rows_nothing(rows, target, nothing && !target->empty_is_null, fault, err);
     text = wk_csv_text(&rows->input->lexer, record, i, &length);
     if (field->flags & WK_FIELD_AMBIGUOUS) {
-        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name,
-                       "a backslash sequence may be a character's code or plain text");
-        wk_hint(fault, "%s",
-                rows->input->lexer.dump ? "octal and hexadecimal codes are not read: write the character itself"
-                                        : "a plain backslash is written twice; if this is a database dump, where \\n "
-                                          "is a line break, add: --null '\\N'");
+        refuse_backslash(rows->input, target, fault);
         return SLUICE_OK;
     }
     PF_TRY(wk_rows_text(rows, target, text, length, fault, err));
@@ -155,15 +188,7 @@ static sluice_status add_field(wk_rows *rows, wk_record *record, uint32_t i, wk_
 
     fault->column = i;
     if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
-        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name[0] ? target->name : "without a name",
-                       (field->flags & WK_FIELD_JUNK)
-                           ? "there is text after the closing quote"
-                           : "there is a carriage return without a line feed outside quotes");
-        if (field->flags & WK_FIELD_JUNK)
-            wk_hint_quote((const char *)record->text + field->start, field->length, rows->input->lexer.has_escape,
-                          fault);
-        else
-            wk_hint_line_end(fault);
+        refuse_field(rows->input, record, i, fault);
         return SLUICE_OK;
     }
     switch (target->kind) {
@@ -194,14 +219,7 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     uint32_t wanted = record->mapping->field_count;
 
     if (record->count != wanted) {
-        fault->column = 0;
-        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "there %s %llu value%s for %u column%s",
-                     record->count == 1 ? "is" : "are", (unsigned long long)record->count,
-                     record->count == 1 ? "" : "s", wanted, wanted == 1 ? "" : "s");
-        wk_hint_count(record->count, wanted, fault);
-        for (uint32_t i = 0; i < record->kept; i++)
-            if (record->fields[i].flags & WK_FIELD_BARE_CR) /* rather one that was meant to end a line */
-                wk_hint_line_end(fault);
+        refuse_count(record, wanted, fault);
         return SLUICE_OK;
     }
     for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
@@ -213,6 +231,48 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
 }
 
 /* ---- inference ---- */
+
+static sluice_status list_columns(const wk_input *input, wk_column_fn *each, void *context, wk_fault *ret_fault,
+                                  sluice_error *err)
+{
+    pf_buffer storage = {0};
+    wk_name *names = NULL;
+    uint32_t count = 0;
+    sluice_status status = input->dialect->columns
+                               ? wk_columns_given(NULL, input->dialect->columns, &storage, &names, &count, err)
+                               : read_header(input, &storage, &names, &count, ret_fault, err);
+
+    if (status == SLUICE_OK && count > 0 && wk_is_sep_line(&names[0])) {
+        wk_fault_set(ret_fault, SLUICE_INPUT_SYNTAX, "this line is not a header row");
+        wk_hint_sep_line(&names[0], ret_fault);
+    }
+    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)
+        status = each(context, names[i], WK_UNTYPED, err);
+    free(names);
+    pf_buffer_free(&storage);
+    return status;
+}
+
+static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_t i, wk_cell *ret_cell, wk_fault *fault,
+                               sluice_error *err)
+{
+    const wk_field *field = &record->fields[i];
+
+    (void)err;
+    *ret_cell = (wk_cell){WK_CELL_NULL, "", 0};
+    if (record->count != record->mapping->field_count) {
+        refuse_count(record, record->mapping->field_count, fault);
+    } else if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
+        refuse_field(input, record, i, fault);
+    } else if ((field->length > 0 || field->flags & WK_FIELD_QUOTED) &&
+               !is_null_token(input->dialect, field, (const char *)record->text + field->start)) {
+        ret_cell->kind = field->flags & WK_FIELD_QUOTED ? WK_CELL_QUOTED : WK_CELL_BARE;
+        ret_cell->text = text_of(input, record, i, &ret_cell->length);
+        if (field->flags & WK_FIELD_AMBIGUOUS)
+            refuse_backslash(input, &record->mapping->targets[i], fault);
+    }
+    return SLUICE_OK;
+}
 
 static bool is_well_formed(const wk_record *record, uint32_t fields)
 {
@@ -304,5 +364,7 @@ const wk_format_ops wk_csv_ops = {.has_header = true,
                                   .place = place,
                                   .close = close_reader,
                                   .add = add,
+                                  .columns = list_columns,
+                                  .cell = read_cell,
                                   .survey = survey_input,
                                   .text = text_of};

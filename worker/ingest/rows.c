@@ -4,6 +4,7 @@
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
+#include "store/schema/scalar.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/quick.h"
 #include <stdlib.h>
@@ -287,6 +288,8 @@ void wk_rows_label(const wk_rows *rows, const wk_target *target, const char *tex
     const char *type = rows->columns->type->name;
     char shown[WK_SHOWN_ROOM];
 
+    if (rows->input->remap.sampled && length != strlen(type))
+        wk_rows_refuse(fault, SLUICE_CONSTRAINT_CHECK, target->name, "a label is unlike those of the sample");
     for (size_t at = 0, end = strlen(type); end <= length; at++, end++)
         if ((at == 0 || text[at - 1] == ';') && (end == length || text[end] == ';') &&
             memcmp(text + at, type, end - at) == 0)
@@ -452,9 +455,40 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 
 /* ---- one record ---- */
 
+/* Would a number lose something by which inference had made its column text: a leading zero or plus, or the last
+ * digits of an integer in a float? */
+static bool is_lossy(st_type type, const char *text, size_t length)
+{
+    size_t at = text[0] == '-';
+    uint64_t value;
+
+    if (text[0] == '+' || text[0] == ' ' ||
+        (length > at + 1 && text[at] == '0' && text[at + 1] >= '0' && text[at + 1] <= '9'))
+        return st_type_is_number(type);
+    if (type != ST_FLOAT64 || length < 16 || memchr(text, '.', length))
+        return false;
+    st_parse parsed = st_parse_u64(text + at, length - at, &value);
+    return parsed == ST_PARSE_RANGE || (parsed == ST_PARSE_OK && value > UINT64_C(1) << 53);
+}
+
+static void check_sampled(const wk_rows *rows, const wk_record *record, wk_fault *fault)
+{
+    for (uint32_t i = 0; record->fields && i < record->kept; i++) {
+        const wk_target *target = &record->mapping->targets[i];
+        const char *text = (const char *)record->text + record->fields[i].start;
+        size_t length = record->fields[i].length;
+        if (length == 0 || (text[0] > '0' && length < 16) || target->kind != WK_TARGET_COLUMN)
+            continue;
+        if (is_lossy(rows->specs[target->column].type, text, length))
+            wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, "a value is unlike those of the sample");
+    }
+}
+
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     PF_TRY(rows->input->format->add(rows, record, fault, err));
+    if (rows->input->remap.sampled && !fault->present)
+        check_sampled(rows, record, fault);
     if (fault->present)
         return SLUICE_OK;
     if (!record->mapping->direct || rows->names[0]) {
