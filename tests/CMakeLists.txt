@@ -127,3 +127,6 @@ foreach(long cases.test_cases sabotage.test_sabotage log.test_log_crash log.test
 endforeach()
 add_subdirectory(bench)
 add_subdirectory(fuzz)
+
+# Its users compile it themselves; the target gives the linters its flags.
+add_executable(without EXCLUDE_FROM_ALL platform/tools/without.c)

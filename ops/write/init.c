@@ -51,7 +51,10 @@ static sluice_status run_init(op_call *call, sluice_error *err)
     call->receipt = (co_receipt){.committed = true, .acknowledged = true};
     PF_TRY(op_open(call, PF_READ, err));
     const pf_filesystem *filesystem = st_graph_filesystem(call->graph);
-    if (!filesystem->journal)
+    if (filesystem->overlay)
+        op_note(call,
+                "the graph is on an overlay and is deleted when the container is removed: use a volume to keep it");
+    else if (!filesystem->journal)
         op_note(
             call,
             "the filesystem (%s) has no journal: after a power loss, check it (fsck) before the graph is opened again",

@@ -3,11 +3,11 @@
 
 import gzip
 import os
-import shutil
 import signal
 import subprocess
 
 from cli.sources import ROWS, SMALL, TEXT, Sources
+from support import disk
 from support.program import TIMEOUT, main, some
 
 
@@ -110,8 +110,8 @@ class Compressed(Sources):
         self.check_whole()
 
     def test_a_bomb_ends_at_the_end_of_the_disk(self):
-        if os.geteuid() != 0 or shutil.which("unshare") is None or shutil.which("mkfs.ext4") is None:
-            self.skipTest("needs root and mkfs.ext4")
+        if disk.possible():
+            self.skipTest(disk.possible())
         with gzip.open(self.path("bomb.csv.gz"), "wb") as file:
             file.write(b"id,name\n1," + b"x" * (256 << 20))
         self.write("one.csv", "id,name\n1,a\n")

@@ -92,7 +92,8 @@ class Copies(Places):
     def test_a_reader_whose_pin_is_not_seen_gets_an_error(self):
         self.init(SCHEMA)
         for part in (0, 1):  # each is more than a pipe holds
-            self.load("P=" + self.write("p.csv", "id,v\n" + "".join(f"{i},{'x' * 9000}\n" for i in range(part, 600, 2))))
+            rows = "".join(f"{i},{'x' * 9000}\n" for i in range(part, 600, 2))
+            self.load("P=" + self.write("p.csv", "id,v\n" + rows))
         reader = self.start("scan", "G", "P", "--json")
         reader.stdout.peek(1)
         self.shell("cp -p G/branches/1/pins pins; mv pins G/branches/1/pins")
@@ -214,6 +215,8 @@ class Mounts(Places):
         self.disk("ext4")
         self.overlay("build", "disk/first")
         self.make("build/G")
+        self.assertIn("container is removed", self.init(SCHEMA, "build/H").err)
+        self.assertIn("container is removed", self.done("status", "build/G").out)
         self.done("branch", "create", "build/G", "b")
         self.shell("cp -a build layer")
         self.overlay("run", "disk/second", "layer", ",redirect_dir=off")

@@ -57,7 +57,7 @@ static sluice_status add_name(wk_json_line *line, const char *prefix, const st_t
 {
     pf_buffer *names = &line->names;
     size_t at = names->length;
-    uint32_t length;
+    uint32_t length = 0;
 
     PF_TRY(pf_buffer_append(names, &length, sizeof length, err));
     PF_TRY(pf_buffer_append_text(names, prefix, err));
