@@ -16,9 +16,8 @@
 #include "store/arrow/column.h"
 
 #define ST_KEY_BYTES_MAX 1024u
-#define ST_KEY_LEAVES_MAX                                                                                              \
-    (3 * ST_KEY_MEMBERS_MAX) /* members after flattening: both ends of an edge and its own key                         \
-                              */
+/* Members after flattening: both ends of an edge and its own key. */
+#define ST_KEY_LEAVES_MAX (3 * ST_KEY_MEMBERS_MAX)
 
 /* Hashes rows [0, n) of the key made of `count` columns into ret_hashes. */
 void st_key_hash_rows(const st_column *const *columns, uint32_t count, uint64_t rows, uint64_t *ret_hashes);

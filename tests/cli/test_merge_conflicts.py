@@ -20,7 +20,8 @@ class Conflicts(ProgramTest):
         self.done("mutate", "G", "m.jsonl", "--branch", branch)
 
     def apply(self, branch, **parts):
-        self.done("schema", "apply", "G", self.write("s.json", schema(**parts)), "--branch", branch, "--allow-data-loss")
+        self.write("s.json", schema(**parts))
+        self.done("schema", "apply", "G", "s.json", "--branch", branch, "--allow-data-loss")
 
     def values(self, *words):
         conflicts = self.refused(3, "merge", "G", "b", "--json", *words).lines[0]["conflicts"]

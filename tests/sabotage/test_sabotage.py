@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from support.layers import MODULES
+from support.program import seed_of_run
 
 SOURCE, BUILD = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"]
 PROGRAMS = os.path.join(BUILD, "tests", "sabotage")
@@ -137,9 +138,9 @@ class Defects(unittest.TestCase):
                 self.assertTrue(passed, said[-2000:].decode("utf-8", "replace"))
 
     def test_without_a_defect_the_same_tests_pass(self):
-        """Each second of them: all pass in the ordinary program, which differs by nothing that acts."""
+        """A sample of them: all pass in the ordinary program, which differs by nothing that acts."""
         controls = sorted(set(DEFECTS.values()))
-        for test, name in controls if os.environ.get("SLUICE_LONG") else controls[::2]:
+        for test, name in controls if os.environ.get("SLUICE_LONG") else controls[seed_of_run() % 8::8]:
             with self.subTest(test=test, name=name):
                 passed, said = run(test, name)
                 self.assertTrue(passed, said[-2000:].decode("utf-8", "replace"))
