@@ -14,10 +14,10 @@ const cli_command cli_init = {.name = "init",
                               .forms = {{&op_init_def, .text = "{path}\ngraph {graph_id}\n"}}};
 
 #define REPLACED "new: {inserted}, updated: {updated}, removed: {deleted}\n"
-static const char load_text[] = "{rows*{@}: {.} rows\n}"
+static const char load_text[] = "{plan_file?plan in {plan_file}|{rows*{@}: {.} rows\n}"
                                 "{updated?" REPLACED "|{deleted?" REPLACED "}}"
                                 "{rejected?left out: {rejected} bad rows\n}"
-                                "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|" UNCHANGED "}\n";
+                                "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|" UNCHANGED "}}\n";
 static const op_field infer_option = {"infer", 0, OP_FLAG, NULL, "print the inferred schema, and load nothing", 0};
 
 static sluice_status check_infer(cli_run *run, sluice_error *err)
@@ -31,13 +31,20 @@ const cli_command cli_load = {
     .name = "load",
     .operands = "GRAPH TYPE=FILE...",
     .summary = "Load files into a graph, as one commit.",
-    .least = 2,
+    .least = 1,
     .most = UINT32_MAX,
     .options = &infer_option,
     .option_count = 1,
     .run = check_infer,
     .forms = {{&op_load_def, .text = load_text},
               {&op_infer_def, .flag = "infer", .lenient = true, .text = "schema of {types} types in {schema_file}\n"}}};
+
+const cli_command cli_import = {"import",
+                                "GRAPH [TYPE=]PATH...",
+                                "Load files as they are: infer the types, and create the graph if needed.",
+                                1,
+                                UINT32_MAX,
+                                .forms = {{&op_import_def, .text = load_text}}};
 
 static const char mutate_text[] = CLI_CHANGES "\n"
                                               "{skipped?skipped: {skipped} whose \"if\" did not hold\n}"

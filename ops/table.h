@@ -22,6 +22,7 @@
     X(export)                                                                                                          \
     X(gc)                                                                                                              \
     X(get)                                                                                                             \
+    X(import)                                                                                                          \
     X(index)                                                                                                           \
     X(infer)                                                                                                           \
     X(init)                                                                                                            \

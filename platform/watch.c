@@ -58,6 +58,13 @@ void pf_hold_interrupts(void)
     (void)sigprocmask(SIG_BLOCK, &interrupts, NULL);
 }
 
+void pf_release_interrupts(void)
+{
+    sigset_t interrupts;
+    interrupts_of(&interrupts);
+    (void)sigprocmask(SIG_UNBLOCK, &interrupts, NULL);
+}
+
 sluice_status pf_watch_open(pf_watch **ret_watch, sluice_error *err)
 {
     sigset_t interrupts;

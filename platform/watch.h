@@ -10,6 +10,7 @@
 /* SIGINT and SIGTERM wait from here on: a watch opened later gets those that came before it, and one that comes after
  * the watch is closed changes nothing any more. Called once, by a command that must not end half-way for them. */
 void pf_hold_interrupts(void);
+void pf_release_interrupts(void); /* undoes that */
 
 /* ---- the supervisor's wait ---- */
 

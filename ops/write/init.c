@@ -2,7 +2,7 @@
  * init: creates a graph from a schema, given or inferred.
  */
 #include "store/state/init.h"
-#include "ops/infer/infer.h"
+#include "ops/import/import.h"
 #include "ops/write/inputs.h"
 
 static const op_field fields[] = {
@@ -12,6 +12,7 @@ static const op_field fields[] = {
     {"mode", 0, OP_CHOICE, "optimistic|single|queued",
      "concurrent writers: retry on conflict (default), one at a time, or in a queue", 0},
     OP_INPUT_FIELDS,
+    OP_INFER_FIELDS,
     {0},
 };
 
@@ -25,15 +26,32 @@ static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **r
         return SLUICE_USAGE;
     }
     if (infer) {
-        co_load_options options = {0};
-        PF_TRY(op_read_inputs(call, &options, storage, err));
-        return co_infer(&options, op_on_info, call, ret_schema, err);
+        imp_job job = {.call = call};
+        sluice_status status = imp_infer_schema(&job, err);
+        *ret_schema = status == SLUICE_OK ? st_schema_share(job.schema) : NULL;
+        imp_close(&job);
+        return status;
     }
     for (int i = op_field_index(call->op, "inputs"); fields[i].name; i++)
         if (call->values[i].given || call->input_count > 0)
             return pf_fail(err, SLUICE_USAGE, "inputs and input flags require --infer");
     PF_TRY(op_read_content(call, file, ST_SCHEMA_FILE_MAX, storage, err));
     return st_schema_parse(op_text(call, "text"), op_number(call, "text"), file ? file : "schema", ret_schema, err);
+}
+
+sluice_status op_note_filesystem(op_call *call, sluice_error *err)
+{
+    PF_TRY(op_open(call, PF_READ, err));
+    const pf_filesystem *filesystem = st_graph_filesystem(call->graph);
+    if (filesystem->overlay)
+        op_note(call,
+                "the graph is on an overlay and is deleted when the container is removed: use a volume to keep it");
+    else if (!filesystem->journal)
+        op_note(
+            call,
+            "the filesystem (%s) has no journal: after a power loss, check it (fsck) before the graph is opened again",
+            filesystem->class_name);
+    return SLUICE_OK;
 }
 
 static sluice_status run_init(op_call *call, sluice_error *err)
@@ -49,16 +67,8 @@ static sluice_status run_init(op_call *call, sluice_error *err)
     pf_buffer_free(&storage);
     PF_TRY(status);
     call->receipt = (co_receipt){.committed = true, .acknowledged = true};
-    PF_TRY(op_open(call, PF_READ, err));
+    PF_TRY(op_note_filesystem(call, err));
     const pf_filesystem *filesystem = st_graph_filesystem(call->graph);
-    if (filesystem->overlay)
-        op_note(call,
-                "the graph is on an overlay and is deleted when the container is removed: use a volume to keep it");
-    else if (!filesystem->journal)
-        op_note(
-            call,
-            "the filesystem (%s) has no journal: after a power loss, check it (fsck) before the graph is opened again",
-            filesystem->class_name);
     st_json *json = op_begin(call);
     op_put_text(json, "path", call->path);
     op_put_id(json, "graph_id", &id);

@@ -23,7 +23,8 @@ sluice_status op_spool(const op_call *call, struct ArrowArrayStream *stream, pf_
 }
 
 /* `storage` holds the array, then the names of the types. */
-static sluice_status list_inputs(const op_call *call, co_load_options *options, pf_buffer *storage, sluice_error *err)
+static sluice_status list_inputs(const op_call *call, bool untyped, co_load_options *options, pf_buffer *storage,
+                                 sluice_error *err)
 {
     const op_value *words = op_arg(call, "inputs");
     size_t count = words->number + call->input_count, bytes = (count + 1) * sizeof(co_load_input);
@@ -36,6 +37,10 @@ static sluice_status list_inputs(const op_call *call, co_load_options *options, 
     options->input_count = (uint32_t)count;
     for (uint64_t i = 0; i < words->number; i++) {
         const char *word = words->items[i], *equals = strchr(word, '=');
+        if (untyped && (!equals || memchr(word, '/', (size_t)(equals - word)))) {
+            *input++ = (co_load_input){.type = "", .path = word};
+            continue;
+        }
         if (!equals || equals == word || !equals[1]) {
             pf_fail_private(err, SLUICE_USAGE, "an input is not TYPE=FILE", "\"%s\" is not TYPE=FILE", word);
             pf_hint(err, "for example: Person=people.csv; - is standard input");
@@ -53,7 +58,8 @@ static sluice_status list_inputs(const op_call *call, co_load_options *options, 
     return SLUICE_OK;
 }
 
-sluice_status op_read_inputs(op_call *call, co_load_options *options, pf_buffer *storage, sluice_error *err)
+sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *options, pf_buffer *storage,
+                             sluice_error *err)
 {
     if (op_given(call, "columns") && !op_given(call, "no-header")) {
         pf_fail(err, SLUICE_USAGE, "--columns requires --no-header");
@@ -74,5 +80,5 @@ sluice_status op_read_inputs(op_call *call, co_load_options *options, pf_buffer 
     options->progress = op_on_progress;
     options->reject = op_on_reject;
     options->cancelled = call->cancelled ? op_on_cancelled : NULL;
-    return list_inputs(call, options, storage, err);
+    return list_inputs(call, untyped, options, storage, err);
 }

@@ -1,5 +1,5 @@
 /*
- * The inputs of load, infer and init, and the fields that say how to read them.
+ * The inputs of load, import, infer and init, and the fields that say how to read them.
  */
 #ifndef OPS_WRITE_INPUTS_H
 #define OPS_WRITE_INPUTS_H
@@ -20,10 +20,39 @@
     {"no-header", 0, OP_FLAG, NULL, "files have no header row: the names come from --columns", 0}, \
     {"columns", 0, OP_TEXT, "A,B", "names of the columns for --no-header", 0}, \
     {"header", 0, OP_CHOICE, "each|first", "every file has a header row (default), or only a type's first file", 0}
+#define OP_LOAD_FIELDS \
+    {"plan", 0, OP_TEXT, "FILE", "read the inputs as this plan says (see import --plan-out)", OP_INPUT}, \
+    {"mode", 0, OP_CHOICE, "insert|upsert|overwrite", \
+     "fail on existing keys (default), update them, or replace all rows of the types", 0}, \
+    OP_WRITE_BRANCH_FIELD, \
+    OP_WORKERS_FIELD, \
+    OP_MEMORY_FIELD, \
+    {"on-error", 0, OP_CHOICE, "fail|skip", "a bad row fails the load (default), or is skipped and reported", 0}, \
+    {"max-errors", 0, OP_NUMBER, "N", "fail the load if more than N rows are skipped", 0}, \
+    {"rejects", 0, OP_TEXT, "FILE", "write skipped rows as JSON Lines (default: report each on standard error)", \
+     OP_OUTPUT}, \
+    OP_DRY_RUN_FIELD, \
+    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
+    {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0}, \
+    OP_INPUT_FIELDS, \
+    OP_COMMIT_FIELDS, \
+    {"create-branch", 0, OP_FLAG, NULL, "create the branch of --branch, with this load in it", 0}, \
+    {"from", 0, OP_TEXT, "B", \
+     "with --create-branch: the branch, or the commit of any branch, to start at (default: main)", OP_BRANCH}
+#define OP_INFER_FIELDS \
+    {"key", 0, OP_LIST, "TYPE=COLUMN", "the key of an inferred node type; TYPE= for none (repeatable)", 0}, \
+    {"endpoints", 0, OP_LIST, "TYPE=FROM,TO", "the node types that an inferred edge type joins (repeatable)", 0}
 /* clang-format on */
 
 /* Sets the inputs, the dialect and the callbacks of `options`. They point into `storage`, an empty buffer that the
- * caller frees, also on failure. */
-sluice_status op_read_inputs(op_call *call, co_load_options *options, pf_buffer *storage, sluice_error *err);
+ * caller frees, also on failure. With `untyped`, an input may be a path alone, whose type is "". */
+sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *options, pf_buffer *storage,
+                             sluice_error *err);
+
+/* The parts of load and init that import shares. */
+sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluice_error *err); /* without inputs */
+sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err);
+sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err);
+sluice_status op_note_filesystem(op_call *call, sluice_error *err); /* opens a new graph, and warns of its risks */
 
 #endif

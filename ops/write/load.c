@@ -1,33 +1,18 @@
 /*
  * load: files or Arrow streams as one commit, by a pool of workers if the call owns its process.
  */
+#include "ops/import/import.h"
 #include "ops/write/inputs.h"
 #include "platform/watch.h"
 
 static const op_field fields[] = {
-    {"mode", 0, OP_CHOICE, "insert|upsert|overwrite",
-     "fail on existing keys (default), update them, or replace all rows of the types", 0},
-    OP_WRITE_BRANCH_FIELD,
-    OP_WORKERS_FIELD,
-    OP_MEMORY_FIELD,
-    {"on-error", 0, OP_CHOICE, "fail|skip", "a bad row fails the load (default), or is skipped and reported", 0},
-    {"max-errors", 0, OP_NUMBER, "N", "fail the load if more than N rows are skipped", 0},
-    {"rejects", 0, OP_TEXT, "FILE", "write skipped rows as JSON Lines (default: report each on standard error)",
-     OP_OUTPUT},
-    OP_DRY_RUN_FIELD,
-    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
-    {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0},
-    OP_INPUT_FIELDS,
-    OP_COMMIT_FIELDS,
-    {"create-branch", 0, OP_FLAG, NULL, "create the branch of --branch, with this load in it", 0},
-    {"from", 0, OP_TEXT, "B",
-     "with --create-branch: the branch, or the commit of any branch, to start at (default: main)", OP_BRANCH},
+    OP_LOAD_FIELDS,
     {0},
 };
 
 static sluice_status check_request(const op_call *call, sluice_error *err)
 {
-    if (!op_given(call, "inputs") && call->input_count == 0)
+    if (!op_given(call, "inputs") && call->input_count == 0 && !op_given(call, "plan"))
         return pf_fail(err, SLUICE_USAGE, "there is no input to load");
     if (op_given(call, "create-branch") && !op_given(call, "branch"))
         return pf_fail(err, SLUICE_USAGE, "--create-branch requires --branch");
@@ -53,8 +38,9 @@ static void warn(op_call *call, const co_load_result *result)
                 (unsigned long long)result->rejected);
 }
 
-static sluice_status report_load(op_call *call, const co_load_result *result, sluice_error *err)
+sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err)
 {
+    warn(call, result);
     st_json *json = op_begin(call);
     call->receipt = result->receipt;
     call->skipped = result->rejected;
@@ -74,44 +60,61 @@ static sluice_status report_load(op_call *call, const co_load_result *result, sl
     return op_end(call, err);
 }
 
-static sluice_status run_load(op_call *call, sluice_error *err)
+sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluice_error *err)
 {
-    co_load_options options = {.graph_path = call->path,
-                               .actor = call->actor,
-                               .stopped_seconds = call->stopped_seconds,
-                               .branch = op_text(call, "branch"),
-                               .create_branch = op_given(call, "create-branch"),
-                               .from = op_text(call, "from"),
-                               .mode = (co_load_mode)op_number(call, "mode"),
-                               .workers = (unsigned)op_number(call, "workers"),
-                               .memory = op_number(call, "memory"),
-                               .compress = op_given(call, "compress"),
-                               .index = op_given(call, "index"),
-                               .dry_run = op_given(call, "dry-run"),
-                               .skip_bad_rows = op_number(call, "on-error") == 1,
-                               .max_errors = op_given(call, "max-errors") ? op_number(call, "max-errors") : UINT64_MAX,
-                               .rejects_path = op_text(call, "rejects"),
-                               .operation = op_arg(call, "op-id")->id,
-                               .if_head = op_arg(call, "if-head")->id,
-                               .message = op_text(call, "message")};
-    co_load_result result = {0};
-    pf_buffer storage = {0};
-    sluice_status status;
-    PF_TRY(check_request(call, err));
-    PF_GOTO(status, done, op_read_inputs(call, &options, &storage, err));
+    *ret_options =
+        (co_load_options){.graph_path = call->path,
+                          .actor = call->actor,
+                          .stopped_seconds = call->stopped_seconds,
+                          .branch = op_text(call, "branch"),
+                          .create_branch = op_given(call, "create-branch"),
+                          .from = op_text(call, "from"),
+                          .mode = (co_load_mode)op_number(call, "mode"),
+                          .workers = (unsigned)op_number(call, "workers"),
+                          .memory = op_number(call, "memory"),
+                          .compress = op_given(call, "compress"),
+                          .index = op_given(call, "index"),
+                          .dry_run = op_given(call, "dry-run"),
+                          .skip_bad_rows = op_number(call, "on-error") == 1,
+                          .max_errors = op_given(call, "max-errors") ? op_number(call, "max-errors") : UINT64_MAX,
+                          .rejects_path = op_text(call, "rejects"),
+                          .operation = op_arg(call, "op-id")->id,
+                          .if_head = op_arg(call, "if-head")->id,
+                          .message = op_text(call, "message")};
+    return check_request(call, err);
+}
+
+sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err)
+{
     if (call->owns_process) {
         pf_hold_interrupts();
-        status = co_load(&options, &result, err);
-    } else {
-        PF_GOTO(status, done, op_open(call, PF_WRITE, err));
-        status = co_load_inline(call->graph, &options, &result, err);
+        return co_load(options, ret_result, err);
     }
-    warn(call, &result);
-    if (status == SLUICE_OK)
-        status = report_load(call, &result, err);
+    PF_TRY(op_open(call, PF_WRITE, err));
+    return co_load_inline(call->graph, options, ret_result, err);
+}
+
+static sluice_status read_inputs(imp_job *job, sluice_error *err)
+{
+    if (!op_given(job->call, "plan"))
+        return op_read_inputs(job->call, false, &job->options, &job->request, err);
+    PF_TRY(imp_open(job, !job->call->hosted, err));
+    PF_TRY(imp_plan_bind(job, err));
+    return imp_split(job, err);
+}
+
+static sluice_status run_load(op_call *call, sluice_error *err)
+{
+    imp_job job = {.call = call};
+    co_load_result result = {0};
+    sluice_status status;
+    PF_TRY(op_load_options(call, &job.options, err));
+    PF_GOTO(status, done, read_inputs(&job, err));
+    PF_GOTO(status, done, op_load_run(call, &job.options, &result, err));
+    status = op_load_report(call, &result, err);
 done:
     co_load_result_free(&result);
-    pf_buffer_free(&storage);
+    imp_close(&job);
     return status;
 }
 

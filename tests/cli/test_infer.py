@@ -40,13 +40,14 @@ class Infer(ProgramTest):
         self.assertEqual(self.types("k,v\n", "b.csv"), {"k": "string", "v": "string"})
         self.assertEqual(self.types("k;v\n1;NA\n", "b.csv", "--delimiter", ";", "--null", "NA"), {"k": "int64", "v": "string?"})
         self.assertEqual(self.types("1\t2\n", "b.tsv", "--no-header", "--columns", "x,y"), {"x": "int64", "y": "int64"})
-        self.assertIn("--columns", self.refused(2, "load", "none", "--infer", "T=b.tsv", "--no-header").err)
+        self.assertEqual(self.types("1\t2\n", "b.tsv", "--no-header"), {"column1": "int64", "column2": "int64"})
 
     def test_types_of_json_members(self):
         for values, want in [
             ([1, 2], "int64"), ([1, None], "int64?"), ([2**64 - 1, 0], "uint64"), ([1, 0.5], "float64"), ([True], "bool"), (["1", "2"], "string"),
             ([1, "2"], "int64"), ([0.5, "NaN"], "float64"), (["2026-01-31"], "date"), (["2026-01-31", "2026-01-31T10:00:00Z"], "timestamp"),
             (["2026-01-31", ""], "string"), ([None], "string?"), (["true"], "string"), ([True, "false"], "bool"), ([""], "string"),
+            ([[1], [], [0.5, None]], "list<float64>"), ([["a"], None], "list<string>?"), ([[1], 1], "json"), ([[[1]]], "json"), ([{}], "json"),
         ]:
             text = "".join(json.dumps({"k": "x", "v": v}) + "\n" for v in values)
             self.assertEqual(self.types(text, "a.jsonl")["v"], want, values)
@@ -61,10 +62,9 @@ class Infer(ProgramTest):
             ("TID,v", "1,1\n2,2\n", "TID"), ("v,w", "1,1\n2,2\n", None), ("x:ID,v", "1,1\n2,1\n", "x"), (":ID(S),v", "1,1\n2,1\n", "id"),
             ("id,v:ID", "1,1\n2,2\n", "v"), ("a:ID,b:ID", "1,1\n1,2\n", ["a", "b"]), ("id,v", "%s,1\n" % ("x" * 1100), None),
         ]:
-            for keys in ("1000", "1"):  # many parts of one key each
-                self.write("a.csv", heading + "\n" + rows)
-                node = self.infer("T=a.csv", env={"SLUICE_TEST_KEYS": keys})["nodes"]["T"]
-                self.assertEqual(node.get("key"), want, heading)
+            self.write("a.csv", heading + "\n" + rows)
+            node = self.infer("T=a.csv")["nodes"]["T"]
+            self.assertEqual(node.get("key"), want, heading)
         said = self.refused(4, "load", "none", "--infer", "T=" + self.write("a.csv", "x:ID\n5\n7\n\n5\n"), "--json")
         self.assertIn("a.csv:5: column x:ID: the key \"5\" is already on line 2", said.err)
         self.assertEqual(said.error["code"], "KEY_CONFLICT")
@@ -85,19 +85,19 @@ class Infer(ProgramTest):
         self.write("q.csv", "id\n2\n3\n4\n")
         self.write("c.jsonl", '{"id": "x"}\n{"id": "2"}\n')
         for name, text, want in [
-            ("e.csv", "from,to\n1,2\n3,3\n", ("P", "P")), ("e.csv", "from,to\n2,4\n", ("P", "Q")), ("e.csv", "src,dst,w\n4,x,1\n2,2,\n", ("Q", "C")),
-            ("e.csv", "source,target\nx,1\n", ("C", "P")), ("e.csv", ":START_ID,:END_ID,:TYPE\n3,4,E\n", ("P", "Q")),
+            ("e.csv", "from,to\n1,2\n3,3\n", None), ("e.csv", "from,to\n2,4\n", None), ("e.csv", "from,to\n1,2\n3,1\n", ("P", "P")),
+            ("e.csv", "src,dst,w\n4,x,1\n2,2,\n", ("Q", "C")),
+            ("e.csv", "source,target\nx,1\n", ("C", "P")), ("e.csv", ":START_ID,:END_ID,:TYPE\n1,4,E\n", ("P", "Q")),
             ("e.jsonl", '{"from": 1, "to": "x"}\n', ("P", "C")), ("e.jsonl", '{"from": {"id": 4}, "to": ["x"]}\n', None),
-            ("e.csv", ":START_ID(Q),:END_ID(Q)\n2,3\n", ("Q", "Q")), ("e.csv", "from,to\n", ("P", "P")),
+            ("e.csv", ":START_ID(Q),:END_ID(Q)\n2,3\n", ("Q", "Q")), ("e.csv", "from,to\n", None),
         ]:
             self.write(name, text)
-            for keys in ("1000", "1"):
-                words = ("load", "none", "--infer", "P=p.csv", "Q=q.csv", "C=c.jsonl", "E=" + name)
-                if want is None:
-                    self.refused(4, *words)
-                    continue
-                edge = self.done(*words, env={"SLUICE_TEST_KEYS": keys}).document["edges"]["E"]
-                self.assertEqual((edge["from"], edge["to"]), want, text)
+            words = ("load", "none", "--infer", "P=p.csv", "Q=q.csv", "C=c.jsonl", "E=" + name)
+            if want is None:
+                self.refused(4, *words)
+                continue
+            edge = self.done(*words).document["edges"]["E"]
+            self.assertEqual((edge["from"], edge["to"]), want, text)
         self.write("e.csv", "from,to\n1,2\n\n2,9\n1,8\n")
         said = self.refused(4, "load", "none", "--infer", "P=p.csv", "Q=q.csv", "E=e.csv", "--json")
         self.assertIn('e.csv:4: column to: there is no P with the key "9" (edge type E)', said.err)
@@ -123,8 +123,7 @@ class Infer(ProgramTest):
             else:
                 self.write("jsonl/P.jsonl", self.read("jsonl/P.jsonl").replace('"k"', '"id"'))
                 want = json.loads(json.dumps(want).replace('"k"', '"id"'))
-            for keys in ("1", "1000"):
-                self.assertEqual(self.done("load", "none", "--infer", *files, env={"SLUICE_TEST_KEYS": keys}).document, want)
+            self.assertEqual(self.done("load", "none", "--infer", *files).document, want)
             self.done("init", "copy-" + format, "--infer", *files)
             self.assertEqual(self.load(*files, graph="copy-" + format)["rows"], {"N": 3, "P": 2, "E": 2, "F": 1})
         self.write("n.csv", ":ID,s\na,x\nb,y\n")
@@ -182,7 +181,6 @@ class Infer(ProgramTest):
     def test_what_cannot_be_is_told_with_its_place(self):
         for name, text, words in [
             ("a.jsonl", '{"id": 1}\n{"id": 2, "v": 1}\n\n{"id": 3, "v": "x"}\n', 'a.jsonl:4: column v: "x" has no common type with'),
-            ("a.jsonl", '{"id": 1}\n{"id": 2, "v": [1]}\n', 'a.jsonl:2: column v: "[1]" is a list'),
             ("a.jsonl", '{"id": 1}\n{"id": \n', "a.jsonl:2: not one JSON object"),
             ("a.jsonl", '{"id": 1, "_x": 2}\n', 'a.jsonl:1: column "_x" is not a valid property name'),
             ("a.csv", "id,a/b\n1,2\n", 'a.csv:1: column "a/b" is not a valid property name'),
@@ -252,8 +250,7 @@ class Infer(ProgramTest):
                 text += "".join("%s,%s,%s\n" % (dice.choice(ends[0]), dice.choice(ends[1]), weights[i]) for i in range(30))
                 inputs.append("%s=%s" % (edge, self.write(edge + ".csv", text)))
             graph = "G%d" % seed
-            made = self.run_program("init", graph, "--infer", *inputs, env={"SLUICE_SPLIT": dice.choice(["1", "100", "100000"]),
-                                                                          "SLUICE_TEST_KEYS": dice.choice(["7", "100000"])})
+            made = self.run_program("init", graph, "--infer", *inputs, env={"SLUICE_SPLIT": dice.choice(["1", "100", "100000"])})
             if made.code != 0:  # a column that no one type holds, which only JSON's own types can make
                 self.assertIn("has no common type with", made.err, inputs)
                 continue
@@ -277,7 +274,7 @@ class Infer(ProgramTest):
         self.done("init", "G", "--infer", "P=p.arrow", "K=k.feather")
         self.assertEqual(self.load("P=p.arrow", "K=k.feather")["rows"], {"P": 2, "K": 2})
         pyarrow.feather.write_feather(pyarrow.table({"id": [1], "l": [[[1, 2]]]}), self.path("l.arrow"), compression="uncompressed")
-        self.assertIn("l.arrow:1: column l:", self.refused(4, "load", "none", "--infer", "P=l.arrow").err)
+        self.assertIn('l.arrow:1: column "l"', self.refused(4, "load", "none", "--infer", "P=l.arrow").err)
         self.assertEqual(self.infer("P=l.arrow", "--ignore-unknown")["nodes"]["P"], {"key": "id", "properties": {"id": "int64"}})
 
 

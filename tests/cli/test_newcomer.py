@@ -27,7 +27,8 @@ class Inferred(ProgramTest):
         self.assertEqual(said["P"], "nodes, key id, 2 columns")
         self.assertEqual(said["K"], "edges from P to P, 1 column besides from and to")
         self.assertEqual(said["L"], "nodes without a key, 2 columns: none is called id, key, L_id or Lid (a file of edges has columns from and to)")
-        self.assertEqual(list(said), ["P", "L", "K"])
+        self.assertIn("links.csv may hold edges", said.pop("sluice"))
+        self.assertEqual(list(said), ["P", "K", "L"])
         self.assertEqual(self.lines("init", "G", "--infer", "P=p.csv", "K=k.csv")[0], "P: nodes, key id, 2 columns")
         self.assertEqual(self.told("P=p.csv") and self.lines("load", "G", "--infer", "P=p.csv"), ["P: nodes, as the graph has them"])
         self.assertEqual(self.done("load", "none", "--infer", "P=p.csv").document["nodes"]["P"]["key"], "id")
@@ -129,7 +130,7 @@ class Asked(ProgramTest):
             self.assertIn("check the path", self.hint(2, *words))
 
     def test_what_other_stores_call_it_leads_to_what_it_is_called_here(self):
-        for word, said in (("query", "`neighbors`"), ("insert", "`mutate`"), ("import", "`load`"), ("ls", "`describe`"), ("dump", "`export`"), ("vacuum", "`optimize`"),
+        for word, said in (("query", "`neighbors`"), ("insert", "`mutate`"),  ("ls", "`describe`"), ("dump", "`export`"), ("vacuum", "`optimize`"),
                            ("checkout", "--branch"), ("fsck", "`verify`"), ("cout", "did you mean count?"), ("zzz", "`sluice help`")):
             self.assertIn(said, self.hint(2, word, "G"))
         self.assertIn("sluice init nowhere --schema", self.hint(8, "schema", "show", "nowhere"))

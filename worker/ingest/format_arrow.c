@@ -6,7 +6,6 @@
 #include "store/format/json.h"
 #include "worker/ingest/arrow_input.h"
 #include "worker/ingest/arrow_value.h"
-#include "worker/ingest/infer.h"
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -475,95 +474,6 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     return SLUICE_OK;
 }
 
-/* What the file's own schema says of a column. */
-static sluice_status survey_leaf(wk_infer_column *column, const st_arrow_field *field, const wk_infer_place *here,
-                                 sluice_error *err)
-{
-    const unsigned numbers = WK_INFER_BIT(ST_INT64) | WK_INFER_BIT(ST_UINT64) | WK_INFER_BIT(ST_FLOAT64);
-    char text[ST_ARROW_TYPE_TEXT];
-    st_type type = ST_STRING;
-    unsigned can = 0;
-
-    if (!st_arrow_field_is_readable(field)) {
-        (void)st_arrow_field_text(field, text);
-        return wk_infer_value(column, WK_KIND_LIST, text, strlen(text), here, err);
-    }
-    switch (st_arrow_field_class(field)) {
-    case ST_CLASS_NOTHING:
-        return SLUICE_OK;
-    case ST_CLASS_SIGNED:
-        type = ST_INT64;
-        can = numbers;
-        break;
-    case ST_CLASS_UNSIGNED:
-        type = field->width == 64 ? ST_UINT64 : ST_INT64;
-        can = numbers;
-        break;
-    case ST_CLASS_EXACT:
-        type = field->scale > 0 ? wk_arrow_type(field) : ST_INT64;
-        can = numbers;
-        break;
-    case ST_CLASS_LIST:
-        type = wk_arrow_type(field);
-        break;
-    case ST_CLASS_FLOATING:
-        type = ST_FLOAT64;
-        break;
-    case ST_CLASS_TRUTH:
-        type = ST_BOOL;
-        break;
-    case ST_CLASS_TEXT:
-        break;
-    case ST_CLASS_BYTES:
-        type = ST_BYTES;
-        break;
-    case ST_CLASS_DAY:
-        type = ST_DATE;
-        can = WK_INFER_BIT(ST_TIMESTAMP);
-        break;
-    case ST_CLASS_MOMENT:
-        type = ST_TIMESTAMP;
-        break;
-    }
-    if (!st_type_is_extended(type))
-        wk_infer_declare(column, WK_INFER_BIT(type), can | WK_INFER_BIT(type));
-    else if (!column->declared || st_type_widens(column->type, type))
-        column->type = type;
-    column->declared |= st_type_is_extended(type);
-    return SLUICE_OK;
-}
-
-static sluice_status survey_input(const wk_input *input, const wk_input *owner, wk_survey *survey, wk_fault *ret_fault,
-                                  sluice_error *err)
-{
-    wk_arrow_state *state = NULL;
-    wk_infer_place here = {survey->argument, 1};
-    wk_name *names = NULL;
-    sluice_status status;
-
-    (void)owner;
-    PF_TRY(wk_arrow_state_get(input, &state, err));
-    if (state->input == NULL) {
-        *ret_fault = state->fault;
-        ret_fault->line = 1;
-        return SLUICE_OK;
-    }
-    PF_TRY(names_of(state->input, &names, err));
-    PF_GOTO(status, done, wk_survey_headings(survey, names, state->input->leaf_count, 1, err));
-    survey->infer->records += state->input->rows;
-    for (uint32_t i = 0; i < state->input->leaf_count; i++) {
-        if (survey->headings[i] == WK_INFER_NONE)
-            continue;
-        wk_infer_column *column = &survey->infer->columns[survey->headings[i]];
-        column->records += state->input->rows;
-        column->stored = true;
-        PF_GOTO(status, done, survey_leaf(column, state->input->leaves[i].field, &here, err));
-    }
-done:
-    free(names);
-    return status;
-}
-
 const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .release = wk_arrow_release,
                                     .scan = wk_arrow_scan,
@@ -576,6 +486,5 @@ const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .add = add,
                                     .columns = list_columns,
                                     .cell = read_cell,
-                                    .survey = survey_input,
                                     .text = text_of,
                                     .show = show};

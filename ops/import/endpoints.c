@@ -1,0 +1,323 @@
+/*
+ * Finds the node types that each group of edges joins. Options, id spaces and names narrow the candidates; among those
+ * that remain, the keys decide. One type must hold all endpoints, or each endpoint must be a key of exactly one type.
+ */
+#include "ops/import/infer.h"
+
+typedef struct candidate {
+    imp_type *node;
+    uint32_t columns[ST_KEY_MEMBERS_MAX]; /* per member of its key; columns[1] IMP_NONE: all in one column */
+    uint64_t hits;
+} candidate;
+
+typedef struct endpoint {
+    candidate *candidates;
+    uint32_t count;
+    uint64_t found; /* rows whose endpoint some candidate has */
+    bool shared;    /* some endpoint is a key of several */
+    imp_example missing;
+} endpoint;
+
+static const char *const end_names[2] = {"from", "to"};
+
+/* ---- candidates ---- */
+
+static bool has_space(const imp_inference *in, const imp_type *node, const char *space)
+{
+    IMP_EACH (const imp_group, group, in->groups) {
+        uint32_t column = group->type == node ? imp_column_of(group, node->key[0]) : IMP_NONE;
+        if (column != IMP_NONE && imp_equals(imp_heading_of(group->source->table, column).space, space))
+            return true;
+    }
+    return strcmp(node->name, space) == 0;
+}
+
+typedef enum clue { BY_SPACE, BY_COLUMN, BY_NAME, BY_NAMED_KEY } clue;
+
+/* Keeps the candidates that fit a clue, if any does. */
+static bool narrow(const imp_inference *in, endpoint *e, clue by, const char *text)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; text && i < e->count; i++) {
+        const imp_type *node = e->candidates[i].node;
+        if (by == BY_NAMED_KEY ? !node->undecided
+            : by == BY_SPACE   ? has_space(in, node, text)
+            : by == BY_COLUMN  ? imp_refers_to(text, node->name)
+                               : strcmp(node->name, text) == 0)
+            e->candidates[kept++] = e->candidates[i];
+    }
+    e->count = kept ? kept : e->count;
+    return kept > 0;
+}
+
+static const char *known_endpoint(const imp_inference *in, const imp_group *group, int end)
+{
+    const st_type_def *known = group->type->known;
+    return known ? in->job->base->types[end ? known->to : known->from].name : NULL;
+}
+
+/* The type that the user chose, by --endpoints or by naming an edge type of the graph. */
+static const char *chosen_type(imp_inference *in, const imp_group *group, int end)
+{
+    const char *choice = imp_choice(in->job, "endpoints", group->type->name);
+    choice = choice ? choice : imp_choice(in->job, "endpoints", group->source->table->stem);
+    if (!choice)
+        return group->source->type ? known_endpoint(in, group, end) : NULL;
+    choice += end ? strcspn(choice, ",") + 1 : 0;
+    return imp_format(in->job, "%.*s", (int)strcspn(choice, ":,"), choice);
+}
+
+/* The type that an endpoint's heading names beyond doubt: :START_ID(T) or T.id. */
+static const char *stated_type(imp_job *job, const imp_group *group, int end)
+{
+    wk_heading heading = imp_heading_of(group->source->table, group->ends[end]);
+    size_t length = strcspn(heading.name.text, ".");
+    if (heading.space.length)
+        return imp_valid_name(job, heading.space);
+    return strcmp(heading.name.text + length, ".id") == 0 && heading.name.text[0] < 'a'
+               ? imp_valid_name(job, (wk_name){heading.name.text, length})
+               : NULL;
+}
+
+static sluice_status imply_nodes(imp_inference *in, imp_group *group, int end, const char *name, endpoint *e,
+                                 sluice_error *err)
+{
+    imp_type *node;
+    PF_TRY(imp_need_all_rows(in->job, err));
+    PF_TRY(imp_type_get(in, name, false, &node, err));
+    if (!node->first && !node->known) {
+        PF_TRY(imp_property_get(in->job, node, "id", &node->key[0], err));
+        node->key_count = 1;
+        imp_values_merge(&node->key[0]->values, &group->fields[group->ends[end]].property->values);
+        st_type type = imp_values_type(&node->key[0]->values);
+        node->key[0]->type = type == ST_INT64 || type == ST_UINT64 ? type : ST_STRING;
+    }
+    if (node->key_count != 1)
+        return imp_fail(group->source->table, 0, SLUICE_USAGE, "--key TYPE=COLUMN gives it one", err,
+                        "%s has no single key column for endpoints to refer to", name);
+    node->implied = true;
+    e->candidates[0] = (candidate){node, {group->ends[end], IMP_NONE}, 0};
+    e->count = 1;
+    return SLUICE_OK;
+}
+
+static const char *missing_hint(imp_inference *in)
+{
+    IMP_EACH (const imp_type, type, in->types)
+        if (!type->edge && !type->key_count && type->first)
+            return imp_format(in->job, "%s has no key%s%s", type->name, type->no_key ? ": " : "",
+                              type->no_key ? type->no_key : "");
+    return in->job->schema_only ? "add the files of the missing nodes, or use `import`"
+                                : "add the missing nodes, or --create-nodes to make them, or --on-error skip to skip "
+                                  "such edges; --key TYPE=COLUMN chooses another key";
+}
+
+static sluice_status find_candidates(imp_inference *in, imp_group *group, int end, endpoint *e, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const imp_table *table = group->source->table;
+    const char *chosen = chosen_type(in, group, end), *stated = stated_type(job, group, end);
+    wk_heading heading = imp_heading_of(table, group->ends[end]);
+    bool whole = !strchr(group->fields[group->ends[end]].property->name, '.'), listed = false;
+
+    IMP_NEW(job, e->candidates, in->type_count + 1);
+    IMP_EACH (imp_type, node, in->types) {
+        candidate c = {node, {group->ends[end], IMP_NONE}, 0};
+        bool fits = !node->edge && (node->key_count > 0 || (node->known && chosen));
+        for (uint32_t i = 0; !whole && i < node->key_count; i++) {
+            c.columns[i] = imp_column_of(
+                group, imp_property_find(group->type, imp_format(job, "%s.%s", end_names[end], node->key[i]->name)));
+            fits &= c.columns[i] != IMP_NONE && node->key_count > 1;
+        }
+        listed |= !node->edge && (node->first || node->known);
+        if (fits && (node->first || node->known))
+            e->candidates[e->count++] = c;
+    }
+    bool named = chosen ? narrow(in, e, BY_NAME, chosen)
+                        : (heading.typed && narrow(in, e, BY_SPACE,
+                                                   imp_format(job, "%.*s", (int)heading.space.length,
+                                                              heading.space.length ? heading.space.text : ""))) ||
+                              narrow(in, e, BY_COLUMN, stated ? stated : heading.name.text);
+    if (!named && !chosen && !stated)
+        (void)narrow(in, e, BY_NAME, group->file_ends[end]);
+    const char *wanted = chosen ? chosen : stated;
+    if (e->count > 0 && (named || !wanted || (!chosen && job->schema_only)))
+        return SLUICE_OK;
+    if (!job->schema_only && whole && (!listed || imp_option(job, "create-nodes")->given))
+        return imply_nodes(in, group, end, wanted ? wanted : "Node", e, err);
+    return imp_fail(
+        table, 0, SLUICE_USAGE,
+        job->schema_only || !wanted
+            ? missing_hint(in)
+            : "add its file, or --create-nodes to make its nodes; --endpoints TYPE=FROM,TO chooses other types",
+        err, "there is no node type %s for the endpoint \"%s\" of %s", wanted ? wanted : "with a key", end_names[end],
+        group->type->name);
+}
+
+/* ---- keys ---- */
+
+static sluice_status read_key(imp_job *job, const imp_table *table, const candidate *c, sluice_error *err)
+{
+    const wk_cell *cell = &table->cells[c->columns[0]];
+    st_tree *tree = NULL;
+    const char *problem;
+    uint64_t line;
+    sluice_status status = SLUICE_OK;
+
+    job->key.length = 0;
+    if (c->node->key_count == 1 || c->columns[1] != IMP_NONE) {
+        for (uint32_t i = 0; i < c->node->key_count; i++)
+            PF_TRY(imp_key_append(job, &table->cells[c->columns[i]], c->node->key[i]->type, err));
+    } else if (cell->length && cell->text[0] == '[' &&
+               st_tree_parse(cell->text, cell->length, c->node->key_count + 1, &tree, &problem, &line, NULL) ==
+                   SLUICE_OK) {
+        for (const st_node *item = st_tree_root(tree)->first; item && status == SLUICE_OK; item = item->next) {
+            const char *text = item->kind == ST_NODE_BOOL ? (item->boolean ? "true" : "false")
+                               : item->text               ? item->text
+                                                          : "";
+            status = imp_key_append(job, &(wk_cell){WK_CELL_BARE, text, strlen(text)},
+                                    c->node->key[item->position]->type, err);
+        }
+        st_tree_free(tree);
+    }
+    return status;
+}
+
+static sluice_status add_pair(imp_job *job, imp_group *group, imp_type *from, imp_type *to, sluice_error *err)
+{
+    imp_pair **at = &group->pairs;
+    for (uint32_t count = 0; *at; at = &(*at)->next)
+        if ((*at)->ends[0] == from && (*at)->ends[1] == to)
+            return SLUICE_OK;
+        else if (++count == ST_SCHEMA_TYPES_MAX)
+            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the inputs have more than %u types", ST_SCHEMA_TYPES_MAX);
+    IMP_NEW(job, *at, 1);
+    **at = (imp_pair){.ends = {from, to}};
+    return SLUICE_OK;
+}
+
+static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    imp_type *nodes[2] = {0};
+
+    for (int end = 0; end < 2; end++) {
+        endpoint *e = &group->endpoints[end];
+        for (candidate *c = e->candidates; c < e->candidates + e->count && imp_has_value(table, group->ends[end]);
+             c++) {
+            PF_TRY(read_key(in->job, table, c, err));
+            if (!imp_key_find(in->job, c->node->set))
+                continue;
+            c->hits++;
+            e->shared |= nodes[end] != NULL;
+            nodes[end] = c->node;
+        }
+        e->found += nodes[end] != NULL;
+        if (!nodes[end] && !e->missing.shown && imp_has_value(table, group->ends[end]))
+            e->missing = imp_example_of(in->job, table, &table->cells[group->ends[end]]);
+        if (e->count == 1)
+            nodes[end] = e->candidates->node;
+    }
+    return nodes[0] && nodes[1] ? add_pair(in->job, group, nodes[0], nodes[1], err) : SLUICE_OK;
+}
+
+/* Leaves one candidate, or several that share no endpoint. */
+static sluice_status decide(imp_inference *in, imp_group *group, int end, sluice_error *err)
+{
+    imp_job *job = in->job;
+    endpoint *e = &group->endpoints[end];
+    const imp_table *table = group->source->table;
+    const char *column = table->columns[group->ends[end]].name, *names = "";
+    bool create = imp_option(job, "create-nodes")->given || e->candidates->node->implied;
+    candidate best = e->candidates[0];
+    uint32_t kept = 0;
+    char word[PF_WORD_BYTES];
+
+    for (uint32_t i = 1; i < e->count; i++)
+        best = e->candidates[i].hits > best.hits ? e->candidates[i] : best;
+    if (e->missing.shown && !create && !job->options.skip_bad_rows)
+        return imp_fail(table, e->missing.line, SLUICE_CONSTRAINT_ENDPOINT, missing_hint(in), err,
+                        "column %s: there is no %s with the key %s (edge type %s)%s", column, best.node->name,
+                        e->missing.shown, group->type->name,
+                        e->count > 1 ? imp_format(job, "; none of %u node types has it", e->count) : "");
+    for (uint32_t i = 0; i < e->count; i++)
+        if (best.hits == e->found ? e->candidates[i].hits == e->found : e->candidates[i].hits > 0)
+            e->candidates[kept++] = e->candidates[i];
+    e->count = kept;
+    if (best.hits == e->found)
+        (void)narrow(in, e, BY_NAME, known_endpoint(in, group, end));
+    if (best.hits == e->found && job->schema_only) /* where the others get a key only if they need one */
+        (void)narrow(in, e, BY_NAMED_KEY, "");
+    if (e->count == 1)
+        return e->missing.shown && create ? imply_nodes(in, group, end, e->candidates->node->name, e, err) : SLUICE_OK;
+    PF_TRY(imp_need_all_rows(job, err));
+    if (best.hits < e->found && !e->shared && !(e->missing.shown && create))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < e->count && i < 16; i++)
+        names = imp_format(job, "%s%s%s", names, i ? " or " : "", e->candidates[i].node->name);
+    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT,
+                    imp_format(job, "choose with --endpoints %s=FROM_TYPE,TO_TYPE", pf_word(word, group->type->name)),
+                    err, "column %s: the endpoints of %s may be %s", column, group->type->name, names);
+}
+
+static bool is_open(const imp_group *group)
+{
+    return group->edge && group->endpoints[0].count + group->endpoints[1].count > 2;
+}
+
+/* With one candidate each, the keys are read only to find missing nodes before a schema is stored. */
+static bool needs_probe(const imp_job *job, const imp_group *group)
+{
+    if (!group->edge || !group->endpoints[0].candidates->node->key_count ||
+        !group->endpoints[1].candidates->node->key_count)
+        return false;
+    if (group->endpoints[0].candidates->node->implied && group->endpoints[1].candidates->node->implied)
+        return is_open(group);
+    return is_open(group) || imp_option(job, "create-nodes")->given || (!job->sampled && !group->type->known);
+}
+
+sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
+{
+    bool probing = false;
+
+    IMP_EACH (imp_group, group, in->groups) {
+        IMP_NEW(in->job, group->endpoints, 2);
+        for (int end = 0; group->edge && end < 2; end++) {
+            if (!group->fields[group->ends[end]].property)
+                return imp_fail(group->source->table, 1, SLUICE_CONSTRAINT_TYPE, NULL, err,
+                                "the endpoint \"%s\" cannot be read", end_names[end]);
+            PF_TRY(find_candidates(in, group, end, &group->endpoints[end], err));
+        }
+        probing |= needs_probe(in->job, group);
+    }
+    if (probing)
+        PF_TRY(imp_read_keys(in, err));
+    IMP_EACH (imp_group, group, in->groups) {
+        group->work = needs_probe(in->job, group) ? group : NULL;
+        for (int end = 0; group->work && end < 2; end++)
+            for (uint32_t i = 0; i < group->endpoints[end].count; i++)
+                PF_TRY(imp_read_graph_keys(in, group->endpoints[end].candidates[i].node, err));
+    }
+    PF_TRY(imp_scan_groups(in, in->limit, probe_row, err));
+    IMP_EACH (imp_group, group, in->groups) {
+        for (int end = 0; group->work && end < 2; end++)
+            PF_TRY(decide(in, group, end, err));
+        group->work = is_open(group) ? group : NULL;
+        group->pairs = NULL;
+    }
+    PF_TRY(imp_scan_groups(in, in->limit, probe_row, err)); /* the pairs that occur among the remaining candidates */
+    IMP_EACH (imp_group, group, in->groups) {
+        if (group->edge && !group->pairs)
+            PF_TRY(add_pair(in->job, group, group->endpoints[0].candidates->node, group->endpoints[1].candidates->node,
+                            err));
+        IMP_EACH (imp_pair, pair, group->pairs)
+            for (int end = 0; end < 2; end++) {
+                imp_type *node = pair->ends[end];
+                node->referenced = true;
+                group->source->table->as_text |= node->key_count == 1 && node->key[0]->type == ST_STRING &&
+                                                 node->key[0]->name[0] != '_' &&
+                                                 group->fields[group->ends[end]].values.kinds & 1u << WK_CELL_NUMBER;
+            }
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,208 @@
+/*
+ * From users' files to the inputs of a load (docs/importing.md).
+ *
+ *   table.c, json.c   any input as rows of named cells
+ *   infer.h           tables -> a plan, as JSON text
+ *   plan.c            that text, inferred or given -> a schema and mappings
+ *   split.c           mappings -> inputs of the loader
+ *
+ * Inference reaches the loader only through the plan's text, so a saved plan repeats it exactly. Everything runs in the
+ * calling process, before workers are forked; what grows with the number of rows is kept in temporary files.
+ */
+#ifndef OPS_IMPORT_IMPORT_H
+#define OPS_IMPORT_IMPORT_H
+
+#include "adapters/load/load_job.h"
+#include "ops/operation.h"
+#include "store/fragment/key.h"
+
+#define IMP_COLUMNS_MAX (2 * ST_SCHEMA_PROPERTIES_MAX) /* of a table */
+#define IMP_NONE        UINT32_MAX                     /* instead of a column */
+#define IMP_ALL_ROWS    UINT64_MAX
+#define IMP_PLAN_FORMAT "sluice-plan/1"
+
+typedef struct imp_job imp_job;
+
+typedef struct imp_stream { /* bytes in the job's scratch file */
+    struct imp_stream *next;
+    imp_job *job;
+    pf_buffer pending, extents;
+    wk_source source; /* what was flushed */
+} imp_stream;
+
+typedef struct imp_column {
+    const char *heading; /* as in the file */
+    const char *name;    /* in a plan: the heading, made unique; "columnN" without one */
+    st_type stored;
+    bool ignored;     /* by the plan */
+    uint64_t used_at; /* the last row in which a mapping read it */
+} imp_column;
+
+typedef struct imp_table {
+    co_load_input given; /* its type is "" unless the user named one */
+    uint32_t number;
+    const char *stem; /* of its file name */
+    wk_dialect dialect;
+    wk_format format;
+    wk_input input;
+    void *state;
+    bool json;            /* of any layout: columns are added as records name them */
+    bool envelope;        /* JSON: members of "data", "properties" and endpoints are columns */
+    bool as_text;         /* JSON: numbers and bools may fill string properties */
+    char *document;       /* JSON other than lines: all of it */
+    const char *reported; /* skipped parts of it were reported up to here */
+    imp_column *columns;
+    uint32_t count, room;
+    struct imp_mapping *mappings;
+    uint32_t mapping_count;
+    bool skip_other_rows; /* that no mapping selects */
+
+    /* The current row of a scan */
+    wk_cell *cells;
+    uint64_t line, row;
+    wk_name record;
+    const wk_fault *fault; /* it is malformed; only if the scan asks for such rows */
+    bool stop;             /* set by the callback to end the scan */
+    bool truncated;        /* the scan did not reach the end */
+    pf_buffer text;
+} imp_table;
+
+typedef struct imp_condition {
+    uint32_t column;
+    const st_node *value; /* a string: equal to it; true: not null; null: null */
+} imp_condition;
+
+typedef struct imp_mapping { /* rows of a table -> rows of a type */
+    const st_type_def *type;
+    wk_name *headings; /* zero-terminated; one more, for the line of an extracted row */
+    uint32_t *sources; /* the column under each heading */
+    st_type *types;
+    uint32_t count;
+    imp_condition *where;
+    uint32_t where_count;
+    bool distinct, if_missing, by_endpoints;
+    uint32_t keys[2];   /* the column of a node's key, or those of the endpoints */
+    imp_stream *stream; /* NULL: the loader reads the table itself */
+} imp_mapping;
+
+typedef struct imp_key {
+    uint64_t hash;
+    uint32_t check, set; /* set 0: a free slot */
+    uint64_t table : 24, line : 40;
+    uint64_t row_hash;
+} imp_key;
+
+struct imp_job {
+    op_call *call;
+    co_load_options options; /* of the request; after imp_split, of the load */
+    bool schema_only;        /* --infer: the files are meant for a load without a plan */
+    bool sampled;            /* the plan rests on the first rows of some table */
+    bool remapped;           /* a load without the plan would read the files differently */
+    st_schema *base;         /* of the graph; NULL: there is none */
+    pf_id base_commit;
+    st_schema *schema; /* of the plan, with the graph's types */
+    imp_table *tables;
+    uint32_t table_count;
+    pf_buffer plan, schema_text;
+    st_tree *tree;
+    struct imp_inference *inference;
+    const st_node **entries; /* of a given plan, per table */
+
+    pf_buffer request, inputs, key;
+    load_spec spec;
+    st_graph *graph; /* for reading */
+    pf_scratch *scratch;
+    imp_stream *streams;
+    size_t pending; /* bytes that streams hold in memory */
+    imp_key *keys;
+    uint64_t key_count, key_room;
+    uint32_t sets;
+    st_datum_room datum;
+    struct imp_block *blocks;
+    bool out_of_memory; /* in imp_format */
+};
+
+/* ---- job.c ---- */
+
+/* Opens the inputs of job->call, or of its plan. imp_close follows, also on failure. */
+sluice_status imp_open(imp_job *job, bool expand, sluice_error *err);
+void imp_close(imp_job *job);
+const op_value *imp_option(const imp_job *job, const char *name); /* not given, if the operation has no such field */
+sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err);
+sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *text, sluice_error *err);
+
+/* Zeroed memory and texts that live as long as the job. */
+void *imp_alloc(imp_job *job, size_t count, size_t size);
+#define IMP_NEW(job, pointer, count)                                                                                   \
+    PF_TRY(((pointer) = imp_alloc(job, count, sizeof *(pointer))) ? SLUICE_OK : pf_fail_memory(err))
+const char *imp_format(imp_job *job, const char *fmt, ...) PF_PRINTF(2, 3); /* "" when out of memory */
+/* "FILE:LINE: text". `line` may be 0 and `hint` NULL. */
+sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,
+                       const char *fmt, ...) PF_PRINTF(6, 7);
+
+sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err);
+sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err);
+sluice_status imp_streams_flush(imp_job *job, sluice_error *err);
+
+/* ---- table.c, json.c ---- */
+
+sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *file, sluice_error *err);
+void imp_table_close(imp_table *table);
+wk_dialect imp_extracted_dialect(const imp_table *table);
+/* Lists the columns again, after a change of dialect.no_header or dialect.columns. */
+sluice_status imp_table_describe(imp_job *job, imp_table *table, sluice_error *err);
+uint32_t imp_column_find(const imp_table *table, const char *name, uint32_t start);
+sluice_status imp_column_add(imp_job *job, imp_table *table, wk_name heading, st_type stored, sluice_error *err);
+
+typedef struct imp_scan {
+    imp_job *job;
+    imp_table *table;
+    uint64_t limit;
+    sluice_status (*each)(void *context, imp_table *table, sluice_error *err);
+    void *context;
+    bool with_malformed; /* otherwise such a row is an error, or skipped under --on-error skip */
+} imp_scan;
+sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err);
+sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err);
+/* Each record after the header row, as the loader reads it, until `each` sets table->stop. */
+sluice_status imp_each_record(imp_job *job, imp_table *table, const wk_input *input, const wk_columns *columns,
+                              wk_record_fn *each, void *context, sluice_error *err);
+sluice_status imp_json_open(imp_table *table, sluice_error *err);
+sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err);
+
+static inline bool imp_has_value(const imp_table *table, uint32_t column)
+{
+    return column != IMP_NONE && table->cells[column].kind > WK_CELL_NULL;
+}
+
+/* ---- keys.c: numbered sets of keys. The key at hand is job->key. ---- */
+
+/* Appends a member to it, in the canonical text of its type. */
+sluice_status imp_key_append(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err);
+sluice_status imp_key_set(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err);
+const imp_key *imp_key_find(const imp_job *job, uint32_t set);
+/* *ret_new: its entry, valid until the next call; NULL if the set had the key. */
+sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err);
+sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);
+void imp_keys_clear(imp_job *job);
+
+/* ---- the steps ---- */
+
+/* Writes job->plan. With `sample`, it may read only the first rows and set job->sampled;
+ * any failure from then on, of the load too, calls for another attempt without `sample`. */
+sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err);
+void imp_report(imp_job *job);                                          /* the decisions of imp_infer, as events */
+sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err); /* fails if job->sampled */
+sluice_status imp_plan_inputs(imp_job *job, sluice_error *err);         /* of --plan: sets job->inputs and entries */
+void imp_plan_put_options(st_json *json, const imp_table *table);
+sluice_status imp_plan_bind(imp_job *job, sluice_error *err);
+sluice_status imp_plan_indent(const imp_job *job, pf_buffer *text, sluice_error *err);
+sluice_status imp_split(imp_job *job, sluice_error *err);
+/* Appends a CSV field and a comma. */
+sluice_status imp_put_field(pf_buffer *out, const char *text, size_t length, bool quoted, sluice_error *err);
+/* Runs the loader's row checks over the result of imp_split, without a graph. */
+sluice_status imp_check_rows(imp_job *job, sluice_error *err);
+/* All steps of --infer; the result is job->schema. */
+sluice_status imp_infer_schema(imp_job *job, sluice_error *err);
+
+#endif

@@ -1,0 +1,165 @@
+/*
+ * Inference: from tables to a plan. The rules are listed in docs/importing.md.
+ *
+ *   names.c      conventions: what the names of files and columns mean
+ *   headers.c    which files have a header row or an envelope
+ *   survey.c     rows -> groups -> types with properties (values.c)
+ *   nodes.c      keys; tables that turn out to be edges
+ *   endpoints.c  the node types that edges join
+ *   infer.c      the plan's text, and the report
+ *
+ * A group is the node rows or the edge rows of one table with one label. Endpoint columns are properties called "from"
+ * and "to" until the plan is written. An edge type here is a label: it becomes one type per pair of node types.
+ */
+#ifndef OPS_IMPORT_INFER_H
+#define OPS_IMPORT_INFER_H
+
+#include "ops/import/import.h"
+
+#define IMP_ENVELOPES               "data properties attributes"
+#define IMP_GENERIC_NAMES           "node nodes vertex vertices nodelist edge edges edgelist links rels relationships"
+#define IMP_EACH(type, item, first) for (type *item = (first); item; item = item->next)
+
+typedef struct imp_example { /* a value, for messages */
+    const char *shown;
+    const imp_table *table;
+    uint64_t line;
+} imp_example;
+
+typedef struct imp_values {         /* what the values of a column rule out; zero: no value yet */
+    unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
+    unsigned kinds;                 /* bits by wk_cell_kind */
+    uint64_t count, null_words, typed;
+    imp_example untyped; /* the first plain text */
+    imp_example misfit;  /* the first value that left no type possible */
+} imp_values;
+
+typedef struct imp_property {
+    struct imp_property *next;
+    const char *name;
+    imp_values values;
+    st_type type;
+    bool declared, is_id, dropped;
+    int end; /* 0: from; 1: to; -1: neither */
+} imp_property;
+
+typedef struct imp_type {
+    struct imp_type *next;
+    const char *name;
+    const st_type_def *known;
+    struct imp_group *first; /* NULL: no input has its rows */
+    bool edge;
+    bool undecided; /* no name says whether it is nodes, or what its key is */
+    bool implied;   /* endpoints that no input lists become its nodes */
+    bool referenced, keeps_label, label_lists;
+    uint64_t rows;
+    imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
+    uint32_t property_count, key_count;
+    uint32_t set;       /* of its keys; 0: not read */
+    const char *no_key; /* why it has none */
+    unsigned candidate; /* the next name to try for its key */
+    bool key_failed, graph_read;
+} imp_type;
+
+typedef struct imp_layout { /* the columns of a table that are not plain properties; IMP_NONE */
+    uint32_t id, ends[2], labels[2] /* of nodes, of edges */, kind /* "node" or "relationship" */;
+    uint32_t mixed; /* nonzero: rows without endpoints are nodes */
+} imp_layout;
+
+typedef struct imp_source { /* a table under inference */
+    imp_table *table;
+    imp_layout layout;
+    const char *type; /* of all its rows, whatever their labels; NULL: by label or file name */
+    struct imp_group **groups;
+    uint32_t group_count, set;
+    bool other_labels; /* than `type` */
+    bool label_lists;  /* some row has several labels */
+} imp_source;
+
+typedef struct imp_pair {
+    struct imp_pair *next;
+    imp_type *ends[2];
+    const char *name; /* of the edge type */
+} imp_pair;
+
+typedef struct imp_field { /* a column within a group */
+    imp_values values;
+    imp_property *property;
+    const char *suffix; /* of its heading in the plan; NULL: it is not loaded */
+} imp_field;
+
+typedef struct imp_group {
+    struct imp_group *next;
+    imp_source *source;
+    imp_type *type;
+    bool edge;
+    wk_cell label;
+    uint32_t ends[2]; /* the endpoint columns */
+    uint64_t rows;
+    imp_field *fields;
+    uint32_t room;
+    const char *file_ends[2]; /* node types that the file's name gives */
+    imp_pair *pairs;
+    struct endpoint *endpoints;
+    void *work; /* of the running step */
+} imp_group;
+
+typedef struct imp_inference {
+    imp_job *job;
+    uint64_t limit; /* of rows per table */
+    imp_source *sources;
+    imp_group *groups, **last_group;
+    imp_type *types;
+    uint32_t type_count;
+    uint64_t fields;
+} imp_inference;
+
+/* names.c. `words` are separated by spaces and match in any case. */
+bool imp_is_one_of(const char *text, size_t length, const char *words);
+bool imp_has_word(const wk_heading *heading, const char *words);
+bool imp_equals(wk_name name, const char *text);
+bool imp_is_similar(const char *a, const char *b);                  /* but for case, punctuation and plural */
+bool imp_refers_to(const char *column, const char *type);           /* Person.id, person1_id, fromPerson */
+wk_heading imp_heading_of(const imp_table *table, uint32_t column); /* without its envelope */
+const char *imp_base_name(const char *path);
+const char *imp_valid_name(imp_job *job, wk_name text);
+const char *imp_file_stem(imp_job *job, const char *path); /* without extensions and part numbers */
+void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout);
+const char *imp_type_name(imp_inference *in, imp_group *group);
+const char *imp_choice(const imp_job *job, const char *field, const char *type); /* VALUE of --field TYPE=VALUE; NULL */
+
+/* headers.c */
+sluice_status imp_find_headers(imp_job *job, sluice_error *err);
+
+/* values.c */
+bool imp_is_null_word(const wk_cell *cell);
+imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell);
+void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell);
+void imp_values_declare(imp_values *values, st_type stored);
+void imp_values_merge(imp_values *values, const imp_values *more);
+st_type imp_values_type(const imp_values *values); /* WK_UNTYPED: only as text */
+
+/* survey.c */
+sluice_status imp_survey(imp_inference *in, sluice_error *err);
+sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err); /* to the groups of one kind */
+/* Each row of the groups whose `work` is set. */
+typedef sluice_status imp_group_fn(imp_inference *in, imp_group *group, sluice_error *err);
+sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *each, sluice_error *err);
+imp_type *imp_type_find(const imp_inference *in, const char *name, bool edge);
+sluice_status imp_type_get(imp_inference *in, const char *name, bool edge, imp_type **ret_type, sluice_error *err);
+imp_property *imp_property_find(const imp_type *type, const char *name);
+sluice_status imp_property_get(imp_job *job, imp_type *type, const char *name, imp_property **ret_property,
+                               sluice_error *err);
+uint32_t imp_column_of(const imp_group *group, const imp_property *property);
+bool imp_is_nullable(const imp_type *type, const imp_property *property);
+
+/* nodes.c */
+sluice_status imp_find_nodes(imp_inference *in, sluice_error *err);
+sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
+sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err); /* adds them to its set */
+bool imp_names_type(const imp_property *property, const imp_type *node);
+
+/* endpoints.c */
+sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);
+
+#endif

@@ -1,0 +1,298 @@
+/*
+ * The resources of an import: its list of files, its memory, and streams that share one scratch file.
+ */
+#include "ops/import/infer.h"
+#include "ops/write/inputs.h"
+#include "platform/check.h"
+#include "platform/user_tree.h"
+
+#define PENDING_MAX ((size_t)4 << 20)
+
+typedef struct imp_block {
+    struct imp_block *next;
+    max_align_t data[];
+} imp_block;
+
+void *imp_alloc(imp_job *job, size_t count, size_t size)
+{
+    imp_block *block = count < SIZE_MAX / 2 / size ? calloc(1, sizeof *block + count * size) : NULL;
+    job->out_of_memory |= !block;
+    if (!block)
+        return NULL;
+    block->next = job->blocks;
+    job->blocks = block;
+    return block->data;
+}
+
+const char *imp_format(imp_job *job, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    int length = vsnprintf(NULL, 0, fmt, args);
+    va_end(args);
+    char *text = imp_alloc(job, length < 0 ? SIZE_MAX : (size_t)length + 1, 1);
+    if (!text)
+        return "";
+    va_start(args, fmt);
+    (void)vsnprintf(text, (size_t)length + 1, fmt, args);
+    va_end(args);
+    return text;
+}
+
+sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,
+                       const char *fmt, ...)
+{
+    wk_fault fault = {.code = code, .line = line, .argument = table->number};
+    va_list args;
+    va_start(args, fmt);
+    (void)vsnprintf(fault.text, sizeof fault.text, fmt, args);
+    va_end(args);
+    (void)snprintf(fault.hint, sizeof fault.hint, "%s", hint ? hint : "");
+    return wk_fault_fail(&fault, table->given.path, err);
+}
+
+const op_value *imp_option(const imp_job *job, const char *name)
+{
+    static const op_value absent;
+    return op_field_index(job->call->op, name) < 0 ? &absent : op_arg(job->call, name);
+}
+
+sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err)
+{
+    return job->sampled ? pf_fail(err, SLUICE_INPUT_SYNTAX, "a sample of the rows is not enough") : SLUICE_OK;
+}
+
+/* ---- streams ---- */
+
+typedef struct extent {
+    uint64_t end, file_end; /* in the stream, in the scratch file */
+} extent;
+
+static sluice_status read_stream(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
+                                 sluice_error *err)
+{
+    const imp_stream *stream = context;
+    const extent *extents = (const void *)stream->extents.data;
+    size_t count = stream->extents.length / sizeof *extents, at = 0, got;
+
+    for (size_t high = count; at < high;) {
+        size_t middle = (at + high) / 2;
+        if (extents[middle].end <= offset)
+            at = middle + 1;
+        else
+            high = middle;
+    }
+    for (*ret_got = 0; at < count && length > 0; at++, offset += got, length -= got, *ret_got += got) {
+        uint64_t left = extents[at].end - offset;
+        PF_TRY(pf_scratch_read_at(stream->job->scratch, extents[at].file_end - left, (char *)bytes + *ret_got,
+                                  left < length ? left : length, &got, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err)
+{
+    imp_stream *stream;
+    if (!job->scratch)
+        PF_TRY(pf_scratch_open(&job->scratch, err));
+    IMP_NEW(job, stream, 1);
+    *stream = (imp_stream){.next = job->streams, .job = job, .source = {.context = stream, .read = read_stream}};
+    *ret_stream = job->streams = stream;
+    return SLUICE_OK;
+}
+
+sluice_status imp_streams_flush(imp_job *job, sluice_error *err)
+{
+    for (imp_stream *stream = job->streams; stream; stream = stream->next) {
+        if (stream->pending.length == 0)
+            continue;
+        PF_TRY(pf_scratch_append(job->scratch, stream->pending.data, stream->pending.length, err));
+        stream->source.size += stream->pending.length;
+        pf_buffer_free(&stream->pending);
+        extent added = {stream->source.size, pf_scratch_bytes(job->scratch)};
+        PF_TRY(pf_buffer_append(&stream->extents, &added, sizeof added, err));
+    }
+    job->pending = 0;
+    return op_check_cancelled(job->call, err);
+}
+
+sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err)
+{
+    PF_TRY(pf_buffer_append(&stream->pending, bytes, length, err));
+    stream->job->pending += length;
+    return stream->job->pending < PENDING_MAX ? SLUICE_OK : imp_streams_flush(stream->job, err);
+}
+
+/* ---- inputs ---- */
+
+typedef struct listing {
+    imp_job *job;
+    const char *type;
+} listing;
+
+static bool is_auxiliary(const imp_job *job, const char *path)
+{
+    static const char *const outputs[] = {"plan", "plan-out", "rejects"};
+    const char *name = imp_base_name(path), *dot = strrchr(name, '.');
+
+    for (size_t i = 0; i < sizeof outputs / sizeof *outputs; i++)
+        if (imp_option(job, outputs[i])->given && pf_path_is_input(imp_option(job, outputs[i])->text, path))
+            return true;
+    return imp_is_one_of(name, strcspn(name, ".-"), "readme license licence copying notice makefile schema") ||
+           (dot &&
+            imp_is_one_of(dot + 1, strlen(dot + 1), "md rst pdf html png jpg svg py sh ipynb sql cypher yml yaml crc"));
+}
+
+static sluice_status add_file(void *context, const char *path, bool listed, sluice_error *err)
+{
+    const listing *list = context;
+    co_load_input input = {.type = list->type, .path = imp_format(list->job, "%s", path)};
+
+    if (listed && memchr(path, '=', (size_t)(imp_base_name(path) - path)))
+        op_note(list->job->call, "warning: %s: directories named COLUMN=VALUE do not become columns", path);
+    if (!listed || !is_auxiliary(list->job, path))
+        return pf_buffer_append(&list->job->inputs, &input, sizeof input, err);
+    op_on_info(list->job->call, imp_format(list->job, "%s: skipped, not a data file", path));
+    return SLUICE_OK;
+}
+
+static sluice_status list_inputs(imp_job *job, bool expand, sluice_error *err)
+{
+    PF_TRY(op_read_inputs(job->call, expand, &job->options, &job->request, err));
+    for (uint32_t i = 0; i < job->options.input_count; i++) {
+        const co_load_input *input = &job->options.inputs[i];
+        size_t before = job->inputs.length;
+        if (input->type[0] && !st_name_is_valid(input->type, strlen(input->type), false))
+            return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
+                                   input->type);
+        if (expand && !input->scratch)
+            PF_TRY(pf_path_expand(input->path, job->call->path, add_file, &(listing){job, input->type}, err));
+        else
+            PF_TRY(pf_buffer_append(&job->inputs, input, sizeof *input, err));
+        if (job->inputs.length == before)
+            return pf_fail_private(err, SLUICE_USAGE, "a directory has no data files", "%s has no data files",
+                                   input->path);
+    }
+    return imp_option(job, "plan")->given ? imp_plan_inputs(job, err) : SLUICE_OK;
+}
+
+sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err)
+{
+    co_source source = {0};
+    if (!job->options.create_branch)
+        return st_snapshot_open(job->graph, job->options.branch, NULL, ret_snapshot, err);
+    sluice_status status = co_source_find(job->graph, job->options.from, NULL, &source, err);
+    if (status == SLUICE_OK)
+        status = st_snapshot_open(job->graph, source.name, source.at, ret_snapshot, err);
+    co_source_close(&source);
+    return status;
+}
+
+static sluice_status read_base(imp_job *job, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    sluice_error error = {0};
+
+    if (!job->options.graph_path)
+        return SLUICE_OK;
+    sluice_status status = op_graph_open(job->options.graph_path, PF_READ, &job->graph, &error);
+    if (status == SLUICE_NOT_FOUND ||
+        (status == SLUICE_UNSUPPORTED_FORMAT && !pf_path_exists(imp_format(job, "%s/FORMAT", job->options.graph_path))))
+        return SLUICE_OK;
+    if (status != SLUICE_OK && err)
+        *err = error;
+    PF_TRY(status);
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    job->base = st_schema_share(st_snapshot_view(snapshot)->schema);
+    job->base_commit = st_snapshot_view(snapshot)->head;
+    st_snapshot_close(snapshot);
+    return SLUICE_OK;
+}
+
+/* The loader knows JSON only as lines; json.c finds the actual layout. */
+static void accept_json(imp_job *job, co_load_input *input)
+{
+    const char *format = input->dialect ? input->dialect->format : job->options.dialect.format;
+    const char *json = strcasestr(format ? imp_format(job, ".%s", format) : imp_base_name(input->path), ".json");
+
+    if (!input->format && json && (!json[5] || imp_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
+        input->format = imp_format(job, "jsonl%s", json + 5);
+}
+
+sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
+{
+    PF_TRY(list_inputs(job, expand, err));
+    co_load_input *inputs = (void *)job->inputs.data;
+    uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);
+    for (uint32_t i = 0; i < count; i++)
+        accept_json(job, &inputs[i]);
+    job->options.inputs = inputs;
+    job->options.input_count = count;
+    PF_TRY(load_spec_open(&job->options, &job->spec, err));
+    PF_TRY(read_base(job, err));
+    IMP_NEW(job, job->tables, count);
+    job->table_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        job->tables[i] = (imp_table){.given = inputs[i], .number = i};
+        pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
+        PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
+    }
+    return job->entries ? SLUICE_OK : imp_find_headers(job, err);
+}
+
+void imp_close(imp_job *job)
+{
+    for (uint32_t i = 0; i < job->table_count; i++)
+        imp_table_close(&job->tables[i]);
+    for (imp_stream *stream = job->streams; stream; stream = stream->next) {
+        pf_buffer_free(&stream->pending);
+        pf_buffer_free(&stream->extents);
+    }
+    imp_keys_clear(job);
+    load_spec_close(&job->spec);
+    pf_scratch_close(job->scratch);
+    st_tree_free(job->tree);
+    st_schema_free(job->schema);
+    st_schema_free(job->base);
+    st_graph_close(job->graph);
+    pf_buffer *buffers[] = {&job->plan, &job->schema_text, &job->request, &job->inputs, &job->key, &job->datum.buffer};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
+        pf_buffer_free(buffers[i]);
+    while (job->blocks) {
+        imp_block *next = job->blocks->next;
+        free(job->blocks);
+        job->blocks = next;
+    }
+}
+
+sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *text, sluice_error *err)
+{
+    const char *path = op_text(job->call, field), *graph = job->options.graph_path;
+    bool named = strcmp(path, "-") != 0;
+    pf_output *out = NULL;
+
+    for (uint32_t i = 0; named && i < job->table_count; i++)
+        if (pf_path_is_input(path, job->tables[i].given.path))
+            return pf_fail_private(err, SLUICE_USAGE, "an output file is also an input",
+                                   "--%s %s: this file is also an input", field, path);
+    if (named && graph && pf_path_is_inside(path, graph))
+        return pf_fail_private(err, SLUICE_USAGE, "an output file is inside the graph",
+                               "--%s %s: this is inside the graph's directory", field, path);
+    PF_TRY(pf_output_open(path, PF_OUTPUT_SWAP, &out, err));
+    (void)pf_output_write(out, text->data, text->length, NULL); /* closing repeats its error, and keeps the old file */
+    return pf_output_close(out, true, err);
+}
+
+sluice_status imp_infer_schema(imp_job *job, sluice_error *err)
+{
+    job->schema_only = true;
+    PF_TRY(imp_open(job, false, err));
+    PF_TRY(imp_infer(job, false, err));
+    imp_report(job);
+    PF_TRY(imp_plan_bind(job, err));
+    PF_TRY(imp_split(job, err));
+    PF_TRY(imp_check_rows(job, err));
+    if (job->remapped)
+        op_note(job->call, "these files need a mapping to fit the schema: load them with `import`");
+    return SLUICE_OK;
+}

@@ -1,0 +1,138 @@
+/*
+ * Sets of keys in one hash table of 96-bit digests, with linear probing. Equal keys of different sets are neighbors, so
+ * testing a key against many sets costs one cache miss. A large table lives in a temporary file.
+ */
+#include "ops/import/import.h"
+#include "platform/user_tree.h"
+
+#define HEAP_SLOTS (UINT64_C(1) << 18) /* 8 MiB */
+
+static bool is_plain_integer(const wk_cell *cell)
+{
+    for (size_t i = 0; i < cell->length; i++)
+        if (cell->text[i] < (i ? '0' : '1') || cell->text[i] > '9')
+            return false;
+    return true;
+}
+
+sluice_status imp_key_append(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err)
+{
+    st_datum value;
+
+    if (type != ST_STRING && !(type >= ST_INT32 && type <= ST_UINT64 && is_plain_integer(cell)) &&
+        st_datum_parse(type, (st_text_style){0}, cell->text, cell->length, &job->datum, &value, NULL) == SLUICE_OK &&
+        value.bytes)
+        PF_TRY(st_datum_text(type, value, &job->key, err));
+    else
+        PF_TRY(pf_buffer_append(&job->key, cell->text, cell->length, err));
+    return pf_buffer_append(&job->key, "", 1, err);
+}
+
+sluice_status imp_key_set(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err)
+{
+    job->key.length = 0;
+    return imp_key_append(job, cell, type, err);
+}
+
+static imp_key digest(const imp_job *job, uint32_t set)
+{
+    pf_xxh128 hash = pf_xxh128_of(job->key.data, job->key.length);
+    return (imp_key){.hash = hash.low, .check = (uint32_t)hash.high, .set = set};
+}
+
+static imp_key *slot_of(imp_key *slots, uint64_t room, const imp_key *key)
+{
+    for (uint64_t at = key->hash;; at++) {
+        imp_key *slot = &slots[at & (room - 1)];
+        if (!slot->set || (slot->hash == key->hash && slot->check == key->check && slot->set == key->set))
+            return slot;
+    }
+}
+
+const imp_key *imp_key_find(const imp_job *job, uint32_t set)
+{
+    imp_key key = digest(job, set);
+    const imp_key *slot = job->keys ? slot_of(job->keys, job->key_room, &key) : NULL;
+    return slot && slot->set ? slot : NULL;
+}
+
+void imp_keys_clear(imp_job *job)
+{
+    if (job->key_room > HEAP_SLOTS)
+        pf_spill_unmap(job->keys, job->key_room * sizeof *job->keys);
+    else
+        free(job->keys);
+    job->keys = NULL;
+    job->key_count = job->key_room = 0;
+}
+
+static sluice_status grow(imp_job *job, sluice_error *err)
+{
+    uint64_t room = job->key_room ? job->key_room * 2 : 256, count = job->key_count;
+    void *slots = NULL;
+
+    if (room > HEAP_SLOTS)
+        PF_TRY(pf_spill_map(room * sizeof(imp_key), &slots, err));
+    else if (!(slots = calloc(room, sizeof(imp_key))))
+        return pf_fail_memory(err);
+    for (uint64_t i = 0; i < job->key_room; i++)
+        if (job->keys[i].set)
+            *slot_of(slots, room, &job->keys[i]) = job->keys[i];
+    imp_keys_clear(job);
+    job->keys = slots;
+    job->key_room = room;
+    job->key_count = count;
+    return SLUICE_OK;
+}
+
+sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err)
+{
+    if (job->key_count * 3 >= job->key_room * 2)
+        PF_TRY(grow(job, err));
+    imp_key key = digest(job, set), *slot = slot_of(job->keys, job->key_room, &key);
+    *ret_new = slot->set ? NULL : slot;
+    if (!slot->set) {
+        *slot = key;
+        job->key_count++;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_scanned(imp_job *job, st_scan *scan, uint32_t members, uint32_t set, sluice_error *err)
+{
+    for (;;) {
+        const st_batch *batch = NULL;
+        imp_key *added;
+        PF_TRY(op_check_cancelled(job->call, err));
+        PF_TRY(st_scan_next(scan, &batch, err));
+        if (!batch)
+            return SLUICE_OK;
+        for (uint64_t row = 0; row < batch->rows; row++) {
+            job->key.length = 0;
+            for (uint32_t i = 0; i < members; i++) {
+                PF_TRY(st_value_text(&batch->columns[i], row, &job->key, err));
+                PF_TRY(pf_buffer_append(&job->key, "", 1, err));
+            }
+            PF_TRY(imp_key_add(job, set, &added, err));
+        }
+    }
+}
+
+sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err)
+{
+    const st_type_def *known = job->base ? st_schema_find(job->base, type) : NULL;
+    st_snapshot *snapshot = NULL;
+    st_scan *scan = NULL;
+    sluice_status status;
+
+    if (!known || known->key_count == 0)
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    PF_GOTO(status, done, st_snapshot_type(snapshot, type, &known, err));
+    PF_GOTO(status, done, st_scan_open(snapshot, known, known->key, known->key_count, &scan, err));
+    status = add_scanned(job, scan, known->key_count, set, err);
+done:
+    st_scan_close(scan);
+    st_snapshot_close(snapshot);
+    return status;
+}

@@ -1,0 +1,327 @@
+/*
+ * Naming conventions of published graphs: which columns are ids, endpoints and labels, and what types are called.
+ */
+#include "ops/import/infer.h"
+#include <strings.h>
+
+#define FOLDED 264
+
+bool imp_is_one_of(const char *text, size_t length, const char *words)
+{
+    for (size_t size; *words; words += size + (words[size] == ' ')) {
+        size = strcspn(words, " ");
+        if (size == length && strncasecmp(text, words, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool imp_has_word(const wk_heading *heading, const char *words)
+{
+    return heading->typed && imp_is_one_of(heading->word.text, heading->word.length, words);
+}
+
+bool imp_equals(wk_name name, const char *text)
+{
+    return strlen(text) == name.length && (name.length == 0 || memcmp(name.text, text, name.length) == 0);
+}
+
+/* Lower case, without punctuation. */
+static char *fold(const char *text, size_t length, char folded[FOLDED])
+{
+    size_t size = 0;
+    for (size_t i = 0; i < length && size < FOLDED - 8; i++)
+        if (!strchr(" _-.~@#", text[i]))
+            folded[size++] = (char)(text[i] >= 'A' && text[i] <= 'Z' ? text[i] + 32 : text[i]);
+    folded[size] = '\0';
+    return folded;
+}
+
+static bool strip_suffix(char *text, const char *words)
+{
+    for (char *at = text + (*text != '\0'); *at; at++)
+        if (imp_is_one_of(at, strlen(at), words)) {
+            *at = '\0';
+            return true;
+        }
+    return false;
+}
+
+static bool is_plural_of(const char *many, const char *one)
+{
+    size_t n = 0;
+    while (one[n] && one[n] == many[n])
+        n++;
+    if (!one[n])
+        return n > 0 && (!many[n] || imp_is_one_of(many + n, strlen(many + n), "s es"));
+    return (strcmp(one + n, "y") == 0 && strcmp(many + n, "ies") == 0) ||
+           (strcmp(one, "person") == 0 && strcmp(many, "people") == 0);
+}
+
+bool imp_is_similar(const char *a, const char *b)
+{
+    char x[FOLDED], y[FOLDED];
+    return is_plural_of(fold(a, strlen(a), x), fold(b, strlen(b), y)) || is_plural_of(y, x);
+}
+
+bool imp_refers_to(const char *column, const char *type)
+{
+    char name[FOLDED];
+    if (imp_is_similar(column, type))
+        return true;
+    (void)strip_suffix(fold(column, strlen(column), name), "1 2");
+    (void)strip_suffix(name, "id key 1id 2id");
+    for (size_t skip = 0; skip < strlen(name) && skip < 12; skip++)
+        if ((skip == 0 || imp_is_one_of(name, skip, "from to src dst source target destination start end")) &&
+            imp_is_similar(name + skip, type))
+            return true;
+    return false;
+}
+
+wk_heading imp_heading_of(const imp_table *table, uint32_t column)
+{
+    const char *text = table->columns[column].heading, *dot = strchr(text, '.');
+    if (table->envelope && dot && imp_is_one_of(text, (size_t)(dot - text), IMP_ENVELOPES))
+        text = dot + 1;
+    return wk_heading_split(text, strlen(text));
+}
+
+const char *imp_choice(const imp_job *job, const char *field, const char *type)
+{
+    const op_value *list = imp_option(job, field);
+    size_t length = strlen(type);
+    for (uint64_t i = 0; i < list->number; i++)
+        if (strncmp(list->items[i], type, length) == 0 && list->items[i][length] == '=')
+            return list->items[i] + length + 1;
+    return NULL;
+}
+
+/* ---- columns ---- */
+
+/* A column outside any envelope with one of these names, or with one of these words after its colon. */
+static uint32_t find_column(const imp_table *table, const char *names, const char *words)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        wk_heading heading = wk_heading_split(table->columns[i].heading, strlen(table->columns[i].heading));
+        if (imp_has_word(&heading, words) ||
+            (imp_is_one_of(heading.name.text, heading.name.length, names) && !imp_has_word(&heading, "IGNORE")))
+            return i;
+    }
+    return IMP_NONE;
+}
+
+static bool has_endpoints(const imp_layout *layout)
+{
+    return layout->ends[0] != IMP_NONE && layout->ends[1] != IMP_NONE;
+}
+
+/* The first column that is one of `words`, alone or followed by "id" or the like. */
+static uint32_t find_endpoint(const imp_table *table, const char *words, bool inside)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        wk_heading heading = imp_heading_of(table, i);
+        char name[FOLDED];
+        if ((heading.name.text != table->columns[i].heading) != inside || imp_has_word(&heading, "IGNORE"))
+            continue;
+        fold(heading.name.text, heading.name.length, name);
+        if (imp_is_one_of(name, strlen(name), words) ||
+            (strip_suffix(name, "id nid node nodeid vertex key") && imp_is_one_of(name, strlen(name), words)))
+            return i;
+    }
+    return IMP_NONE;
+}
+
+static void find_endpoints(const imp_table *table, imp_layout *layout)
+{
+    static const char *const exact[][2] = {
+        {"~from _from _start", "~to _to _end"}, {"from", "to"}, {"src", "dst"}, {"source", "target"}};
+    static const char *const loose[][2] = {{"from", "to"},
+                                           {"src source", "dst dest tgt target destination"},
+                                           {"startid startnode", "endid endnode"},
+                                           {"subject", "object"},
+                                           {"head", "tail"},
+                                           {"node1 id1 nodea", "node2 id2 nodeb"},
+                                           {"outv", "inv"}};
+    bool has_id = find_column(table, "", "ID") != IMP_NONE;
+
+    for (int end = 0; end < 2; end++)
+        layout->ends[end] = find_column(table, exact[0][end], end ? "END_ID" : "START_ID");
+    if (has_id || find_column(table, "~id", "") != IMP_NONE) /* these conventions mark their endpoints, too */
+        return;
+    for (size_t i = 1; i < sizeof exact / sizeof *exact && !has_endpoints(layout); i++)
+        for (int end = 0; end < 2; end++) {
+            size_t length = strlen(exact[i][end]);
+            layout->ends[end] = find_column(table, exact[i][end], "");
+            for (uint32_t c = 0; c < table->count && layout->ends[end] == IMP_NONE && i < 3; c++) /* from.MEMBER */
+                if (strncmp(table->columns[c].heading, exact[i][end], length) == 0 &&
+                    table->columns[c].heading[length] == '.')
+                    layout->ends[end] = c;
+        }
+    bool bare_envelope =
+        table->envelope && find_column(table, "id key type label labels", "") == IMP_NONE; /* Cytoscape */
+    for (size_t i = 0; i < sizeof loose / sizeof *loose; i++)
+        for (int inside = 0; inside <= bare_envelope && !has_endpoints(layout); inside++)
+            for (int end = 0; end < 2; end++)
+                layout->ends[end] = find_endpoint(table, loose[i][end], inside);
+}
+
+static uint32_t either(uint32_t column, uint32_t other)
+{
+    return column != IMP_NONE ? column : other;
+}
+
+/* Called with a current row. What an earlier row's values showed is kept. */
+void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout)
+{
+    const st_type_def *known = job->base ? st_schema_find(job->base, table->given.type) : NULL;
+    const char *stem = table->given.type[0] ? table->given.type : table->stem, *chosen = imp_option(job, "label")->text;
+    uint32_t type = find_column(table, "type", ""), category = find_column(table, "category", "");
+
+    find_endpoints(table, layout);
+    if (!has_endpoints(layout) || (known && !known->edge) || (!table->json && imp_choice(job, "key", stem)))
+        layout->ends[0] = layout->ends[1] = IMP_NONE;
+    layout->mixed |= table->envelope || find_column(table, "_labels @section", "") != IMP_NONE;
+    layout->id = find_column(table, table->envelope ? "~id _id id key" : job->schema_only ? "~id" : "~id _id", "");
+    if (layout->mixed && imp_has_value(table, type) &&
+        imp_is_one_of(table->cells[type].text, table->cells[type].length, "node relationship edge") &&
+        table->cells[type].text[0] >= 'a')
+        layout->kind = type;
+    uint32_t marked = chosen ? imp_column_find(table, chosen, 0) : IMP_NONE,
+             section = find_column(table, "@section", "");
+    uint32_t nodes = either(marked, find_column(table, "~label _labels", "LABEL"));
+    uint32_t edges = either(marked, find_column(table, "~label _type", "TYPE"));
+    if (layout->mixed && (table->envelope || section == IMP_NONE)) {
+        type = layout->kind == type ? IMP_NONE : type;
+        nodes = either(nodes, either(find_column(table, "labels", ""), either(type, find_column(table, "label", ""))));
+        edges = either(edges, either(find_column(table, "edge", ""), either(type, find_column(table, "label", ""))));
+    }
+    if (!table->given.type[0]) { /* KGX, and triples */
+        if (layout->labels[0] == category ||
+            (imp_has_value(table, category) &&
+             memmem(table->cells[category].text, table->cells[category].length, "biolink:", 8)))
+            nodes = either(nodes, category);
+        if (find_column(table, "subject head", "") != IMP_NONE)
+            edges = either(edges,
+                           either(find_column(table, "predicate edge_label", ""), find_column(table, "relation", "")));
+    }
+    layout->labels[0] = either(nodes, section);
+    layout->labels[1] = either(edges, section);
+}
+
+/* ---- types ---- */
+
+const char *imp_base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
+const char *imp_valid_name(imp_job *job, wk_name text)
+{
+    char name[201];
+    size_t length = 0;
+    bool utf8 = st_utf8_is_valid(text.text, text.length);
+
+    for (size_t i = 0; i < text.length && length < sizeof name - 1; i++) {
+        uint8_t c = (uint8_t)text.text[i];
+        bool bad = c < ' ' || c == 0x7F || strchr("/\\=:", c) || (c > 0x7F && !utf8);
+        if (length > 0 || !(bad || strchr(" _.~@", c)))
+            name[length++] = (char)(bad ? '_' : c);
+    }
+    while (length > 0 && (name[length - 1] == ' ' || !st_utf8_is_valid(name, length)))
+        length--;
+    return imp_format(job, "%.*s", (int)length, name);
+}
+
+const char *imp_file_stem(imp_job *job, const char *path)
+{
+    const char *name = imp_base_name(path);
+    char stem[FOLDED];
+
+    if (name > path + 1 && (strncmp(name, "part-", 5) == 0 || strchr(name, '=') ||
+                            (strncmp(name, "data_", 5) == 0 && strspn(name + 5, "0123456789"))))
+        return imp_file_stem(job, imp_format(job, "%.*s", (int)(name - path - 1), path));
+    (void)snprintf(stem, sizeof stem, "%s", name);
+    while (strip_suffix(stem, ".gz .zst .csv .tsv .psv .tab .txt .dat .json .jsonl .ndjson .arrow .arrows .feather "
+                              ".parquet .snappy .graphml .xml .mtx"))
+        ;
+    for (char *at = stem; (at = strpbrk(at, "-. "));)
+        *at = '_';
+    for (char *last; (last = strrchr(stem, '_')); *last = '\0') {
+        size_t letters = strcspn(last + 1, "0123456789");
+        if (last[1 + letters + strspn(last + 1 + letters, "0123456789")] ||
+            (letters && !imp_is_one_of(last + 1, letters, last[1 + letters] ? "part" : "header")))
+            break;
+    }
+    return imp_valid_name(job, (wk_name){stem, strlen(stem)});
+}
+
+/* The first of "A;B", ":A:B", "biolink:A|biolink:B" or ["A","B"]. */
+static wk_name first_label(const imp_group *group)
+{
+    const char *text = group->label.text;
+    const char *stops = text[0] == '[' ? "\"]" : text[0] == ':' ? ":" : group->edge ? "" : ";|";
+
+    text += strspn(text, text[0] == '[' ? "[\" \t\r\n" : ":");
+    text += strncmp(text, "biolink:", 8) == 0 ? 8 : 0;
+    return (wk_name){text, strcspn(text, stops)};
+}
+
+static const imp_type *similar_node(imp_inference *in, const char *text, size_t length)
+{
+    char name[FOLDED];
+    IMP_EACH (const imp_type, type, in->types)
+        if (!type->edge && imp_is_similar(fold(text, length, name), type->name))
+            return type;
+    return NULL;
+}
+
+/* FROM_label_TO, as LDBC names its files. Returns the label, or the stem as it is. */
+static const char *take_file_endpoints(imp_inference *in, imp_group *group, const char *stem)
+{
+    for (const char *first = strchr(stem, '_'); first; first = strchr(first + 1, '_')) {
+        const imp_type *from = similar_node(in, stem, (size_t)(first - stem)), *to;
+        for (const char *last = first; from && last; last = strchr(last + 1, '_'))
+            if ((to = similar_node(in, last + 1, strlen(last + 1)))) {
+                group->file_ends[0] = from->name;
+                group->file_ends[1] = to->name;
+                return last > first + 1 ? imp_valid_name(in->job, (wk_name){first + 1, (size_t)(last - first - 1)})
+                                        : stem;
+            }
+    }
+    return stem;
+}
+
+/* For edges, after all node types have their names. */
+const char *imp_type_name(imp_inference *in, imp_group *group)
+{
+    const char *stem = group->source->table->stem, *name = group->edge ? take_file_endpoints(in, group, stem) : stem;
+    const char *label = imp_valid_name(in->job, first_label(group));
+    uint32_t column = group->source->layout.labels[group->edge];
+
+    if (group->source->type &&
+        !(group->edge && imp_type_find(in, group->source->type, false) && group->source->layout.mixed))
+        return group->source->type;
+    if (label[0] && !(group->source->table->columns[column].name[0] == '@' &&
+                      imp_is_one_of(label, strlen(label), IMP_GENERIC_NAMES)))
+        return label;
+    if (in->job->base && st_schema_find(in->job->base, stem))
+        return stem;
+    const char *first = strchr(name, '_'), *last = strrchr(name, '_'), *shorter = name;
+    if (last && imp_is_one_of(last + 1, strlen(last + 1), IMP_GENERIC_NAMES))
+        shorter = imp_format(in->job, "%.*s", (int)(last - name), name);
+    else if (first && imp_is_one_of(name, (size_t)(first - name), IMP_GENERIC_NAMES))
+        shorter = imp_valid_name(in->job, (wk_name){first, strlen(first)});
+    if (!shorter[0] || group->source->layout.mixed || imp_is_one_of(name, strlen(name), IMP_GENERIC_NAMES))
+        return group->edge ? "Edge" : "Node";
+    IMP_EACH (const imp_group, other, in->groups) /* x_nodes and x_edges must not merge while both count as nodes */
+        if (other->type && !other->edge && strcmp(other->type->name, shorter) == 0 &&
+            strcmp(other->source->table->stem, stem) != 0)
+            return name;
+    if (!group->edge && (strcasestr(name, "edge") || strcasestr(name, "links") || strcasestr(name, "_rel")))
+        return name;
+    IMP_EACH (const imp_type, type, in->types)
+        if (type->known && type->edge == group->edge && imp_is_similar(type->name, shorter))
+            return type->name;
+    return shorter;
+}

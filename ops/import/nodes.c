@@ -1,0 +1,409 @@
+/*
+ * Finds the keys of node types, and the tables without endpoint names that are edges all the same.
+ *
+ * A table whose names reveal neither endpoints nor a key is undecided. Its first column is tried as a key; then its
+ * columns are compared with the keys of all other types.
+ */
+#include "ops/import/infer.h"
+#include <inttypes.h>
+
+#define PROBED 8u /* columns of an undecided table that are compared with keys */
+
+static bool is_key_type(st_type type)
+{
+    return type == ST_STRING || (type >= ST_INT32 && type <= ST_UINT64);
+}
+
+/* Its columns, without the unnamed row numbers that pandas and R write first. */
+static imp_property *leading(const imp_type *type)
+{
+    const imp_table *table = type->first->source->table;
+    return type->property_count > 1 && !table->columns[0].heading[0] && type->first->fields[0].property
+               ? type->properties->next
+               : type->properties;
+}
+
+bool imp_names_type(const imp_property *property, const imp_type *node)
+{
+    if (node->edge || node->key_count != 1 || !is_key_type(property->type))
+        return false;
+    const char *key = node->key[0]->name;
+    return imp_refers_to(property->name, node->name) ||
+           (!node->undecided && strlen(key) > 4 && imp_is_similar(property->name, key) &&
+            imp_refers_to(key, node->name));
+}
+
+static sluice_status refuse(imp_inference *in, const imp_type *type, const char *cause, sluice_error *err)
+{
+    const imp_table *table = type->first->source->table;
+    char word[PF_WORD_BYTES];
+
+    if (in->job->schema_only) {
+        op_note(in->job->call, "warning: %s may hold edges, not nodes: %s", table->given.path, cause);
+        return SLUICE_OK;
+    }
+    pf_word(word, type->name);
+    return imp_fail(
+        table, 0, SLUICE_INPUT_SYNTAX,
+        imp_format(
+            in->job,
+            "for edges, add --endpoints %s=FROM_TYPE,TO_TYPE (with TYPE:COLUMN unless they are the first two columns); "
+            "for nodes, add --key %s=COLUMN, or --key %s= for no key",
+            word, word, word),
+        err, "cannot tell whether these rows are nodes or edges: %s", cause);
+}
+
+/* ---- keys ---- */
+
+/* Takes the next column that is named like a key. */
+static void next_key(imp_job *job, imp_type *type)
+{
+    static const char *const names[] = {"id", "key", NULL, "node_id", "slug", "uuid", "identifier"};
+
+    for (type->key_count = 0; type->candidate < (job->schema_only ? 3 : sizeof names / sizeof *names);) {
+        const char *name = names[type->candidate++];
+        IMP_EACH (imp_property, p, type->properties) {
+            size_t length = strlen(p->name);
+            if (p->dropped || (p->name[length - 1] | 32) == 's' ||
+                !(name ? imp_is_similar(p->name, name)
+                       : length > 2 && imp_is_one_of(p->name + length - 2, 2, "id") &&
+                             imp_is_similar(imp_format(job, "%.*s", (int)length - 2, p->name), type->name)))
+                continue;
+            if (is_key_type(p->type) && !(job->schema_only && imp_is_nullable(type, p))) {
+                type->key[type->key_count++] = p;
+                return;
+            }
+            if (!type->no_key)
+                type->no_key = is_key_type(p->type)
+                                   ? imp_format(job, "column %s is empty in some row", p->name)
+                                   : imp_format(job, "column %s is a %s; keys must be integers or strings", p->name,
+                                                st_type_name(p->type));
+        }
+    }
+}
+
+static sluice_status add_key(imp_type *type, imp_property *property, sluice_error *err)
+{
+    if (type->key_count == ST_KEY_MEMBERS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a key has more than %u columns", ST_KEY_MEMBERS_MAX);
+    type->key[type->key_count++] = property;
+    return SLUICE_OK;
+}
+
+static sluice_status find_chosen(imp_job *job, const imp_type *type, const char *name, imp_property **ret_property,
+                                 sluice_error *err)
+{
+    name = imp_format(job, "%.*s", (int)strcspn(name, ","), name);
+    if ((*ret_property = imp_property_find(type, name)))
+        return SLUICE_OK;
+    return pf_fail_private(err, SLUICE_USAGE, "an option names an unknown column", "%s has no column \"%s\"",
+                           type->name, name);
+}
+
+static sluice_status choose_key(imp_job *job, imp_type *type, sluice_error *err)
+{
+    const char *chosen = imp_choice(job, "key", type->name);
+    imp_property *property = imp_property_find(type, "_row_id");
+
+    if (type->known && type->known->key_count) {
+        for (uint32_t i = 0; i < type->known->key_count; i++) {
+            const st_property *member = &type->known->properties[type->known->key[i]];
+            PF_TRY(imp_property_get(job, type, member->name, &property, err));
+            property->type = member->type;
+            PF_TRY(add_key(type, property, err));
+        }
+        return SLUICE_OK;
+    }
+    for (const char *at = chosen; at && *at; at += strcspn(at, ","), at += *at == ',') {
+        PF_TRY(find_chosen(job, type, at, &property, err));
+        PF_TRY(add_key(type, property, err));
+    }
+    IMP_EACH (imp_property, p, chosen ? NULL : type->properties)
+        if (p->is_id)
+            PF_TRY(add_key(type, p, err));
+    if (!type->key_count && property)
+        return add_key(type, property, err);
+    if (chosen || type->known || type->key_count)
+        return SLUICE_OK;
+    next_key(job, type);
+    type->undecided = !type->key_count && type->properties;
+    if (!type->undecided)
+        return SLUICE_OK;
+    property = leading(type);
+    if (type->first->source->table->json && imp_property_find(type, "name")) /* members have no order */
+        property = imp_property_find(type, "name");
+    return is_key_type(property->type) && !property->dropped && !imp_is_nullable(type, property)
+               ? add_key(type, property, err)
+               : SLUICE_OK;
+}
+
+static uint64_t hash_row(const imp_table *table)
+{
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < table->count; i++)
+        hash = hash * 1000003 + pf_xxh64_of(table->cells[i].text, table->cells[i].length);
+    return hash;
+}
+
+/* May the type do without this key, rather than fail? */
+static bool is_tentative(const imp_job *job, const imp_type *type)
+{
+    return type->undecided || (job->schema_only && type->candidate > 0);
+}
+
+static sluice_status repeated_key(imp_job *job, imp_type *type, const imp_table *table, uint32_t column,
+                                  sluice_error *err)
+{
+    const imp_key *first = imp_key_find(job, type->set);
+    bool exact = first->row_hash == hash_row(table), same = first->table == table->number;
+    char shown[WK_SHOWN_ROOM], word[PF_WORD_BYTES];
+
+    if ((exact && imp_option(job, "drop-duplicates")->given) ||
+        (!is_tentative(job, type) &&
+         (job->options.skip_bad_rows || job->options.mode == CO_LOAD_UPSERT || type->known)))
+        return SLUICE_OK;
+    const char *name = table->columns[column].name, *of = same ? "" : " of ";
+    const char *place = imp_format(job, "line %" PRIu64 "%s%s", (uint64_t)first->line, of,
+                                   same ? "" : job->tables[first->table].given.path);
+    wk_shown(table->cells[column].text, table->cells[column].length, shown);
+    type->key_failed = true;
+    if (!type->no_key)
+        type->no_key = imp_format(job, "column %s has %s twice, on %s and line %" PRIu64 "%s%s", name, shown, place,
+                                  table->line, of, same ? "" : table->given.path);
+    if (is_tentative(job, type))
+        return SLUICE_OK;
+    const char *hint =
+        exact ? "the rows are identical: add --drop-duplicates"
+              : imp_format(job, "--on-error skip keeps the first row of each key; --key %s=COLUMN chooses another key",
+                           pf_word(word, type->name));
+    return imp_fail(table, table->line, SLUICE_KEY_CONFLICT, job->schema_only ? NULL : hint, err,
+                    "column %s: the key %s is already on %s", name, shown, place);
+}
+
+static sluice_status add_row_key(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    imp_job *job = in->job;
+    imp_type *type = group->type;
+    const imp_table *table = group->source->table;
+    const uint32_t *columns = group->work;
+    imp_key *added;
+
+    job->key.length = 0;
+    for (uint32_t i = 0; i < type->key_count; i++) {
+        if (!imp_has_value(table, columns[i])) /* the loader reports it */
+            return SLUICE_OK;
+        PF_TRY(imp_key_append(job, &table->cells[columns[i]], type->key[i]->type, err));
+    }
+    if (job->key.length + 3 > ST_KEY_BYTES_MAX && is_tentative(job, type) && !type->key_failed) {
+        type->key_failed = true;
+        type->no_key = imp_format(job, "a value of column %s exceeds the key length limit (%u bytes)",
+                                  type->key[0]->name, ST_KEY_BYTES_MAX);
+    }
+    PF_TRY(imp_key_add(job, type->set, &added, err));
+    if (!added)
+        return type->key_failed ? SLUICE_OK : repeated_key(job, type, table, columns[0], err);
+    added->table = table->number & 0xFFFFFF;
+    added->line = table->line & 0xFFFFFFFFFF;
+    added->row_hash = hash_row(table);
+    return SLUICE_OK;
+}
+
+sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
+{
+    bool again = false;
+
+    IMP_EACH (imp_group, group, in->groups) {
+        uint32_t *columns = NULL;
+        if (!group->edge && group->type->key_count && !group->type->set) {
+            IMP_NEW(in->job, columns, group->type->key_count);
+            for (uint32_t i = 0; i < group->type->key_count; i++)
+                columns[i] = imp_column_of(group, group->type->key[i]);
+        }
+        group->work = columns;
+    }
+    IMP_EACH (imp_type, type, in->types)
+        if (type->key_count && !type->set)
+            type->set = ++in->job->sets;
+    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, add_row_key, err));
+    IMP_EACH (imp_type, type, in->types) {
+        if (!type->key_failed)
+            continue;
+        type->key_failed = false;
+        next_key(in->job, type);
+        again |= type->key_count > 0;
+        type->set = type->key_count ? 0 : type->set;
+    }
+    return again ? imp_read_keys(in, err) : SLUICE_OK;
+}
+
+sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err)
+{
+    bool needed = type->key_count && !type->graph_read && !(type->first && in->job->options.mode == CO_LOAD_OVERWRITE);
+    type->graph_read = true;
+    return needed ? imp_keys_of_graph(in->job, type->name, type->set, err) : SLUICE_OK;
+}
+
+/* ---- tables that are edges ---- */
+
+/* Removes the node type; its groups get an edge type later. */
+static sluice_status make_edges(imp_inference *in, imp_type *type, imp_property *const ends[2], sluice_error *err)
+{
+    imp_type **at = &in->types;
+
+    IMP_EACH (imp_group, group, in->groups)
+        for (int end = 0; group->type == type && end < 2; end++) {
+            group->edge = true;
+            if ((group->ends[end] = imp_column_of(group, ends[end])) == IMP_NONE || ends[0] == ends[1])
+                return imp_fail(group->source->table, 0, SLUICE_INPUT_SYNTAX, NULL, err,
+                                "an endpoint column of %s is missing", type->name);
+            group->source->layout.labels[1] = group->source->layout.labels[0];
+        }
+    while (*at && *at != type)
+        at = &(*at)->next;
+    *at = type->next;
+    in->type_count--;
+    return SLUICE_OK;
+}
+
+static sluice_status edges_by_choice(imp_inference *in, imp_type *type, const char *choice, sluice_error *err)
+{
+    imp_property *first = leading(type), *ends[2] = {first, first ? first->next : NULL};
+
+    for (int end = 0; end < 2 && choice; end++, choice = strchr(choice, ',')) {
+        choice += end;
+        choice += strcspn(choice, ":,");
+        if (*choice == ':')
+            PF_TRY(find_chosen(in->job, type, choice + 1, &ends[end], err));
+    }
+    return make_edges(in, type, ends, err);
+}
+
+/* The columns that are named after other node types; returns their number. */
+static uint32_t named_references(const imp_inference *in, const imp_type *type, imp_property *ret_first[2])
+{
+    uint32_t count = 0;
+    IMP_EACH (imp_property, property, type->properties) {
+        uint32_t column = imp_column_of(type->first, property);
+        imp_property own = *property;
+        const imp_type *node = in->types;
+        own.name = column == IMP_NONE ? own.name : imp_heading_of(type->first->source->table, column).name.text;
+        while (node && (node == type || !imp_names_type(&own, node)))
+            node = node->next;
+        if ((node || (strlen(own.name) > 3 && strcmp(own.name + strlen(own.name) - 3, ".id") == 0)) && count++ < 2)
+            ret_first[count - 1] = property;
+    }
+    return count;
+}
+
+typedef struct probe { /* of an undecided type; the arrays are by leading column */
+    imp_property *properties[PROBED];
+    uint64_t foreign[PROBED], own[PROBED]; /* values that are keys of another type; that its first column has */
+} probe;
+
+static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    probe *p = group->work;
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
+        uint32_t column = imp_column_of(group, p->properties[i]);
+        bool foreign = false;
+        if (!imp_has_value(table, column) || !is_key_type(p->properties[i]->type))
+            continue;
+        PF_TRY(imp_key_set(in->job, &table->cells[column], ST_STRING, err));
+        p->own[i] += imp_key_find(in->job, group->type->set) != NULL;
+        IMP_EACH (const imp_type, node, in->types)
+            foreign = foreign || (node != group->type && node->key_count == 1 && imp_key_find(in->job, node->set));
+        p->foreign[i] += foreign;
+    }
+    return SLUICE_OK;
+}
+
+/* column1 and column2, f0 and f1, userA and userB, u and v. */
+static bool are_twins(const imp_property *a, const imp_property *b)
+{
+    size_t length = strlen(a->name);
+    return a->type == b->type && is_key_type(a->type) && strlen(b->name) == length &&
+           memcmp(a->name, b->name, length - 1) == 0 && b->name[length - 1] == a->name[length - 1] + 1 &&
+           (length > 1 || a->name[0] == 'u');
+}
+
+static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_error *err)
+{
+    imp_property *named[2], *property = leading(type);
+    const imp_table *table = type->first->source->table;
+    bool alone = true;
+    probe p = {0};
+
+    for (uint32_t i = 0; i < PROBED && property; i++, property = property->next)
+        p.properties[i] = property;
+    if (!p.properties[1] || type->rows == 0)
+        return SLUICE_OK;
+    IMP_EACH (imp_type, node, in->types) {
+        PF_TRY(imp_read_graph_keys(in, node, err));
+        alone &= node == type || !node->key_count || (node->known && strcmp(node->name, "Node") == 0);
+    }
+    IMP_EACH (imp_group, group, in->groups) {
+        group->work = group->type == type ? &p : NULL;
+        alone &= !group->edge || !type->key_count;
+    }
+    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, probe_row, err));
+    bool twins = are_twins(p.properties[0], p.properties[1]) && !in->job->schema_only;
+    bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows;
+    /* Small integers are keys of something by accident, so the names of their columns must agree. */
+    if (contained && p.properties[1]->type != ST_STRING &&
+        (in->job->schema_only || (!named_references(in, type, named) && !(twins && (!type->key_count || p.own[1])))))
+        return refuse(in, type, "its first two columns hold keys of other types", err);
+    if (contained || (twins && alone && (p.own[1] || (!type->key_count && p.properties[0]->type != ST_STRING))))
+        return make_edges(in, type, p.properties, err);
+    if (type->key_count)
+        return p.foreign[0] * 10 >= type->rows * 9 && p.foreign[1] * 2 >= type->rows
+                   ? refuse(in, type, "most values of its first two columns are keys of other types", err)
+                   : SLUICE_OK;
+    for (uint32_t i = 0; i < PROBED && p.properties[i]; i++)
+        if ((i < 2 || p.properties[i]->type == ST_STRING) &&
+            (p.foreign[i] * 2 > type->rows || (i > 0 && p.own[i] * 4 > type->rows)))
+            return refuse(in, type,
+                          imp_format(in->job, "they have no key, and column %s holds %s", p.properties[i]->name,
+                                     p.foreign[i] ? "keys of another type" : "values of the first column"),
+                          err);
+    return twins || (table->dialect.no_header && !table->dialect.columns) || named_references(in, type, named)
+               ? refuse(in, type, "they have no key", err)
+               : SLUICE_OK;
+}
+
+/* Rows in an envelope, or beside edges in one file, are nodes. */
+static bool may_be_edges(const imp_type *type)
+{
+    const imp_layout *layout = type->undecided ? &type->first->source->layout : NULL;
+    return layout && layout->ends[0] == IMP_NONE && !type->first->source->table->envelope;
+}
+
+sluice_status imp_find_nodes(imp_inference *in, sluice_error *err)
+{
+    imp_property *ends[2];
+
+    IMP_EACH (imp_type, type, in->types)
+        if (!type->edge)
+            PF_TRY(choose_key(in->job, type, err));
+    IMP_EACH (imp_type, type, in->types) {
+        const char *choice = imp_choice(in->job, "endpoints", type->name);
+        if (type->edge || type->known)
+            continue;
+        if (!choice && may_be_edges(type) && named_references(in, type, ends) == 2 &&
+            (!type->key_count || type->key[0] == ends[0] || !strcasestr(type->key[0]->name, "id")))
+            PF_TRY(make_edges(in, type, ends, err));
+        else if (choice || imp_type_find(in, type->name, true))
+            PF_TRY(edges_by_choice(in, type, choice, err));
+        else if (type->undecided)
+            PF_TRY(imp_need_all_rows(in->job, err));
+    }
+    if (in->job->sampled) /* the load checks that keys are unique */
+        return SLUICE_OK;
+    PF_TRY(imp_read_keys(in, err));
+    for (uint32_t keyed = 0; keyed < 2; keyed++)
+        IMP_EACH (imp_type, type, in->types)
+            if (may_be_edges(type) && type->key_count == keyed)
+                PF_TRY(decide_by_values(in, type, err));
+    return SLUICE_OK;
+}

@@ -1,0 +1,392 @@
+/*
+ * Turns mappings into inputs of the loader. A mapping that takes all rows of a table only renames its columns, and the
+ * workers read the file. The rows of other mappings are extracted here (worker/ingest/format_mapped.c), nodes before
+ * edges, so a table is read at most twice however many types it holds.
+ */
+#include "ops/import/infer.h"
+#include "store/schema/scalar.h"
+#include "worker/ingest/rows.h"
+
+typedef struct splitter {
+    imp_job *job;
+    uint32_t *key_sets; /* per type of the schema; 0: nobody looks its keys up */
+    uint32_t row_sets;  /* plus the type's number: its distinct rows */
+    bool second_pass;
+    uint64_t rows, duplicates;
+} splitter;
+
+static uint32_t number_of(const imp_job *job, const st_type_def *type)
+{
+    return (uint32_t)(type - job->schema->types);
+}
+
+static st_type key_type(const st_type_def *node)
+{
+    return node->key_count == 1 ? node->properties[node->key[0]].type : ST_STRING;
+}
+
+/* ---- in place ---- */
+
+/* Would the loader take the file's own heading for this one? */
+static bool is_understood(const imp_mapping *mapping, const char *own, const char *wanted)
+{
+    wk_heading heading = wk_heading_split(own, strlen(own));
+    bool from = strcmp(wanted, "from") == 0, same = imp_equals(heading.name, wanted);
+    st_type type;
+
+    if (!mapping->type->edge || (!from && strcmp(wanted, "to") != 0))
+        return strcmp(own, wanted) == 0 || (same && !heading.malformed && wk_heading_type(&heading, &type)) ||
+               (imp_has_word(&heading, "ID") && (same || !heading.name.length || strcmp(wanted, "_row_id") == 0)) ||
+               (imp_has_word(&heading, "LABEL TYPE") && strcmp(wanted, ":LABEL") == 0);
+    return same || imp_equals(heading.name, from ? "src" : "dst") ||
+           imp_equals(heading.name, from ? "source" : "target") ||
+           imp_has_word(&heading, from ? "START_ID" : "END_ID") ||
+           (strncmp(own, wanted, strlen(wanted)) == 0 && own[strlen(wanted)] == '.');
+}
+
+/* Sets input->dialect if the loader can read the table itself. */
+static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapping *mapping, co_load_input *input,
+                                  sluice_error *err)
+{
+    bool understood = !table->dialect.no_header || table->dialect.columns;
+    wk_name *headings;
+
+    if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints || table->document ||
+        table->envelope || table->as_text)
+        return SLUICE_OK;
+    IMP_NEW(job, headings, table->count + 1);
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        if (headings[mapping->sources[i]].text)
+            return SLUICE_OK;
+        headings[mapping->sources[i]] = mapping->headings[i];
+        understood &= is_understood(mapping, table->columns[mapping->sources[i]].heading, mapping->headings[i].text);
+    }
+    for (uint32_t i = 0; i < table->count; i++) {
+        if (headings[i].text)
+            continue;
+        headings[i] = (wk_name){":IGNORE", 7};
+        understood &= strcasestr(table->columns[i].heading, ":IGNORE") ||
+                      (job->schema_only && (job->options.ignore_unknown || !table->columns[i].heading[0]));
+    }
+    if (!understood && table->json)
+        return SLUICE_OK;
+    job->remapped |= !understood;
+    input->dialect = table->input.dialect;
+    input->format = NULL;
+    input->remap = (wk_remap){understood ? NULL : headings, understood ? 0 : table->count, .sampled = job->sampled};
+    return SLUICE_OK;
+}
+
+/* ---- extraction ---- */
+
+sluice_status imp_put_field(pf_buffer *out, const char *text, size_t length, bool quoted, sluice_error *err)
+{
+    PF_TRY(pf_buffer_reserve(out, 2 * length + 3, err));
+    uint8_t *to = out->data + out->length;
+    for (size_t i = 0; i < length && !quoted; i++)
+        quoted = text[i] == ',' || text[i] == '"' || (uint8_t)text[i] <= ' ' || (uint8_t)text[i] >= 0xEF;
+    if (quoted)
+        *to++ = '"';
+    for (size_t i = 0; i < length; *to++ = (uint8_t)text[i++])
+        if (text[i] == '"')
+            *to++ = '"';
+    if (quoted)
+        *to++ = '"';
+    *to++ = ',';
+    out->length = (size_t)(to - out->data);
+    return SLUICE_OK;
+}
+
+static sluice_status put_cell(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err)
+{
+    pf_buffer *text = &job->datum.buffer;
+    st_json json;
+
+    if (type != ST_JSON || cell->kind != WK_CELL_STRING)
+        return imp_put_field(&job->key, cell->text, cell->length, cell->kind > WK_CELL_BARE, err);
+    text->length = 0;
+    st_json_begin(&json, text);
+    st_json_bytes_text(&json, cell->text, cell->length);
+    PF_TRY(st_json_end(&json, false, err));
+    return imp_put_field(&job->key, (const char *)text->data, text->length, true, err);
+}
+
+/* The row is built in job->key, where it can be looked up among the distinct rows. */
+static sluice_status end_row(imp_job *job, imp_stream *stream, uint64_t line, sluice_error *err)
+{
+    char text[ST_SCALAR_TEXT_MAX + 1];
+    size_t length = st_format_u64(line, text);
+    text[length++] = '\n';
+    PF_TRY(pf_buffer_append(&job->key, text, length, err));
+    return imp_stream_put(stream, job->key.data, job->key.length, err);
+}
+
+static sluice_status extract(splitter *s, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
+{
+    imp_job *job = s->job;
+    uint32_t type = number_of(job, mapping->type);
+    imp_key *added = NULL;
+
+    if (s->key_sets[type] && imp_has_value(table, mapping->keys[0])) {
+        PF_TRY(imp_key_set(job, &table->cells[mapping->keys[0]], key_type(mapping->type), err));
+        PF_TRY(imp_key_add(job, s->key_sets[type], &added, err));
+    }
+    if (!mapping->stream || (mapping->if_missing && !added))
+        return SLUICE_OK;
+    job->key.length = 0;
+    for (uint32_t i = 0; i < mapping->count; i++) {
+        const wk_cell *cell = &table->cells[mapping->sources[i]];
+        if (cell->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT)
+            return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX,
+                            "give it a value or null, or use flat JSON Lines of one type", err,
+                            "column %s is absent, and an upsert through a mapping would erase its value",
+                            table->columns[mapping->sources[i]].name);
+        PF_TRY(put_cell(job, cell, mapping->types[i], err));
+    }
+    if (mapping->distinct) {
+        size_t length = job->key.length;
+        for (uint32_t i = 0; i < mapping->count; i++) /* another file may have other columns */
+            PF_TRY(pf_buffer_append(&job->key, mapping->headings[i].text, mapping->headings[i].length + 1, err));
+        PF_TRY(imp_key_add(job, s->row_sets + type, &added, err));
+        job->key.length = length;
+        s->duplicates += !added;
+    }
+    return mapping->distinct && !added ? SLUICE_OK : end_row(job, mapping->stream, table->line, err);
+}
+
+/* Passes a malformed record on to the loader once, unless the loader reads the file itself. */
+static sluice_status extract_malformed(splitter *s, const imp_table *table, sluice_error *err)
+{
+    pf_buffer *row = &s->job->key;
+    const imp_mapping *first = table->mappings;
+
+    for (uint32_t i = 0; i < table->mapping_count; i++)
+        if (!table->mappings[i].stream)
+            return SLUICE_OK;
+    if ((first->type->edge || first->if_missing) != s->second_pass)
+        return SLUICE_OK;
+    row->length = 0;
+    PF_TRY(imp_put_field(row, table->record.text, table->record.length, true, err));
+    PF_TRY(imp_put_field(row, table->fault->text, strlen(table->fault->text), true, err));
+    PF_TRY(pf_buffer_append(row, "!", 1, err));
+    return end_row(s->job, first->stream, table->line, err);
+}
+
+static bool selects(const imp_job *job, const imp_table *table, const imp_mapping *mapping)
+{
+    for (const imp_condition *c = mapping->where; c < mapping->where + mapping->where_count; c++) {
+        const wk_cell *cell = &table->cells[c->column];
+        bool valued = imp_has_value(table, c->column);
+        if (mapping->type->edge && c->column == mapping->keys[1] &&
+            key_type(&job->schema->types[mapping->type->to]) != ST_STRING)
+            valued &= !imp_is_null_word(cell);
+        if (valued == (c->value->kind == ST_NODE_NULL) ||
+            (c->value->kind == ST_NODE_STRING &&
+             (cell->length != c->value->length || memcmp(cell->text, c->value->text, cell->length) != 0)))
+            return false;
+    }
+    return true;
+}
+
+static sluice_status count_endpoints(splitter *s, const imp_table *table, const imp_mapping *mapping, int *found,
+                                     sluice_error *err)
+{
+    for (int end = 0; end < 2; end++) {
+        uint32_t node = end ? mapping->type->to : mapping->type->from;
+        PF_TRY(imp_key_set(s->job, &table->cells[mapping->keys[end]], key_type(&s->job->schema->types[node]), err));
+        *found += imp_key_find(s->job, s->key_sets[node]) != NULL;
+    }
+    return SLUICE_OK;
+}
+
+static void mark_used(imp_table *table, const imp_mapping *mapping, uint64_t row)
+{
+    for (uint32_t i = 0; i < mapping->count; i++)
+        table->columns[mapping->sources[i]].used_at = row;
+    for (uint32_t i = 0; i < mapping->where_count; i++)
+        table->columns[mapping->where[i].column].used_at = row;
+}
+
+static sluice_status check_used(const splitter *s, const imp_table *table, bool values_only, sluice_error *err)
+{
+    for (uint32_t i = 0; i < table->count && !s->job->options.ignore_unknown; i++)
+        if (table->columns[i].used_at != s->rows && !table->columns[i].ignored &&
+            (!values_only || imp_has_value(table, i)))
+            return imp_fail(table, values_only ? table->line : 0, SLUICE_INPUT_SYNTAX,
+                            "add it to \"columns\" or \"ignore\", or use --ignore-unknown", err,
+                            "the plan does not map column \"%s\"", table->columns[i].name);
+    return SLUICE_OK;
+}
+
+static sluice_status split_row(void *context, imp_table *table, sluice_error *err)
+{
+    splitter *s = context;
+    const imp_mapping *best = NULL;
+    int most = -1;
+    bool selected = false;
+
+    if (table->fault)
+        return extract_malformed(s, table, err);
+    s->rows++;
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+        int found = 0;
+        if (!selects(s->job, table, m))
+            continue;
+        selected = true;
+        mark_used(table, m, s->rows);
+        if ((m->type->edge || m->if_missing) != s->second_pass)
+            continue;
+        PF_TRY(m->by_endpoints ? count_endpoints(s, table, m, &found, err) : extract(s, table, m, err));
+        if (best && found == 2 && most == 2)
+            return imp_fail(table, table->line, SLUICE_CONSTRAINT_ENDPOINT, "tell them apart with \"where\" in a plan",
+                            err, "the endpoints fit both %s and %s", best->type->name, m->type->name);
+        if (m->by_endpoints && found > most) { /* with fewer than two, the loader reports the missing node */
+            most = found;
+            best = m;
+        }
+    }
+    if (!selected && !table->skip_other_rows)
+        return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "add a mapping for it, or \"skip_other_rows\": true",
+                        err, "no mapping of the plan selects this row");
+    if (best)
+        PF_TRY(extract(s, table, best, err));
+    return selected ? check_used(s, table, true, err) : SLUICE_OK;
+}
+
+static sluice_status need_keys(splitter *s, uint32_t number, sluice_error *err)
+{
+    imp_job *job = s->job;
+    const st_type_def *type = &job->schema->types[number];
+
+    if (s->key_sets[number])
+        return SLUICE_OK;
+    s->key_sets[number] = ++job->sets;
+    for (uint32_t t = 0; job->options.mode == CO_LOAD_OVERWRITE && t < job->table_count; t++)
+        for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
+            if (job->tables[t].mappings[i].type == type)
+                return SLUICE_OK;
+    return imp_keys_of_graph(job, type->name, job->sets, err);
+}
+
+static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mapping, sluice_error *err)
+{
+    imp_job *job = s->job;
+    co_load_input input = table->given;
+
+    input.type = mapping->type->name;
+    input.dialect = NULL;
+    mark_used(table, mapping, s->rows);
+    PF_TRY(try_in_place(job, table, mapping, &input, err));
+    if (!input.dialect) {
+        wk_dialect *dialect;
+        PF_TRY(imp_need_all_rows(job, err));
+        PF_TRY(imp_stream_new(job, &mapping->stream, err));
+        IMP_NEW(job, dialect, 1);
+        *dialect = imp_extracted_dialect(table);
+        mapping->headings[mapping->count] = (wk_name){":IGNORE", 7};
+        input = (co_load_input){input.type,
+                                input.path,
+                                job->scratch,
+                                .dialect = dialect,
+                                .source = &mapping->stream->source,
+                                .remap = {mapping->headings, mapping->count + 1, .extracted = true}};
+        job->remapped = true;
+    }
+    if (mapping->if_missing)
+        PF_TRY(need_keys(s, number_of(job, mapping->type), err));
+    for (int end = 0; mapping->by_endpoints && end < 2; end++)
+        PF_TRY(need_keys(s, end ? mapping->type->to : mapping->type->from, err));
+    return pf_buffer_append(&job->inputs, &input, sizeof input, err);
+}
+
+static sluice_status split_table(splitter *s, imp_table *table, sluice_error *err)
+{
+    bool needed = false;
+
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+        needed |= (m->type->edge || m->if_missing) == s->second_pass &&
+                  (m->stream || s->key_sets[number_of(s->job, m->type)]);
+    s->duplicates = 0;
+    if (needed)
+        PF_TRY(
+            imp_scan_run(&(imp_scan){s->job, table, IMP_ALL_ROWS, split_row, s, s->job->options.skip_bad_rows}, err));
+    if (s->duplicates)
+        op_on_info(s->job->call, imp_format(s->job, "%s: dropped duplicate rows: %llu", table->given.path,
+                                            (unsigned long long)s->duplicates));
+    const load_input *file = &s->job->spec.inputs[table->number];
+    return pf_input_check(file->file, &file->identity, err);
+}
+
+sluice_status imp_split(imp_job *job, sluice_error *err)
+{
+    splitter s = {.job = job, .row_sets = job->sets + 1, .rows = 1};
+
+    job->sets += job->schema->type_count;
+    job->inputs.length = 0;
+    imp_keys_clear(job);
+    IMP_NEW(job, s.key_sets, job->schema->type_count);
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        for (uint32_t i = 0; i < table->mapping_count; i++)
+            PF_TRY(add_input(&s, table, &table->mappings[i], err));
+        if (table->mapping_count && !table->json && !table->skip_other_rows)
+            PF_TRY(check_used(&s, table, false, err));
+    }
+    for (int pass = 0; pass < 2; pass++, s.second_pass = true)
+        for (uint32_t i = 0; i < job->table_count; i++)
+            PF_TRY(split_table(&s, &job->tables[i], err));
+    imp_keys_clear(job);
+    job->options.inputs = (const void *)job->inputs.data;
+    job->options.input_count = (uint32_t)(job->inputs.length / sizeof *job->options.inputs);
+    return job->out_of_memory ? pf_fail_memory(err) : imp_streams_flush(job, err);
+}
+
+/* ---- checking rows without a graph ---- */
+
+typedef struct row_check {
+    const imp_table *table;
+    wk_rows *rows;
+    wk_fault fault;
+} row_check;
+
+static sluice_status check_row(void *context, wk_record *record, sluice_error *err)
+{
+    row_check *check = context;
+    wk_rows_reset(check->rows);
+    PF_TRY(wk_rows_add(check->rows, record, &check->fault, err));
+    check->fault.line = record->line;
+    return check->fault.present ? wk_fault_fail(&check->fault, check->table->given.path, err) : SLUICE_OK;
+}
+
+static sluice_status check_input(imp_job *job, imp_table *table, const co_load_input *given, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find(job->schema, given->type);
+    wk_columns columns = {job->schema, type, job->options.ignore_unknown,
+                          .names_rows = !type->edge && !type->key_count};
+    wk_input input = table->input;
+    row_check check = {.table = table, .fault = {.line = 1, .argument = table->number}};
+
+    input.remap = given->remap;
+    if (input.remap.extracted) {
+        input = (wk_input){.dialect = given->dialect, .source = *given->source, .remap = given->remap};
+        wk_input_prepare(&input, WK_FORMAT_CSV);
+    }
+    for (int end = 0; type->edge && end < 2; end++)
+        columns.named[end] = job->schema->types[end ? type->to : type->from].key_count == 0;
+    PF_TRY(input.format->map(&input, &input, &columns, &check.fault, err));
+    sluice_status status = check.fault.present ? wk_fault_fail(&check.fault, given->path, err)
+                                               : wk_rows_make(&input, &columns, &check.rows, err);
+    if (status == SLUICE_OK)
+        status = imp_each_record(job, table, &input, &columns, check_row, &check, err);
+    wk_rows_free(check.rows);
+    wk_mapping_free(&columns.mapping);
+    return status;
+}
+
+sluice_status imp_check_rows(imp_job *job, sluice_error *err)
+{
+    const co_load_input *input = job->options.inputs;
+    for (uint32_t t = 0; t < job->table_count; t++)
+        for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
+            PF_TRY(check_input(job, &job->tables[t], input++, err));
+    return SLUICE_OK;
+}

@@ -1,0 +1,502 @@
+/*
+ * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
+ */
+#include "ops/import/infer.h"
+
+#define GROUPS_MAX     4096u      /* of a table */
+#define FIELDS_MAX     (1u << 20) /* columns of all groups */
+#define LAYOUT_COLUMNS 512u       /* JSON members that first appear after so many are plain properties */
+
+/* ---- types and properties ---- */
+
+imp_type *imp_type_find(const imp_inference *in, const char *name, bool edge)
+{
+    IMP_EACH (imp_type, type, in->types)
+        if (type->edge == edge && strcmp(type->name, name) == 0)
+            return type;
+    return NULL;
+}
+
+sluice_status imp_type_get(imp_inference *in, const char *name, bool edge, imp_type **ret_type, sluice_error *err)
+{
+    imp_type **last = &in->types;
+
+    if ((*ret_type = imp_type_find(in, name, edge)))
+        return SLUICE_OK;
+    if (in->type_count++ == ST_SCHEMA_TYPES_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the inputs have more than %u types", ST_SCHEMA_TYPES_MAX);
+    while (*last)
+        last = &(*last)->next;
+    IMP_NEW(in->job, *last, 1);
+    **last = (imp_type){.name = name, .edge = edge};
+    *ret_type = *last;
+    return SLUICE_OK;
+}
+
+imp_property *imp_property_find(const imp_type *type, const char *name)
+{
+    IMP_EACH (imp_property, property, type->properties)
+        if (strcmp(property->name, name) == 0)
+            return property;
+    return NULL;
+}
+
+sluice_status imp_property_get(imp_job *job, imp_type *type, const char *name, imp_property **ret_property,
+                               sluice_error *err)
+{
+    imp_property **at = &type->properties;
+
+    while (*at && strcmp((*at)->name, name) != 0)
+        at = &(*at)->next;
+    if (!*at) {
+        IMP_NEW(job, *at, 1);
+        **at = (imp_property){.name = name, .end = -1, .type = ST_STRING};
+        type->property_count++;
+    }
+    *ret_property = *at;
+    return SLUICE_OK;
+}
+
+uint32_t imp_column_of(const imp_group *group, const imp_property *property)
+{
+    for (uint32_t i = 0; property && i < group->source->table->count; i++)
+        if (group->fields[i].property == property)
+            return i;
+    return IMP_NONE;
+}
+
+bool imp_is_nullable(const imp_type *type, const imp_property *property)
+{
+    return property->values.count < type->rows || (property->values.null_words > 0 && property->type != ST_STRING);
+}
+
+/* ---- groups ---- */
+
+static sluice_status fit_fields(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const imp_field *old = group->fields;
+
+    if (group->room >= table->count)
+        return SLUICE_OK;
+    if ((in->fields += table->room) > FIELDS_MAX)
+        return imp_fail(table, table->line, SLUICE_RESOURCE_LIMIT, "TYPE=FILE keeps labels as a property", err,
+                        "too many combinations of labels and columns");
+    IMP_NEW(in->job, group->fields, table->room);
+    if (old)
+        memcpy(group->fields, old, group->room * sizeof *old);
+    group->room = table->room;
+    return SLUICE_OK;
+}
+
+static sluice_status add_group(imp_inference *in, imp_source *source, bool edge, wk_cell label, sluice_error *err)
+{
+    const imp_table *table = source->table;
+    imp_group *group, **old = source->groups;
+    uint32_t count = source->group_count;
+
+    if (count == GROUPS_MAX)
+        return imp_fail(table, table->line, SLUICE_RESOURCE_LIMIT, "TYPE=FILE keeps labels as a property", err,
+                        "more than %u different labels", GROUPS_MAX);
+    if (label.length > 4096 || !st_utf8_is_valid(label.text, label.length) || memchr(label.text, 0, label.length))
+        return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, NULL, err,
+                        "the label is not UTF-8 text of at most 4096 bytes");
+    if ((count & (count - 1)) == 0) {
+        IMP_NEW(in->job, source->groups, 2 * count + 1);
+        if (count)
+            memcpy(source->groups, old, count * sizeof *old);
+    }
+    IMP_NEW(in->job, group, 1);
+    label.text = imp_format(in->job, "%.*s", (int)label.length, label.text);
+    label.length = strlen(label.text);
+    *group = (imp_group){.source = source, .edge = edge, .label = label};
+    source->groups[source->group_count++] = group;
+    return SLUICE_OK;
+}
+
+static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_group **ret_group, sluice_error *err)
+{
+    const imp_table *table = source->table;
+    const imp_layout *layout = &source->layout;
+    bool edge = layout->mixed ? imp_has_value(table, layout->ends[1]) : layout->ends[1] != IMP_NONE;
+    uint32_t column = source->type ? IMP_NONE : layout->labels[edge];
+    wk_cell label = imp_has_value(table, column) ? table->cells[column] : (wk_cell){WK_CELL_NULL, "", 0};
+    imp_key *added;
+
+    if (source->group_count && !layout->mixed && column == IMP_NONE) {
+        *ret_group = source->groups[0];
+        return SLUICE_OK;
+    }
+    PF_TRY(imp_key_set(in->job, &label, ST_STRING, err));
+    PF_TRY(pf_buffer_append(&in->job->key, (bool[]){edge, label.kind == WK_CELL_NULL}, 2 * sizeof(bool), err));
+    const imp_key *found = imp_key_find(in->job, source->set);
+    if (!found) {
+        PF_TRY(imp_key_add(in->job, source->set, &added, err));
+        added->row_hash = source->group_count;
+        found = added;
+        PF_TRY(add_group(in, source, edge, label, err));
+    }
+    *ret_group = source->groups[found->row_hash];
+    return SLUICE_OK;
+}
+
+typedef struct group_scan {
+    imp_inference *in;
+    imp_source *source;
+    imp_group_fn *each;
+    uint32_t columns; /* that the table had before this row */
+    bool restart;
+} group_scan;
+
+static sluice_status visit_row(void *context, imp_table *table, sluice_error *err)
+{
+    group_scan *s = context;
+    imp_group *group;
+
+    PF_TRY(group_of_row(s->in, s->source, &group, err));
+    if (!group->rows || table->count != s->columns) { /* the survey saw no such row */
+        PF_TRY(imp_need_all_rows(s->in->job, err));
+        return imp_fail(table, table->line, SLUICE_INPUT_CHANGED, NULL, err, "the file changed while it was read");
+    }
+    return group->work ? s->each(s->in, group, err) : SLUICE_OK;
+}
+
+sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *each, sluice_error *err)
+{
+    for (imp_source *source = in->sources; source < in->sources + in->job->table_count; source++) {
+        group_scan s = {in, source, each, .columns = source->table->count};
+        bool wanted = false;
+        for (uint32_t i = 0; i < source->group_count; i++)
+            wanted |= source->groups[i]->work != NULL;
+        if (wanted)
+            PF_TRY(imp_scan_run(&(imp_scan){in->job, source->table, limit, visit_row, &s, false}, err));
+    }
+    return SLUICE_OK;
+}
+
+/* A later JSON record may change what the columns mean; the survey of the table then starts again. */
+static bool update_layout(group_scan *s, const imp_table *table)
+{
+    imp_layout *layout = &s->source->layout, before = *layout;
+
+    if (table->json && !table->given.type[0] && layout->ends[0] != IMP_NONE)
+        layout->mixed |= table->cells[layout->ends[0]].kind == WK_CELL_ABSENT &&
+                         table->cells[layout->ends[1]].kind == WK_CELL_ABSENT;
+    if (table->row == 1 || layout->mixed != before.mixed || (table->count != s->columns && s->columns < LAYOUT_COLUMNS))
+        imp_find_layout(s->in->job, table, layout);
+    s->columns = table->count;
+    return memcmp(layout, &before, sizeof before) != 0;
+}
+
+static sluice_status survey_row(void *context, imp_table *table, sluice_error *err)
+{
+    group_scan *s = context;
+    imp_group *group;
+
+    if (update_layout(s, table)) {
+        s->restart = table->stop = true;
+        return SLUICE_OK;
+    }
+    PF_TRY(group_of_row(s->in, s->source, &group, err));
+    PF_TRY(fit_fields(s->in, group, err));
+    group->rows++;
+    for (uint32_t i = 0; i < table->count; i++)
+        imp_values_add(s->in->job, &group->fields[i].values, table, &table->cells[i]);
+    uint32_t label = s->source->layout.labels[group->edge];
+    if (imp_has_value(table, label)) {
+        const wk_cell *cell = &table->cells[label];
+        s->source->other_labels |= s->source->type && !imp_equals((wk_name){cell->text, cell->length}, s->source->type);
+        s->source->label_lists |= cell->kind < WK_CELL_LIST && memchr(cell->text, ';', cell->length);
+    }
+    return SLUICE_OK;
+}
+
+/* The type that a header gives all rows: :ID{label:T}, or :ID(T) in a file called T, where labels are subtypes. */
+static const char *header_type(imp_job *job, const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        wk_heading heading = imp_heading_of(table, i);
+        if (!imp_has_word(&heading, "ID"))
+            continue;
+        const char *label = heading.options.length ? strstr(heading.options.text, "label:") : NULL;
+        const char *name = imp_valid_name(job, label ? (wk_name){label + 6, strcspn(label + 6, ",}")} : heading.space);
+        if (name[0] && (label || imp_is_similar(name, table->stem)))
+            return name;
+    }
+    return NULL;
+}
+
+static sluice_status survey_table(imp_inference *in, imp_source *source, imp_table *table, sluice_error *err)
+{
+    group_scan s = {.in = in, .source = source};
+
+    *source = (imp_source){table, .layout = {.labels = {IMP_NONE, IMP_NONE}, .kind = IMP_NONE},
+                           .type = table->given.type[0] ? table->given.type : header_type(in->job, table)};
+    imp_find_layout(in->job, table, &source->layout);
+    do {
+        s.restart = false;
+        source->group_count = 0;
+        source->set = ++in->job->sets;
+        PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, survey_row, &s, false}, err));
+    } while (s.restart);
+    in->job->sampled |= table->truncated;
+    bool edge = source->layout.ends[0] != IMP_NONE;
+    if (source->group_count == 0 && (source->type || (table->count && source->layout.labels[edge] == IMP_NONE)))
+        PF_TRY(add_group(in, source, edge, (wk_cell){WK_CELL_NULL, "", 0}, err));
+    for (uint32_t i = 0; i < source->group_count; i++) {
+        PF_TRY(fit_fields(in, source->groups[i], err));
+        *in->last_group = source->groups[i];
+        in->last_group = &source->groups[i]->next;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- columns ---- */
+
+/* As wk_heading_type, with the words of Neptune and those that neo4j has no counterpart for. */
+static bool declared_type(wk_heading heading, st_type *ret_type)
+{
+    if (imp_has_word(&heading, "bool"))
+        heading.word = (wk_name){"bool", 4};
+    if (imp_has_word(&heading, "point duration") ||
+        (imp_has_word(&heading, "ID") && heading.options.length && strcasestr(heading.options.text, "id-type:string")))
+        heading.word = (wk_name){"string", 6};
+    return wk_heading_type(&heading, ret_type);
+}
+
+/* Which endpoint a column belongs to, or -1. *ret_member: ".NAME" if it is one of several columns for it. */
+static int endpoint_of(const imp_group *group, uint32_t column, const char **ret_member)
+{
+    const imp_table *table = group->source->table;
+    const char *name = table->columns[column].heading;
+
+    for (int end = 0; group->edge && end < 2; end++) {
+        const char *main = table->columns[group->ends[end]].heading;
+        size_t length = strcspn(main, ".");
+        uint32_t members = 0;
+        bool nested =
+            main[length] &&
+            imp_is_one_of(main, length, table->envelope ? "from to start end source target" : "from to src dst");
+        for (uint32_t i = 0; nested && i < table->count; i++)
+            members += strncmp(table->columns[i].heading, main, length + 1) == 0;
+        if (column == group->ends[end] || (nested && strncmp(name, main, length + 1) == 0)) {
+            *ret_member = members > 1 ? name + length : "";
+            return end;
+        }
+    }
+    return -1;
+}
+
+static bool is_taken(const imp_group *group, uint32_t column, const char *name)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        if (i != column &&
+            (group->fields[i].property
+                 ? strcmp(group->fields[i].property->name, name) == 0
+                 : i > column && i != group->source->layout.id && i != group->source->layout.labels[group->edge] &&
+                       i != group->source->layout.kind && imp_equals(imp_heading_of(table, i).name, name)))
+            return true;
+    return !st_name_is_valid(name, strlen(name), group->edge);
+}
+
+static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
+{
+    const imp_table *table = group->source->table;
+    const st_type_def *known = group->type->known;
+    wk_heading heading = imp_heading_of(table, column);
+    bool is_label = column == group->source->layout.labels[group->edge], is_id = imp_has_word(&heading, "ID");
+    uint32_t position = column - (group->edge ? 2 : 0);
+    st_type type;
+
+    if (heading.typed && !is_id && !is_label && !declared_type(heading, &type))
+        heading.name.length = strlen(heading.name.text);
+    const char *own = imp_format(job, "%.*s", (int)heading.name.length, heading.name.text),
+               *name = imp_valid_name(job, heading.name);
+    if (known && st_type_find_property(known, own) >= 0)
+        name = own;
+    else if (strcmp(own, "_row_id") == 0 || (known && is_id && !known->key_count))
+        return "_row_id";
+    else if (known && is_id)
+        return known->properties[known->key[0]].name;
+    else if (known && table->dialect.no_header && !table->dialect.columns && position < known->property_count)
+        return known->properties[position].name;
+    else if (job->schema_only && own[0] != '~' && st_name_is_valid(own, strlen(own), false))
+        name = own;
+    if (!name[0])
+        name = is_id ? "id" : is_label ? "label" : imp_format(job, "column%u", column + 1);
+    bool yields = strcmp(name, own) != 0 || is_label || column == group->source->layout.id;
+    if (yields ? !is_taken(group, column, name)
+               : st_name_is_valid(name, strlen(name), group->edge) &&
+                     imp_column_of(group, imp_property_find(group->type, name)) == IMP_NONE)
+        return name;
+    const char *other = imp_format(job, "%s_%s", group->edge ? "edge" : "node", name);
+    return yields && !is_taken(group, column, other) ? other : imp_format(job, "%s_%u", name, column + 1);
+}
+
+static sluice_status refuse_column(const imp_group *group, uint32_t column, sluice_status code, const char *cause,
+                                   sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    return imp_fail(table, 1, code,
+                    code == SLUICE_RESOURCE_LIMIT ? "a type has at most 4096 properties"
+                    : code == SLUICE_INPUT_SYNTAX ? "`import` renames such columns; --ignore-unknown skips them"
+                                                  : "--ignore-unknown skips such columns",
+                    err, "column \"%s\" %s", table->columns[column].heading, cause);
+}
+
+static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
+{
+    const imp_source *source = group->source;
+    imp_field *field = &group->fields[column];
+    imp_property *property = field->property;
+    wk_heading heading = imp_heading_of(source->table, column);
+    st_type stored = source->table->columns[column].stored, type = stored;
+    bool declared = declared_type(heading, &type);
+
+    if (declared && type == ST_DATE && imp_values_type(&field->values) == ST_TIMESTAMP) /* Neptune's Date */
+        type = ST_TIMESTAMP;
+    if (column == source->layout.labels[group->edge] && group->type->label_lists) {
+        declared = heading.array = true;
+        type = ST_LIST_OF(ST_STRING);
+    }
+    if (!declared && stored != WK_UNTYPED && !(declared = st_type_is_extended(type = stored)))
+        imp_values_declare(&property->values, stored);
+    if (declared && (!property->declared || st_type_widens(property->type, type) ||
+                     (property->type == ST_DATE && type == ST_TIMESTAMP)))
+        property->type = type;
+    property->declared |= declared;
+    property->is_id |= imp_has_word(&heading, "ID") || column == source->layout.id;
+    field->suffix = "";
+    if (declared && (heading.array || heading.options.length) && !imp_has_word(&heading, "ID point"))
+        field->suffix = wk_heading_type(&heading, &stored) && !heading.malformed
+                            ? heading.word.text - 1
+                            : imp_format(job, ":%s[]", st_type_name(st_type_item(type)));
+}
+
+static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t column, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const imp_source *source = group->source;
+    const imp_table *table = source->table;
+    const imp_column *from = &table->columns[column];
+    imp_field *field = &group->fields[column];
+    wk_heading heading = imp_heading_of(table, column);
+    const char *member = "", *name;
+    int end = endpoint_of(group, column, &member);
+    bool is_label = column == source->layout.labels[group->edge];
+
+    field->property = NULL;
+    field->suffix = NULL;
+    if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
+        (end >= 0 && table->envelope && column != group->ends[end]))
+        return SLUICE_OK;
+    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || !from->heading[0]))
+        return imp_need_all_rows(job, err);
+    if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
+        if (source->group_count == 1 && (source->type || strcmp(group->label.text, group->type->name) == 0))
+            field->suffix = ":LABEL"; /* the loader checks it */
+        return SLUICE_OK;
+    }
+    name = end < 0 ? property_name(job, group, column)
+                   : imp_format(job, "%s%s", end ? "to" : "from", table->envelope ? "" : member);
+    bool invalid = end < 0 && !imp_equals(heading.name, name) && heading.name.length > 0 && !group->type->known &&
+                   from->name[0] != '~';
+    if (job->options.ignore_unknown && (from->stored == WK_UNREADABLE || (invalid && job->schema_only)))
+        return SLUICE_OK;
+    if (job->schema_only && end < 0 && !group->type->known && !table->envelope && !strstr(from->heading, ".id")) {
+        /* A load without a plan cannot rename a column. */
+        if (invalid)
+            return refuse_column(group, column, SLUICE_INPUT_SYNTAX,
+                                 from->name != from->heading ? "is named twice" : "is not a valid property name", err);
+        if (imp_has_word(&heading, "ID") && !heading.name.length && strcmp(name, "id") != 0)
+            return refuse_column(group, column, SLUICE_INPUT_SYNTAX, "has no name, and another is called \"id\"", err);
+    }
+    if (from->stored == WK_UNREADABLE)
+        return refuse_column(group, column, SLUICE_CONSTRAINT_TYPE, "has a type that no property can hold", err);
+    PF_TRY(imp_property_get(job, group->type, name, &field->property, err));
+    if (group->type->property_count > ST_SCHEMA_PROPERTIES_MAX + (group->edge ? 2 : 0))
+        return refuse_column(group, column, SLUICE_RESOURCE_LIMIT, "exceeds the property limit", err);
+    field->property->end = end;
+    imp_values_merge(&field->property->values, &field->values);
+    take_declaration(job, group, column);
+    return SLUICE_OK;
+}
+
+static sluice_status choose_type(imp_inference *in, const imp_type *type, imp_property *property, sluice_error *err)
+{
+    int known = type->known ? st_type_find_property(type->known, property->name) : -1;
+
+    if (known >= 0)
+        property->type = type->known->properties[known].type;
+    if (known >= 0 || property->declared || property->name[0] == '_')
+        return SLUICE_OK;
+    if (!property->values.impossible)
+        PF_TRY(imp_need_all_rows(in->job, err));
+    property->type = imp_values_type(&property->values);
+    property->dropped = (property->type == WK_UNTYPED || property->type == ST_JSON) && property->end < 0 &&
+                        in->job->schema_only && in->job->options.ignore_unknown;
+    if (property->type != WK_UNTYPED)
+        return SLUICE_OK;
+    const imp_example *misfit = &property->values.misfit;
+    if (in->job->schema_only && !property->dropped && property->end < 0)
+        return imp_fail(misfit->shown ? misfit->table : type->first->source->table, misfit->line,
+                        SLUICE_CONSTRAINT_TYPE, "`import` loads such columns as text; --ignore-unknown skips them", err,
+                        "column %s: %s has no common type with the other values", property->name,
+                        misfit->shown ? misfit->shown : "a value");
+    property->type = ST_STRING;
+    IMP_EACH (imp_group, group, in->groups)
+        group->source->table->as_text |= group->type == type && !property->dropped && property->end < 0;
+    return SLUICE_OK;
+}
+
+/* Is the label anything but the type's name, alone or in a list? */
+static bool label_says_more(const imp_group *group)
+{
+    const char *text = group->label.text + strspn(group->label.text, "[\": \t\r\n");
+    size_t length = strncmp(text, group->type->name, strlen(group->type->name)) == 0 ? strlen(group->type->name) : 0;
+    return group->source->other_labels || text[length + strspn(text + length, "]\" \t\r\n")];
+}
+
+sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
+{
+    IMP_EACH (imp_group, group, in->groups) {
+        if (group->edge != edges)
+            continue;
+        PF_TRY(imp_type_get(in, imp_type_name(in, group), edges, &group->type, err));
+        imp_type *type = group->type;
+        type->first = type->first ? type->first : group;
+        type->rows += group->rows;
+        type->keeps_label |= label_says_more(group);
+        type->label_lists |= group->source->label_lists && !edges;
+    }
+    IMP_EACH (imp_group, group, in->groups)
+        for (uint32_t i = 0; group->edge == edges && i < group->source->table->count; i++)
+            PF_TRY(map_column(in, group, i, err));
+    IMP_EACH (imp_type, type, in->types)
+        IMP_EACH (imp_property, property, type->edge == edges ? type->properties : NULL)
+            PF_TRY(choose_type(in, type, property, err));
+    return SLUICE_OK;
+}
+
+sluice_status imp_survey(imp_inference *in, sluice_error *err)
+{
+    imp_job *job = in->job;
+
+    in->last_group = &in->groups;
+    IMP_NEW(job, in->sources, job->table_count);
+    for (uint32_t i = 0; job->base && i < job->base->type_count; i++) {
+        imp_type *type;
+        PF_TRY(imp_type_get(in, job->base->types[i].name, job->base->types[i].edge, &type, err));
+        type->known = &job->base->types[i];
+    }
+    for (uint32_t i = 0; i < job->table_count; i++)
+        PF_TRY(survey_table(in, &in->sources[i], &job->tables[i], err));
+    IMP_EACH (imp_group, group, in->groups) {
+        memcpy(group->ends, group->source->layout.ends, sizeof group->ends);
+        if (group->source->group_count > 1)
+            PF_TRY(imp_need_all_rows(job, err));
+    }
+    return SLUICE_OK;
+}

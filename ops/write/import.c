@@ -1,0 +1,204 @@
+/*
+ * import: infers or reads a plan, creates the graph or the types that it needs, and loads with adjacency.
+ *
+ * A schema becomes visible only together with its rows, so a wrong guess is never stored. A new graph is built as a
+ * draft and renamed into place. New types of an existing graph are loaded on a temporary branch, which is then merged.
+ * The exception is an existing empty directory, which may be a mount point and cannot be replaced: there, all rows are
+ * checked before the graph is created.
+ */
+#include "ops/import/import.h"
+#include "adapters/merge/merge.h"
+#include "adapters/schema/schema_change.h"
+#include "ops/write/inputs.h"
+#include "platform/user_tree.h"
+#include "platform/watch.h"
+#include "store/state/init.h"
+
+static const op_field fields[] = {
+    {"plan-out", 0, OP_TEXT, "FILE", "write the decisions as an editable plan, and load nothing", OP_OUTPUT},
+    OP_INFER_FIELDS,
+    {"label", 0, OP_TEXT, "COLUMN", "this column holds each row's type", 0},
+    {"link", 0, OP_LIST, "TYPE.COLUMN=TYPE", "make edges from a foreign key (repeatable)", 0},
+    {"create-nodes", 0, OP_FLAG, NULL, "create the nodes that edges refer to and no input lists", 0},
+    {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
+    OP_LOAD_FIELDS,
+    {0},
+};
+
+/* At `path`, where there is no graph yet. */
+static sluice_status create_and_load(imp_job *job, const char *path, co_load_result *result, sluice_error *err)
+{
+    co_load_options options = job->options;
+    op_call call = {.path = path, .owns_process = job->call->owns_process};
+    pf_id id;
+
+    options.graph_path = path;
+    PF_TRY(st_graph_init(path, job->schema, ST_MODE_OPTIMISTIC, &id, err));
+    sluice_status status = op_load_run(&call, &options, result, err);
+    st_graph_close(call.graph);
+    return status;
+}
+
+static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    const char *path = job->call->path;
+    pf_draft *draft = NULL;
+
+    if (pf_path_exists(path) && !job->options.dry_run) {
+        PF_TRY(imp_need_all_rows(job, err));
+        if (!job->options.skip_bad_rows)
+            PF_TRY(imp_check_rows(job, err));
+        return create_and_load(job, path, result, err);
+    }
+    PF_TRY(pf_draft_open(path, &draft, err));
+    sluice_status status = create_and_load(job, pf_draft_path(draft), result, err);
+    if (status != SLUICE_OK && err)
+        err->committed = err->acknowledged = SLUICE_FALSE;
+    if (status == SLUICE_OK && !job->options.dry_run)
+        status = pf_draft_publish(draft, err);
+    pf_draft_close(draft);
+    return status;
+}
+
+static sluice_status load_branch(imp_job *job, const char *branch, co_load_result *result, sluice_error *err)
+{
+    wk_executor executor = op_executor(job->call);
+    co_schema_request schema = {.executor = &executor,
+                                .branch = branch,
+                                .text = (const char *)job->schema_text.data,
+                                .length = job->schema_text.length,
+                                .file = "the plan's schema",
+                                .operation = pf_id_new()};
+    co_load_options options = job->options;
+    co_receipt receipt;
+
+    options.branch = branch;
+    options.create_branch = false;
+    options.from = NULL;
+    options.if_head = (pf_id){0};
+    PF_TRY(co_schema_apply(job->call->graph, &schema, &receipt, err));
+    return op_load_run(job->call, &options, result, err);
+}
+
+static sluice_status publish_branch(imp_job *job, const char *branch, co_load_result *result, sluice_error *err)
+{
+    const co_load_options *options = &job->options;
+    co_merge_options merge = {
+        .source = branch, .into = options->branch, .if_head = options->if_head, .message = options->message};
+    co_merge_result merged = {0};
+    co_branch_receipt created;
+    wk_executor executor = op_executor(job->call);
+
+    if (options->create_branch)
+        return co_branch_create(job->call->graph,
+                                &(co_branch_request){.name = options->branch, .from = branch, .operation = pf_id_new()},
+                                &created, err);
+    sluice_status status = co_merge(job->call->graph, &merge, &executor, &merged, err);
+    merged.receipt.inserted = result->receipt.inserted;
+    merged.receipt.updated = result->receipt.updated;
+    merged.receipt.deleted = result->receipt.deleted;
+    result->receipt = merged.receipt;
+    co_merge_result_free(&merged);
+    return status;
+}
+
+static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    op_call *call = job->call;
+    char name[7 + PF_ID_TEXT] = "import-", head[PF_ID_TEXT];
+    co_branch_request branch = {.name = name, .from = head, .operation = pf_id_new()};
+    co_branch_receipt receipt;
+    sluice_error error = {0};
+
+    if (op_given(call, "op-id") || (job->options.create_branch && op_given(call, "if-head")))
+        return pf_fail(
+            err, SLUICE_USAGE,
+            "this import adds types to the graph, which rules out --op-id, and --if-head with --create-branch");
+    pf_id_text(&branch.operation, name + 7);
+    pf_id_text(&job->base_commit, head); /* the plan's schema would undo a later schema change */
+    PF_TRY(op_open(call, PF_WRITE, err));
+    PF_TRY(co_branch_create(call->graph, &branch, &receipt, err));
+    sluice_status status = load_branch(job, name, result, err);
+    if (status != SLUICE_OK && err)
+        err->committed = err->acknowledged = SLUICE_FALSE;
+    if (status == SLUICE_OK && !job->options.dry_run)
+        status = publish_branch(job, name, result, err);
+    if (co_branch_delete(call->graph, &(co_branch_request){.name = name, .operation = pf_id_new()}, &receipt, &error) !=
+        SLUICE_OK)
+        op_note(call, "the temporary branch %s remains: %s", name, error.text);
+    return status;
+}
+
+static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
+{
+    if (!job->entries)
+        PF_TRY(imp_infer(job, sample, err));
+    PF_TRY(imp_plan_bind(job, err));
+    PF_TRY(imp_split(job, err));
+    if (!job->entries)
+        imp_report(job);
+    if (!job->base)
+        return load_new_graph(job, result, err);
+    return job->schema->type_count > job->base->type_count ? load_new_types(job, result, err)
+                                                           : op_load_run(job->call, &job->options, result, err);
+}
+
+static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    op_call *call = job->call;
+    /* With these options the load would skip what contradicts a sample, not fail. */
+    bool sample =
+        !job->options.skip_bad_rows && !job->options.ignore_unknown && (job->base || !pf_path_exists(call->path));
+    sluice_status status = attempt(job, sample, result, err);
+
+    if (job->sampled &&
+        (status == SLUICE_USAGE || sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX))) {
+        op_on_info(call, "the first rows do not settle the plan; reading all rows");
+        if (call->owns_process)
+            pf_release_interrupts();
+        pf_error_clear(err);
+        co_load_result_free(result);
+        status = attempt(job, false, result, err);
+    }
+    PF_TRY(status);
+    call->receipt = result->receipt;
+    if (!job->base && !job->options.dry_run)
+        PF_TRY(op_note_filesystem(call, err));
+    return op_load_report(call, result, err);
+}
+
+static sluice_status write_plan(imp_job *job, sluice_error *err)
+{
+    op_call *call = job->call;
+    const char *path = op_text(call, "plan-out");
+
+    PF_TRY(imp_infer(job, false, err));
+    imp_report(job);
+    PF_TRY(imp_plan_indent(job, &call->document, err));
+    if (strcmp(path, "-") == 0 && call->out)
+        return pf_output_write(call->out, call->document.data, call->document.length, err);
+    PF_TRY(imp_write_file(job, "plan-out", &call->document, err));
+    op_put_text(op_begin(call), "plan_file", path);
+    return op_end(call, err);
+}
+
+static sluice_status run_import(op_call *call, sluice_error *err)
+{
+    imp_job job = {.call = call};
+    co_load_result result = {0};
+
+    for (int i = 0; op_given(call, "plan") && i < op_field_index(call->op, "plan"); i++)
+        if (call->values[i].given)
+            return pf_fail(err, SLUICE_USAGE, "--%s and --plan cannot be combined", fields[i].name);
+    PF_TRY(op_load_options(call, &job.options, err));
+    job.options.index = true;
+    sluice_status status = imp_open(&job, true, err);
+    if (status == SLUICE_OK)
+        status = op_given(call, "plan-out") ? write_plan(&job, err) : import(&job, &result, err);
+    co_load_result_free(&result);
+    imp_close(&job);
+    return status;
+}
+
+const op_def op_import_def = {
+    .name = "import", .traits = OP_WRITES | OP_COMMITS | OP_LOCAL, .fields = fields, .run = run_import};
