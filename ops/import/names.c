@@ -131,7 +131,7 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
     return IMP_NONE;
 }
 
-static void find_endpoints(const imp_table *table, imp_layout *layout)
+static void find_endpoints(const imp_job *job, const imp_table *table, imp_layout *layout)
 {
     static const char *const exact[][2] = {
         {"~from _from _start", "~to _to _end"}, {"from", "to"}, {"src", "dst"}, {"source", "target"}};
@@ -157,6 +157,8 @@ static void find_endpoints(const imp_table *table, imp_layout *layout)
                     table->columns[c].heading[length] == '.')
                     layout->ends[end] = c;
         }
+    if (job->schema_only && !table->envelope && find_column(table, "id key", "") != IMP_NONE)
+        return; /* a load without a plan can read these rows only as nodes */
     bool bare_envelope =
         table->envelope && find_column(table, "id key type label labels", "") == IMP_NONE; /* Cytoscape */
     for (size_t i = 0; i < sizeof loose / sizeof *loose; i++)
@@ -177,7 +179,7 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
     const char *stem = table->given.type[0] ? table->given.type : table->stem, *chosen = imp_option(job, "label")->text;
     uint32_t type = find_column(table, "type", ""), category = find_column(table, "category", "");
 
-    find_endpoints(table, layout);
+    find_endpoints(job, table, layout);
     if (!has_endpoints(layout) || (known && !known->edge) || (!table->json && imp_choice(job, "key", stem)))
         layout->ends[0] = layout->ends[1] = IMP_NONE;
     layout->mixed |= table->envelope || find_column(table, "_labels @section", "") != IMP_NONE;

@@ -240,6 +240,14 @@ static sluice_status survey_table(imp_inference *in, imp_source *source, imp_tab
         PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, survey_row, &s, false}, err));
     } while (s.restart);
     in->job->sampled |= table->truncated;
+    if (table->row > 0 && source->group_count == 0)
+        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
+                        "all rows are malformed");
+    if (table->json && table->row == 1 && !source->type && imp_column_find(table, "nodes", 0) != IMP_NONE)
+        return imp_fail(
+            table, 1, SLUICE_INPUT_SYNTAX,
+            "a document needs --format json, and its nodes in an array of objects; TYPE=FILE loads it as one row", err,
+            "the only record looks like a whole graph");
     bool edge = source->layout.ends[0] != IMP_NONE;
     if (source->group_count == 0 && (source->type || (table->count && source->layout.labels[edge] == IMP_NONE)))
         PF_TRY(add_group(in, source, edge, (wk_cell){WK_CELL_NULL, "", 0}, err));

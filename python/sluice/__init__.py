@@ -17,7 +17,7 @@ from .copies import salvage
 from .errors import GapError, MergeConflict, SluiceError
 from .errors import _unpickled as _unpickled  # pickles of version 0.1.0 name it here
 from .feed import Feed
-from .graph import Graph, infer_schema
+from .graph import Graph, import_graph, infer_schema
 from .parquet import to_parquet
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Finding, MergeReceipt, Neighbor,
                       Receipt, Reject, Salvaged)
@@ -25,4 +25,4 @@ from .snapshot import Snapshot
 
 __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", "Copied", "Feed", "Finding", "GapError",
            "Graph", "MergeConflict", "MergeReceipt", "Neighbor", "Place", "Receipt", "Reject", "Salvaged", "Schema",
-           "SluiceError", "Snapshot", "Source", "infer_schema", "salvage", "to_parquet", "version"]
+           "SluiceError", "Snapshot", "Source", "import_graph", "infer_schema", "salvage", "to_parquet", "version"]

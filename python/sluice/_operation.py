@@ -22,12 +22,15 @@ class Operation:
     progress: Progress | None = None
     rejects: list[Reject] | None = None
     output: bytes = b""
+    info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
     def on_event(self, event: Document) -> None:
         if event["event"] == "receipt":
             event["time"] = from_microseconds(event["time_us"])
             self.receipt = Receipt(*(event[name] for name in Receipt._fields))
+        elif event["event"] in ("info", "note"):
+            self.info.append(event["text"])
         elif event["event"] == "reject" and self.rejects is not None:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
-from . import copies
+from . import _command, copies
 from ._call import Handle, c_text
 from ._library import lib
 from ._local import Local, call_library, rows_in_files
 from ._operation import Operation, Progress
-from ._sources import Sources, resolve
+from ._sources import Input, Sources, resolve
 from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed
@@ -50,6 +50,27 @@ def infer_schema(data: Sources, **dialect: Any) -> Document:
     with rows_in_files(operation):
         call_library(operation)
     return operation.document
+
+
+def import_graph(path: Path, *data: Path | Sources, progress: Progress | None = None,
+                 rejects: list[Reject] | None = None, workers: int | None = None, **flags: Any) -> Document:
+    """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
+
+    Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
+    flags; repeatable ones take lists. workers=0 runs in this process. Returns the command's JSON result, with the
+    lines of its report in "decisions".
+    """
+    inputs = [each for source in data for each in
+              ([Input("", os.fspath(source))] if isinstance(source, (str, os.PathLike)) else resolve(source))]
+    request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
+               for name, value in _dialect(workers=workers or None, **flags).items()}
+    operation = Operation("import", request, inputs, None, progress, rejects)
+    with rows_in_files(operation):
+        if workers == 0 or (workers is None and _command.find() is None):
+            call_library(operation, path=os.fspath(path))
+        else:
+            _command.run(operation, os.fspath(path))
+    return {**operation.document, "decisions": operation.info}
 
 
 class Graph:

@@ -301,6 +301,17 @@ class Frames(Case):
             self.assertEqual(graph.get("City", "a"), {"id": "a", "area": 1.5})
             self.assertEqual(graph.neighbors("City", "a"), [("City", "b", 1)])
 
+    def test_import_takes_files_and_frames_and_repeats_a_plan(self):
+        roads, plan = self.write("roads.csv", "Source,Target\na,b\n"), self.folder / "plan"
+        cities = {"City": pandas.DataFrame({"id": ["a", "b"]})}
+        sluice.import_graph(self.folder / "h", cities, roads, plan_out=plan)
+        for name, workers in ("h", 0), ("i", 1):
+            result = sluice.import_graph(self.folder / name, cities, roads, workers=workers)
+            self.assertEqual(result["rows"], {"City": 2, "roads": 1})
+            self.assertIn("edges from City to City", str(result["decisions"]))
+        with sluice.Graph.open(self.folder / "h") as graph:
+            self.assertEqual(graph.load({"roads": roads}, plan=str(plan)).inserted, 1)
+
 
 class Maintenance(Case):
     def test_a_graph_is_compacted_indexed_described_exported_and_verified(self):

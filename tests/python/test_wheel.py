@@ -37,8 +37,7 @@ class Installed(unittest.TestCase):
         self.call(sys.executable, "-m", "venv", "venv")
         self.call("venv/bin/pip", "install", "--no-compile", requirement)
         (self.folder / "p.csv").write_text("id\n1\n2\n")
-        self.call("venv/bin/sluice", "init", "g", "--infer", "P=p.csv")
-        self.call("venv/bin/sluice", "load", "g", "P=p.csv")
+        self.call("venv/bin/sluice", "import", "g", "P=p.csv")
         self.assertEqual(self.call("venv/bin/python", "-c", USE), "1 True 3\n")
 
     def test_the_wheel_needs_no_build_dependency(self):

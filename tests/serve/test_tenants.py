@@ -92,6 +92,17 @@ class Tenants(ServeTest):
             client.connect(self.http_path)
         self.end()
 
+    def test_a_hosted_plan_reads_only_the_files_that_the_client_passes(self):
+        self.configure("G")
+        self.serve()
+        inside = self.path(self.write("G/cache/inside.csv", "a,b\n1,x\n"))
+        self.write("plan", {"inputs": [{"file": inside, "mappings": [{"type": "P", "columns": {"id": "a", "v": "b"}}]}]})
+        for inputs in ((), (inside,), ("P=" + self.path("G/cache"),), ("P=" + self.path("G/cache/*.csv"),)):
+            self.assertEqual(self.finish(self.start("load", "G", "--plan", "plan", *inputs)).code, 2, inputs)
+        self.finish(self.start("load", "G", "--plan", "plan", "P=" + self.write("own.csv", "a,b\n2,y\n")))
+        self.assertEqual(self.keys(), [2])
+        self.end()
+
     def test_a_path_in_a_request_opens_nothing_outside_of_the_graph(self):
         self.configure("G", "H")
         self.serve()

@@ -27,6 +27,7 @@ def of_load(case, *peers):
     work = "load --index of %s, 2 workers" % case
     for peer, said, limit in peers:
         yield Bar(work, said, load("sluice --index"), load(peer), limit)
+    yield Bar("import of %s, with inference" % case, "load --index", load("sluice import"), load("sluice --index"), 1.5)
     yield Bar(work + ", --memory 256M", "without it", load("sluice --index --memory 256M"), load("sluice --index"), 2)
     yield Bar("peak memory of the load of %s, --memory 256M" % case, "", load("sluice --index --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
     yield Bar("bytes on disk after %s" % case, "kuzu", load("sluice --index", "disk"), load("kuzu", "disk"), 1)

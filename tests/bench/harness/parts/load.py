@@ -21,6 +21,11 @@ def run(bench):
                     bench.results.add("load", case, name, "then index", "s", number, indexed.wall)
             return once
 
+        def imported(number):
+            bench.remove("other")
+            ran = bench.run(bench.program, "import", bench.path("other"), "N=" + nodes, "E=" + edges, "--workers", "2")
+            bench.keep("load", case, "sluice import", number, ran)
+
         def bare(number):
             bench.remove("bare")
             ran = bench.run(bench.path("bare_load"), nodes, edges, bench.path("bare"), 2)
@@ -42,6 +47,7 @@ def run(bench):
             subjects["sluice " + words] = sluice("sluice " + words, words.split(), "other")
         # Of the large graph only those that a bar is about: the others take minutes each.
         subjects.update((peer.name, of(peer)) for peer in bench.of("load") if not large or peer.name in ("duckdb", "kuzu"))
+        subjects["sluice import"] = imported
         subjects["bare loader"] = bare
         bench.in_turns("load", case, subjects, slow=SLOW)
         bench.remove("bare", "plain", "other")
