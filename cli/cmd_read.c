@@ -2,6 +2,7 @@
  * The commands that read rows.
  */
 #include "cli/render.h"
+#include "ops/query/sql.h"
 
 static sluice_status render_count(cli_run *run, const st_node *counts, sluice_error *err)
 {
@@ -30,6 +31,27 @@ const cli_command cli_scan = {.name = "scan",
                               .least = 2,
                               .most = 2,
                               .forms = {{.op = &op_scan_def}}};
+
+static sluice_status read_query(cli_run *run, sluice_error *err)
+{
+    if (op_given(&run->call, "query") && strcmp(op_text(&run->call, "query"), "-") != 0)
+        return SLUICE_OK;
+    PF_TRY(pf_input_read_all("-", OP_QUERY_MAX, &run->text, err));
+    PF_TRY(pf_buffer_append(&run->text, "", 1, err));
+    const char *text = (const char *)run->text.data;
+    if (strlen(text) + 1 < run->text.length)
+        return pf_fail(err, SLUICE_USAGE, "the query contains a zero byte: save it as UTF-8");
+    op_set_text(&run->call, "query", text);
+    return SLUICE_OK;
+}
+
+const cli_command cli_sql = {.name = "sql",
+                             .operands = "GRAPH [QUERY]",
+                             .summary = "Run an SQL query, given as an argument or on standard input.",
+                             .least = 1,
+                             .most = 2,
+                             .forms = {{.op = &op_sql_def}},
+                             .run = read_query};
 
 static const cli_column neighbor_columns[] = {
     {"type", "{type}", 0, 0}, {"key", "{key}", 0, 0}, {"depth", "{depth}", CLI_RIGHT, 0}, {0}};
@@ -75,7 +97,7 @@ const cli_command cli_describe = {.name = "describe",
 const cli_command cli_export = {
     .name = "export",
     .operands = "GRAPH DIR",
-    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl or .arrow.",
+    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl, .arrow or .parquet.",
     .least = 2,
     .most = 2,
     .forms = {{&op_export_def, .text = "{rows*{$directory}/{@}.{extension}: {rows} rows, {bytes} bytes\n}"}}};

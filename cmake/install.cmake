@@ -72,3 +72,9 @@ file(WRITE ${PROJECT_BINARY_DIR}/sluice.service "${unit}")
 install(FILES ${PROJECT_BINARY_DIR}/sluice.service DESTINATION lib/systemd/system)
 install(FILES README.md CHANGELOG.md packaging/serve.json DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR})
+
+# DuckDB, if scripts/setup has fetched it, goes where platform/duckdb.c looks.
+set(duckdb ${PROJECT_SOURCE_DIR}/build/duckdb)
+file(CREATE_LINK ${duckdb}/libduckdb.so ${PROJECT_BINARY_DIR}/libduckdb.so SYMBOLIC)
+install(FILES ${duckdb}/libduckdb.so DESTINATION lib/sluice OPTIONAL)
+install(FILES ${duckdb}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME LICENSE.duckdb OPTIONAL)

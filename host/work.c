@@ -9,6 +9,7 @@
 #include "platform/allowance.h"
 #include "platform/check.h"
 #include "platform/confine.h"
+#include "platform/duckdb.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
 #include "platform/terminal.h"
@@ -234,6 +235,10 @@ static bool confine(work_state *worker)
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
         st_graph_close(graph);
+    /* A confined process cannot load a library. If this fails, the job that needs it reports why. */
+    if (!worker->place->stays && (memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
+                                  memmem(worker->line, worker->order.length, "parquet", 7)))
+        (void)pf_duck_load(NULL);
     return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;
 }
 

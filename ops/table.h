@@ -41,6 +41,7 @@
     X(schema_plan)                                                                                                     \
     X(schema_show)                                                                                                     \
     X(show)                                                                                                            \
+    X(sql)                                                                                                             \
     X(status)                                                                                                          \
     X(verify)
 

@@ -10,6 +10,7 @@
 #include <linux/seccomp.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -132,6 +133,8 @@ sluice_status pf_confine(const char *folder, pf_confinement *ret_confinement, sl
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         return pf_fail_errno(err, errno, "confining a process");
     PF_TRY(confine_files(folder, &ret_confinement->files, err));
+    if (ret_confinement->files && setenv("TMPDIR", folder, 1) != 0) /* scratch files can now be nowhere else */
+        return pf_fail_memory(err);
     ret_confinement->calls = confine_calls();
     return SLUICE_OK;
 }

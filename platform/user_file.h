@@ -81,6 +81,11 @@ int pf_scratch_descriptor(const pf_scratch *scratch);
 sluice_status pf_scratch_input(const pf_scratch *scratch, const char *name, pf_input **ret_input, sluice_error *err);
 void pf_scratch_close(pf_scratch *scratch); /* NULL allowed */
 
+#define PF_DESCRIPTOR_PATH "/proc/self/fd/%d" /* for a library that takes only paths */
+/* An unused name in a private directory of this user in TMPDIR; "" if there can be no such directory. */
+#define PF_SPILL_PATH 4096
+void pf_spill_directory(char ret_path[PF_SPILL_PATH]);
+
 /* ---- outputs ---- */
 
 typedef struct pf_output pf_output;

@@ -3,6 +3,7 @@
  * that.
  */
 #include "platform/check.h"
+#include "platform/clock.h"
 #include "platform/kernel.h"
 #include "platform/user_file.h"
 
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct pf_scratch {
@@ -43,15 +45,30 @@ static int open_named(const char *folder)
     return fd;
 }
 
+static const char *scratch_directory(void)
+{
+    const char *chosen = getenv("TMPDIR");
+    return chosen && chosen[0] ? chosen : "/var/tmp";
+}
+
+void pf_spill_directory(char ret_path[PF_SPILL_PATH])
+{
+    struct stat found;
+    int length = snprintf(ret_path, PF_SPILL_PATH, "%s/sluice-%u", scratch_directory(), (unsigned)geteuid());
+    if (length > 0 && length < PF_SPILL_PATH - 20 && (mkdir(ret_path, 0700) == 0 || errno == EEXIST) &&
+        lstat(ret_path, &found) == 0 && S_ISDIR(found.st_mode) && found.st_uid == geteuid() && !(found.st_mode & 077))
+        (void)snprintf(ret_path + length, 20, "/%016llx", (unsigned long long)pf_random_u64());
+    else
+        ret_path[0] = '\0';
+}
+
 sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
 {
-    const char *folder = getenv("TMPDIR");
+    const char *folder = scratch_directory();
     pf_scratch *scratch = calloc(1, sizeof *scratch);
 
     if (scratch == NULL)
         return pf_fail_memory(err);
-    if (folder == NULL || folder[0] == '\0')
-        folder = "/var/tmp";
     scratch->fd = PF_DESCRIPTOR(open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
     if (scratch->fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL))
         scratch->fd = open_named(folder);

@@ -256,7 +256,7 @@ sluice_status op_rows_add_batch(op_rows *rows, const st_column *const *columns, 
     if (rows->arrow)
         return op_arrow_add(rows->arrow, columns, 0, batch->rows, batch->row_ids, err);
     for (uint64_t row = 0; row < batch->rows; row++)
-        PF_TRY(op_rows_add(rows, columns, row, batch->row_ids[row], err));
+        PF_TRY(op_rows_add(rows, columns, row, rows->row_id ? batch->row_ids[row] : 0, err));
     return SLUICE_OK;
 }
 

@@ -4,17 +4,18 @@
  */
 #include "ops/operation.h"
 #include "ops/output/rows.h"
+#include "ops/query/sql.h"
 #include <stdlib.h>
 
 static const op_field fields[] = {
     {"directory", 0, OP_TEXT, "DIR", "the directory for the files", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
-    {"format", 0, OP_CHOICE, "csv|jsonl|arrow", "the file format (default: csv)", 0},
+    {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
 };
-static const char *const extensions[] = {"csv", "jsonl", "arrow"};
+static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet"};
 static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_ARROW_FILE};
 
 typedef struct export_job {
@@ -104,7 +105,10 @@ static sluice_status export_type(op_call *call, export_job *job, const st_type_d
             pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(call, "directory"), type->name, extensions[which],
                                     '\0'));
     PF_GOTO(status, done, pf_output_open((const char *)path.data, mode, &out, err));
-    status = write_rows(job, type, formats[which], out, ret_rows, err);
+    if (which < sizeof formats / sizeof *formats)
+        status = write_rows(job, type, formats[which], out, ret_rows, err);
+    else if ((status = st_snapshot_count(call->snapshot, type, ret_rows, err)) == SLUICE_OK)
+        status = op_write_parquet(call, type, out, err);
     *ret_bytes = pf_output_bytes(out);
     job->count.done += *ret_rows;
     job->count.bytes += *ret_bytes;

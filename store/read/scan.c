@@ -342,6 +342,22 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
     return status;
 }
 
+sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
+                                    uint32_t count, uint32_t fragment, bool row_ids, st_scan **ret_scan,
+                                    sluice_error *err)
+{
+    st_scan *scan = NULL;
+    bool any;
+    PF_TRY(st_scan_open_fragment(snapshot, type, columns, count, fragment, &scan, err));
+    scan->no_row_ids = !row_ids;
+    sluice_status status = next_fragment(scan, &any, err);
+    if (status == SLUICE_OK)
+        *ret_scan = scan;
+    else
+        st_scan_close(scan);
+    return status;
+}
+
 sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_error *err)
 {
     *ret_batch = NULL;

@@ -65,6 +65,10 @@ sluice_status st_scan_open_kept(st_snapshot *snapshot, const st_type_def *type, 
 /* One fragment of the table's list; all columns come with the commits of the rows: for rewriting it. */
 sluice_status st_scan_open_fragment(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
                                     uint32_t count, uint32_t fragment, st_scan **ret_scan, sluice_error *err);
+/* One fragment, opened now, so that st_scan_next may run on another thread while the snapshot is in use. */
+sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
+                                    uint32_t count, uint32_t fragment, bool row_ids, st_scan **ret_scan,
+                                    sluice_error *err);
 /* *ret_batch NULL at the end. */
 sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_error *err);
 void st_scan_close(st_scan *scan);

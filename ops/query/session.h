@@ -1,0 +1,39 @@
+/*
+ * One query's DuckDB database, whose tables read one pinned snapshot.
+ *
+ *   sql.c        the operation: confinement, parameters, results
+ *   tables.c     each type as a table
+ *   traversal.c  neighbors and path as table functions
+ *
+ * Table functions run on DuckDB's threads. The snapshot is single-threaded, so they hold `lock` whenever they use it.
+ */
+#ifndef OPS_QUERY_SESSION_H
+#define OPS_QUERY_SESSION_H
+
+#include "ops/operation.h"
+#include "ops/query/vectors.h"
+#include <pthread.h>
+#include <stdatomic.h>
+
+typedef struct sql_session {
+    op_call *call;
+    pf_duck db;
+    pthread_mutex_t lock;
+    sluice_error failure; /* the first of a table function; DuckDB would keep only its text */
+    atomic_bool stopped;  /* cancelled or timed out */
+} sql_session;
+
+void sql_lock(sql_session *session);
+void sql_unlock(sql_session *session);
+/* Records a table function's failure, without `lock` held. Returns the text for DuckDB. */
+const char *sql_note_failure(sql_session *session, const sluice_error *error);
+/* Destroys a table function's argument and returns its text, for duck.free; NULL if it is absent or NULL. */
+char *sql_take_text(void *value);
+/* Adds a parameter of any type; `name` NULL: a positional one. */
+void sql_add_parameter(void *function, const char *name);
+sluice_status sql_register(sql_session *session, const char *name, void *function, sluice_error *err); /* destroys it */
+
+sluice_status sql_add_tables(sql_session *session, sluice_error *err);
+sluice_status sql_add_traversals(sql_session *session, sluice_error *err);
+
+#endif

@@ -1,0 +1,397 @@
+/*
+ * sql: one SELECT over a snapshot, run by DuckDB.
+ *
+ * Before DuckDB sees the user's text it loses access to files and to its own settings. Its calls that may block run on
+ * a watched thread, so that the caller's thread can cancel them and remains the only one that runs callbacks. All
+ * threads have ended when the operation returns.
+ */
+#include "ops/query/sql.h"
+#include "ops/output/rows.h"
+#include "ops/query/session.h"
+#include "platform/memory.h"
+#include "platform/thread.h"
+#include "platform/watch.h"
+#include "store/schema/scalar.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+static const op_field fields[] = {
+    {"query", 0, OP_TEXT, "QUERY", "one SELECT statement", OP_OPERAND | OP_REQUIRED},
+    {"param", 0, OP_LIST, "NAME=VALUE",
+     "binds $NAME to a JSON number, string, true, false or null, or else to the text", 0},
+    {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow|parquet", "output format (default: table; with --json: jsonl)", 0},
+    {"timeout", 0, OP_NUMBER, "SECONDS", "fail if the query takes longer (on a host at most 60)", OP_POSITIVE},
+    OP_MEMORY_FIELD,
+    OP_SPREADSHEET_FIELD,
+    OP_SNAPSHOT_FIELDS,
+    {0},
+};
+
+#define PARQUET        4 /* among the choices */
+#define HOSTED_SECONDS 60u
+#define FETCH_CHUNKS   16u
+#define FETCH_BYTES    (UINT64_C(8) << 20) /* of one column */
+#define THREAD_BYTES   (UINT64_C(64) << 20)
+#define COLUMNS_MAX    ST_SCHEMA_PROPERTIES_MAX
+
+typedef struct query {
+    sql_session session;
+    const char *text;
+    op_value parameters;
+    uint64_t memory, seconds; /* 0: the default */
+    pf_watch *watch;
+    bool timed_out;
+    pf_scratch *parquet; /* DuckDB writes only to paths; NULL: the result is read */
+    char parquet_path[40];
+    pf_buffer sql;
+    void *statement;
+    duck_result result;
+    bool at_end;
+    uint32_t count; /* of the result's columns, below */
+    sql_layout layouts[COLUMNS_MAX];
+    st_column_spec specs[COLUMNS_MAX];
+    st_column_builder *builders[COLUMNS_MAX];
+    st_column views[COLUMNS_MAX];
+    const st_column_spec *spec_list[COLUMNS_MAX];
+    const st_column *view_list[COLUMNS_MAX];
+} query;
+
+/* ---- starting ---- */
+
+static sluice_status open_database(void *context, sluice_error *err)
+{
+    query *q = context;
+    char spill[PF_SPILL_PATH] = "", settings[256];
+    uint64_t memory = q->memory ? q->memory : pf_memory_available() / 2;
+    memory = pf_memory_part(2, 0, memory - memory / 4); /* DuckDB's limit covers only its large buffers */
+    unsigned threads = memory / THREAD_BYTES < pf_processors() ? (unsigned)(memory / THREAD_BYTES) : pf_processors();
+    if (!q->session.call->hosted)
+        pf_spill_directory(spill);
+    PF_TRY(pf_duck_open(threads ? threads : 1, memory, spill, &q->session.db, err));
+    PF_TRY(sql_add_tables(&q->session, err));
+    PF_TRY(sql_add_traversals(&q->session, err));
+    if (q->parquet)
+        (void)snprintf(q->parquet_path, sizeof q->parquet_path, "'" PF_DESCRIPTOR_PATH "'",
+                       pf_scratch_descriptor(q->parquet));
+    (void)snprintf(settings, sizeof settings,
+                   "SET TimeZone = 'UTC'; SET allowed_paths = [%s]; SET enable_external_access = false; SET "
+                   "lock_configuration = true",
+                   q->parquet_path);
+    return pf_duck_execute(q->session.db.connection, settings, err);
+}
+
+static bool bind_value(void *statement, uint64_t index, const char *text, const st_node *json)
+{
+    st_node_kind kind = json ? json->kind : ST_NODE_OBJECT;
+    int64_t integer;
+    double real;
+    if (kind == ST_NODE_NULL)
+        return !duck.bind_null(statement, index);
+    if (kind == ST_NODE_BOOL)
+        return !duck.bind_boolean(statement, index, json->boolean);
+    if (kind == ST_NODE_STRING)
+        return !duck.bind_varchar_length(statement, index, json->text, json->length);
+    if (kind == ST_NODE_NUMBER && strpbrk(text, ".eE") && st_parse_f64(json->text, json->length, &real) == ST_PARSE_OK)
+        return !duck.bind_double(statement, index, real);
+    if (kind == ST_NODE_NUMBER && st_parse_i64(json->text, json->length, &integer) == ST_PARSE_OK)
+        return !duck.bind_int64(statement, index, integer);
+    return !duck.bind_varchar_length(statement, index, text, strlen(text));
+}
+
+static sluice_status bind_parameter(void *statement, const char *given, sluice_error *err)
+{
+    const char *value = strchr(given, '='), *problem = NULL;
+    char name[256];
+    st_tree *tree = NULL;
+    uint64_t index = 0, line = 0;
+    if (!value++)
+        return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE");
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(given, "="), given);
+    if (duck.bind_parameter_index(statement, &index, name))
+        return pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
+    if (!strchr("[{", value[strspn(value, " \t\r\n")]) &&
+        st_tree_parse(value, strlen(value), 2, &tree, &problem, &line, NULL) == SLUICE_RESOURCE_LIMIT)
+        return pf_fail_memory(err);
+    bool bound = bind_value(statement, index, value, tree ? st_tree_root(tree) : NULL);
+    st_tree_free(tree);
+    return bound ? SLUICE_OK : pf_fail(err, SLUICE_USAGE, "a parameter is not valid UTF-8");
+}
+
+static sluice_status prepare(query *q, const char *text, sluice_error *err)
+{
+    duck.destroy_result(&q->result);
+    duck.destroy_prepare(&q->statement);
+    if (duck.prepare(q->session.db.connection, text, &q->statement))
+        return pf_duck_fail(duck.prepare_error(q->statement), SLUICE_USAGE, err);
+    for (uint64_t i = 0; i < q->parameters.number; i++)
+        PF_TRY(bind_parameter(q->statement, q->parameters.items[i], err));
+    return SLUICE_OK;
+}
+
+static sluice_status execute(query *q, sluice_error *err)
+{
+    if (duck.execute_prepared_streaming(q->statement, &q->result))
+        return pf_duck_fail(duck.result_error(&q->result), SLUICE_USAGE, err);
+    if (duck.column_count(&q->result) > COLUMNS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a result has at most %u columns", COLUMNS_MAX);
+    q->count = (uint32_t)duck.column_count(&q->result);
+    for (uint32_t i = 0; i < q->count; i++)
+        q->layouts[i] = sql_layout_of(duck.column_logical_type(&q->result, i));
+    return SLUICE_OK;
+}
+
+/* Runs q->sql, followed by the user's query as a subquery and by `tail`. */
+static sluice_status execute_around(query *q, const char *tail, sluice_error *err)
+{
+    size_t length = strlen(q->text);
+    while (length > 0 && strchr("; \t\r\n", q->text[length - 1]))
+        length--;
+    PF_TRY(pf_buffer_append_format(&q->sql, err, " (%.*s\n)%s%c", (int)length, q->text, tail, '\0'));
+    PF_TRY(prepare(q, (const char *)q->sql.data, err));
+    return execute(q, err);
+}
+
+/* Types are certain only once a query runs with its parameters, so a query that needs casts runs again. */
+static sluice_status cast_foreign_types(query *q, sluice_error *err)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < q->count; i++) {
+        const char *cast = q->layouts[i].cast;
+        any |= cast != NULL;
+        PF_TRY(pf_buffer_append_format(&q->sql, err, "%s #%u%s%s", i ? "," : "SELECT", i + 1, cast ? "::" : "",
+                                       cast ? cast : ""));
+    }
+    PF_TRY(pf_buffer_append_text(&q->sql, " FROM", err));
+    return any ? execute_around(q, "", err) : SLUICE_OK;
+}
+
+static bool is_taken(const query *q, uint32_t column)
+{
+    for (uint32_t i = 0; i < column; i++)
+        if (strcmp(q->specs[i].name, q->specs[column].name) == 0)
+            return true;
+    return false;
+}
+
+/* A repeated name gets a suffix, since a JSON object would lose one of the values. */
+static sluice_status name_column(query *q, uint32_t column, sluice_error *err)
+{
+    const char *name = duck.column_name(&q->result, column);
+    char *own = q->specs[column].name = calloc(1, strlen(name) + 16);
+    if (!own)
+        return pf_fail_memory(err);
+    char *end = mempcpy(own, name, strlen(name));
+    for (uint32_t number = 1; is_taken(q, column); number++)
+        (void)snprintf(end, 16, "_%u", number);
+    return SLUICE_OK;
+}
+
+static sluice_status start(void *context, sluice_error *err)
+{
+    query *q = context;
+    char target[128];
+    PF_TRY(prepare(q, q->text, err));
+    int kind = duck.prepared_statement_type(q->statement);
+    if (kind != DUCK_SELECT && kind != DUCK_EXPLAIN) {
+        pf_fail(err, SLUICE_USAGE, "SQL is read-only: the query must be one SELECT");
+        pf_hint(err, "`sluice mutate` changes rows, and `sluice load` takes a query's result as Arrow");
+        return SLUICE_USAGE;
+    }
+    if (q->parquet) {
+        (void)snprintf(target, sizeof target, " TO %s (FORMAT parquet, USE_TMP_FILE false)", q->parquet_path);
+        PF_TRY(pf_buffer_append_text(&q->sql, "COPY", err));
+        return execute_around(q, target, err);
+    }
+    PF_TRY(execute(q, err));
+    for (uint32_t i = 0; i < q->count; i++)
+        PF_TRY(name_column(q, i, err));
+    return cast_foreign_types(q, err);
+}
+
+/* ---- cancelling ---- */
+
+static void check_stop(void *context)
+{
+    query *q = context;
+    const op_call *call = q->session.call;
+    pf_event event = {0};
+    q->timed_out = q->seconds && (uint64_t)(pf_monotonic_ns() - call->began_ns) / 1000000000 >= q->seconds;
+    if (q->timed_out || op_check_cancelled(call, NULL) != SLUICE_OK ||
+        (q->watch && pf_watch_next(q->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
+         event.kind == PF_EVENT_INTERRUPT))
+        q->session.stopped = true;
+}
+
+static void interrupt_if_stopped(void *context)
+{
+    query *q = context;
+    check_stop(q);
+    if (q->session.stopped)
+        duck.interrupt(q->session.db.connection); /* at each tick: a statement that starts clears the flag */
+}
+
+static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_error *), sluice_error *err)
+{
+    if (q->session.call->owns_process)
+        PF_TRY(pf_watch_open(&q->watch, err));
+    sluice_status status = pf_run_watched(work, q->session.db.connection ? interrupt_if_stopped : check_stop, q, err);
+    check_stop(q);
+    pf_watch_close(q->watch);
+    q->watch = NULL;
+    if (q->timed_out) {
+        pf_fail(err, SLUICE_TIMEOUT, "the query took longer than %llu s", (unsigned long long)q->seconds);
+        pf_hint(err, "narrow the query, or increase --timeout");
+        return SLUICE_TIMEOUT;
+    }
+    if (q->session.stopped)
+        return pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
+    sql_lock(&q->session);
+    if (status != SLUICE_OK && q->session.failure.code != SLUICE_OK) {
+        status = q->session.failure.code;
+        if (err)
+            *err = q->session.failure;
+    }
+    sql_unlock(&q->session);
+    return status;
+}
+
+/* ---- results ---- */
+
+static sluice_status read_chunk(query *q, void *chunk, bool *full, sluice_error *err)
+{
+    for (uint32_t i = 0; i < q->count; i++) {
+        sluice_error cause;
+        sluice_status status = sql_read(duck.data_chunk_get_vector(chunk, i), &q->layouts[i],
+                                        duck.data_chunk_get_size(chunk), q->builders[i], &cause);
+        if (status != SLUICE_OK) {
+            pf_fail_private(err, status, cause.message, "column %.200s: %s", q->specs[i].name, cause.text);
+            if (status == SLUICE_CONSTRAINT_TYPE)
+                pf_hint(err, "cast the column to VARCHAR in the query");
+            return status;
+        }
+        *full |= q->builders[i]->data_length >= FETCH_BYTES;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status fetch(void *context, sluice_error *err)
+{
+    query *q = context;
+    bool full = false;
+    for (unsigned i = 0; i < FETCH_CHUNKS && !full; i++) {
+        void *chunk = duck.fetch_chunk(q->result); /* NULL at the end, and after an error */
+        q->at_end = !chunk;
+        if (!chunk)
+            return duck.result_error(&q->result) ? pf_duck_fail(duck.result_error(&q->result), SLUICE_USAGE, err)
+                                                 : SLUICE_OK;
+        sluice_status status = q->parquet ? SLUICE_OK : read_chunk(q, chunk, &full, err);
+        duck.destroy_data_chunk(&chunk);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
+{
+    for (uint32_t i = 0; i < q->count; i++) {
+        q->specs[i] = (st_column_spec){q->specs[i].name, q->layouts[i].type, .nullable = true};
+        q->spec_list[i] = &q->specs[i];
+        q->view_list[i] = &q->views[i];
+        PF_TRY(st_column_builder_new(&q->specs[i], &q->builders[i], err));
+    }
+    while (!q->at_end) {
+        PF_TRY(watched(q, fetch, err));
+        if (!rows->out) /* after the first rows, so that most failures print no header */
+            PF_TRY(op_rows_begin(rows, format, q->session.call->out, q->spec_list, q->count, false, csv, err));
+        for (uint32_t i = 0; i < q->count; i++)
+            st_builder_view(q->builders[i], &q->views[i]);
+        PF_TRY(op_rows_add_batch(rows, q->view_list, &(st_batch){.rows = q->views[0].length}, err));
+        for (uint32_t i = 0; i < q->count; i++)
+            st_builder_truncate(q->builders[i], 0);
+    }
+    return op_rows_end(rows, err);
+}
+
+static sluice_status copy_parquet(query *q, pf_output *out, sluice_error *err)
+{
+    char block[32768];
+    size_t got = 1;
+    PF_TRY(watched(q, fetch, err));
+    for (uint64_t at = 0; got > 0; at += got) {
+        PF_TRY(pf_scratch_read_at(q->parquet, at, block, sizeof block, &got, err));
+        PF_TRY(pf_output_write(out, block, got, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Takes `q` over. */
+static sluice_status run_query(query *q, uint64_t format, op_csv *csv, pf_output *out, sluice_error *err)
+{
+    op_rows rows = {0};
+    sluice_status status;
+    q->session.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    if (format == PARQUET)
+        PF_GOTO(status, done, pf_scratch_open(&q->parquet, err));
+    PF_GOTO(status, done, watched(q, open_database, err));
+    PF_GOTO(status, done, watched(q, start, err));
+    status = q->parquet ? copy_parquet(q, out, err) : print_rows(q, (op_format)format, &rows, csv, err);
+done:
+    if (q->statement) {
+        duck.interrupt(q->session.db.connection);
+        duck.destroy_result(&q->result);
+        duck.destroy_prepare(&q->statement);
+    }
+    pf_duck_close(&q->session.db);
+    op_rows_free(&rows);
+    for (uint32_t i = 0; i < q->count; i++) {
+        st_column_spec_free(&q->specs[i]);
+        st_column_builder_free(q->builders[i]);
+    }
+    pf_scratch_close(q->parquet);
+    pf_buffer_free(&q->sql);
+    free(q);
+    return status;
+}
+
+sluice_status op_write_parquet(op_call *call, const st_type_def *type, pf_output *out, sluice_error *err)
+{
+    pf_buffer sql = {0};
+    sluice_status status;
+    PF_GOTO(status, done, pf_buffer_append_text(&sql, "FROM scan(", err));
+    PF_GOTO(status, done, pf_duck_quote(&sql, '\'', type->name, err));
+    PF_GOTO(status, done, pf_buffer_append(&sql, ")", 2, err));
+    query *q = calloc(1, sizeof *q);
+    if (q) {
+        q->session.call = call;
+        q->text = (const char *)sql.data;
+    }
+    status = q ? run_query(q, PARQUET, NULL, out, err) : pf_fail_memory(err);
+done:
+    pf_buffer_free(&sql);
+    return status;
+}
+
+static sluice_status run_sql(op_call *call, sluice_error *err)
+{
+    op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
+    if (strlen(op_text(call, "query")) > OP_QUERY_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a query has at most %u bytes", OP_QUERY_MAX);
+    PF_TRY(op_pin(call, err));
+    query *q = calloc(1, sizeof *q);
+    if (!q)
+        return pf_fail_memory(err);
+    q->session.call = call;
+    q->text = op_text(call, "query");
+    q->parameters = *op_arg(call, "param");
+    q->memory = op_number(call, "memory");
+    q->seconds = op_number(call, "timeout");
+    if (call->hosted && (!q->seconds || q->seconds > HOSTED_SECONDS))
+        q->seconds = HOSTED_SECONDS;
+    PF_TRY(run_query(q, call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL, &csv,
+                     call->out, err));
+    if (csv.has_formula)
+        op_note(call, OP_FORMULA_WARNING);
+    return SLUICE_OK;
+}
+
+const op_def op_sql_def = {.name = "sql", .fields = fields, .run = run_sql};

@@ -1,0 +1,215 @@
+/*
+ * The table function scan(TYPE), and a view over it for each type. Each thread takes the next fragment under the
+ * session's lock and reads only the projected columns of it, without the lock.
+ */
+#include "ops/output/rows.h"
+#include "ops/query/session.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+typedef struct table {
+    sql_session *session;
+    const st_type_def *type;
+} table;
+
+typedef struct table_scan {
+    table table;
+    uint32_t next_fragment, fragments;
+    uint32_t outputs, row_id_output; /* UINT32_MAX: none */
+    uint32_t count, columns[];       /* the other outputs, as indexes of the type's layout */
+} table_scan;
+
+typedef struct thread_scan {
+    sql_session *session;
+    st_scan *scan;
+    const st_batch *batch;
+    uint64_t row;
+} thread_scan;
+
+static sluice_status declare_columns(void *info, st_snapshot *snapshot, const st_type_def *type, sluice_error *err)
+{
+    st_column_spec *specs = NULL;
+    uint32_t count = 0;
+    uint64_t rows = 0;
+    PF_TRY(st_snapshot_count(snapshot, type, &rows, err));
+    PF_TRY(st_type_columns(st_snapshot_view(snapshot)->schema, type, &specs, &count, err));
+    duck.bind_set_cardinality(info, rows, true);
+    if (op_has_row_id(type))
+        sql_add_column(info, "_row_id", &(st_column_spec){.type = ST_ROW_ID});
+    for (uint32_t i = 0; i < count; i++) {
+        /* SQL ignores case. Names that differ only by it are all numbered, so that neither is taken for the other. */
+        char numbered[320];
+        unsigned twins = 0, number = 1;
+        for (uint32_t k = 0; k < count; k++) {
+            bool twin = k != i && strcasecmp(specs[k].name, specs[i].name) == 0;
+            twins += twin;
+            number += twin && k < i;
+        }
+        (void)snprintf(numbered, sizeof numbered, "%s#%u", specs[i].name, number);
+        sql_add_column(info, twins ? numbered : specs[i].name, &specs[i]);
+    }
+    st_type_columns_free(specs, count);
+    return SLUICE_OK;
+}
+
+static void release(void *block)
+{
+    free(block);
+}
+
+static sluice_status bind_type(void *info, sql_session *session, const char *name, sluice_error *err)
+{
+    table *bound = calloc(1, sizeof *bound);
+    if (!bound)
+        return pf_fail_memory(err);
+    duck.bind_set_bind_data(info, bound, release);
+    bound->session = session;
+    PF_TRY(st_snapshot_type(session->call->snapshot, name, &bound->type, err));
+    return declare_columns(info, session->call->snapshot, bound->type, err);
+}
+
+static void bind_scan(void *info)
+{
+    sql_session *session = duck.bind_get_extra_info(info);
+    char *name = sql_take_text(duck.bind_get_parameter(info, 0));
+    sluice_error error = {0};
+    sql_lock(session);
+    sluice_status status = bind_type(info, session, name ? name : "", &error);
+    sql_unlock(session);
+    duck.free(name);
+    if (status != SLUICE_OK)
+        duck.bind_set_error(info, sql_note_failure(session, &error));
+}
+
+static sluice_status plan_scan(void *info, const table *bound, sluice_error *err)
+{
+    uint32_t outputs = (uint32_t)duck.init_get_column_count(info), ahead = op_has_row_id(bound->type);
+    st_table_reader *reader = NULL;
+    PF_TRY(st_table_reader_get(bound->session->call->snapshot, bound->type->table, &reader, err));
+    table_scan *scan = malloc(sizeof *scan + outputs * sizeof *scan->columns);
+    if (!scan)
+        return pf_fail_memory(err);
+    *scan = (table_scan){.table = *bound,
+                         .fragments = st_table_reader_fragments(reader),
+                         .outputs = outputs,
+                         .row_id_output = UINT32_MAX};
+    for (uint32_t i = 0; i < outputs; i++) {
+        uint32_t column = (uint32_t)duck.init_get_column_index(info, i);
+        if (column < ahead)
+            scan->row_id_output = i;
+        else
+            scan->columns[scan->count++] = column - ahead;
+    }
+    duck.init_set_max_threads(info, scan->fragments ? scan->fragments : 1);
+    duck.init_set_init_data(info, scan, release);
+    return SLUICE_OK;
+}
+
+static void begin_scan(void *info)
+{
+    const table *bound = duck.init_get_bind_data(info);
+    sluice_error error = {0};
+    sql_lock(bound->session);
+    sluice_status status = plan_scan(info, bound, &error);
+    sql_unlock(bound->session);
+    if (status != SLUICE_OK)
+        duck.init_set_error(info, sql_note_failure(bound->session, &error));
+}
+
+static void end_thread(void *data)
+{
+    thread_scan *own = data;
+    sql_lock(own->session);
+    st_scan_close(own->scan);
+    sql_unlock(own->session);
+    free(own);
+}
+
+static void begin_thread(void *info)
+{
+    const table *bound = duck.init_get_bind_data(info);
+    thread_scan *own = calloc(1, sizeof *own);
+    if (!own) {
+        duck.init_set_error(info, "Out of Memory Error");
+        return;
+    }
+    own->session = bound->session;
+    duck.init_set_init_data(info, own, end_thread);
+}
+
+/* Leaves own->scan NULL when no fragment remains. */
+static sluice_status take_fragment(table_scan *all, thread_scan *own, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    sql_lock(own->session);
+    st_scan_close(own->scan);
+    own->scan = NULL;
+    if (all->next_fragment < all->fragments)
+        status = st_scan_open_detached(own->session->call->snapshot, all->table.type, all->columns, all->count,
+                                       all->next_fragment++, all->row_id_output != UINT32_MAX, &own->scan, err);
+    sql_unlock(own->session);
+    return status;
+}
+
+static sluice_status fill_chunk(table_scan *all, thread_scan *own, void *chunk, sluice_error *err)
+{
+    while (!own->batch || own->row == own->batch->rows) {
+        if (!own->batch)
+            PF_TRY(take_fragment(all, own, err));
+        if (!own->scan)
+            return SLUICE_OK;
+        own->row = 0;
+        PF_TRY(st_scan_next(own->scan, &own->batch, err));
+    }
+    uint64_t left = own->batch->rows - own->row, count = left < duck.vector_size() ? left : duck.vector_size();
+    const st_column ids = {.type = ST_ROW_ID, .length = own->batch->rows, .values = own->batch->row_ids};
+    const st_column *next = own->batch->columns;
+    for (uint32_t i = 0; i < all->outputs; i++)
+        PF_TRY(sql_write(duck.data_chunk_get_vector(chunk, i), i == all->row_id_output ? &ids : next++, own->row, count,
+                         err));
+    own->row += count;
+    duck.data_chunk_set_size(chunk, count);
+    return SLUICE_OK;
+}
+
+static void next_chunk(void *info, void *chunk)
+{
+    thread_scan *own = duck.function_get_local_init_data(info);
+    sluice_error error = {0};
+    if (fill_chunk(duck.function_get_init_data(info), own, chunk, &error) != SLUICE_OK)
+        duck.function_set_error(info, sql_note_failure(own->session, &error));
+}
+
+static sluice_status create_view(sql_session *session, const st_schema *schema, const st_type_def *type, pf_buffer *sql,
+                                 sluice_error *err)
+{
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (&schema->types[i] != type && strcasecmp(schema->types[i].name, type->name) == 0)
+            return SLUICE_OK; /* SQL could not tell the two apart; scan() can */
+    sql->length = 0;
+    PF_TRY(pf_buffer_append_text(sql, "CREATE VIEW ", err));
+    PF_TRY(pf_duck_quote(sql, '"', type->name, err));
+    PF_TRY(pf_buffer_append_text(sql, " AS FROM scan(", err));
+    PF_TRY(pf_duck_quote(sql, '\'', type->name, err));
+    PF_TRY(pf_buffer_append(sql, ")", 2, err));
+    return pf_duck_execute(session->db.connection, (const char *)sql->data, err);
+}
+
+sluice_status sql_add_tables(sql_session *session, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
+    void *function = duck.create_table_function();
+    pf_buffer sql = {0};
+    sql_add_parameter(function, NULL);
+    duck.table_function_set_bind(function, bind_scan);
+    duck.table_function_set_init(function, begin_scan);
+    duck.table_function_set_local_init(function, begin_thread);
+    duck.table_function_set_function(function, next_chunk);
+    duck.table_function_supports_projection_pushdown(function, true);
+    sluice_status status = sql_register(session, "scan", function, err);
+    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
+        status = create_view(session, schema, &schema->types[i], &sql, err);
+    pf_buffer_free(&sql);
+    return status;
+}
