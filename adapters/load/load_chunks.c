@@ -45,7 +45,8 @@ static sluice_status open_source(load_job *job, uint32_t input, sluice_error *er
     else if (from->spooled)
         PF_TRY(load_spool_open(job, input, err));
     else
-        file->input.source = (wk_source){.context = from->file, .size = from->identity.size, .read = read_input};
+        file->input.source =
+            (wk_source){.context = from->file, .size = from->identity.size, .read = read_input, .path = from->path};
     /* A mark that is none of ours is the header's fault to report; the boundary pass reads bytes. */
     if (wk_source_skip_mark(&file->input.source, &file->input.mark, NULL) != SLUICE_OK)
         file->input.mark = 0;

@@ -122,9 +122,10 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
     table->json = file->format == WK_FORMAT_JSONL;
     table->dialect = file->dialect;
     table->dialect.header_first_only = false; /* headers.c gives later files their columns */
-    table->input = (wk_input){.dialect = &table->dialect,
-                              .state = &table->state,
-                              .source = {.context = file->file, .size = file->identity.size, .read = read_file}};
+    table->input = (wk_input){
+        .dialect = &table->dialect,
+        .state = &table->state,
+        .source = {.context = file->file, .size = file->identity.size, .read = read_file, .path = file->path}};
     if (file->spooled)
         PF_TRY(unpack(job, table, file, err));
     wk_input_prepare(&table->input, table->format);

@@ -12,7 +12,7 @@
     {"inputs", 0, OP_LIST, "TYPE=FILE", "the files, each as TYPE=FILE", OP_OPERAND | OP_INPUT}, \
     {"ignore-unknown", 0, OP_FLAG, NULL, "skip columns that are not in the schema", 0}, \
     {"format", 0, OP_TEXT, "F", \
-     "csv, tsv, jsonl, arrow or arrows, with .gz or .zst if compressed (default: by name; csv for -)", 0}, \
+     "csv, tsv, jsonl, arrow, arrows or parquet, with .gz or .zst if compressed (default: by name; csv for -)", 0}, \
     {"delimiter", 0, OP_BYTE, "C", "field separator (default: comma; tab for .tsv)", 0}, \
     {"quote", 0, OP_BYTE, "C", "quote character (default: \")", 0}, \
     {"escape", 0, OP_BYTE, "C", "escape character for quotes inside quotes (default: none, a quote is doubled)", 0}, \

@@ -421,15 +421,11 @@ static sluice_status open_file(walk *w, sluice_error *err)
 
 static sluice_status not_arrow(const uint8_t *head, size_t length, sluice_error *err)
 {
-    bool parquet = length >= 4 && memcmp(head, "PAR1", 4) == 0;
     if (length >= 4 && memcmp(head, "FEA1", 4) == 0)
         (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Feather version 1, not Arrow");
-    else if (parquet)
-        (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is Parquet, not Arrow");
     else
         (void)pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this is not an Arrow IPC file or stream");
-    pf_hint(err,
-            parquet ? ST_PARQUET_HINT : "write it again as Arrow IPC, for example with pyarrow.feather.write_feather");
+    pf_hint(err, "write it again as Arrow IPC, for example with pyarrow.feather.write_feather");
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 

@@ -96,6 +96,4 @@ bool st_arrow_field_extent(const st_arrow_field *field, bool is_v4, st_arrow_ext
 sluice_status st_arrow_check_extent(const st_arrow_batch *batch, uint64_t body_length, const st_arrow_extent *extent,
                                     sluice_error *err);
 
-#define ST_PARQUET_HINT "pipe Parquet in as Arrow (see docs/loading.md \"Parquet\"), or load it with the Python package"
-
 #endif

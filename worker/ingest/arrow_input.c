@@ -25,13 +25,13 @@ static sluice_status read_source(void *context, uint64_t offset, void *bytes, si
 bool wk_arrow_is_content(sluice_status status, sluice_error *error)
 {
     if (status == SLUICE_CORRUPT)
-        error->code = SLUICE_INPUT_SYNTAX;
-    if (status == SLUICE_CORRUPT && !error->hint[0])
+        status = error->code = SLUICE_INPUT_SYNTAX;
+    if (status == SLUICE_INPUT_SYNTAX && !error->hint[0])
         pf_hint(error, "the file is damaged or not complete: write it again, and close its writer");
     if (status == SLUICE_UNSUPPORTED_FORMAT && !error->hint[0])
         pf_hint(error,
                 "write it again with a current version of Arrow, for example with pyarrow.feather.write_feather");
-    return status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_RESOURCE_LIMIT;
+    return status == SLUICE_INPUT_SYNTAX || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_RESOURCE_LIMIT;
 }
 
 sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_state, sluice_error *err)
@@ -48,8 +48,15 @@ sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_sta
     state->source = input->source;
     st_arrow_source source = {.context = &state->source, .size = input->source.size, .read = read_source};
     pf_error_clear(&error);
-    sluice_status status = st_arrow_input_open(&source, &state->input, &error);
+    char magic[4] = "";
+    sluice_status status =
+        source.size < sizeof magic ? SLUICE_OK : wk_source_read(&state->source, 0, magic, sizeof magic, &error);
+    if (status == SLUICE_OK)
+        status = memcmp(magic, "PAR1", sizeof magic) == 0
+                     ? wk_parquet_open(&state->source, &state->parquet, &state->input, &error)
+                     : st_arrow_input_open(&source, &state->input, &error);
     if (status != SLUICE_OK && !wk_arrow_is_content(status, &error)) {
+        wk_parquet_close(state->parquet);
         free(state);
         if (err)
             *err = error;
@@ -67,7 +74,10 @@ void wk_arrow_release(wk_input *input)
 
     if (state == NULL)
         return;
-    st_arrow_input_close(state->input);
+    if (state->parquet)
+        wk_parquet_close(state->parquet);
+    else
+        st_arrow_input_close(state->input);
     free(state);
     *input->state = NULL;
 }

@@ -1,5 +1,5 @@
 /*
- * An Arrow input of a load: opened once in each process, and where in its chunks the rows lie.
+ * An Arrow or Parquet input of a load: opened once in each process, and where in its chunks the rows lie.
  *
  * A batch lies in the chunks that its bytes span, row i of n of its bytes at the i-th n-th of them; of a compressed
  * batch, which can only be had whole, all rows lie where it begins. Damage is a record of its own, behind the last row
@@ -10,9 +10,11 @@
 
 #include "store/arrow/input.h"
 #include "worker/ingest/format.h"
+#include "worker/ingest/parquet.h"
 
 typedef struct wk_arrow_state { /* of an input */
     wk_source source;
+    wk_parquet *parquet;   /* owns `input` if the file is Parquet */
     st_arrow_input *input; /* NULL: it could not be opened, */
     wk_fault fault;        /* and this is why */
 } wk_arrow_state;

@@ -12,9 +12,9 @@ typedef struct extension {
 } extension;
 
 static const extension extensions[] = {
-    {"csv", WK_FORMAT_CSV, ','},     {"tsv", WK_FORMAT_CSV, '\t'},  {"jsonl", WK_FORMAT_JSONL, 0},
-    {"ndjson", WK_FORMAT_JSONL, 0},  {"arrow", WK_FORMAT_ARROW, 0}, {"arrows", WK_FORMAT_ARROW, 0},
-    {"feather", WK_FORMAT_ARROW, 0},
+    {"csv", WK_FORMAT_CSV, ','},     {"tsv", WK_FORMAT_CSV, '\t'},    {"jsonl", WK_FORMAT_JSONL, 0},
+    {"ndjson", WK_FORMAT_JSONL, 0},  {"arrow", WK_FORMAT_ARROW, 0},   {"arrows", WK_FORMAT_ARROW, 0},
+    {"feather", WK_FORMAT_ARROW, 0}, {"parquet", WK_FORMAT_ARROW, 0},
 };
 
 static const extension *find_extension(const char *name, size_t length)
@@ -58,10 +58,11 @@ static sluice_status find_format(const char *format, const char *path, const ext
     if (format != NULL) {
         *ret_extension = find_extension(format, take_packing(format, ret_packing));
         if (*ret_extension == NULL)
-            return pf_fail_private(err, SLUICE_USAGE, "unknown input format",
-                                   "\"%s\" is not an input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather; "
-                                   "append .gz or .zst if compressed)",
-                                   format);
+            return pf_fail_private(
+                err, SLUICE_USAGE, "unknown input format",
+                "\"%s\" is not an input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather, parquet; "
+                "append .gz or .zst if compressed)",
+                format);
         return SLUICE_OK;
     }
     size_t dot = length;
@@ -71,8 +72,7 @@ static sluice_status find_format(const char *format, const char *path, const ext
     if (*ret_extension == NULL) {
         (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file",
                               "%s: cannot determine the format from the file extension", path);
-        pf_hint(err,
-                ends_with(name, length, ".parquet") ? ST_PARQUET_HINT : "specify the format, for example --format csv");
+        pf_hint(err, "specify the format, for example --format csv");
         return SLUICE_USAGE;
     }
     return SLUICE_OK;

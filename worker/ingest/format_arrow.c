@@ -1,5 +1,5 @@
 /*
- * Arrow IPC as a format: a record is a row of a batch, its line the number of the row, from 1. Where the rows lie:
+ * Arrow IPC and Parquet as a format: a record is a row of a batch, its line the number of the row, from 1. Where the rows lie:
  * arrow_input.h.
  */
 #include "platform/check.h"
@@ -18,6 +18,8 @@ typedef struct arrow_reader {
     const st_arrow_input *input;
     const wk_mapping *mapping;
     st_arrow_reader *rows;
+    const wk_parquet *parquet; /* not NULL: read instead of `rows` */
+    wk_parquet_rows *parquet_rows;
     uint32_t *slots; /* per column of the input: its array, or NO_SLOT */
     uint64_t next, end;
     uint32_t batch; /* of row `next` */
@@ -131,6 +133,7 @@ static void close_reader(void *reader)
     if (r == NULL)
         return;
     st_arrow_reader_free(r->rows);
+    wk_parquet_rows_close(r->parquet_rows);
     pf_buffer_free(&r->text);
     free(r->slots);
     free(r->native);
@@ -167,11 +170,11 @@ static sluice_status open_rows(arrow_reader *r, sluice_error *err)
     for (uint32_t i = 0; i < fields; i++) {
         const wk_target *target = &r->mapping->targets[i];
         bool wanted = target->kind != WK_TARGET_IGNORE || target->names != WK_NAMES_NOTHING;
-        r->slots[i] = wanted ? count : NO_SLOT;
+        r->slots[i] = !wanted ? NO_SLOT : r->parquet ? i : count;
         if (wanted)
             leaves[count++] = i;
     }
-    sluice_status status = st_arrow_reader_new(r->input, leaves, count, &r->rows, err);
+    sluice_status status = r->parquet ? SLUICE_OK : st_arrow_reader_new(r->input, leaves, count, &r->rows, err);
     free(leaves);
     return status;
 }
@@ -189,6 +192,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     if (r == NULL)
         return pf_fail_memory(err);
     r->input = state->input;
+    r->parquet = state->parquet;
     r->mapping = &view->columns->mapping;
     r->record = (wk_record){.kept = r->mapping->field_count, .count = r->mapping->field_count, .mapping = r->mapping};
     r->next = view->place->first_record;
@@ -223,6 +227,10 @@ static sluice_status read_slice(arrow_reader *r, sluice_error *err)
     uint32_t leaf = 0;
     sluice_error error;
 
+    r->first = r->next;
+    r->native_known = false;
+    if (r->parquet)
+        return wk_parquet_read(r->parquet, &r->parquet_rows, r->next, r->end, &r->arrays, &r->count, err);
     while (r->batch < r->input->batch_count &&
            r->input->batches[r->batch].first_row + r->input->batches[r->batch].rows <= r->next)
         r->batch++;
@@ -240,8 +248,6 @@ static sluice_status read_slice(arrow_reader *r, sluice_error *err)
                       &r->arrays, &r->count, &leaf, &error);
     if (status != SLUICE_OK)
         return blame(r, status, leaf, &error, err);
-    r->first = r->next;
-    r->native_known = false;
     return SLUICE_OK;
 }
 

@@ -16,6 +16,7 @@ typedef struct wk_source {
     /* Up to `length` bytes at `offset`; *ret_got is less only at the end. */
     sluice_status (*read)(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                           sluice_error *err);
+    const char *path; /* of the user's file, if these are exactly its bytes; else NULL */
 } wk_source;
 
 /* Reads exactly `length` bytes; an input that ends before is INPUT_CHANGED (its size was known). */
