@@ -66,7 +66,7 @@ bool imp_is_similar(const char *a, const char *b)
 
 bool imp_refers_to(const char *column, const char *type)
 {
-    char name[FOLDED];
+    char name[FOLDED] = "";
     if (imp_is_similar(column, type))
         return true;
     (void)strip_suffix(fold(column, strlen(column), name), "1 2");
@@ -120,7 +120,7 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
 {
     for (uint32_t i = 0; i < table->count; i++) {
         wk_heading heading = imp_heading_of(table, i);
-        char name[FOLDED];
+        char name[FOLDED] = "";
         if ((heading.name.text != table->columns[i].heading) != inside || imp_has_word(&heading, "IGNORE"))
             continue;
         fold(heading.name.text, heading.name.length, name);
@@ -271,7 +271,7 @@ static wk_name first_label(const imp_group *group)
 
 static const imp_type *similar_node(imp_inference *in, const char *text, size_t length)
 {
-    char name[FOLDED];
+    char name[FOLDED] = "";
     IMP_EACH (const imp_type, type, in->types)
         if (!type->edge && imp_is_similar(fold(text, length, name), type->name))
             return type;
