@@ -53,15 +53,19 @@ const cli_command cli_sql = {.name = "sql",
                              .forms = {{.op = &op_sql_def}},
                              .run = read_query};
 
-static const cli_column neighbor_columns[] = {
-    {"type", "{type}", 0, 0}, {"key", "{key}", 0, 0}, {"depth", "{depth}", CLI_RIGHT, 0}, {0}};
+const cli_command cli_path = {.name = "path",
+                              .operands = "GRAPH TYPE KEY TYPE KEY",
+                              .summary = "Print a shortest path between two nodes.",
+                              .least = 5,
+                              .most = 5,
+                              .forms = {{.op = &op_path_def}}};
 
 const cli_command cli_neighbors = {.name = "neighbors",
                                    .operands = "GRAPH TYPE KEY",
                                    .summary = "Print the nodes reachable from a node.",
                                    .least = 3,
                                    .most = 3,
-                                   .forms = {{&op_neighbors_def, .columns = neighbor_columns}}};
+                                   .forms = {{.op = &op_neighbors_def}}};
 
 static sluice_status render_description(cli_run *run, const st_node *type, sluice_error *err)
 {

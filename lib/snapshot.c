@@ -123,15 +123,14 @@ typedef struct neighbor_walk {
     bool stopped;
 } neighbor_walk;
 
-static sluice_status tell_neighbor(void *context, const st_type_def *type, const st_column *const *key,
-                                   uint32_t key_count, uint64_t row, uint32_t depth, sluice_error *err)
+static sluice_status tell_neighbor(void *context, const st_hop *hop, sluice_error *err)
 {
     neighbor_walk *walk = context;
     walk->key.length = 0;
-    PF_TRY(st_key_to_json(key, key_count, row, &walk->key, err));
+    PF_TRY(st_key_to_json(hop->node.members, hop->node.count, hop->node.row, &walk->key, err));
     PF_TRY(pf_buffer_append(&walk->key, "", 1, err));
     lib_guard_unlock(walk->guard);
-    walk->stopped = !walk->each(walk->context, type->name, (const char *)walk->key.data, depth);
+    walk->stopped = !walk->each(walk->context, hop->node.type->name, (const char *)walk->key.data, hop->depth);
     lib_guard_lock(walk->guard);
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
 }
@@ -142,7 +141,7 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
 {
     static const st_direction directions[] = {[SLUICE_OUT] = ST_OUT, [SLUICE_IN] = ST_IN, [SLUICE_BOTH] = ST_BOTH};
     const sluice_neighbor_options given = options ? *options : (sluice_neighbor_options){0};
-    op_traversal from = {.key_text = key_text, .edge = given.edge, .depth = given.depth ? given.depth : 1};
+    op_node from = {.text = key_text};
     neighbor_walk walk = {.each = each, .context = context};
     sluice_error failure = {0};
     LIB_ENTER_SNAPSHOT(snapshot, err);
@@ -151,10 +150,13 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     if ((unsigned)given.direction > SLUICE_BOTH)
         return pf_fail(err, SLUICE_USAGE, "there is no such direction");
-    from.direction = directions[given.direction];
+    st_traversal how = {.direction = directions[given.direction],
+                        .depth = given.depth ? given.depth : 1,
+                        .each = tell_neighbor,
+                        .context = &walk};
     sluice_status status = parse_key(from.type, key_text, &from.key, &failure);
     if (status == SLUICE_OK)
-        status = op_traverse(snapshot->snapshot, &from, tell_neighbor, &walk, &failure);
+        status = op_traverse(snapshot->snapshot, &from, NULL, given.edge, how, &failure);
     pf_buffer_free(&walk.key);
     st_key_values_free(&from.key);
     if (status == SLUICE_OK || walk.stopped)

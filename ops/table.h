@@ -33,6 +33,7 @@
     X(neighbors)                                                                                                       \
     X(operations)                                                                                                      \
     X(optimize)                                                                                                        \
+    X(path)                                                                                                            \
     X(recover)                                                                                                         \
     X(revert)                                                                                                          \
     X(salvage)                                                                                                         \

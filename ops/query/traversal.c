@@ -3,6 +3,7 @@
  * named ones. A call runs its operation under the session's lock and keeps the rows until the query ends.
  */
 #include "ops/query/session.h"
+#include "ops/read/node.h"
 #include "ops/table.h"
 #include <stdlib.h>
 
@@ -69,6 +70,11 @@ static void bind_neighbors(void *info)
     bind_traversal(info, &op_neighbors_def, NEIGHBOR_COLUMNS);
 }
 
+static void bind_path(void *info)
+{
+    bind_traversal(info, &op_path_def, PATH_COLUMNS);
+}
+
 static sluice_status add_row(void *context, const st_node *document, sluice_error *err)
 {
     traversal_rows *rows = context;
@@ -120,7 +126,8 @@ static sluice_status traverse(void *info, const traversal *bound, sluice_error *
     for (uint32_t i = 0; bound->op->fields[i].name; i++)
         if (bound->arguments[i])
             PF_TRY(op_parse_value(&bound->op->fields[i], bound->arguments[i], &call.values[i], err));
-    return op_run(&call, err);
+    sluice_status status = op_run(&call, err);
+    return status == SLUICE_NOT_FOUND && strcmp(err->message, OP_NO_PATH) == 0 ? SLUICE_OK : status;
 }
 
 static void begin_traversal(void *info)
@@ -165,5 +172,6 @@ static sluice_status add_function(sql_session *session, const op_def *op, void (
 
 sluice_status sql_add_traversals(sql_session *session, sluice_error *err)
 {
+    PF_TRY(add_function(session, &op_path_def, bind_path, err));
     return add_function(session, &op_neighbors_def, bind_neighbors, err);
 }

@@ -1,5 +1,5 @@
 /*
- * Reads that start at a node's key. The operations get and neighbors share them with the library's typed functions,
+ * Reads that start at a node's key. The operations get, neighbors and path share them with the library's typed functions,
  * which are called too often to go through documents.
  */
 #ifndef OPS_READ_NODE_H
@@ -7,6 +7,7 @@
 
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
+#include "store/read/traversal.h"
 
 sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, bool *ret_found,
                            st_row_place *ret_place, sluice_error *err);
@@ -14,16 +15,15 @@ sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const
 sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, st_json *json,
                           bool *ret_found, sluice_error *err);
 
-typedef struct op_traversal {
+#define OP_NO_PATH "there is no path" /* the message of that NOT_FOUND; SQL and Python return no rows instead */
+
+typedef struct op_node {
     const st_type_def *type;
     st_key_values key;
-    const char *key_text; /* for errors */
-    const char *edge;     /* NULL: all edge types */
-    st_direction direction;
-    uint32_t depth;
-} op_traversal;
-/* NOT_FOUND: the start node does not exist. */
-sluice_status op_traverse(st_snapshot *snapshot, const op_traversal *from, st_neighbour_fn *each, void *context,
-                          sluice_error *err);
+    const char *text; /* of the key, for errors */
+} op_node;
+/* The neighbors of `start`, or with `goal` a path, over the edge type `edge` (NULL: all). NOT_FOUND: no such node. */
+sluice_status op_traverse(st_snapshot *snapshot, const op_node *start, const op_node *goal, const char *edge,
+                          st_traversal how, sluice_error *err);
 
 #endif

@@ -191,6 +191,7 @@ static sluice_status walk(op_call *call, scan_plan *scan, bool limited, row_fn *
     const st_batch *batch;
     sluice_status status;
     PF_GOTO(status, done, st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err));
+    PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
     for (;;) {
         PF_GOTO(status, done, st_scan_next(source, &batch, err));
         if (!batch)

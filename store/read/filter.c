@@ -348,3 +348,30 @@ bool st_filter_meets(const st_filter *filter, const st_column *const *columns, u
     }
     return true;
 }
+
+static bool fixes_run(const st_filter *filter, const st_type_def *type, st_run_use use, uint32_t unique,
+                      st_filter_key *key)
+{
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    key->use = use;
+    key->unique = unique;
+    key->count = st_run_columns(type, use, unique, columns);
+    for (uint32_t i = 0; i < key->count; i++) {
+        const filter_clause *clause = filter->clauses, *end = clause + filter->count;
+        while (clause < end && (clause->column != columns[i] || clause->relation != EQUAL || clause->null))
+            clause++;
+        if (clause == end)
+            return false;
+        st_builder_view(clause->value, &key->values[i]);
+    }
+    return key->count > 0;
+}
+
+bool st_filter_find_key(const st_filter *filter, const st_type_def *type, st_filter_key *ret_key)
+{
+    bool found = fixes_run(filter, type, ST_RUN_KEY, 0, ret_key);
+    for (uint32_t i = 0; i < type->unique_count && !found; i++)
+        found = fixes_run(filter, type, ST_RUN_UNIQUE, type->uniques[i].id, ret_key);
+    return found || (type->edge && (fixes_run(filter, type, ST_RUN_FROM, 0, ret_key) ||
+                                    fixes_run(filter, type, ST_RUN_TO, 0, ret_key)));
+}

@@ -13,6 +13,7 @@
 #define STORE_READ_FILTER_H
 
 #include "store/read/snapshot.h"
+#include "store/state/layout.h"
 
 typedef struct st_filter st_filter;
 
@@ -24,5 +25,13 @@ void st_filter_free(st_filter *filter); /* NULL allowed */
 void st_filter_mark(const st_filter *filter, bool *needed);
 /* `columns[i]` is column i of specs, or NULL when it is not needed. */
 bool st_filter_meets(const st_filter *filter, const st_column *const *columns, uint64_t row);
+
+typedef struct st_filter_key { /* values, in row 0, that a run can look up; borrowed from the filter */
+    st_run_use use;
+    uint32_t unique, count;
+    st_column values[ST_RUN_COLUMNS_MAX];
+} st_filter_key;
+/* Does the filter, parsed for this type's layout, demand equality on all columns of one of its runs? */
+bool st_filter_find_key(const st_filter *filter, const st_type_def *type, st_filter_key *ret_key);
 
 #endif

@@ -8,6 +8,7 @@
  */
 #include "platform/check.h"
 #include "store/fragment/fragment_format.h"
+#include "store/read/filter.h"
 #include "store/read/reader.h"
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,9 @@ struct st_scan {
     pf_id *commits; /* with_commits */
     uint64_t row_room;
     bool with_commits;
+    st_filter_key *key; /* NULL: every row is read */
+    st_table_reader *runs;
+    uint8_t *matches; /* a byte for each row of the open fragment; NULL: it is read whole */
 };
 
 void st_scan_close(st_scan *scan)
@@ -58,6 +62,8 @@ void st_scan_close(st_scan *scan)
     st_table_list_free(&scan->own);
     free(scan->row_ids);
     free(scan->commits);
+    free(scan->key);
+    free(scan->matches);
     free(scan);
 }
 
@@ -136,8 +142,7 @@ sluice_status st_scan_open_fragment(st_snapshot *snapshot, const st_type_def *ty
     PF_TRY(scan_new(snapshot, type, columns, count, ret_scan, err));
     PF_ASSERT(fragment < reader->list.count);
     (*ret_scan)->list = &reader->list;
-    (*ret_scan)->next_fragment = fragment;
-    (*ret_scan)->end = fragment + 1;
+    st_scan_only_fragment(*ret_scan, fragment);
     (*ret_scan)->with_commits = columns == NULL;
     return SLUICE_OK;
 }
@@ -149,6 +154,59 @@ const st_column_spec *st_scan_specs(const st_scan *scan, uint32_t *ret_count)
 }
 
 /* As the keeper has it open; else opened, and left with it when it is not compressed: what is unpacked takes memory. */
+void st_scan_only_fragment(st_scan *scan, uint32_t fragment)
+{
+    scan->next_fragment = fragment;
+    scan->end = fragment + 1;
+}
+
+sluice_status st_scan_narrow(st_scan *scan, const st_filter *filter, sluice_error *err)
+{
+    st_filter_key key;
+    if (!filter || !st_filter_find_key(filter, scan->type, &key))
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(scan->snapshot, scan->type->table, &scan->runs, err));
+    scan->list = &scan->runs->list;
+    scan->end = scan->list->count;
+    if (!(scan->key = malloc(sizeof key)))
+        return pf_fail_memory(err);
+    *scan->key = key;
+    return SLUICE_OK;
+}
+
+static sluice_status note_match(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    st_scan *scan = context;
+    (void)stop;
+    if (!scan->matches && !(scan->matches = calloc(scan->list->fragments[fragment].fragment.rows, 1)))
+        return pf_fail_memory(err);
+    scan->matches[position] = 1;
+    return SLUICE_OK;
+}
+
+/* Sets scan->matches. Runs are derived data: without a readable one the fragment is read whole. */
+static bool has_wanted_rows(st_scan *scan, uint32_t i)
+{
+    const st_filter_key *key = scan->key;
+    const st_column *values[ST_RUN_COLUMNS_MAX];
+    st_run *run = NULL;
+    bool stop = false;
+    free(scan->matches);
+    scan->matches = NULL;
+    if (scan->list->dead_count[i] >= scan->list->fragments[i].fragment.rows)
+        return false;
+    if (!key || st_table_reader_run(scan->runs, i, key->use, key->unique, &run, NULL) != SLUICE_OK || !run)
+        return true;
+    for (uint32_t k = 0; k < key->count; k++)
+        values[k] = &key->values[k];
+    if (st_table_match_in(scan->runs, i, key->use, key->unique, values, key->count, 0, note_match, scan, &stop, NULL) ==
+        SLUICE_OK)
+        return scan->matches != NULL;
+    free(scan->matches);
+    scan->matches = NULL;
+    return true;
+}
+
 static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 {
     st_opened *kept = scan->keeper ? &scan->keeper->opened[i] : NULL;
@@ -176,8 +234,7 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     st_fragment_close(scan->fragment);
     scan->fragment = NULL;
     *ret_any = false;
-    while (scan->next_fragment < scan->end &&
-           scan->list->dead_count[scan->next_fragment] >= scan->list->fragments[scan->next_fragment].fragment.rows)
+    while (scan->next_fragment < scan->end && !has_wanted_rows(scan, scan->next_fragment))
         scan->next_fragment++;
     if (scan->next_fragment == scan->end)
         return SLUICE_OK;
@@ -327,7 +384,12 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
 
     const st_row_set *dead = scan->list->dead[scan->next_fragment - 1];
     rows.live = rows.rows - st_row_set_count_range(dead, rows.first, rows.rows);
-    if (rows.live > 0 && rows.live < rows.rows) {
+    if (scan->matches) {
+        rows.keep = scan->matches + rows.first;
+        rows.live = 0;
+        for (uint64_t row = 0; row < rows.rows; row++)
+            rows.live += rows.keep[row];
+    } else if (rows.live > 0 && rows.live < rows.rows) {
         rows.keep = malloc(rows.rows);
         if (!rows.keep)
             return pf_fail_memory(err);
@@ -338,7 +400,8 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
     st_fragment_drop_unpacked(scan->fragment);
     *ret_any = rows.live > 0;
     sluice_status status = *ret_any ? fill_batch(scan, batch, &rows, err) : SLUICE_OK;
-    free(rows.keep);
+    if (!scan->matches)
+        free(rows.keep);
     return status;
 }
 

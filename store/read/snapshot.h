@@ -69,6 +69,11 @@ sluice_status st_scan_open_fragment(st_snapshot *snapshot, const st_type_def *ty
 sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
                                     uint32_t count, uint32_t fragment, bool row_ids, st_scan **ret_scan,
                                     sluice_error *err);
+void st_scan_only_fragment(st_scan *scan, uint32_t fragment); /* before the first batch */
+/* Before the first batch: where the filter (NULL allowed) fixes a key, a unique tuple or an endpoint, the scan looks
+ * those rows up in the runs and skips all others. The caller still applies the filter, which must outlive the scan. */
+struct st_filter;
+sluice_status st_scan_narrow(st_scan *scan, const struct st_filter *filter, sluice_error *err);
 /* *ret_batch NULL at the end. */
 sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_error *err);
 void st_scan_close(st_scan *scan);
@@ -143,13 +148,7 @@ sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_ta
                            uint64_t position, st_column_builder *const *builders, uint64_t *ret_row_id,
                            sluice_error *err);
 
-/* Breadth-first neighbours of a node by scanning the edge tables (adjacency indexes later). `edge` NULL: all types. */
-typedef enum st_direction { ST_OUT, ST_IN, ST_BOTH } st_direction;
-typedef sluice_status st_neighbour_fn(void *context, const st_type_def *type, const st_column *const *key,
-                                      uint32_t key_count, uint64_t row, uint32_t depth, sluice_error *err);
-sluice_status st_neighbours(st_snapshot *snapshot, const st_type_def *type, const st_column *const *key,
-                            uint32_t key_count, const st_type_def *edge, st_direction direction, uint32_t depth,
-                            st_neighbour_fn *each, void *context, sluice_error *err);
+typedef enum st_direction { ST_OUT, ST_IN, ST_BOTH } st_direction; /* in which edges are followed */
 
 /* Checks everything that the branch's head and retained generations reach; each problem is one callback. */
 typedef sluice_status st_problem_fn(void *context, const char *object, const char *type, const char *problem,

@@ -7,6 +7,7 @@
 #include "load_fixture.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/key.h"
+#include "store/read/traversal.h"
 #include "tests/support/adapter.h"
 #include "worker/maintain/neighbourhood.h"
 #include <stdio.h>
@@ -54,14 +55,9 @@ static void maintain(load_fixture *f, co_maintain_kind kind)
     co_maintain_result_free(&result);
 }
 
-static sluice_status count_node(void *context, const st_type_def *type, const st_column *const *key, uint32_t key_count,
-                                uint64_t row, uint32_t depth, sluice_error *err)
+static sluice_status count_node(void *context, const st_hop *hop, sluice_error *err)
 {
-    (void)type;
-    (void)key;
-    (void)key_count;
-    (void)row;
-    (void)depth;
+    (void)hop;
     (void)err;
     ++*(unsigned *)context;
     return SLUICE_OK;
@@ -81,7 +77,8 @@ static uint64_t maps_of_a_step(load_fixture *f)
     ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &snapshot, &err));
     ASSERT_OK(st_snapshot_type(snapshot, "P", &type, &err));
     pf_volume_counters_reset(st_graph_volume(graph));
-    ASSERT_OK(st_neighbours(snapshot, type, key, 1, NULL, ST_OUT, 1, count_node, &found, &err));
+    ASSERT_OK(st_neighbours(snapshot, &(st_traversal){NULL, ST_OUT, 1, count_node, NULL, &found},
+                            &(st_node_key){type, key, 1, 0}, &err));
     assert_int_equal(found, 1);
     uint64_t maps = pf_volume_counters(st_graph_volume(graph))->maps;
     st_snapshot_close(snapshot);

@@ -4,6 +4,7 @@
  */
 #include "rows_fixture.h"
 #include "store/format/json.h"
+#include "store/read/traversal.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,18 +248,18 @@ static void an_unknown_type_is_named_with_the_nearest(void **state)
 
 /* ---- neighbours ---- */
 
-static sluice_status note_neighbour(void *context, const st_type_def *type, const st_column *const *key,
-                                    uint32_t key_count, uint64_t row, uint32_t depth, sluice_error *err)
+static sluice_status note_neighbour(void *context, const st_hop *hop, sluice_error *err)
 {
     pf_buffer *text = context;
-    assert_int_equal(key_count, 1);
-    PF_TRY(pf_buffer_append_format(text, err, "%s ", type->name));
-    if (key[0]->type == ST_ROW_ID)
-        PF_TRY(pf_buffer_append_format(text, err, "#%llu",
-                                       (unsigned long long)(((const uint64_t *)key[0]->values)[row] - ST_ROW_BLOCK)));
+    assert_int_equal(hop->node.count, 1);
+    PF_TRY(pf_buffer_append_format(text, err, "%s ", hop->node.type->name));
+    if (hop->node.members[0]->type == ST_ROW_ID)
+        PF_TRY(pf_buffer_append_format(
+            text, err, "#%llu",
+            (unsigned long long)(((const uint64_t *)hop->node.members[0]->values)[hop->node.row] - ST_ROW_BLOCK)));
     else
-        PF_TRY(st_value_text(key[0], row, text, err));
-    return pf_buffer_append_format(text, err, " %u\n", depth);
+        PF_TRY(st_value_text(hop->node.members[0], hop->node.row, text, err));
+    return pf_buffer_append_format(text, err, " %u\n", hop->depth);
 }
 
 static void assert_neighbours(st_snapshot *snapshot, int64_t person, const char *edge, st_direction direction,
@@ -268,8 +269,10 @@ static void assert_neighbours(st_snapshot *snapshot, int64_t person, const char 
     pf_buffer text = {0};
     st_column column = {.type = ST_INT64, .length = 1, .values = &person};
     const st_column *key[1] = {&column};
-    ASSERT_OK(st_neighbours(snapshot, rows_type(snapshot, "Person"), key, 1, edge ? rows_type(snapshot, edge) : NULL,
-                            direction, depth, note_neighbour, &text, &err));
+    ASSERT_OK(st_neighbours(
+        snapshot,
+        &(st_traversal){edge ? rows_type(snapshot, edge) : NULL, direction, depth, note_neighbour, NULL, &text},
+        &(st_node_key){rows_type(snapshot, "Person"), key, 1, 0}, &err));
     ASSERT_OK(pf_buffer_append(&text, "", 1, &err));
     assert_string_equal((char *)text.data, wanted);
     pf_buffer_free(&text);
