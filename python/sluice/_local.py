@@ -74,6 +74,24 @@ class Local:
                                    "not moved since", "open the graph again")
         return True
 
+    def run_apart(self, operation: Operation) -> Operation | None:
+        """Reads on a handle of its own, which blocks no other read and can be interrupted.
+
+        None if the graph is closed or has moved, or its branch no longer leads to the requested commit.
+        """
+        try:
+            if not self._is_at_path():
+                return None
+        except ValueError:
+            return None
+        try:
+            call_library(operation, path=self._path)
+        except SluiceError as error:
+            if error.code != "NOT_FOUND":
+                raise
+            return None
+        return operation
+
     def run(self, operation: Operation) -> Operation:
         with rows_in_files(operation):
             if self._uses_pool(operation):
@@ -122,13 +140,15 @@ def _export(reader: pyarrow.RecordBatchReader, call: Call) -> Any:
     return stream
 
 
-def call_library(operation: Operation, graph: Handle | None = None, path: str | None = None) -> None:
+def call_library(operation: Operation, graph: Handle | None = None, path: str | None = None,
+                 snapshot: Any = ffi.NULL) -> None:
     call, result, length = Call(), ffi.new("char **"), ffi.new("size_t *")
     inputs = ffi.new("sluice_input[]", len(operation.inputs))
     options = ffi.new("sluice_call_options *", {
-        "size": ffi.sizeof("sluice_call_options"), "path": call.text(path),
+        "size": ffi.sizeof("sluice_call_options"), "path": call.text(path), "snapshot": snapshot,
         "actor": call.text(operation.actor or "python"), "inputs": inputs, "input_count": len(inputs)})
-    if operation.name not in _SHORT_READS:  # a scan may be waiting for these while it holds the interpreter's lock
+    # No callbacks on the reader's handle: a scan may be waiting for it while holding the interpreter's lock.
+    if operation.name not in _SHORT_READS and not snapshot:
         options.event = call.callback("void(void *, char *)",
                                       lambda text: operation.on_event(json.loads(string(text))), None)
         options.cancelled = call.callback("bool(void *)", bool, True)  # false, until a callback has raised

@@ -14,11 +14,13 @@ from ._sources import Input, Sources, resolve
 from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed
-from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, MergeReceipt, Neighbor, Receipt,
-                      Reject)
+from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Hop, MergeReceipt, Neighbor,
+                      Receipt, Reject)
 from .snapshot import Snapshot
+from .table import Table
 
 if TYPE_CHECKING:
+    import networkx
     import pandas
     import polars
     import pyarrow
@@ -130,10 +132,34 @@ class Graph:
             return snapshot.get(type, key, typed=typed)
 
     def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out", depth: int = 1,
+                  where: str | None = None, columns: Sequence[str] = (),
                   branch: str | None = None, at: Place | None = None) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first."""
         with self.snapshot(branch, at) as snapshot:
-            return snapshot.neighbors(type, key, edge=edge, direction=direction, depth=depth)
+            return snapshot.neighbors(type, key, edge=edge, direction=direction, depth=depth, where=where,
+                                      columns=columns)
+
+    def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *, branch: str | None = None,
+                      at: Place | None = None, **options: Any) -> list[Hop]:
+        """A path with the fewest edges, or an empty list; takes the arguments of Snapshot.shortest_path."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.shortest_path(type, key, to_type, to_key, **options)
+
+    def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, branch: str | None = None,
+            at: Place | None = None, memory: int | str | None = None, timeout: int | None = None) -> pyarrow.Table:
+        """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.sql(query, parameters, memory=memory, timeout=timeout)
+
+    def table(self, type: str, *, branch: str | None = None, at: Place | None = None, **choice: Any) -> Table:
+        """Like scan, but readable repeatedly. It pins its state until it is deleted."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.table(type, **choice)
+
+    def to_networkx(self, *, branch: str | None = None, at: Place | None = None) -> networkx.MultiDiGraph:
+        """The whole graph. Nodes are (type, key), edge keys are (type, number), and properties are attributes."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.to_networkx()
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              limit: int | None = None, branch: str | None = None, at: Place | None = None) -> pyarrow.RecordBatchReader:

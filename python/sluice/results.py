@@ -157,9 +157,24 @@ class Branch(NamedTuple):
     time: Optional[datetime.datetime]
 
 
-class Neighbor(NamedTuple):
-    """A node that was reached, and over how many edges."""
+class _NeighborFields(NamedTuple):
+    type: str
+    key: Any
+    depth: int
+
+
+class Neighbor(_NeighborFields):
+    """A node that was reached, and over how many edges. `properties`, not part of the tuple, has the requested columns."""
+
+    properties: Optional[Dict[str, Any]] = None
+
+
+class Hop(NamedTuple):
+    """A node of a path, with the edge that led there and its direction ("out" or "in"); both None at the start."""
 
     type: str
     key: Any
     depth: int
+    edge: Optional[str]
+    direction: Optional[str]
+    properties: Optional[Dict[str, Any]]

@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+import copy
 import datetime
 import json
-from typing import TYPE_CHECKING, Any, Sequence
+import weakref
+from typing import TYPE_CHECKING, Any, Mapping, Sequence
 
 from ._call import Call, Handle, c_text, collect
 from ._library import ffi, lib, string
+from ._local import call_library
+from ._operation import Operation
 from ._values import Document, Place, choice, from_json, from_microseconds, place, to_json
+from .errors import SluiceError
 from .feed import change_from_c
-from .results import Change, Neighbor
+from .results import Change, Hop, Neighbor
+from .table import Table, to_networkx
 
 if TYPE_CHECKING:
+    import networkx
     import pandas
     import polars
     import pyarrow
@@ -22,12 +29,18 @@ if TYPE_CHECKING:
 _DIRECTIONS = {"out": lib.SLUICE_OUT, "in": lib.SLUICE_IN, "both": lib.SLUICE_BOTH}
 
 
+def _key_text(key: Any) -> str:
+    text = to_json(key)
+    return str(json.loads(text)) if text.startswith('"') else text
+
+
 class Snapshot:
     """One state of one branch, pinned until it is closed. A context manager."""
 
     def __init__(self, graph: Graph, branch: str | None, at: Place | None) -> None:
         self._handle = Handle("snapshot", graph._local.reader.lock).open(
             lib.sluice_snapshot_open, graph._local.reader, c_text(branch), c_text(place(at)))
+        self._local, self._branch = weakref.ref(graph._local), branch
         position = ffi.new("sluice_place *")
         lib.sluice_snapshot_place(self._handle.pointer(), position)
         self.commit: str = string(position.commit)
@@ -53,6 +66,12 @@ class Snapshot:
         finally:
             lib.sluice_free(text[0])
 
+    def _run(self, name: str, /, **request: Any) -> Operation:
+        operation = Operation(name, request)
+        with self._handle.lock.mutex:
+            call_library(operation, snapshot=self._handle.pointer())
+        return operation
+
     def schema(self) -> Document:
         """The schema, as in a schema file."""
         return dict(self._read_json(lib.sluice_snapshot_schema))
@@ -75,13 +94,55 @@ class Snapshot:
         return node
 
     def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out",
-                  depth: int = 1) -> list[Neighbor]:
-        """The nodes reachable from one node over at most `depth` edges, breadth first."""
+                  depth: int = 1, where: str | None = None, columns: Sequence[str] = ()) -> list[Neighbor]:
+        """The nodes reachable from one node over at most `depth` edges, breadth first, that match `where`."""
+        if where is not None or columns:
+            found = []
+            for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
+                                  depth=depth, where=where, columns=",".join(columns) or None).lines:
+                found.append(Neighbor(line["type"], line["key"], line["depth"]))
+                found[-1].properties = line.get("properties")
+            return found
         fields = {"edge": c_text(edge), "depth": depth, "direction": _DIRECTIONS[choice(direction, _DIRECTIONS)]}
         return collect("sluice_neighbor_fn",
                        lambda name, found, distance: Neighbor(string(name), json.loads(string(found)), distance),
                        lib.sluice_neighbors, self._handle, c_text(type), c_text(to_json(key)),
                        ffi.new("sluice_neighbor_options *", fields))
+
+    def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *, edge: str | None = None,
+                      direction: str = "out", max_depth: int | None = None, columns: Sequence[str] = ()) -> list[Hop]:
+        """The nodes of a path with the fewest edges, both ends included; empty if there is none."""
+        try:
+            done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
+                             edge=edge, direction=direction, max_depth=max_depth, columns=",".join(columns) or None)
+        except SluiceError as error:
+            if error.message == "there is no path":
+                return []
+            raise
+        return [Hop._make(map(line.get, Hop._fields)) for line in done.lines]
+
+    def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, memory: int | str | None = None,
+            timeout: int | None = None) -> pyarrow.Table:
+        """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
+        import pyarrow.ipc
+
+        pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
+        request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout,
+                   "param": [f"{name}={to_json(value)}" for name, value in pairs]}
+        self._handle.pointer()
+        local = self._local()
+        done = local and local.run_apart(Operation("sql", {**request, "branch": self._branch, "at": self.commit}))
+        return pyarrow.ipc.open_stream((done or self._run("sql", **request)).output).read_all()
+
+    def table(self, type: str, **choice: Any) -> Table:
+        """Like scan, but readable repeatedly. It keeps this state pinned until it is deleted."""
+        pinned = copy.copy(self)
+        pinned._handle = copy.copy(self._handle)
+        return Table(lambda: pinned.scan(type, **choice))
+
+    def to_networkx(self) -> networkx.MultiDiGraph:
+        """The whole graph. Nodes are (type, key), edge keys are (type, number), and properties are attributes."""
+        return to_networkx(self)
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              limit: int | None = None) -> pyarrow.RecordBatchReader:

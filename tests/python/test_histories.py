@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Seeded random branch histories against a model that keeps every commit and its set of ancestors.
 
-Few keys and values make changes collide and revert. SLUICE_SEED=N replays one history; SLUICE_LONG runs many.
+Few keys and values make changes collide and revert. SLUICE_HISTORY=N replays one history; SLUICE_LONG runs many.
 """
 
 import collections
@@ -178,7 +178,7 @@ class History:
 class Histories(ProgramTest):
     def test_merges_and_backups_agree_with_the_model(self):
         seen = collections.Counter()
-        replay = os.environ.get("SLUICE_SEED")
+        replay = os.environ.get("SLUICE_HISTORY")
         for seed in [int(replay)] if replay else range(100 if os.environ.get("SLUICE_LONG") else 2):
             with self.subTest(seed=seed), sluice.Graph.create(self.path(f"G-{seed}"), SCHEMA) as graph:
                 History(self, graph, seed, seen).run(100, with_gc=seed % 2)

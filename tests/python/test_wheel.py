@@ -16,6 +16,7 @@ import pyarrow, pyarrow.parquet, sluice
 pyarrow.parquet.write_table(pyarrow.table({"id": [3]}), "p.parquet")
 with sluice.Graph.open("g") as graph:
     graph.load({"P": "p.parquet"}, workers=2)
+    assert graph.sql("FROM P").num_rows == 3
     print(graph.optimize(workers=2)["tables"]["P"]["after"]["fragments"], graph.verify()["ok"], graph.count("P"))
 """
 
@@ -39,6 +40,8 @@ class Installed(unittest.TestCase):
         (self.folder / "p.csv").write_text("id\n1\n2\n")
         self.call("venv/bin/sluice", "import", "g", "P=p.csv")
         self.assertEqual(self.call("venv/bin/python", "-c", USE), "1 True 3\n")
+        self.call("venv/bin/sluice", "import", "h", "P=p.parquet")
+        self.assertEqual(self.call("venv/bin/sluice", "sql", "g", "SELECT sum(id) n FROM P", "--json"), '{"n":6}\n')
 
     def test_the_wheel_needs_no_build_dependency(self):
         self.call(SOURCE / "scripts/wheel", "dist")
