@@ -13,17 +13,17 @@ REWRITTEN = {"csv, CR LF": lambda line, keys: line[:-1] + "\r\n",
              TEXT_KEYS: lambda line, keys: "user_" + line.replace(",", ",user_", keys - 1)}
 
 
-def make_files(bench, graph):
+def make_files(bench, graph, rewritten=tuple(REWRITTEN), exported=("jsonl", "arrow", "parquet")):
     """{subject: the files of nodes and of edges}"""
     files = {"csv": bench.files(*graph)}
     os.mkdir(bench.path("inputs"))
-    for number, (name, rewrite) in enumerate(REWRITTEN.items()):
+    for number, name in enumerate(rewritten):
         files[name] = [bench.path("inputs/%s%d.csv" % (kind, number)) for kind in "NE"]
         for keys, plain, other in zip((1, 2), files["csv"], files[name]):
             with open(plain) as lines, open(other, "w", newline="") as out:
                 out.write(next(lines))
-                out.writelines(rewrite(line, keys) for line in lines)
-    for form in ("jsonl", "arrow"):
+                out.writelines(REWRITTEN[name](line, keys) for line in lines)
+    for form in exported:
         bench.run(bench.program, "export", bench.database("sluice", graph), bench.path("inputs"), "--format", form)
         files[form] = [bench.path("inputs/%s.%s" % (kind, form)) for kind in "NE"]
     schema = copy.deepcopy(SCHEMA)
