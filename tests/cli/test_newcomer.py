@@ -179,11 +179,6 @@ class Asked(ProgramTest):
             self.assertIn("(tail -n +2), and pass --delimiter ';'", self.hint(4, "load", "G", *words))
             self.assertIn("tail -n +2", self.hint(4, "load", "G", *words, "--delimiter", ";"))
 
-    def test_a_parquet_file_leads_to_the_recipe(self):
-        self.write("p.parquet", b"PAR1" + bytes(60))
-        for code, more in ((2, ()), (7, ("--format", "arrow"))):
-            self.assertIn('docs/loading.md "Parquet"', self.hint(code, "load", "G", "Person=p.parquet", *more))
-
     def test_the_check_of_a_configuration_warns_of_missing_folders(self):
         self.write("c.json", {"socket": "/nowhere/s", "graphs": [{"path": "G"}, {"path": "/nowhere/H"}]})
         self.assertEqual(self.done("serve", "--config", "c.json", "--check").err.splitlines(),

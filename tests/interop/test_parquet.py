@@ -1,87 +1,60 @@
 #!/usr/bin/env python3
-"""The pipes to and from Parquet of docs/loading.md, as they stand there: rows go out by pyarrow and by DuckDB, and come in again."""
+"""Parquet that pyarrow writes loads, and pyarrow reads what export writes."""
 
 import os
-import re
-import subprocess
-import sys
 
-from support.program import TIMEOUT, ProgramTest, main
+import pyarrow
+import pyarrow.parquet
 
-SCHEMA = {"nodes": {"Person": {"key": "id", "properties": {"id": "int64", "name": "string?", "age": "int32?", "joined": "timestamp?",
-                                                            "born": "date?", "score": "float64?"}}},
-          "edges": {"KNOWS": {"from": "Person", "to": "Person", "properties": {"since": "date?"}, "key": []}}}
+from support.program import ProgramTest, main
 
-
-def recipes():
-    with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs/loading.md"), encoding="utf-8") as file:
-        part = file.read().split("\n### Parquet\n")[1]
-    block = re.search(r"```sh\n(.*?)```", part, re.S).group(1)
-    setting, *commands = [command.strip() for command in re.split(r"^\$ ", block, flags=re.M) if command.strip()]
-    return [setting + "\n" + command for command in commands]
+SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?", "age": "int32?"}}}}
+ROWS = [{"id": i, "name": "n%d" % (i % 50) if i % 7 else None, "age": i % 90} for i in range(9000)]
 
 
 class Parquet(ProgramTest):
     def setUp(self):
         super().setUp()
-        try:
-            import duckdb  # noqa: F401
-            import pyarrow  # noqa: F401
-        except ImportError:
-            self.skipTest("pyarrow and duckdb are not there")
-        self.write("schema.json", SCHEMA)
-        for name in ("social", "other"):
-            self.done("init", name, "--schema", "schema.json")
-        self.write("p.csv", "id,name,age,joined,born,score\n1,Ada,36,2026-01-31T12:00:00Z,1815-12-10,0.5\n2,,,,,\n"
-                            + "".join("%d,n%d,%d,,,\n" % (i, i, i % 90) for i in range(3, 3000)))
-        self.write("k.csv", "from,to,since\n1,2,2026-01-31\n2,3,\n")
-        self.load("Person=p.csv", "KNOWS=k.csv", graph="social")
+        self.init(SCHEMA)
+        self.environment["SLUICE_TEST_CHUNK"] = "20000"  # several row groups in each of several chunks
 
-    def shell(self, command, fails=False):
-        folder = os.path.join(self.folder, "bin")
-        os.makedirs(folder, exist_ok=True)
-        for name, target in (("sluice", self.program), ("python3", sys.executable)):
-            script = self.write(os.path.join("bin", name), '#!/bin/sh\nexec "%s" "$@"\n' % target)
-            os.chmod(self.path(script), 0o755)
-        path = os.pathsep.join([folder, os.environ["PATH"]])
-        done = subprocess.run(["bash", "-eu", "-c", command], cwd=self.folder, env={**self.environment, "PATH": path},
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=TIMEOUT, check=False)
-        if b"terminate called without an active exception" not in done.stderr:  # a thread of DuckDB's met the end of its Python
-            self.assertEqual(done.returncode != 0, fails, command + "\n" + done.stderr.decode())
+    def file(self, rows, name="p.parquet"):
+        pyarrow.parquet.write_table(pyarrow.Table.from_pylist(rows), self.path(name), row_group_size=1100)
+        return name
 
-    def test_what_goes_out_comes_in_again(self):
-        import pyarrow.parquet
-        commands = recipes()
-        self.assertEqual(len(commands), 4)
-        for command in commands[:2]:  # out, by pyarrow and by DuckDB
-            self.shell(command)
-            table = pyarrow.parquet.read_table(self.path("people.parquet"))
-            self.assertEqual((table.num_rows, table.column("name")[0].as_py()), (2999, "Ada"))
-        rows = self.rows("Person", "social")
-        for number, command in enumerate(commands[2:]):  # in, by pyarrow and by DuckDB
-            branch = "b%d" % number
-            self.done("branch", "create", "other", branch)
-            self.shell(command.replace("load other ", "load other --branch %s " % branch))
-            self.assertEqual(self.rows("Person", "other", "--branch", branch), rows)
+    def test_row_groups_load_in_order_and_export_again(self):
+        self.file(ROWS[:1], "it's p.parquet")  # would match the next name as a pattern
+        indexed = [{**row, "__index_level_0__": 1} for row in ROWS]
+        self.load("P=" + self.file(indexed, "it's [p].parquet"), "--workers", "2")
+        self.done("export", "G", "out", "--format", "parquet")
+        self.assertTrue(pyarrow.parquet.read_table(self.path("out/P.parquet")).to_pylist() == ROWS)
 
-    def test_a_damaged_file_commits_nothing(self):
-        import pyarrow.parquet
-        self.load("Person=p.csv", graph="other")
-        path = self.path("people.parquet")
-        for group in (0, 5):
-            pyarrow.parquet.write_table(pyarrow.table({"id": range(420000)}), path, row_group_size=70000, use_dictionary=False)
-            with open(path, "r+b") as file:
-                file.seek(pyarrow.parquet.read_metadata(path).row_group(group).column(0).data_page_offset)
-                file.write(b"\xff" * 64)
-            for command in recipes()[2:]:
-                self.shell(command + " --mode overwrite", fails=True)
-                self.assertEqual(self.done("count", "other", "Person").out, "2999\n", command)
+    def test_parts_keep_their_own_rows_and_columns(self):
+        os.mkdir(self.path("P"))
+        self.file(ROWS[:10], "P/part-0.parquet")
+        self.file([dict(reversed(row.items())) for row in ROWS[10:20]], "P/part-1.parquet")
+        self.done("import", "H", "P=P")
+        self.assertEqual(self.rows("P", "H"), ROWS[:20])
 
-    def test_a_scan_that_fails_leaves_no_file_that_looks_whole(self):
-        cut_off = 'sluice() { command sluice "$@" | head -c -8; return 1; }\n'
-        for command in recipes()[:2]:
-            self.shell(cut_off + command, fails=True)
-            self.assertFalse(os.path.exists(self.path("people.parquet")))
+    def test_a_column_cannot_stand_in_for_the_row_number(self):
+        self.load("P=" + self.file([{**row, "file_row_number": 0} for row in ROWS]), "--ignore-unknown")
+        self.assertTrue(self.rows("P") == ROWS)
+
+    def test_a_bad_value_is_named_by_its_row(self):
+        self.file([{**row, "age": 2**40} if row["id"] == 7000 else row for row in ROWS])
+        self.assertIn("p.parquet:7001: column age", self.refused(4, "load", "G", "P=p.parquet").err)
+        self.load("P=p.parquet", "--on-error", "skip")
+        self.assertEqual(len(self.rows("P")), len(ROWS) - 1)
+
+    def test_a_damaged_or_truncated_file_loads_nothing(self):
+        path = self.path(self.file(ROWS))
+        with open(path, "r+b") as file:
+            file.seek(pyarrow.parquet.read_metadata(path).row_group(5).column(0).data_page_offset)
+            file.write(b"\xff" * 64)
+        for size in (os.path.getsize(path), 5000):
+            os.truncate(path, size)
+            self.assertIn("p.parquet", self.refused(4, "load", "G", "P=p.parquet", "--on-error", "skip").err)
+        self.assertEqual(self.rows("P"), [])
 
 
 if __name__ == "__main__":
