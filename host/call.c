@@ -8,9 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ANSWER_MAX (UINT32_C(64) << 20) /* bytes of one line of the supervisor */
-#define STEP       65536u
-#define TAG_SOCKET 1u
+#define ANSWER_MAX  (UINT32_C(64) << 20) /* bytes of one line of the supervisor */
+#define STEP        65536u
+#define TAG_SOCKET  1u
+#define TAG_CONFIRM 2u
 
 struct co_call {
     int fd;
@@ -105,6 +106,7 @@ static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_er
         put_names(&json, "inputs", job->inputs, job->input_count);
     put_flag(&json, "folder", job->folder >= 0);
     put_flag(&json, "once", job->once);
+    put_flag(&json, "confirm", job->once);
     put_flag(&json, "detail", job->call->detail);
     put_flag(&json, "progress", job->call->progress);
     put_flag(&json, "stream", job->streams);
@@ -240,6 +242,7 @@ typedef struct call_listener {
     op_call *call;
     pf_buffer lines[2];   /* the unfinished line of each stream */
     sluice_error failure; /* from the job's error event */
+    int confirm[2];       /* our end and the job's of the socket of pf_inputs_confirm_with */
     bool done, hosted;
     bool refused; /* the error is the host's, and so is its `committed` */
 } call_listener;
@@ -349,33 +352,47 @@ static sluice_status interrupt(co_call *call, unsigned times, sluice_error *err)
     return SLUICE_CANCELLED;
 }
 
+/* The signal that ended a pipe's writer may be pending here too, so an end is confirmed only when no event is left. */
 static sluice_status await_end(co_call *call, pf_watch *watch, call_listener *to, sluice_error *err)
 {
     unsigned interrupts = 0;
+    char ends[PF_SOCKET_DESCRIPTORS_MAX];
+    size_t unconfirmed = 0, count = 0;
+    bool again = false;
     while (!to->done) {
         pf_event event = {0};
-        PF_TRY(pf_watch_next(watch, PF_FOREVER, &event, err));
-        if (event.kind == PF_EVENT_INTERRUPT)
+        PF_TRY(pf_watch_next(watch, unconfirmed > 0 ? PF_AT_ONCE : PF_FOREVER, &event, err));
+        if (event.kind == PF_EVENT_INTERRUPT) {
+            if (to->confirm[0] >= 0)
+                pf_socket_finish(to->confirm[0]);
             PF_TRY(interrupt(call, ++interrupts, err));
-        if (event.kind != PF_EVENT_DESCRIPTOR)
-            continue;
-        PF_TRY(read_more(call, err));
-        PF_TRY(take_lines(call, to, err));
+        } else if (event.kind == PF_EVENT_NONE && unconfirmed > 0) {
+            if (interrupts == 0)
+                PF_TRY(pf_socket_send(to->confirm[0], ends, 1, NULL, 0, &count, err));
+            unconfirmed--;
+        } else if (event.kind == PF_EVENT_DESCRIPTOR && event.tag == TAG_CONFIRM) {
+            PF_TRY(pf_pipe_read(to->confirm[0], ends, sizeof ends, &count, &again, err));
+            unconfirmed += count;
+        } else if (event.kind == PF_EVENT_DESCRIPTOR) {
+            PF_TRY(read_more(call, err));
+            PF_TRY(take_lines(call, to, err));
+        }
     }
     return SLUICE_OK;
 }
 
 sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
 {
-    call_listener to = {.call = job->call, .hosted = true};
+    call_listener to = {.call = job->call, .confirm = {-1, -1}, .hosted = true};
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
-    uint32_t count = job->input_count + (job->folder >= 0);
+    uint32_t count = job->input_count + (job->folder >= 0) + job->once;
     pf_buffer line = {0};
     pf_watch *watch = NULL;
     sluice_status status;
     *ret_hosted = true;
     if (count > PF_SOCKET_DESCRIPTORS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a hosted job has at most %u inputs", PF_SOCKET_DESCRIPTORS_MAX - 1);
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a hosted job has at most %u inputs",
+                       PF_SOCKET_DESCRIPTORS_MAX - (count - job->input_count));
     if (job->input_count > 0)
         memcpy(descriptors, job->descriptors, job->input_count * sizeof(int));
     if (job->folder >= 0)
@@ -383,6 +400,11 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hoste
     PF_GOTO(status, done, encode(job, &line, err));
     PF_GOTO(status, done, pf_watch_open(&watch, err));
     PF_GOTO(status, done, pf_watch_descriptor(watch, call->fd, TAG_SOCKET, true, false, err));
+    if (job->once) {
+        PF_GOTO(status, done, pf_socket_pair(to.confirm, err));
+        PF_GOTO(status, done, pf_watch_descriptor(watch, to.confirm[0], TAG_CONFIRM, true, false, err));
+        descriptors[count - 1] = to.confirm[1];
+    }
     PF_GOTO(status, done, send_line(call, &line, descriptors, count, err));
     status = await_end(call, watch, &to, err);
     if (status != SLUICE_OK && !to.refused && err) /* the job runs whatever fails on this side */
@@ -392,6 +414,8 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hoste
     pf_buffer_free(&to.lines[1]);
 done:
     pf_watch_close(watch);
+    pf_descriptor_close(&to.confirm[0]);
+    pf_descriptor_close(&to.confirm[1]);
     pf_buffer_free(&line);
     return status;
 }

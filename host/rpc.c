@@ -445,7 +445,8 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     const st_node *named = member(request, "operation_id", ST_NODE_STRING);
     const char *given = op_member_text(op_member(request->params, "request"), "op_id");
     given = !given && named ? named->text : given;
-    uint32_t wanted = (inputs ? inputs->count : 0) + is_true(request, "folder", false);
+    uint32_t wanted =
+        (inputs ? inputs->count : 0) + is_true(request, "folder", false) + is_true(request, "confirm", false);
     bool enough = wanted <= client->descriptor_count;
     order->descriptor_count = enough ? wanted : client->descriptor_count;
     memcpy(order->descriptors, client->descriptors, order->descriptor_count * sizeof(int));

@@ -190,11 +190,14 @@ static int run(work_state *worker, const st_node *params)
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         pf_inputs_give(names, worker->descriptors, task.looks ? 0 : input_count);
+        if (is_true(params, "confirm") && !task.looks)
+            pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
         exit =
             words ? worker->place->run_words(op->name, given.words, words->count, &task) : host_task_serve(&task, op);
         worker->fate = task.fate;
         worker->commit = task.commit;
         pf_inputs_give(NULL, NULL, 0);
+        pf_inputs_confirm_with(-1);
     }
     free(names);
     free(list);

@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,7 +25,8 @@ struct pf_input {
     int fd;       /* -1 while parked */
     char *parked; /* then its resolved path */
     bool regular;
-    bool nameless; /* `name` is for messages only: no file has it */
+    bool nameless;                    /* `name` is for messages only: no file has it */
+    bool end_reported, end_confirmed; /* see pf_inputs_confirm_with */
     uint64_t device, inode;
     uint64_t position; /* of pf_input_read on a regular file */
     char *name;
@@ -60,7 +62,18 @@ static struct {
     const char *const *names;
     const int *descriptors;
     uint32_t count;
-} given;
+    int confirmer;
+} given = {.confirmer = -1};
+
+void pf_inputs_confirm_with(int socket)
+{
+    given.confirmer = socket;
+}
+
+int pf_inputs_confirmer(void)
+{
+    return given.confirmer;
+}
 
 void pf_inputs_give(const char *const *names, const int *descriptors, uint32_t count)
 {
@@ -333,6 +346,27 @@ sluice_status pf_input_read_at(pf_input *input, uint64_t offset, void *bytes, si
     return status;
 }
 
+/* Readers share the socket and may take each other's echo, but all of them finish only if every byte was echoed. */
+static sluice_status confirm_end(pf_input *input, int timeout_ms, sluice_error *err)
+{
+    struct pollfd watched = {.fd = given.confirmer, .events = POLLIN};
+    char byte = 0;
+
+    input->end_confirmed |= given.confirmer < 0;
+    if (input->end_confirmed)
+        return SLUICE_OK;
+    if (input->end_reported || send(given.confirmer, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1) {
+        input->end_reported = true;
+        (void)poll(&watched, 1, timeout_ms); /* recv reports the outcome */
+        ssize_t got = recv(given.confirmer, &byte, 1, MSG_DONTWAIT);
+        input->end_confirmed = got == 1;
+        if (got == 1 || (got < 0 && errno == EAGAIN))
+            return SLUICE_OK;
+    }
+    return pf_fail_private(err, SLUICE_CANCELLED, "the client was interrupted before the end of an input",
+                           "%s may be truncated: the client was interrupted before its end", input->name);
+}
+
 /* A named pipe that nobody has written to yet is neither readable nor hung up; one that has lost its writers is. */
 sluice_status pf_input_wait(pf_input *input, int timeout_ms, bool *ret_ready, sluice_error *err)
 {
@@ -344,6 +378,10 @@ sluice_status pf_input_wait(pf_input *input, int timeout_ms, bool *ret_ready, sl
     *ret_ready = ready > 0;
     if (ready < 0 && errno != EINTR)
         return fail_input(errno, input->name, err);
+    if (watched.revents == POLLHUP) { /* an empty pipe without writers */
+        PF_TRY(confirm_end(input, timeout_ms, err));
+        *ret_ready = input->end_confirmed;
+    }
     return SLUICE_OK;
 }
 
@@ -365,6 +403,8 @@ sluice_status pf_input_read(pf_input *input, void *bytes, size_t length, size_t 
         if (n < 0 && errno != EINTR && errno != EAGAIN)
             return fail_input(errno, input->name, err);
     }
+    while (n == 0 && !input->end_confirmed)
+        PF_TRY(confirm_end(input, -1, err));
     *ret_got = (size_t)n;
     return SLUICE_OK;
 }

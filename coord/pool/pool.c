@@ -8,6 +8,7 @@
 #include "coord/pool/supervisor.h"
 #include "platform/check.h"
 #include "platform/memory.h"
+#include "platform/user_file.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -208,11 +209,12 @@ static void doubt_outcome(const co_supervisor *supervisor, sluice_error *err)
 static sluice_status list_descriptors(co_supervisor *supervisor, sluice_error *err)
 {
     const wk_job *job = supervisor->job;
-    supervisor->keep = malloc((job->descriptor_count + 2) * sizeof *supervisor->keep);
+    supervisor->keep = malloc((job->descriptor_count + 3) * sizeof *supervisor->keep);
     if (!supervisor->keep)
         return pf_fail_memory(err);
     supervisor->keep[supervisor->keep_count++] = pf_watch_bell(supervisor->watch);
     supervisor->keep[supervisor->keep_count++] = supervisor->pipe.worker;
+    supervisor->keep[supervisor->keep_count++] = pf_inputs_confirmer();
     for (uint32_t i = 0; i < job->descriptor_count; i++)
         supervisor->keep[supervisor->keep_count++] = job->descriptors[i];
     return SLUICE_OK;
