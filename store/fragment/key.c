@@ -5,6 +5,7 @@
  * change without a new format version of runs.
  */
 #include "store/fragment/key.h"
+#include "store/fragment/key_set.h"
 #include "store/fragment/mix.h"
 
 #include "store/arrow/bits.h"
@@ -312,6 +313,12 @@ bool st_key_has_null(const st_column *const *columns, uint32_t count, uint64_t r
         if (leaf_is_null(&leaves[i], row))
             return true;
     return false;
+}
+
+size_t st_key_bytes(const st_column *const *columns, uint32_t count, uint64_t row, uint8_t *bytes, size_t capacity)
+{
+    leaf leaves[ST_KEY_LEAVES_MAX];
+    return encode(leaves, flatten(columns, count, leaves), row, bytes, capacity);
 }
 
 sluice_status st_key_encode(const st_column *const *columns, uint32_t count, uint64_t row, pf_buffer *buffer,

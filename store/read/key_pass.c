@@ -17,7 +17,7 @@ void st_key_pass_free(st_key_pass *pass)
 {
     free(pass->rows);
     pass->rows = NULL;
-    pass->count = pass->room = 0;
+    pass->count = 0;
 }
 
 /* Which of `parts` equal ranges a hash falls into. */
@@ -34,17 +34,25 @@ static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragmen
     uint64_t rows = st_fragment_batch_rows(fragment, batch);
     sluice_status status = SLUICE_OK;
     PF_TRY(st_run_key(walk->reader, fragment, batch, walk->columns, walk->column_count, storage, key, err));
-    uint64_t *hashes = malloc((rows + 1) * sizeof(*hashes));
+    uint64_t *hashes = malloc((rows + 1) * (sizeof(*hashes) + sizeof(uint32_t) + 1));
     if (!hashes)
         return pf_fail_memory(err);
+    st_key_batch selected = {key, walk->column_count, hashes, (uint32_t *)(hashes + rows), 0};
+    uint8_t *live = (uint8_t *)(selected.rows + rows);
+    const st_row_set *dead = walk->reader->list.dead[i];
+    if (dead)
+        st_row_set_mask(dead, first, rows, live);
     st_key_hash_rows(key, walk->column_count, rows, hashes);
-    for (uint64_t row = 0; row < rows && status == SLUICE_OK; row++) {
-        if (part_of(hashes[row], walk->parts) != walk->part ||
-            st_table_reader_row_is_dead(walk->reader, i, first + row) ||
-            (walk->skips_nulls && st_key_has_null(key, walk->column_count, row)))
-            continue;
-        status = walk->row(walk->context, i, first + row, hashes[row], err);
+    for (uint32_t row = 0; row < rows; row++)
+        if (part_of(hashes[row], walk->parts) == walk->part && (!dead || live[row]) &&
+            !(walk->skips_nulls && st_key_has_null(key, walk->column_count, row)))
+            selected.rows[selected.count++] = row;
+    if (walk->batch) {
+        status = walk->batch(walk->context, i, first, &selected, err);
+        st_fragment_drop_unpacked(fragment);
     }
+    for (uint32_t k = 0; walk->row && k < selected.count && status == SLUICE_OK; k++)
+        status = walk->row(walk->context, i, first + selected.rows[k], hashes[selected.rows[k]], err);
     free(hashes);
     return status;
 }
@@ -65,29 +73,26 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
 
 /* ---- passes ---- */
 
-static sluice_status gather(void *context, uint32_t fragment, uint64_t position, uint64_t hash, sluice_error *err)
+/* Appends run entries whose position is (fragment, position). */
+static sluice_status gather(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
 {
-    st_key_pass *pass = context;
-    if (pass->count == pass->room) {
-        uint64_t room = pass->room ? pass->room * 2 : 4096;
-        st_key_row *rows = realloc(pass->rows, room * sizeof(*rows));
-        if (!rows)
-            return pf_fail_memory(err);
-        pass->rows = rows;
-        pass->room = room;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        st_run_entry entry = {batch->hashes[batch->rows[i]], (uint64_t)fragment << 32 | (first + batch->rows[i])};
+        PF_TRY(pf_buffer_append(context, &entry, sizeof entry, err));
     }
-    pass->rows[pass->count++] = (st_key_row){hash, fragment, (uint32_t)position};
     return SLUICE_OK;
 }
 
-static int compare_rows(const void *a, const void *b)
+static sluice_status sort_rows(st_key_pass *pass, st_run_entry *entries, uint64_t count, sluice_error *err)
 {
-    const st_key_row *x = a, *y = b;
-    if (x->hash != y->hash)
-        return x->hash < y->hash ? -1 : 1;
-    if (x->fragment != y->fragment)
-        return x->fragment < y->fragment ? -1 : 1;
-    return x->position < y->position ? -1 : x->position > y->position;
+    PF_TRY(st_run_sort(entries, count, err));
+    if (!(pass->rows = malloc((count + 1) * sizeof(*pass->rows))))
+        return pf_fail_memory(err);
+    for (uint64_t i = 0; i < count; i++)
+        pass->rows[i] =
+            (st_key_row){entries[i].hash, (uint32_t)(entries[i].position >> 32), (uint32_t)entries[i].position};
+    pass->count = count;
+    return SLUICE_OK;
 }
 
 sluice_status st_row_key_read(st_table_reader *reader, const uint32_t *columns, uint32_t count, uint32_t fragment,
@@ -102,18 +107,21 @@ sluice_status st_row_key_read(st_table_reader *reader, const uint32_t *columns, 
 
 sluice_status st_key_pass_fill(st_key_pass *pass, sluice_error *err)
 {
+    pf_buffer entries = {0};
     st_hash_walk walk = {.reader = pass->reader,
                          .columns = pass->columns,
                          .column_count = pass->column_count,
                          .part = pass->part,
                          .parts = pass->parts,
                          .skips_nulls = pass->skips_nulls,
-                         .row = gather,
-                         .context = pass};
-    pass->count = 0;
-    PF_TRY(st_hash_rows(&walk, err));
-    if (pass->count > 1)
-        qsort(pass->rows, pass->count, sizeof(*pass->rows), compare_rows);
+                         .batch = gather,
+                         .context = &entries};
+    st_key_pass_free(pass);
+    sluice_status status = st_hash_rows(&walk, err);
+    if (status == SLUICE_OK)
+        status = sort_rows(pass, (void *)entries.data, entries.length / sizeof(st_run_entry), err);
+    pf_buffer_free(&entries);
+    PF_TRY(status);
     if (pass->count > 0) {
         st_row_key any;
         PF_TRY(st_row_key_read(pass->reader, pass->columns, pass->column_count, pass->rows[0].fragment,

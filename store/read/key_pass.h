@@ -8,17 +8,23 @@
 #ifndef STORE_READ_KEY_PASS_H
 #define STORE_READ_KEY_PASS_H
 
+#include "store/fragment/key_set.h"
 #include "store/read/reader.h"
 
 /* Calls `row` for each living row of a table with its hash over these columns, if it falls into the part. */
 typedef sluice_status st_hashed_row_fn(void *context, uint32_t fragment, uint64_t position, uint64_t hash,
                                        sluice_error *err);
+/* The same for a batch that begins at position `first`. It may narrow the selection. */
+typedef sluice_status st_hashed_batch_fn(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
+                                         sluice_error *err);
 typedef struct st_hash_walk {
     st_table_reader *reader;
     const uint32_t *columns; /* of the type's layout */
     uint32_t column_count, part, parts;
     bool skips_nulls; /* unique tuples: one with a null never collides */
     st_hashed_row_fn *row;
+    /* Instead of `row`. Decompressed columns are freed after each call: hold none of this reader's. */
+    st_hashed_batch_fn *batch;
     void *context;
 } st_hash_walk;
 sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err);
@@ -43,7 +49,7 @@ typedef struct st_key_pass { /* the caller sets reader, columns, skips_nulls, pa
     /* of the part: */
     bool exact;       /* equal hashes prove equal keys */
     st_key_row *rows; /* by hash, then place */
-    uint64_t count, room;
+    uint64_t count;
 } st_key_pass;
 void st_key_pass_free(st_key_pass *pass); /* its insides */
 /* How many parts a table of so many rows is read in. */

@@ -3,7 +3,6 @@
  * no unique tuple occurs twice and that every edge has its ends.
  */
 #include "platform/check.h"
-#include "store/fragment/search.h"
 #include "store/read/key_pass.h"
 #include "store/read/verify.h"
 #include <inttypes.h>
@@ -11,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMED_MAX 5u /* problems of one kind that are named one by one */
+#define KEY_SET_BYTES (UINT64_C(128) << 20)
+#define NAMED_MAX     5u /* problems of one kind that are named one by one */
 
 static void fragment_path(const st_table_reader *reader, uint32_t fragment, char ret_path[160])
 {
@@ -45,9 +45,15 @@ static sluice_status report_group(void *context, const st_key_row *rows, uint64_
 
 /* ---- ends ---- */
 
+typedef struct node_keys { /* one hash range of a node table */
+    st_hash_walk walk;
+    st_key_set set;
+    uint64_t cost;
+} node_keys;
+
 typedef struct end_check {
     st_verify *verify;
-    st_key_pass *nodes; /* the part of the node table's keys, sorted */
+    node_keys *nodes;
     st_table_reader *edges;
     uint32_t column; /* 0: from, 1: to */
     uint64_t problems;
@@ -63,36 +69,24 @@ static sluice_status report_end(end_check *check, uint32_t fragment, uint64_t po
                             check->column == 0 ? "from" : "to");
 }
 
-static sluice_status check_end(void *context, uint32_t fragment, uint64_t position, uint64_t hash, sluice_error *err)
+static sluice_status check_end(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
 {
     end_check *check = context;
-    st_key_pass *nodes = check->nodes;
-    st_row_key end, node;
+    PF_TRY(st_key_set_filter(&check->nodes->set, batch, false, err));
+    for (uint32_t i = 0; i < batch->count; i++)
+        PF_TRY(report_end(check, fragment, first + batch->rows[i], err));
+    return SLUICE_OK;
+}
 
-    if (nodes->count == 0)
-        return report_end(check, fragment, position, err);
-    uint64_t low = st_search_hash((const uint8_t *)&nodes->rows[0].hash, sizeof(*nodes->rows), 0, nodes->count,
-                                  nodes->rows[0].hash, nodes->rows[nodes->count - 1].hash, hash);
-    if (low < nodes->count && nodes->rows[low].hash == hash && nodes->exact)
+/* Keys beyond the budget are only measured, while the table is read as one range. */
+static sluice_status add_nodes(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
+{
+    node_keys *nodes = context;
+    (void)fragment;
+    (void)first;
+    if (nodes->walk.parts == 1 && (nodes->cost += st_key_set_cost(batch)) >= KEY_SET_BYTES)
         return SLUICE_OK;
-    if (low < nodes->count && nodes->rows[low].hash == hash)
-        PF_TRY(st_row_key_read(check->edges, &check->column, 1, fragment, position, &end, err));
-    for (; low < nodes->count && nodes->rows[low].hash == hash; low++) {
-        PF_TRY(st_row_key_read(nodes->reader, nodes->columns, nodes->column_count, nodes->rows[low].fragment,
-                               nodes->rows[low].position, &node, err));
-        if (end.columns[0]->type != ST_STRUCT) {
-            if (st_key_equal(end.columns, end.row, node.columns, node.row, 1))
-                return SLUICE_OK;
-            continue;
-        }
-        const st_column *members[ST_KEY_MEMBERS_MAX];
-        for (uint32_t i = 0; i < end.columns[0]->child_count; i++)
-            members[i] = &end.columns[0]->children[i];
-        if (end.columns[0]->child_count == nodes->column_count &&
-            st_key_equal(members, end.row, node.columns, node.row, nodes->column_count))
-            return SLUICE_OK;
-    }
-    return report_end(check, fragment, position, err);
+    return st_key_set_add(&nodes->set, batch, err);
 }
 
 /* Ends that are row ids: each is looked up by itself. */
@@ -107,8 +101,8 @@ static sluice_status check_row_id_end(void *context, uint32_t fragment, uint64_t
     (void)hash;
     PF_TRY(st_row_key_read(check->edges, &check->column, 1, fragment, position, &end, err));
     uint64_t row = ((const uint64_t *)end.columns[0]->values)[end.row];
-    PF_TRY(st_reader_find_row(check->nodes->reader, row, &found, &at, &place, err));
-    if (found && !st_table_reader_row_is_dead(check->nodes->reader, at, place))
+    PF_TRY(st_reader_find_row(check->nodes->walk.reader, row, &found, &at, &place, err));
+    if (found && !st_table_reader_row_is_dead(check->nodes->walk.reader, at, place))
         return SLUICE_OK;
     return report_end(check, fragment, position, err);
 }
@@ -132,24 +126,25 @@ typedef struct rows_check {
 } rows_check;
 
 /* All edges whose end `column` is a node of this table, in the part of `nodes`. */
-static sluice_status check_ends_of(rows_check *check, st_key_pass *nodes, bool by_row_id, uint64_t *problems,
-                                   sluice_error *err)
+static sluice_status check_ends_of(rows_check *check, node_keys *nodes, uint64_t *problems, sluice_error *err)
 {
     const st_schema *schema = check->snapshot->view->schema;
+    bool by_row_id = nodes->walk.column_count == 0;
     uint32_t slot = 0;
     for (uint32_t t = 0; t < schema->type_count; t++) {
         const st_type_def *edge = &schema->types[t];
         for (uint32_t column = 0; column < 2 && edge->edge; column++, slot++) {
-            if (schema->types[column == 0 ? edge->from : edge->to].table != nodes->reader->table)
+            if (schema->types[column == 0 ? edge->from : edge->to].table != nodes->walk.reader->table)
                 continue;
             end_check ends = {.verify = check->verify, .nodes = nodes, .column = column, .problems = problems[slot]};
             PF_TRY(st_table_reader_get(check->snapshot, edge->table, &ends.edges, err));
             st_hash_walk walk = {.reader = ends.edges,
                                  .columns = &ends.column,
                                  .column_count = 1,
-                                 .part = nodes->part,
-                                 .parts = nodes->parts,
-                                 .row = by_row_id ? check_row_id_end : check_end,
+                                 .part = nodes->walk.part,
+                                 .parts = nodes->walk.parts,
+                                 .row = by_row_id ? check_row_id_end : NULL,
+                                 .batch = by_row_id ? NULL : check_end,
                                  .context = &ends};
             PF_TRY(st_hash_rows(&walk, err));
             problems[slot] = ends.problems;
@@ -166,6 +161,28 @@ static sluice_status report_more_ends(rows_check *check, const uint64_t *problem
         for (uint32_t column = 0; column < 2 && schema->types[t].edge; column++, slot++)
             PF_TRY(report_more(check->verify, schema->types[t].table, problems[slot], "a missing endpoint", err));
     return SLUICE_OK;
+}
+
+static sluice_status check_ends(rows_check *check, const st_key_pass *key, uint64_t *problems, sluice_error *err)
+{
+    node_keys nodes = {.walk = {.reader = key->reader,
+                                .columns = key->columns,
+                                .column_count = key->column_count,
+                                .parts = 1,
+                                .batch = add_nodes,
+                                .context = &nodes}};
+    sluice_status status = key->column_count > 0 ? st_hash_rows(&nodes.walk, err) : SLUICE_OK;
+    nodes.walk.parts += (uint32_t)(nodes.cost / KEY_SET_BYTES);
+    for (; nodes.walk.part < nodes.walk.parts && status == SLUICE_OK; nodes.walk.part++) {
+        if (nodes.walk.parts > 1) {
+            st_key_set_free(&nodes.set);
+            status = st_hash_rows(&nodes.walk, err);
+        }
+        if (status == SLUICE_OK)
+            status = check_ends_of(check, &nodes, problems, err);
+    }
+    st_key_set_free(&nodes.set);
+    return status;
 }
 
 /* One set of columns of a table: no value twice; with `ends`, also the edges that end in it. */
@@ -188,18 +205,15 @@ static sluice_status check_columns(rows_check *check, st_table_reader *reader, s
             status = st_key_pass_fill(pass, err);
             if (status == SLUICE_OK)
                 status = st_key_pass_groups(pass, report_group, &columns, err);
-            if (status == SLUICE_OK && ends)
-                status = check_ends_of(check, pass, false, problems, err);
         }
-    } else if (ends) { /* known by row ids */
-        pass->parts = 1;
-        status = check_ends_of(check, pass, true, problems, err);
     }
+    st_key_pass_free(pass);
+    if (status == SLUICE_OK && ends)
+        status = check_ends(check, pass, problems, err);
     if (status == SLUICE_OK)
         status = report_more(check->verify, reader->table, columns.problems, "a duplicate value", err);
     if (status == SLUICE_OK)
         status = report_more_ends(check, problems, err);
-    st_key_pass_free(pass);
     free(problems);
     return status;
 }
