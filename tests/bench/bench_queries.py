@@ -33,7 +33,7 @@ def measure(name, work, *arguments, count=1):
 def create(engine, database, prefix, nodes, edges):
     if engine.__name__ == "duckdb":
         with engine.connect(database) as db:
-            db.execute(f"CREATE TABLE N AS FROM '{nodes}'; CREATE TABLE E AS FROM '{edges}'")
+            db.execute(f"""CREATE TABLE N AS FROM '{nodes}'; CREATE TABLE E AS FROM '{edges}' AS e("from", "to")""")
         return
     key = "STRING" if prefix else "INT64"
     engine.Connection(engine.Database(database)).execute(f"""

@@ -10,7 +10,7 @@ PROGRAMS = os.path.join(HERE, "peers")
 
 # What scripts/bench --install asks for.
 DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib")
-PYTHON = ("duckdb==1.4.2", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2")
+PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2")
 
 
 class Missing(Exception):
