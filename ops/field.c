@@ -56,7 +56,7 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
     case OP_BYTE:
         if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
             value->number = '\t';
-        else if ((good = text[0] && !text[1] && !((unsigned char)text[0] & 0x80)))
+        else if ((good = (text[0] ? !text[1] : strcmp(field->name, "quote") == 0) && !((unsigned char)text[0] & 0x80)))
             value->number = (unsigned char)text[0];
         break;
     case OP_CHOICE:

@@ -5,6 +5,7 @@
 #include "adapters/load/load_job.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
+#include "worker/ingest/tidy.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,9 +80,14 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
             return pf_fail_private(err, SLUICE_USAGE, "a stream is given as two inputs",
                                    "%s: a stream can be one input only: it cannot be read twice",
                                    pf_input_name(input->file));
-    input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file);
-    spec->spooled_count += input->spooled;
     PF_TRY(pf_input_identify(input->file, &input->identity, err));
+    wk_source source = load_file_source(input);
+    if (pf_input_is_regular(input->file) && !given->dialect)
+        PF_TRY(wk_detect(&source, input->path, input->packing, input->format, &input->dialect, err));
+    input->has_header &= !input->dialect.no_header;
+    input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file) ||
+                     wk_needs_tidying(input->format, &input->dialect);
+    spec->spooled_count += input->spooled;
     if (number >= OPEN_INPUTS_MAX)
         pf_input_park(input->file);
     spec->descriptors[number] = pf_input_descriptor(input->file);
@@ -176,6 +182,14 @@ static sluice_status find_source(st_graph *graph, load_spec *spec, sluice_error 
     return spec->source.name ? SLUICE_OK : pf_fail_memory(err);
 }
 
+static bool takes_blank_rows(const st_type_def *type)
+{
+    bool takes = !type->edge;
+    for (uint32_t i = 0; i < type->property_count; i++)
+        takes &= type->properties[i].nullable || type->properties[i].default_value.present;
+    return takes;
+}
+
 /* Unknown types, before any work. */
 static sluice_status find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {
@@ -188,6 +202,8 @@ static sluice_status find_types(st_graph *graph, load_spec *spec, sluice_error *
     for (uint32_t i = 0; i < spec->input_count && status == SLUICE_OK; i++) {
         status = st_snapshot_type(snapshot, spec->inputs[i].type, &type, err);
         spec->inputs[i].table = status == SLUICE_OK ? type->table : 0;
+        if (status == SLUICE_OK && takes_blank_rows(type))
+            spec->inputs[i].dialect.skip_blank_rows = false;
         if (status == SLUICE_OK)
             status = check_mode(spec, type, err);
     }

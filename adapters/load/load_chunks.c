@@ -18,6 +18,11 @@ static sluice_status read_input(void *context, uint64_t offset, void *bytes, siz
     return pf_input_read_at(context, offset, bytes, length, ret_got, err);
 }
 
+wk_source load_file_source(const load_input *input)
+{
+    return (wk_source){.context = input->file, .size = input->identity.size, .read = read_input, .path = input->path};
+}
+
 sluice_status load_files_open(load_job *job, sluice_error *err)
 {
     const load_spec *spec = job->spec;
@@ -45,8 +50,7 @@ static sluice_status open_source(load_job *job, uint32_t input, sluice_error *er
     else if (from->spooled)
         PF_TRY(load_spool_open(job, input, err));
     else
-        file->input.source =
-            (wk_source){.context = from->file, .size = from->identity.size, .read = read_input, .path = from->path};
+        file->input.source = load_file_source(from);
     /* A mark that is none of ours is the header's fault to report; the boundary pass reads bytes. */
     if (wk_source_skip_mark(&file->input.source, &file->input.mark, NULL) != SLUICE_OK)
         file->input.mark = 0;
@@ -277,6 +281,11 @@ static sluice_status describe_input(const load_input *input, pf_buffer *buffer, 
         st_json_text(&json, dialect->null_token);
     else
         st_json_null(&json);
+    if (dialect->no_quote || dialect->spelling.decimal_comma || dialect->spelling.date_format) { /* else as in 0.1.0 */
+        st_json_named_truth(&json, "no_quote", dialect->no_quote ? SLUICE_TRUE : SLUICE_FALSE);
+        st_json_named_truth(&json, "decimal_comma", dialect->spelling.decimal_comma ? SLUICE_TRUE : SLUICE_FALSE);
+        st_json_named_text(&json, "date_format", dialect->spelling.date_format);
+    }
     st_json_name(&json, "header");
     st_json_bool(&json, input->has_header);
     st_json_name(&json, "columns");

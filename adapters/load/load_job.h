@@ -54,6 +54,7 @@ typedef struct load_input {
     pf_input *file;             /* NULL: the caller gave a source */
     pf_input_identity identity; /* when it was opened */
 } load_input;
+wk_source load_file_source(const load_input *input); /* of a regular file, as it is */
 
 typedef struct load_spec {
     const co_load_options *options;

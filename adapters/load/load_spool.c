@@ -9,7 +9,7 @@
 #include "adapters/load/load_job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "worker/ingest/unpack.h"
+#include "worker/ingest/tidy.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -100,7 +100,7 @@ static sluice_status spool(spooling *s, sluice_error *err)
     sluice_error error;
 
     pf_error_clear(&error);
-    sluice_status status = wk_unpack(input->packing, &flow, &error);
+    sluice_status status = wk_tidy(input->packing, input->format, &input->dialect, &flow, &error);
     if (status == SLUICE_OK || status == SLUICE_INPUT_SYNTAX || status == SLUICE_UNSUPPORTED_FORMAT)
         PF_TRY(pf_input_check(input->file, &input->identity, err));
     if (status != SLUICE_OK && err)

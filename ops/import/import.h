@@ -126,6 +126,8 @@ struct imp_job {
 
 /* Opens the inputs of job->call, or of its plan. imp_close follows, also on failure. */
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err);
+/* Only sets job->options.inputs. `expand`: directories and globs; `untyped`: as for op_read_inputs. */
+sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err);
 void imp_close(imp_job *job);
 const op_value *imp_option(const imp_job *job, const char *name); /* not given, if the operation has no such field */
 sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err);

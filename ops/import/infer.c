@@ -262,6 +262,10 @@ static void report_source(imp_inference *in, const imp_source *source)
                table->dialect.no_header ? "no" : "with a");
     else if (!by_type)
         REPORT(in, "%s: %s", table->given.path, table->document ? "json" : table->dialect.format);
+    if (table->format == WK_FORMAT_CSV && table->dialect.skip_lines)
+        REPORT(in, "%s: the table starts on line %" PRIu64, table->given.path, (uint64_t)table->dialect.skip_lines + 1);
+    if (table->dialect.skip_blank_rows)
+        REPORT(in, "%s: blank rows are skipped", table->given.path);
     for (uint32_t g = 0; g < source->group_count; g++) {
         const imp_group *group = source->groups[g];
         if (group->type->first != group && (by_type || (!group->edge && group->type->first->source == source)))
@@ -281,13 +285,18 @@ static void report_property(imp_inference *in, const imp_type *type, const imp_p
     uint64_t odd = values->count - values->null_words - values->typed;
     char word[PF_WORD_BYTES];
 
-    if (p->type == ST_STRING && !p->declared && values->untyped.shown && odd * (odd <= 3 ? 1 : 10) <= values->typed)
-        op_note(in->job->call, "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)",
+    const char *shown = p->type == ST_STRING && !p->declared ? values->untyped.shown : NULL;
+    const char *hint = shown && shown[0] && values->kinds < 1u << WK_CELL_STORED
+                           ? wk_spelling_hint(shown + 1, strlen(shown) - 2)
+                           : NULL;
+    if (shown && (hint || odd * (odd <= 3 ? 1 : 10) <= values->typed))
+        op_note(in->job->call,
+                "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
                 values->untyped.table->given.path, values->untyped.line, type->name, p->name, values->untyped.shown,
-                odd, values->count);
+                odd, values->count, hint ? "; " : "", hint ? hint : "");
     if (in->job->schema_only)
         return;
-    if (p->type == ST_STRING && values->null_words && !p->declared)
+    if (p->type == ST_STRING && values->null_words > values->empty && !p->declared)
         op_note(in->job->call, "%s.%s keeps NULL, NA or \\N as text; --null WORD reads it as null", type->name,
                 p->name);
     if (link_target(in, type, p))

@@ -29,7 +29,7 @@ typedef struct imp_example { /* a value, for messages */
 typedef struct imp_values {         /* what the values of a column rule out; zero: no value yet */
     unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
     unsigned kinds;                 /* bits by wk_cell_kind */
-    uint64_t count, null_words, typed;
+    uint64_t count, empty, null_words, typed;
     imp_example untyped; /* the first plain text */
     imp_example misfit;  /* the first value that left no type possible */
 } imp_values;

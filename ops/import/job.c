@@ -138,6 +138,8 @@ static bool is_auxiliary(const imp_job *job, const char *path)
     for (size_t i = 0; i < sizeof outputs / sizeof *outputs; i++)
         if (imp_option(job, outputs[i])->given && pf_path_is_input(imp_option(job, outputs[i])->text, path))
             return true;
+    if (dot && imp_is_one_of(dot, strlen(dot), ".csv .tsv .jsonl .parquet .arrow .gz .zst"))
+        return false;
     return imp_is_one_of(name, strcspn(name, ".-"), "readme license licence copying notice makefile schema") ||
            (dot &&
             imp_is_one_of(dot + 1, strlen(dot + 1), "md rst pdf html png jpg svg py sh ipynb sql cypher yml yaml crc"));
@@ -156,13 +158,14 @@ static sluice_status add_file(void *context, const char *path, bool listed, slui
     return SLUICE_OK;
 }
 
-static sluice_status list_inputs(imp_job *job, bool expand, sluice_error *err)
+sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err)
 {
-    PF_TRY(op_read_inputs(job->call, expand, &job->options, &job->request, err));
+    PF_TRY(op_read_inputs(job->call, untyped, &job->options, &job->request, err));
     for (uint32_t i = 0; i < job->options.input_count; i++) {
         const co_load_input *input = &job->options.inputs[i];
         size_t before = job->inputs.length;
-        if (input->type[0] && !st_name_is_valid(input->type, strlen(input->type), false))
+        if ((untyped || job->schema_only) && input->type[0] &&
+            !st_name_is_valid(input->type, strlen(input->type), false))
             return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
                                    input->type);
         if (expand && !input->scratch)
@@ -173,7 +176,9 @@ static sluice_status list_inputs(imp_job *job, bool expand, sluice_error *err)
             return pf_fail_private(err, SLUICE_USAGE, "a directory has no data files", "%s has no data files",
                                    input->path);
     }
-    return imp_option(job, "plan")->given ? imp_plan_inputs(job, err) : SLUICE_OK;
+    job->options.inputs = (const void *)job->inputs.data;
+    job->options.input_count = (uint32_t)(job->inputs.length / sizeof(co_load_input));
+    return SLUICE_OK;
 }
 
 sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err)
@@ -221,7 +226,10 @@ static void accept_json(imp_job *job, co_load_input *input)
 
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
 {
-    PF_TRY(list_inputs(job, expand, err));
+    PF_TRY(imp_list_inputs(job, expand, expand, err));
+    job->options.dialect.infers = !job->schema_only || !job->options.dialect.no_header;
+    if (imp_option(job, "plan")->given)
+        PF_TRY(imp_plan_inputs(job, err));
     co_load_input *inputs = (void *)job->inputs.data;
     uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);
     for (uint32_t i = 0; i < count; i++)

@@ -18,7 +18,12 @@ static bool is_plain_integer(const wk_cell *cell)
 sluice_status imp_key_append(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err)
 {
     st_datum value;
+    char spelled[WK_SPELLED_MAX];
+    wk_cell whole = {cell->kind, spelled, 0};
 
+    if (type != ST_STRING && !is_plain_integer(cell) &&
+        (whole.length = wk_respell(&(wk_spelling){0}, type, cell->text, cell->length, spelled)))
+        cell = &whole;
     if (type != ST_STRING && !(type >= ST_INT32 && type <= ST_UINT64 && is_plain_integer(cell)) &&
         st_datum_parse(type, (st_text_style){0}, cell->text, cell->length, &job->datum, &value, NULL) == SLUICE_OK &&
         value.bytes)

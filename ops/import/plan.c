@@ -18,6 +18,16 @@ static const struct option {
     {"null", OPTION_TEXT, offsetof(wk_dialect, null_token)},
     {"no_header", OPTION_FLAG, offsetof(wk_dialect, no_header)},
     {"columns", OPTION_TEXT, offsetof(wk_dialect, columns)},
+    {"encoding", OPTION_TEXT, offsetof(wk_dialect, encoding)},
+    {"date_format", OPTION_TEXT, offsetof(wk_dialect, spelling.date_format)},
+    {"skip_lines", OPTION_COUNT, offsetof(wk_dialect, skip_lines)},
+    {"comment", OPTION_BYTE, offsetof(wk_dialect, comment)},
+    {"decimal_comma", OPTION_FLAG, offsetof(wk_dialect, spelling.decimal_comma)},
+    {"no_quote", OPTION_FLAG, offsetof(wk_dialect, no_quote)},
+    {"cr_lines", OPTION_FLAG, offsetof(wk_dialect, cr_lines)},
+    {"whitespace", OPTION_FLAG, offsetof(wk_dialect, whitespace)},
+    {"skip_blank_rows", OPTION_FLAG, offsetof(wk_dialect, skip_blank_rows)},
+    {"short_rows", OPTION_FLAG, offsetof(wk_dialect, short_rows)},
     {0},
 };
 

@@ -56,7 +56,8 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
         return SLUICE_OK;
     IMP_NEW(job, headings, table->count + 1);
     for (uint32_t i = 0; i < mapping->count; i++) {
-        if (headings[mapping->sources[i]].text)
+        if (headings[mapping->sources[i]].text ||
+            (table->format == WK_FORMAT_ARROW && strstr(mapping->headings[i].text, "epoch:")))
             return SLUICE_OK;
         headings[mapping->sources[i]] = mapping->headings[i];
         understood &= is_understood(mapping, table->columns[mapping->sources[i]].heading, mapping->headings[i].text);

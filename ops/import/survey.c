@@ -332,6 +332,9 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
         return known->properties[position].name;
     else if (job->schema_only && own[0] != '~' && st_name_is_valid(own, strlen(own), false))
         name = own;
+    for (uint32_t i = 0; known && i < known->property_count && st_type_find_property(known, name) < 0; i++)
+        if (st_ascii_is(name, strlen(name), known->properties[i].name))
+            name = known->properties[i].name;
     if (!name[0])
         name = is_id ? "id" : is_label ? "label" : imp_format(job, "column%u", column + 1);
     bool yields = strcmp(name, own) != 0 || is_label || column == group->source->layout.id;

@@ -5,7 +5,7 @@
 #include "platform/user_tree.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
-#include "worker/ingest/unpack.h"
+#include "worker/ingest/tidy.h"
 
 /* ---- columns ---- */
 
@@ -74,6 +74,7 @@ sluice_status imp_table_describe(imp_job *job, imp_table *table, sluice_error *e
 
 typedef struct unpacking {
     pf_input *from;
+    wk_source source; /* of a file, or of the copy of a stream */
     imp_stream *to;
     uint64_t taken;
 } unpacking;
@@ -81,8 +82,9 @@ typedef struct unpacking {
 static sluice_status take(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
 {
     unpacking *u = context;
-    PF_TRY(pf_input_is_regular(u->from) ? pf_input_read_at(u->from, u->taken, bytes, length, ret_got, err)
-                                        : pf_input_read(u->from, bytes, length, ret_got, err));
+    PF_TRY(u->source.size || pf_input_is_regular(u->from)
+               ? u->source.read(u->source.context, u->taken, bytes, length, ret_got, err)
+               : pf_input_read(u->from, bytes, length, ret_got, err));
     u->taken += *ret_got;
     return SLUICE_OK;
 }
@@ -92,20 +94,24 @@ static sluice_status give(void *context, const void *bytes, size_t length, sluic
     return imp_stream_put(((unpacking *)context)->to, bytes, length, err);
 }
 
-static sluice_status read_file(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
-                               sluice_error *err)
-{
-    return pf_input_read_at(context, offset, bytes, length, ret_got, err);
-}
-
 /* A compressed file or a stream is read once; the loader gets the same copy. */
 static sluice_status unpack(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
 {
-    unpacking u = {.from = file->file};
+    unpacking u = {.from = file->file, .source = table->input.source};
+    wk_packing packing = file->packing;
     wk_flow flow = {.context = &u, .name = pf_input_name(file->file), .take = take, .give = give};
 
     PF_TRY(imp_stream_new(job, &u.to, err));
-    PF_TRY(wk_unpack(file->packing, &flow, err));
+    if (!pf_input_is_regular(file->file) && !job->entries &&
+        table->format == WK_FORMAT_CSV) { /* detection needs a copy */
+        PF_TRY(wk_unpack(packing, &flow, err));
+        PF_TRY(imp_streams_flush(job, err));
+        u = (unpacking){.from = file->file, .source = u.to->source};
+        packing = WK_PACKING_NONE;
+        PF_TRY(wk_detect(&u.source, flow.name, packing, table->format, &table->dialect, err));
+        PF_TRY(imp_stream_new(job, &u.to, err));
+    }
+    PF_TRY(wk_tidy(packing, table->format, &table->dialect, &flow, err));
     PF_TRY(imp_streams_flush(job, err));
     table->input.source = u.to->source;
     table->given.source = &u.to->source;
@@ -122,10 +128,7 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
     table->json = file->format == WK_FORMAT_JSONL;
     table->dialect = file->dialect;
     table->dialect.header_first_only = false; /* headers.c gives later files their columns */
-    table->input = (wk_input){
-        .dialect = &table->dialect,
-        .state = &table->state,
-        .source = {.context = file->file, .size = file->identity.size, .read = read_file, .path = file->path}};
+    table->input = (wk_input){.dialect = &table->dialect, .state = &table->state, .source = load_file_source(file)};
     if (file->spooled)
         PF_TRY(unpack(job, table, file, err));
     wk_input_prepare(&table->input, table->format);
@@ -144,8 +147,9 @@ void imp_table_close(imp_table *table)
 
 wk_dialect imp_extracted_dialect(const imp_table *table)
 {
-    (void)table;
-    return (wk_dialect){.delimiter = ',', .quote = '"', .no_header = true, .format = "csv"};
+
+    return (wk_dialect){
+        .delimiter = ',', .quote = '"', .no_header = true, .format = "csv", .spelling = table->dialect.spelling};
 }
 
 /* ---- rows ---- */

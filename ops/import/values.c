@@ -14,9 +14,8 @@
 
 bool imp_is_null_word(const wk_cell *cell)
 {
-    wk_name text = {cell->text, cell->length};
-    return cell->kind == WK_CELL_BARE &&
-           (imp_equals(text, "\\N") || imp_equals(text, "NULL") || imp_equals(text, "NA"));
+    return (cell->kind == WK_CELL_BARE || cell->kind == WK_CELL_QUOTED) &&
+           wk_is_null_word(cell->text, cell->length, cell->kind == WK_CELL_QUOTED);
 }
 
 imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell)
@@ -59,14 +58,20 @@ static unsigned classify(const char *text, size_t length, unsigned *ret_natural)
 }
 
 /* Returns whether the value looks like something other than text. */
-static bool add_scalar(imp_values *values, wk_cell_kind kind, const char *text, size_t length)
+static bool add_types(imp_values *values, wk_cell_kind kind, unsigned possible, unsigned natural)
 {
-    unsigned natural, possible = classify(text, length, &natural), string = kind <= WK_CELL_STRING ? BIT(ST_STRING) : 0;
+    unsigned string = kind <= WK_CELL_STRING ? BIT(ST_STRING) : 0;
 
     natural &= kind == WK_CELL_STRING ? TIMES : ~0u;
     values->unnatural |= ~(natural | string);
     values->impossible |= ~(possible | string);
     return natural != 0;
+}
+
+static void add_scalar(imp_values *values, wk_cell_kind kind, const char *text, size_t length)
+{
+    unsigned natural, possible = classify(text, length, &natural);
+    (void)add_types(values, kind, possible, natural);
 }
 
 static void add_items(imp_values *values, const wk_cell *list)
@@ -85,11 +90,29 @@ static void add_items(imp_values *values, const wk_cell *list)
             add_scalar(values, WK_CELL_NUMBER, item.text, (size_t)(tokens.at - item.text));
 }
 
+/* The spellings that leave no doubt about a CSV column's type: not t and f, and 41.0 stays a float. */
+static bool add_spelled(imp_values *values, const wk_spelling *spelling, const wk_cell *cell)
+{
+    static const st_type types[] = {ST_BOOL, ST_FLOAT64, ST_DATE, ST_TIMESTAMP};
+    char text[WK_SPELLED_MAX];
+    unsigned natural, plain = classify(cell->text, cell->length, &natural);
+
+    if (spelling->decimal_comma && plain & NUMBERS && memchr(cell->text, '.', cell->length))
+        return add_types(values, cell->kind, 0, 0);
+    for (size_t i = 0; i < sizeof types / sizeof *types && !plain && cell->kind <= WK_CELL_QUOTED && cell->length > 1;
+         i++) {
+        size_t length = wk_respell(spelling, types[i], cell->text, cell->length, text);
+        plain = length ? classify(text, length, &natural) : 0;
+    }
+    return add_types(values, cell->kind, plain, natural);
+}
+
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
 {
     if (cell->kind <= WK_CELL_NULL)
         return;
     values->count++;
+    values->empty += cell->length == 0;
     values->kinds |= BIT(cell->kind);
     if (cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_OBJECT)
         return;
@@ -97,7 +120,7 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
         add_items(values, cell);
     else if (imp_is_null_word(cell))
         values->null_words++;
-    else if (add_scalar(values, cell->kind, cell->text, cell->length))
+    else if (add_spelled(values, &table->dialect.spelling, cell))
         values->typed++;
     else if (!values->untyped.shown)
         values->untyped = imp_example_of(job, table, cell);
@@ -117,6 +140,7 @@ void imp_values_merge(imp_values *values, const imp_values *more)
     values->impossible |= more->impossible;
     values->kinds |= more->kinds;
     values->count += more->count;
+    values->empty += more->empty;
     values->null_words += more->null_words;
     values->typed += more->typed;
     if (!values->untyped.shown)

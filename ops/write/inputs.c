@@ -67,15 +67,24 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
                      "skips those that are not in the schema");
         return SLUICE_USAGE;
     }
+    if (op_number(call, "skip-lines") > UINT32_MAX)
+        return pf_fail(err, SLUICE_USAGE, "--skip-lines is too large");
     options->ignore_unknown = op_given(call, "ignore-unknown");
-    options->dialect = (wk_dialect){.delimiter = (char)op_number(call, "delimiter"),
-                                    .quote = (char)op_number(call, "quote"),
-                                    .escape = (char)op_number(call, "escape"),
-                                    .null_token = op_text(call, "null"),
-                                    .no_header = op_given(call, "no-header"),
-                                    .header_first_only = op_number(call, "header") == 1,
-                                    .columns = op_text(call, "columns"),
-                                    .format = op_text(call, "format")};
+    options->dialect = (wk_dialect){
+        .delimiter = (char)op_number(call, "delimiter"),
+        .quote = (char)op_number(call, "quote"),
+        .escape = (char)op_number(call, "escape"),
+        .no_quote = op_given(call, "quote") && !op_number(call, "quote"),
+        .encoding = op_text(call, "encoding"),
+        .skip_lines = (uint32_t)op_number(call, "skip-lines"),
+        .comment = (char)op_number(call, "comment"),
+        .short_rows = op_given(call, "short-rows"),
+        .spelling = {.date_format = op_text(call, "date-format"), .decimal_comma = op_given(call, "decimal-comma")},
+        .null_token = op_text(call, "null"),
+        .no_header = op_given(call, "no-header"),
+        .header_first_only = op_number(call, "header") == 1,
+        .columns = op_text(call, "columns"),
+        .format = op_text(call, "format")};
     options->progress_context = options->reject_context = call;
     options->progress = op_on_progress;
     options->reject = op_on_reject;

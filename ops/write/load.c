@@ -97,7 +97,7 @@ sluice_status op_load_run(op_call *call, const co_load_options *options, co_load
 static sluice_status read_inputs(imp_job *job, sluice_error *err)
 {
     if (!op_given(job->call, "plan"))
-        return op_read_inputs(job->call, false, &job->options, &job->request, err);
+        return imp_list_inputs(job, !job->call->hosted, false, err);
     PF_TRY(imp_open(job, !job->call->hosted, err));
     PF_TRY(imp_plan_bind(job, err));
     return imp_split(job, err);

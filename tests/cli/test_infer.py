@@ -31,9 +31,9 @@ class Infer(ProgramTest):
             (["18446744073709551616"], "string"), (["1", "2.5"], "float64"), (["1.0"], "float64"), (["1e3", "NaN", "-Infinity"], "float64"),
             (["9007199254740993", "0.5"], "string"), (["9007199254740992", "0.5"], "float64"), (["007", "1"], "string"), (["-0"], "float64"),
             (["00.5"], "string"), (["+1"], "string"), ([" 1"], "string"), (["1,5"], "string"), (["1_000"], "string"), (["0x10"], "string"),
-            (["true", "false"], "bool"), (["true", "1"], "string"), (["True"], "string"), (["2026-01-31"], "date"), (["2026-02-30"], "string"),
+            (["true", "false"], "bool"), (["true", "1"], "string"), (["True"], "bool"), (["2026-01-31"], "date"), (["2026-02-30"], "string"),
             (["2026-01-31", "2026-01-31T10:00:00Z"], "timestamp"), (["2026-01-31 10:00", ""], "timestamp?"), (["2026-01-31", "1"], "string"),
-            (["", ""], "string?"), (["x"], "string"), (["1", '""'], "string"), (["null"], "string"), (["1e400"], "string"),
+            (["", ""], "string?"), (["x"], "string"), (["1", '""', "NA"], "int64?"), (["null"], "string"), (["1e400"], "string"),
         ]:
             text = "k,v\n" + "".join("x,%s\n" % ('"%s"' % v if "," in v else v) for v in values)
             self.assertEqual(self.types(text)["v"], want, values)
@@ -187,9 +187,9 @@ class Infer(ProgramTest):
             ("a.csv", "id,v\n1,2\n3\n", "a.csv:3: there is 1 value for 2 columns"),
             ("a.csv", 'id,v\n1,"x\n', "a.csv:2: a quote opens here"),
             ("a.csv", "id,v\n1,\udcff\n".encode("utf-8", "surrogateescape"), "a.csv:2: column v: the value is not valid UTF-8"),
-            ("a.csv", "id;v\n1;2\n", 'its only column is called "id;v"'),
+            ("a.csv", "id;v\n1\n2\n", 'its only column is called "id;v"'),
             ("a.csv", "", "a.csv:1: the file is empty"),
-            ("a.csv", b"\xff\xfea\x00", "a.csv:1: an input is not UTF-8"),
+            ("a.csv", b"\xff\xfea\x00b", "a.csv:1: the text is not valid UTF-16"),
             ("a.csv", "id,:LABEL\n1,X\n", 'a.csv:2: column :LABEL: "X" is not the type T'),
             ("a.csv", "id,id\n1,1\n", 'a.csv:1: column "id" is named twice'),
             ("a.csv", ":ID,id\n1,1\n", 'called "id"'),

@@ -173,12 +173,6 @@ class Asked(ProgramTest):
         self.load("X=x.csv", graph="X")
         self.assertEqual([row["ok"] for row in self.rows("X", "X")], [True, False])
 
-    def test_the_sep_line_of_excel_is_told_as_that(self):
-        self.write("x.csv", "sep=;\r\nid;name\r\n70;a\r\n")
-        for words in (("Person=x.csv",), ("X=x.csv", "--infer")):
-            self.assertIn("(tail -n +2), and pass --delimiter ';'", self.hint(4, "load", "G", *words))
-            self.assertIn("tail -n +2", self.hint(4, "load", "G", *words, "--delimiter", ";"))
-
     def test_the_check_of_a_configuration_warns_of_missing_folders(self):
         self.write("c.json", {"socket": "/nowhere/s", "graphs": [{"path": "G"}, {"path": "/nowhere/H"}]})
         self.assertEqual(self.done("serve", "--config", "c.json", "--check").err.splitlines(),

@@ -50,8 +50,7 @@ static void what_contradicts_itself_is_refused(void **state)
         const char *path;
         wk_dialect given;
     } cases[] = {
-        {"a.parquet", {0}},
-        {"a.txt", {0}},
+        {"a.csv", {.spelling.date_format = "%d/%m"}},
         {"a.csv", {.format = "xml"}},
         {"a.csv", {.format = ".gz"}},
         {"a.csv", {.delimiter = '"'}},

@@ -12,9 +12,9 @@ typedef struct extension {
 } extension;
 
 static const extension extensions[] = {
-    {"csv", WK_FORMAT_CSV, ','},     {"tsv", WK_FORMAT_CSV, '\t'},    {"jsonl", WK_FORMAT_JSONL, 0},
-    {"ndjson", WK_FORMAT_JSONL, 0},  {"arrow", WK_FORMAT_ARROW, 0},   {"arrows", WK_FORMAT_ARROW, 0},
-    {"feather", WK_FORMAT_ARROW, 0}, {"parquet", WK_FORMAT_ARROW, 0},
+    {"csv", WK_FORMAT_CSV, ','},     {"tsv", WK_FORMAT_CSV, '\t'},  {"jsonl", WK_FORMAT_JSONL, 0},
+    {"ndjson", WK_FORMAT_JSONL, 0},  {"arrow", WK_FORMAT_ARROW, 0}, {"arrows", WK_FORMAT_ARROW, 0},
+    {"feather", WK_FORMAT_ARROW, 0}, {"json", WK_FORMAT_JSONL, 0},  {"parquet", WK_FORMAT_ARROW, 0},
 };
 
 static const extension *find_extension(const char *name, size_t length)
@@ -69,12 +69,6 @@ static sluice_status find_format(const char *format, const char *path, const ext
     while (dot > 0 && name[dot - 1] != '.')
         dot--;
     *ret_extension = dot <= 1 ? &extensions[0] : find_extension(name + dot, length - dot);
-    if (*ret_extension == NULL) {
-        (void)pf_fail_private(err, SLUICE_USAGE, "unknown extension of an input file",
-                              "%s: cannot determine the format from the file extension", path);
-        pf_hint(err, "specify the format, for example --format csv");
-        return SLUICE_USAGE;
-    }
     return SLUICE_OK;
 }
 
@@ -103,6 +97,10 @@ static sluice_status check_flags(const wk_dialect *dialect, sluice_error *err)
         return pf_fail(err, SLUICE_USAGE, "--columns requires --no-header");
     if (dialect->columns != NULL && !st_utf8_is_valid(dialect->columns, strlen(dialect->columns)))
         return pf_fail(err, SLUICE_USAGE, "--columns is not valid UTF-8");
+    if (dialect->spelling.date_format && !wk_date_format_is_valid(dialect->spelling.date_format))
+        return pf_fail(
+            err, SLUICE_USAGE,
+            "--date-format needs a year, month and day, from %%Y %%y %%m %%b %%B %%d %%H %%I %%p %%M %%S %%z");
     if (dialect->null_token == NULL)
         return SLUICE_OK;
     if (!st_utf8_is_valid(dialect->null_token, strlen(dialect->null_token)))
@@ -121,8 +119,13 @@ sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_d
     const extension *found = NULL;
 
     PF_TRY(find_format(given->format, path, &found, ret_packing, err));
-    *ret_format = found->format;
     *ret_dialect = *given;
+    ret_dialect->delimiter_given = given->delimiter != 0;
+    ret_dialect->any_extension = !found;
+    found = found ? found : extensions;
+    *ret_format = found->format;
+    if (found->format != WK_FORMAT_CSV)
+        ret_dialect->spelling = (wk_spelling){0};
     ret_dialect->format = found->name;
     if (ret_dialect->quote == 0)
         ret_dialect->quote = '"';

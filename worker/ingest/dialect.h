@@ -5,6 +5,7 @@
 #define WORKER_INGEST_DIALECT_H
 
 #include "platform/fail.h"
+#include "worker/ingest/spelling.h"
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -17,14 +18,24 @@ typedef struct wk_dialect {
     bool header_first_only; /* only the first file of a type has a header */
     const char *columns;    /* "a,b,c" for no_header; NULL: the type's own order */
     const char *format;     /* NULL: by extension; "csv", "tsv", "csv.gz" ... */
+    bool no_quote;
+    wk_spelling spelling;
+    /* See tidy.h: */
+    const char *encoding; /* NULL: UTF-8 */
+    uint32_t skip_lines;
+    char comment;
+    bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows;
+    /* For detection: */
+    bool infers;                         /* there is no schema to go by */
+    bool delimiter_given, any_extension; /* set by wk_dialect_resolve */
 } wk_dialect;
 
 typedef enum wk_format { WK_FORMAT_CSV, WK_FORMAT_JSONL, WK_FORMAT_ARROW } wk_format;
 typedef enum wk_packing { WK_PACKING_NONE, WK_PACKING_GZIP, WK_PACKING_ZSTD } wk_packing;
 
 /* What an input is, by --format or else by its name: NAME.csv .tsv .jsonl .ndjson .arrow .arrows .feather, plus .gz or
- * .zst (of the name, or of the format where the name has none); a name without any extension (and "-") is CSV; another
- * extension is USAGE. *ret_dialect: every 0 and NULL that has a default is replaced by it; flags that contradict each
+ * .zst (of the name, or of the format where the name has none); any other name (and "-") is CSV.
+ * *ret_dialect: every 0 and NULL that has a default is replaced by it; flags that contradict each
  * other are USAGE. */
 sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_dialect *ret_dialect,
                                  wk_format *ret_format, wk_packing *ret_packing, sluice_error *err);

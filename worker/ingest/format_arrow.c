@@ -442,6 +442,10 @@ static st_type inferred_type(const st_arrow_field *field)
     if (!st_arrow_field_is_readable(field))
         return WK_UNREADABLE;
     st_arrow_class class = st_arrow_field_class(field);
+    if (class == ST_CLASS_TEXT && field->extension == ST_EXTENSION_JSON)
+        return ST_JSON;
+    if (class == ST_CLASS_LIST && wk_arrow_is_native(field->children, ST_INT32))
+        return ST_LIST_OF(ST_INT32);
     if ((class == ST_CLASS_UNSIGNED && field->width < 64) || (class == ST_CLASS_EXACT && field->scale <= 0))
         return ST_INT64;
     return class == ST_CLASS_NOTHING ? WK_UNTYPED : wk_arrow_type(field);

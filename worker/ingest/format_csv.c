@@ -151,6 +151,8 @@ static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fau
     wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "there %s %llu value%s for %u column%s", record->count == 1 ? "is" : "are",
                  (unsigned long long)record->count, record->count == 1 ? "" : "s", wanted, wanted == 1 ? "" : "s");
     wk_hint_count(record->count, wanted, fault);
+    if (record->count + 1 == wanted && record->mapping->targets[record->count].kind == WK_TARGET_NAMELESS)
+        wk_hint(fault, "the header row ends with a delimiter: remove it, or add: --short-rows");
     for (uint32_t i = 0; i < record->kept; i++)
         if (record->fields[i].flags & WK_FIELD_BARE_CR) /* rather one that was meant to end a line */
             wk_hint_line_end(fault);
@@ -173,6 +175,11 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
         return SLUICE_OK;
     }
     PF_TRY(wk_rows_text(rows, target, text, length, fault, err));
+    if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE && wk_rows_may_be_null(rows, target) &&
+        wk_is_null_word(text, length, field->flags & WK_FIELD_QUOTED)) {
+        fault->present = false;
+        return wk_rows_nothing(rows, target, false, fault, err);
+    }
     if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE && !(field->flags & WK_FIELD_QUOTED) &&
         wk_rows_may_be_null(rows, target))
         wk_hint_null(text, length, fault);

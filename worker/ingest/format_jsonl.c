@@ -266,7 +266,8 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
     wk_target plain = *target;
     if (flags & WK_FIELD_LIST)
         plain.style.separator = 0;
-    const char *kind = misfit(flags, spec->type), *text = text_of(rows->input, record, i, &length);
+    const char *kind = misfit(flags, target->spelling.epoch ? ST_INT64 : spec->type),
+               *text = text_of(rows->input, record, i, &length);
     if (kind == NULL)
         return wk_rows_text(rows, &plain, text, length, fault, err);
     wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s is %s, and the column is of type %s", target->name,

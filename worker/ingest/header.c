@@ -170,6 +170,23 @@ static wk_name take_until(wk_name *rest, char stop)
     return part;
 }
 
+static bool take_spelling(wk_target *target, const wk_name *key, const wk_name *value)
+{
+    static const char *const units[] = {"s", "ms", "us", "ns"};
+
+    if (target->spelled)
+        return false;
+    target->spelled = true;
+    for (uint8_t i = 0; i < 4; i++)
+        if (text_is(key, "epoch") && text_is(value, units[i]))
+            target->spelling.epoch = i + 1;
+    target->spelling.decimal_comma = text_is(key, "decimal") && text_is(value, "comma");
+    if (!text_is(key, "format"))
+        return true;
+    target->spelling.date_format = target->format = strndup(value->text, value->length);
+    return target->format && wk_date_format_is_valid(target->format);
+}
+
 /* What a heading says about the values of a column that is loaded. */
 static void take_style(resolver *r, uint32_t field, const wk_name *whole)
 {
@@ -191,8 +208,13 @@ static void take_style(resolver *r, uint32_t field, const wk_name *whole)
             target->style.zone = st_parse_zone(value.text, value.length);
         else if (text_is(&key, "empty") && text_is(&value, "null"))
             target->empty_is_null = true;
-        else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
-            refuse(r, field, "has an option other than timezone, label, id-type and empty:null", whole);
+        else if (text_is(&key, "format") || text_is(&key, "epoch") || text_is(&key, "decimal")) {
+            if (!take_spelling(target, &key, &value) || !wk_spelling_applies(&target->spelling, type))
+                refuse(r, field, "has a format, epoch or decimal option that is invalid or does not fit its type",
+                       whole);
+        } else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
+            refuse(r, field, "has an option other than timezone, format, epoch, decimal, label, id-type and empty:null",
+                   whole);
     }
     if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))
         refuse(r, field, "has a time zone, but is not a timestamp property", whole);
@@ -292,13 +314,56 @@ static size_t find_colon(const wk_name *name)
     return found ? (size_t)(found - name->text) : name->length;
 }
 
+/* Its colon is part of a name, as in "Unnamed: 0". */
+static bool is_foreign(const resolver *r, const wk_name *whole)
+{
+    static const char *const words[] = {"ID", "START_ID", "END_ID", "LABEL", "TYPE"};
+    wk_heading heading = wk_heading_split(whole->text, whole->length);
+    st_type type;
+    bool known = !heading.typed || !heading.name.length || wk_heading_type(&heading, &type) ||
+                 find_property(r->type, &heading.name) != UNFILLED;
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        known |= text_is_caseless(&heading.word, words[i]);
+    return !known;
+}
+
+static bool is_loosely(const wk_name *name, const char *word)
+{
+    for (size_t i = 0; i < name->length; i++) {
+        word += strspn(word, " _-");
+        if (!strchr(" _-", name->text[i]) && (!*word || !st_ascii_is(name->text + i, 1, (char[]){*word++, '\0'})))
+            return false;
+    }
+    return !*word;
+}
+
+/* The only property or endpoint that has this name but for case, spaces, "_" and "-", if nothing else fills it. */
+static bool take_loosely(resolver *r, uint32_t field, const wk_name *name)
+{
+    static const char *const words[] = {"from", "to", "src", "dst", "source", "target"};
+    uint32_t ends = r->type->edge ? 2 : 0, column = 0, matches = 0;
+
+    for (uint32_t i = 0; i < 3 * ends + r->type->property_count; i++)
+        if (is_loosely(name, i < 3 * ends ? words[i] : r->type->properties[i - 3 * ends].name)) {
+            column = i < 3 * ends ? i % 2 : i - 2 * ends;
+            matches++;
+        }
+    if (matches != 1 || r->filled_by[column] != UNFILLED)
+        return false;
+    take_column(r, field, column, name);
+    return true;
+}
+
 /* First all names that stand for one thing only; a second pass then may see in `src` the end of an edge. */
 static void resolve(resolver *r, const wk_name *names, uint32_t count, bool ignore_unknown)
 {
     for (uint32_t i = 0; i < count && !r->fault->present; i++) {
         size_t colon = find_colon(&names[i]);
         wk_target *target = &r->mapping->targets[i];
-        if (names[i].length == 0)
+        if (ignore_unknown && (names[i].length == 0 || is_foreign(r, &names[i])))
+            target->kind = WK_TARGET_IGNORE;
+        else if (names[i].length == 0)
             target->kind = WK_TARGET_NAMELESS;
         else if (colon < names[i].length)
             take_typed(r, i, &names[i]);
@@ -310,7 +375,7 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
         if (r->mapping->targets[i].kind != WK_TARGET_NAMELESS || names[i].length == 0)
             continue;
         r->mapping->targets[i].kind = WK_TARGET_IGNORE;
-        if (take_synonym(r, i, &name) || ignore_unknown)
+        if (take_synonym(r, i, &name) || ignore_unknown || take_loosely(r, i, &name))
             continue;
         unknown(r, i, &name);
         if (lacks_ends(r, names, count))
@@ -337,7 +402,7 @@ static void check_repeated(resolver *r, const wk_name *names, uint32_t count)
     /* Columns that are left out are never taken, but one named twice is a fault all the same. */
     for (uint32_t i = 0; i < count && count <= 4096 && !r->fault->present; i++)
         for (uint32_t j = 0; j < i && r->mapping->targets[i].kind == WK_TARGET_IGNORE; j++)
-            if (find_colon(&names[i]) == names[i].length && names[i].length == names[j].length &&
+            if (names[i].length && find_colon(&names[i]) == names[i].length && names[i].length == names[j].length &&
                 memcmp(names[i].text, names[j].text, names[i].length) == 0)
                 refuse(r, i, "is named twice", &names[i]);
 }
@@ -459,8 +524,10 @@ done:
 
 void wk_mapping_free(wk_mapping *mapping)
 {
-    for (uint32_t i = 0; mapping->targets && i < mapping->field_count; i++)
+    for (uint32_t i = 0; mapping->targets && i < mapping->field_count; i++) {
         free(mapping->targets[i].name);
+        free(mapping->targets[i].format);
+    }
     free(mapping->targets);
     free(mapping->present);
     memset(mapping, 0, sizeof *mapping);

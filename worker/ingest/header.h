@@ -36,6 +36,9 @@ typedef struct wk_target {
     uint32_t column; /* in the type's layout (st_type_columns) */
     uint32_t member;
     st_text_style style;
+    char *format; /* of the spelling (owned) */
+    wk_spelling spelling;
+    bool spelled; /* it is not zero */
     bool empty_is_null;
     char *name; /* as the header has it, for messages (owned) */
 } wk_target;

@@ -36,7 +36,8 @@ void wk_hint_quote(const char *text, size_t length, bool has_escape, wk_fault *f
     if (!has_escape && length > 0 && memmem(text, length, "\\\"", 2) != NULL)
         wk_hint(fault, "if this file escapes quotes with a backslash, add: --escape '\\'");
     else
-        wk_hint(fault, "a quote inside quotes is written twice, as in \"say \"\"yes\"\"\"");
+        wk_hint(fault, "a quote inside quotes is written twice, as in \"say \"\"yes\"\"\"; if quotes are plain text, "
+                       "use --quote ''");
 }
 
 void wk_hint_line_end(wk_fault *fault)
@@ -50,7 +51,8 @@ void wk_hint_count(uint64_t given, uint32_t wanted, wk_fault *fault)
         wk_hint(fault,
                 "put quotes around a value that contains the delimiter, or use --on-error skip to skip such rows");
     else
-        wk_hint(fault, "a missing value still needs its delimiter; or use --on-error skip to skip such rows");
+        wk_hint(fault, "a missing value still needs its delimiter, unless you add --short-rows; or use --on-error skip "
+                       "to skip such rows");
 }
 
 /* One name that holds what often delimits names. */

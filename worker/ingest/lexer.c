@@ -68,13 +68,14 @@ void wk_lexer_make(wk_lexer *lexer, const wk_dialect *dialect)
     lexer->class_of['\r'] = WK_CLASS_CR;
     if (lexer->has_escape)
         lexer->class_of[lexer->escape] = WK_CLASS_ESCAPE;
-    lexer->class_of[lexer->quote] = WK_CLASS_QUOTE;
+    if (!dialect->no_quote)
+        lexer->class_of[lexer->quote] = WK_CLASS_QUOTE;
     lexer->class_of[lexer->delimiter] = WK_CLASS_DELIMITER;
     fill_table(lexer);
     lexer->marked = (wk_mark_bytes){.delimiter = lexer->delimiter,
                                     .quote = lexer->quote,
                                     .escape = lexer->has_escape ? lexer->escape : lexer->quote};
-    lexer->mark = wk_marks_choose();
+    lexer->mark = dialect->no_quote ? NULL : wk_marks_choose();
 }
 
 void wk_lexer_make_lines(wk_lexer *lexer)

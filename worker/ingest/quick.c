@@ -31,7 +31,8 @@ sluice_status wk_quick_make(wk_rows *rows, sluice_error *err)
         return pf_fail_memory(err);
     rows->null_length = token ? strlen(token) : 0;
     for (uint32_t i = 0; i < rows->count; i++)
-        if (!rows->checks[i].any && rows->specs[i].child_count == 0 && !st_type_is_nested(rows->specs[i].type))
+        if (!rows->checks[i].any && rows->specs[i].child_count == 0 && !st_type_is_nested(rows->specs[i].type) &&
+            !wk_spelling_applies(&rows->input->dialect->spelling, rows->specs[i].type))
             rows->quick[i] = (wk_quick){rows->builders[i], rows->specs[i].type, flags_of(rows->specs[i].type)};
     return SLUICE_OK;
 }
@@ -151,7 +152,8 @@ uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t fir
     for (uint32_t count = record->kept; i < count && targets[i].kind == WK_TARGET_COLUMN; i++) {
         const wk_quick *quick = &rows->quick[targets[i].column];
         size_t length = fields[i].length;
-        if (!quick->builder || (fields[i].flags & ~quick->flags) || length == 0 || length == rows->null_length ||
+        if (!quick->builder || targets[i].spelled || (fields[i].flags & ~quick->flags) || length == 0 ||
+            length == rows->null_length ||
             !append_value(quick, rows, &targets[i], (const char *)record->text + fields[i].start, length))
             break;
     }

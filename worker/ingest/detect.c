@@ -1,0 +1,281 @@
+/*
+ * Detects the encoding, line ends, delimiter and preamble of a text file (tidy.h) from its first 64 KiB.
+ */
+#include "worker/ingest/tidy.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define HEAD      65536u
+#define ROWS      64u /* that vote on the number of fields */
+#define TITLE_MAX 10u /* rows above a header */
+
+typedef struct sample {
+    const wk_source *source;
+    uint64_t taken;
+    size_t length;
+    char text[HEAD + 1];
+} sample;
+
+static sluice_status take(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
+{
+    sample *s = context;
+    PF_TRY(s->source->read(s->source->context, s->taken, bytes, length < HEAD ? length : HEAD, ret_got, err));
+    s->taken += *ret_got;
+    return SLUICE_OK;
+}
+
+static sluice_status give(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    sample *s = context;
+    (void)err;
+    length = length < HEAD - s->length ? length : HEAD - s->length;
+    memcpy(s->text + s->length, bytes, length);
+    s->length += length;
+    return s->length == HEAD ? SLUICE_CANCELLED : SLUICE_OK;
+}
+
+/* Damage is reported later, in order, by the pass that reads the whole file. */
+static sluice_status read_head(sample *s, const char *name, wk_packing packing, const char *encoding, sluice_error *err)
+{
+    sluice_error error = {0};
+
+    s->taken = s->length = 0;
+    sluice_status status = wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding},
+                                   &(wk_flow){.context = s, .name = name, .take = take, .give = give}, &error);
+    s->text[s->length] = '\0';
+    if (status == SLUICE_OK || status == SLUICE_CANCELLED || status == SLUICE_INPUT_SYNTAX ||
+        status == SLUICE_UNSUPPORTED_FORMAT)
+        return SLUICE_OK;
+    if (err)
+        *err = error;
+    return status;
+}
+
+typedef struct row {
+    const char *next;
+    uint32_t fields, filled, numbers; /* numbers: fields that start like one */
+} row;
+
+/* The delimiter ' ' stands for any run of spaces and tabs. */
+static row read_row(const char *at, const wk_dialect *d, char delimiter)
+{
+    row r = {.fields = *at != '\n' && *at != '\r'};
+    bool quoted = false, opened = false, empty = true;
+
+    for (; *at && (quoted || *at != '\n'); at++) {
+        bool blank = *at == ' ' || *at == '\t' || *at == '\r';
+        if (!quoted && (delimiter == ' ' ? blank : *at == delimiter)) {
+            r.fields++;
+            empty = true;
+        } else if (!blank) {
+            opened = empty ? *at == d->quote && !d->no_quote : opened;
+            quoted ^= opened && *at == d->quote;
+            r.filled += empty;
+            r.numbers += empty && (*at == '-' || (*at >= '0' && *at <= '9'));
+            empty = false;
+            at += *at == d->escape && at[1];
+        }
+    }
+    r.fields = delimiter == ' ' ? r.filled : r.fields;
+    r.next = at + (*at != '\0');
+    return r;
+}
+
+static const char *next_line(const char *at)
+{
+    at += strcspn(at, "\n");
+    return at + (*at != '\0');
+}
+
+typedef struct reading { /* of the sample under one delimiter */
+    const char *start;   /* of the header or first row */
+    row first;
+    uint32_t agreeing; /* rows with as many fields; 0: this is not the delimiter */
+} reading;
+
+/* A title has one value, or fewer than the header and a blank row below. The header under it has no number. A lone name
+ * directly above rows without numbers is no title, but the header of one column. */
+static reading try_delimiter(const char *text, const wk_dialect *d, char delimiter)
+{
+    reading best = {0};
+    uint32_t widest = 0;
+    bool after_blank = false;
+
+    for (uint32_t skipped = 0; *text && skipped <= TITLE_MAX; skipped++) {
+        reading here = {text, read_row(text, d, delimiter), 0};
+        uint32_t rows = 0, numbers = 0;
+        for (row r = {.next = text}; *r.next && rows<ROWS; rows += r.filled> 0) {
+            r = read_row(r.next, d, delimiter);
+            numbers += r.numbers;
+            here.agreeing += r.filled && (r.fields == here.first.fields ||
+                                          (d->short_rows && r.fields > 1 && r.fields < here.first.fields));
+        }
+        bool below_title = !d->no_header && delimiter != ' ' && !here.first.numbers && here.first.filled > widest &&
+                           (after_blank || (widest == 1 && numbers >= rows - 1)) && rows > 1;
+        if (here.first.fields > 1 && here.first.filled && here.agreeing * 2 > rows && (!widest || below_title)) {
+            best = here;
+            if (here.first.filled > 1 || here.first.numbers || *text == delimiter)
+                break;
+        }
+        after_blank = !here.first.filled;
+        widest = here.first.filled > widest ? here.first.filled : widest;
+        text = here.first.next;
+    }
+    return best;
+}
+
+static uint32_t count_lines(const char *from, const char *to)
+{
+    uint32_t lines = 0;
+    for (; from < to; from = next_line(from))
+        lines++;
+    return lines;
+}
+
+/* Its first line after the comments is the matrix's size. */
+static sluice_status matrix_market(const char *text, const char *size, const char *name, wk_dialect *d,
+                                   sluice_error *err)
+{
+    static const char *const columns[] = {"from,to", "from,to,value", "from,to,real,imaginary"};
+    const char *coordinate = strcasestr(text, " coordinate ");
+    uint32_t lines = count_lines(text, size) + 1, fields = read_row(next_line(size), d, ' ').fields;
+    char *end;
+    unsigned long long rows = strtoull(size, &end, 10);
+
+    if (!coordinate || coordinate > next_line(text))
+        return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a matrix is not in coordinate format",
+                               "%s:1: only the coordinate format of Matrix Market lists edges", name);
+    if (d->infers && !d->skip_lines && rows != strtoull(end, NULL, 10)) {
+        (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a matrix is not square",
+                              "%s:%u: the matrix is not square, so its rows and columns are different nodes", name,
+                              lines);
+        pf_hint(err, "add: --skip-lines %u --endpoints TYPE=Row,Column", lines);
+        return SLUICE_INPUT_SYNTAX;
+    }
+    d->skip_lines = lines;
+    d->whitespace = d->no_header = true;
+    d->delimiter = ' ';
+    d->columns = d->columns ? d->columns : columns[fields == 3 || fields == 4 ? fields - 2 : 0];
+    return SLUICE_OK;
+}
+
+/* The extension's delimiter wins if it splits the first row as well as any other. */
+static sluice_status choose_delimiter(const char *text, const char *name, wk_dialect *d, reading *best,
+                                      sluice_error *err)
+{
+    char usual = d->delimiter, rival = 0;
+    row first = read_row(text, d, usual);
+
+    *best = try_delimiter(text, d, usual);
+    if (d->delimiter_given ||
+        (first.fields > 1 && !d->any_extension && (!d->infers || !first.numbers) && best->agreeing))
+        return SLUICE_OK;
+    for (const char *c = "\t;|,"; *c; c++) {
+        reading other = try_delimiter(text, d, *c);
+        if (*c == usual || !other.agreeing || other.agreeing < best->agreeing ||
+            (first.fields > other.first.fields && !first.numbers))
+            continue;
+        rival = other.agreeing == best->agreeing && other.first.fields >= best->first.fields && *c != '\t' &&
+                        d->delimiter != '\t'
+                    ? *c
+                    : 0;
+        if (other.agreeing > best->agreeing || *c == '\t') {
+            *best = other;
+            d->delimiter = *c;
+        }
+    }
+    reading spaced = try_delimiter(text, d, ' ');
+    if (!best->agreeing && first.fields < 2 && spaced.agreeing && (d->any_extension || spaced.first.numbers > 1)) {
+        *best = spaced;
+        d->whitespace = true;
+        d->delimiter = ' ';
+    }
+    if (!rival)
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the delimiter is ambiguous",
+                          "%s:1: the delimiter may be '%c' or '%c'", name, d->delimiter, rival);
+    pf_hint(err, "choose one, for example: --delimiter '%c'", rival);
+    return SLUICE_INPUT_SYNTAX;
+}
+
+static bool has_blank_row(const char *text, const wk_dialect *d)
+{
+    for (row r = {.next = text}; *r.next;) {
+        r = read_row(r.next, d, d->delimiter);
+        if (r.fields && !r.filled)
+            return true;
+    }
+    return false;
+}
+
+static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_dialect *d, sluice_error *err)
+{
+    char *text = s->text + (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
+    const char *top = text, *cr = strchr(text, '\r');
+    reading best;
+
+    d->cr_lines = cr && cr[1] && !d->escape && !strchr(text, '\n');
+    for (char *at = text; d->cr_lines && (at = strchr(at, '\r'));)
+        *at = '\n';
+    bool matrix = strncmp(text + strspn(text, "%"), "MatrixMarket ", 13) == 0 && *text == '%';
+    if ((d->no_header || d->header_first_only) && !d->infers && !matrix) /* any line may be a value */
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < d->skip_lines && *top && !matrix; i++)
+        top = next_line(top);
+    if (strncmp(top, "sep=", 4) == 0 && strcspn(top, "\r\n") == 5 && strchr(",;|\t", top[4])) { /* Excel */
+        d->delimiter = d->delimiter_given ? d->delimiter : top[4];
+        d->delimiter_given = true;
+        d->skip_lines++;
+        top = next_line(top);
+    }
+    top += strspn(top, "\r\n");
+    const char *body = top, mark = d->comment ? d->comment : *top == '#' || *top == '%' ? *top : '\n';
+    while (*body == mark || *body == '\n' || *body == '\r')
+        body = next_line(body);
+    if (matrix)
+        return matrix_market(text, body, name, d, err);
+    PF_TRY(choose_delimiter(*body ? body : top, name, d, &best, err));
+    if (!best.agreeing)
+        return SLUICE_OK;
+    /* A first line that is as wide as the table is its header or a row, like "#id,name", unless it reads as prose. */
+    bool prose = top[1] == ' ' && (d->whitespace || count_lines(top, body) > 1 || (d->infers && !best.first.numbers));
+    if (!d->skip_lines && *body &&
+        (body == top || prose || read_row(top, d, d->delimiter).fields != best.first.fields) && best.start > top)
+        d->skip_lines = count_lines(text, best.start);
+    d->skip_blank_rows |= has_blank_row(best.start, d);
+    if (!seekable || s->length < HEAD || s->source->size < HEAD)
+        return SLUICE_OK;
+    PF_TRY(wk_source_read(s->source, s->source->size - 4096, s->text + HEAD - 4096, 4096, err));
+    d->skip_blank_rows |= has_blank_row(next_line(s->text + HEAD - 4096), d);
+    return SLUICE_OK;
+}
+
+static sluice_status detect(sample *s, const char *name, wk_packing packing, wk_format format, wk_dialect *d,
+                            sluice_error *err)
+{
+    PF_TRY(read_head(s, name, packing, NULL, err));
+    if (s->length >= 4 && (memcmp(s->text, "\xFF\xFE\0\0", 4) == 0 || memcmp(s->text, "\0\0\xFE\xFF", 4) == 0))
+        d->encoding = "UTF-32";
+    else if (strncmp(s->text, "\xFF\xFE", 2) == 0 || strncmp(s->text, "\xFE\xFF", 2) == 0)
+        d->encoding = "UTF-16";
+    else if (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0)
+        d->encoding = NULL;
+    if (d->encoding)
+        PF_TRY(read_head(s, name, packing, d->encoding, err));
+    return format == WK_FORMAT_CSV ? detect_rows(s, name, packing == WK_PACKING_NONE && !d->encoding, d, err)
+                                   : SLUICE_OK;
+}
+
+sluice_status wk_detect(const wk_source *packed, const char *name, wk_packing packing, wk_format format,
+                        wk_dialect *dialect, sluice_error *err)
+{
+    if (format != WK_FORMAT_CSV && format != WK_FORMAT_JSONL)
+        return SLUICE_OK;
+    sample *s = calloc(1, sizeof *s);
+    if (!s)
+        return pf_fail_memory(err);
+    s->source = packed;
+    sluice_status status = detect(s, name, packing, format, dialect, err);
+    free(s);
+    return status;
+}

@@ -1,0 +1,132 @@
+#include "worker/ingest/spelling.h"
+
+#include "store/format/utf8.h"
+#include "store/schema/scalar.h"
+#include <locale.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define DIGITS "0123456789"
+
+static bool has_fraction(st_type type)
+{
+    return type == ST_FLOAT32 || type == ST_FLOAT64 || st_type_kind(type) == ST_DECIMAL;
+}
+
+bool wk_spelling_applies(const wk_spelling *spelling, st_type type)
+{
+    return type == ST_DATE || type == ST_TIMESTAMP ? spelling->date_format || spelling->epoch
+                                                   : spelling->decimal_comma && has_fraction(type);
+}
+
+bool wk_is_null_word(const char *text, size_t length, bool quoted)
+{
+    if (quoted)
+        return length == 0;
+    return length == 4 ? memcmp(text, "NULL", 4) == 0
+                       : length == 2 && (memcmp(text, "\\N", 2) == 0 || memcmp(text, "NA", 2) == 0);
+}
+
+/* It names a whole day, and nothing that strptime reads and discards. */
+bool wk_date_format_is_valid(const char *format)
+{
+    for (const char *at = format; (at = strchr(at, '%')); at += 2)
+        if (!at[1] || !strchr("YymbBdHIMSpz", at[1]))
+            return false;
+    return strstr(format, "%d") && strcasestr(format, "%y") && (strstr(format, "%m") || strcasestr(format, "%b")) &&
+           !strstr(format, "%I") == !strstr(format, "%p") && st_utf8_is_valid(format, strlen(format));
+}
+
+static size_t put(char *out, const char *text)
+{
+    return (size_t)(stpcpy(out, text) - out);
+}
+
+static size_t by_format(const char *format, st_type type, char *text)
+{
+    struct tm tm = {0};
+    locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
+    const char *end = plain ? strptime_l(text, format, &tm, plain) : NULL;
+    bool zoned = strstr(format, "%z");
+
+    if (plain)
+        freelocale(plain);
+    if (!end || *end || tm.tm_year < 1000 - 1900 ||
+        (type == ST_DATE && (tm.tm_hour || tm.tm_min || tm.tm_sec || zoned)))
+        return 0;
+    if (type == ST_DATE)
+        return strftime(text, WK_SPELLED_MAX, "%F", &tm);
+    return strftime(text, WK_SPELLED_MAX, zoned ? "%FT%T%z" : "%FT%T", &tm);
+}
+
+static size_t by_epoch(unsigned unit, st_type type, char *text, size_t length)
+{
+    const int64_t day = INT64_C(86400000000);
+    __int128 us;
+
+    if (st_parse_decimal(text, length, 18, 9 - 3 * (int)unit, &us) != ST_PARSE_OK)
+        return 0;
+    if (type == ST_TIMESTAMP)
+        return st_format_timestamp((int64_t)us, text);
+    return us % day ? 0 : st_format_date((int32_t)(us / day), text);
+}
+
+/* "08:15:30 UTC" and "08:15:30 +0100". */
+static size_t join_zone(char *text, size_t length)
+{
+    char *space = strrchr(text, ' ');
+
+    if (space && (strcmp(space, " UTC") == 0 || strcmp(space, " GMT") == 0))
+        return (size_t)(space - text) + put(space, "Z");
+    if (!space || (space[1] != '+' && space[1] != '-'))
+        return 0;
+    memmove(space, space + 1, strlen(space));
+    return length - 1;
+}
+
+size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX])
+{
+    if (length == 0 || length >= WK_SPELLED_MAX || memchr(text, 0, length))
+        return 0;
+    memcpy(out, text, length);
+    out[length] = '\0';
+    char *point = strchr(out, spelling->decimal_comma ? ',' : '.');
+    size_t sign = out[0] == '-';
+
+    if (type == ST_DATE || type == ST_TIMESTAMP)
+        return spelling->epoch         ? by_epoch(spelling->epoch, type, out, length)
+               : spelling->date_format ? by_format(spelling->date_format, type, out)
+                                       : join_zone(out, length);
+    if (type == ST_BOOL &&
+        (length == 1 ? strchr("tT1fF0", *out) != NULL : strcmp(out, "True") == 0 || strcmp(out, "False") == 0))
+        return put(out, strchr("tT1", *out) ? "true" : "false");
+    if (type >= ST_INT32 && type <= ST_UINT64) /* not 1.000, which may be a thousand */
+        return point && point[1] && strlen(point) != 4 && !point[1 + strspn(point + 1, "0")] ? (size_t)(point - out)
+                                                                                             : 0;
+    if (!has_fraction(type))
+        return 0;
+    if (st_ascii_is(out + sign, length - sign, "inf") || st_ascii_is(out, length, "nan"))
+        return sign + put(out + sign, (out[sign] | 32) == 'i' ? "Infinity" : "NaN");
+    if (!spelling->decimal_comma || strchr(out, '.'))
+        return 0;
+    if (point)
+        *point = '.';
+    return length;
+}
+
+const char *wk_spelling_hint(const char *text, size_t length)
+{
+    char copy[32];
+    (void)snprintf(copy, sizeof copy, "%.*s", (int)(length < sizeof copy ? length : sizeof copy), length ? text : "");
+    const char *start = copy + (*copy == '-'), *first = start + strspn(start, DIGITS);
+    if (first == start || !*first)
+        return NULL;
+    const char *second = first + 1 + strspn(first + 1, DIGITS);
+    if (*first == ',' && second > first + 1 && !*second)
+        return "if the comma is a decimal mark, add --decimal-comma";
+    if (!strchr("/.-", *first) || *second != *first || second - first > 3 || first - start > (*first == '-' ? 2 : 4) ||
+        strchr(second + 1, *first))
+        return NULL;
+    return "the order of day and month is ambiguous unless you state it, as in --date-format %d/%m/%Y";
+}

@@ -1,0 +1,188 @@
+#include "worker/ingest/tidy.h"
+
+#include "platform/buffer.h"
+#include "worker/ingest/lexer.h"
+#include <errno.h>
+#include <iconv.h>
+#include <string.h>
+
+#define PIECE 16384u /* also the longest row that can count as blank */
+
+typedef struct tidier {
+    const wk_flow *flow;
+    const wk_dialect *dialect;
+    bool rewrites;
+    iconv_t decoder;
+    pf_buffer undecoded, out;
+    wk_lexer lexer;
+    wk_lex_state state;
+    uint64_t offset, lines, decoded_lines, delimiters, wanted; /* wanted: fields per row; 0 before the first */
+    size_t row;                                                /* where the current one starts in `out` */
+    bool started, filled, dropping, gap, after_cr;
+} tidier;
+
+static bool rewrites_rows(wk_format format, const wk_dialect *d)
+{
+    return format == WK_FORMAT_CSV &&
+           (d->skip_lines || d->comment || d->cr_lines || d->whitespace || d->skip_blank_rows || d->short_rows);
+}
+
+bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
+{
+    return rewrites_rows(format, dialect) ||
+           (dialect->encoding && (format == WK_FORMAT_CSV || format == WK_FORMAT_JSONL));
+}
+
+static sluice_status flush(tidier *t, sluice_error *err)
+{
+    size_t length = t->out.length;
+    t->out.length = t->row = 0;
+    return length ? t->flow->give(t->flow->context, t->out.data, length, err) : SLUICE_OK;
+}
+
+static sluice_status put(tidier *t, uint8_t byte, sluice_error *err)
+{
+    unsigned step = t->lexer.step[t->state][t->lexer.class_of[byte]];
+
+    t->state = step & WK_LEX_NEXT;
+    t->delimiters += (step & WK_LEX_FIELD) != 0;
+    t->out.data[t->out.length++] = byte;
+    if (t->out.length < 2 * PIECE)
+        return SLUICE_OK;
+    t->filled = true;
+    return flush(t, err);
+}
+
+static sluice_status end_row(tidier *t, sluice_error *err)
+{
+    if (!t->filled && t->dialect->skip_blank_rows) {
+        t->out.length = t->row;
+    } else if (t->started) {
+        t->wanted = t->wanted ? t->wanted : t->delimiters + 1;
+        while (t->dialect->short_rows && t->delimiters + 1 < t->wanted)
+            PF_TRY(put(t, t->lexer.delimiter, err));
+    }
+    PF_TRY(put(t, '\n', err));
+    t->lines++;
+    t->delimiters = 0;
+    t->started = t->filled = t->dropping = t->gap = false;
+    t->row = t->out.length;
+    return t->out.length < PIECE ? SLUICE_OK : flush(t, err);
+}
+
+static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
+{
+    const wk_dialect *d = t->dialect;
+    bool blank = byte == ' ' || byte == '\t', after_cr = t->after_cr;
+
+    if (wk_lex_is_open(t->state) || t->state == WK_LEX_ESCAPE_PLAIN)
+        return put(t, byte, err);
+    t->after_cr = byte == '\r';
+    if (after_cr && byte != '\n' && !d->cr_lines && !t->dropping) /* the reader reports it */
+        PF_TRY(put(t, '\r', err));
+    if (byte == '\r' || byte == '\n')
+        return (byte == '\r' ? d->cr_lines : !(d->cr_lines && after_cr)) ? end_row(t, err) : SLUICE_OK;
+    t->dropping |= t->lines < d->skip_lines || (!t->started && d->comment && byte == (uint8_t)d->comment);
+    if (t->dropping || (blank && d->whitespace)) {
+        t->gap = t->started;
+        return SLUICE_OK;
+    }
+    if (t->gap)
+        PF_TRY(put(t, t->lexer.delimiter, err));
+    t->gap = false;
+    t->started = true;
+    t->filled |= !blank && byte != t->lexer.delimiter;
+    return put(t, byte, err);
+}
+
+static sluice_status give_decoded(tidier *t, const uint8_t *bytes, size_t length, sluice_error *err)
+{
+    if (!t->rewrites)
+        return length ? t->flow->give(t->flow->context, bytes, length, err) : SLUICE_OK;
+    for (size_t i = 0; i < length; i++) {
+        PF_TRY(rewrite(t, bytes[i], err));
+        if (++t->offset == 3 && t->out.length == 3 && memcmp(t->out.data, "\xEF\xBB\xBF", 3) == 0) {
+            t->state = WK_LEX_RECORD_START;
+            t->started = t->filled = false;
+            t->out.length = 0;
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status refuse_encoding(const tidier *t, sluice_error *err)
+{
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is not in its encoding",
+                          "%s:%llu: the text is not valid %s", t->flow->name, (unsigned long long)t->decoded_lines + 1,
+                          t->dialect->encoding);
+    pf_hint(err, "name the file's encoding with --encoding");
+    return SLUICE_INPUT_SYNTAX;
+}
+
+/* `from` NULL: what the decoder still holds. Leaves an incomplete character unread. */
+static sluice_status decode(tidier *t, char **from, size_t *left, sluice_error *err)
+{
+    for (int cause = E2BIG; cause == E2BIG;) {
+        char piece[PIECE], *to = piece;
+        size_t room = sizeof piece;
+        cause = iconv(t->decoder, from, left, &to, &room) == (size_t)-1 ? errno : 0;
+        t->decoded_lines += wk_lex_count_lines((uint8_t *)piece, sizeof piece - room);
+        PF_TRY(give_decoded(t, (uint8_t *)piece, sizeof piece - room, err));
+        if (cause == EILSEQ)
+            return refuse_encoding(t, err);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status give(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    tidier *t = context;
+
+    if (!t->dialect->encoding)
+        return give_decoded(t, bytes, length, err);
+    PF_TRY(pf_buffer_append(&t->undecoded, bytes, length, err));
+    char *from = (char *)t->undecoded.data;
+    PF_TRY(decode(t, &from, &t->undecoded.length, err));
+    memmove(t->undecoded.data, from, t->undecoded.length);
+    return SLUICE_OK;
+}
+
+static sluice_status take(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
+{
+    const wk_flow *flow = ((tidier *)context)->flow;
+    return flow->take(flow->context, bytes, length, ret_got, err);
+}
+
+static sluice_status run(tidier *t, wk_packing packing, sluice_error *err)
+{
+    for (const char *at = t->dialect->columns; at; at = strchr(at + (*at != '\0'), ','))
+        t->wanted++;
+    wk_lexer_make(&t->lexer, t->dialect);
+    PF_TRY(pf_buffer_reserve(&t->out, 2 * PIECE, err));
+    PF_TRY(wk_unpack(packing, &(wk_flow){.context = t, .name = t->flow->name, .take = take, .give = give}, err));
+    if (t->dialect->encoding)
+        PF_TRY(t->undecoded.length ? refuse_encoding(t, err) : decode(t, NULL, NULL, err));
+    if (t->started && !wk_lex_is_open(t->state) && t->state != WK_LEX_ESCAPE_PLAIN)
+        PF_TRY(end_row(t, err));
+    return flush(t, err);
+}
+
+sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *dialect, const wk_flow *flow,
+                      sluice_error *err)
+{
+    tidier t = {.flow = flow, .dialect = dialect, .rewrites = rewrites_rows(format, dialect)};
+    const char *encoding = dialect->encoding;
+
+    if (!wk_needs_tidying(format, dialect))
+        return wk_unpack(packing, flow, err);
+    if (encoding &&
+        (!encoding[0] || strchr(encoding, '/') || (intptr_t)(t.decoder = iconv_open("UTF-8", encoding)) == -1))
+        return pf_fail_private(err, SLUICE_USAGE, "unknown encoding",
+                               "--encoding: \"%s\" is not among those of iconv -l", encoding);
+    sluice_status status = run(&t, packing, err);
+    if (encoding)
+        (void)iconv_close(t.decoder);
+    pf_buffer_free(&t.undecoded);
+    pf_buffer_free(&t.out);
+    return status;
+}
