@@ -117,6 +117,19 @@ static bool prefers_files(const op_call *call)
     return !(call->op->traits & OP_WRITES) || (call->op == &op_schema_apply_def && op_given(call, "dry-run"));
 }
 
+/* An operation that no host runs. A tenant may have given it a hosted graph's name, as for other commands. */
+static sluice_status run_local(op_call *call, sluice_error *err)
+{
+    const char *socket = getenv("SLUICE_SOCKET");
+    sluice_status status = op_run(call, err);
+    if (status == SLUICE_NOT_FOUND && socket && *socket && pf_folder_is_missing(call->path))
+        pf_hint(err,
+                "%s does not run through a host: it needs the path of the graph's directory and access to its files; "
+                "`sluice scan` reads a hosted graph by name",
+                call->op->name);
+    return status;
+}
+
 sluice_status cli_dispatch(cli_run *run, sluice_error *err)
 {
     op_call *call = &run->call;
@@ -124,8 +137,10 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
         .job = {.call = call, .inputs = handover.names, .descriptors = handover.descriptors, .folder = -1}};
     co_call *connection = NULL;
     bool hinted = false, visible = false;
-    if (call->op->traits & (OP_LOCAL | OP_NO_GRAPH))
+    if (call->op->traits & OP_NO_GRAPH)
         return op_run(call, err);
+    if (call->op->traits & OP_LOCAL)
+        return run_local(call, err);
     (void)pf_folder_identity(call->path, &handover.job.device, &handover.job.inode, &visible, NULL);
     char *socket = visible && prefers_files(call) ? NULL : cli_find_socket(visible ? call->path : NULL, &hinted);
     if (!socket)

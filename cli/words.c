@@ -169,7 +169,11 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
             err->committed = err->acknowledged = SLUICE_UNKNOWN;
             pf_hint(err, "the supervisor has finished the job; `sluice jobs` shows its outcome");
         }
-        cli_print_error(run, err);
+        /* As in `sluice scan ... | head`: the exit status alone reports that the output is incomplete. */
+        bool unread =
+            status == SLUICE_IO && pf_output_is_unread(run->out) && run->call.op && !(run->call.op->traits & OP_WRITES);
+        if (!unread || run->arguments.json)
+            cli_print_error(run, err);
         if (run->arguments.json && !run->call.explained)
             cli_print_error_document(run, err);
     }

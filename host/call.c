@@ -5,6 +5,7 @@
 #include "host/host.h"
 #include "ops/operation.h"
 #include "platform/check.h"
+#include "store/schema/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -110,6 +111,7 @@ static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_er
     put_flag(&json, "detail", job->call->detail);
     put_flag(&json, "progress", job->call->progress);
     put_flag(&json, "stream", job->streams);
+    put_flag(&json, "binary", true);
     st_json_object_end(&json);
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
@@ -289,6 +291,21 @@ static sluice_status put(call_listener *to, unsigned stream, const st_node *text
     return SLUICE_OK;
 }
 
+static sluice_status put_base64(call_listener *to, const st_node *encoded, sluice_error *err)
+{
+    if (!encoded || encoded->kind != ST_NODE_STRING)
+        return SLUICE_OK;
+    uint8_t *bytes = malloc(encoded->length / 4 * 3 + 1);
+    if (!bytes)
+        return pf_fail_memory(err);
+    st_node decoded = {.kind = ST_NODE_STRING, .text = (const char *)bytes};
+    sluice_status status = st_parse_base64(encoded->text, encoded->length, bytes, &decoded.length) == ST_PARSE_OK
+                               ? put(to, 1, &decoded, err)
+                               : pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
+    free(bytes);
+    return status;
+}
+
 static sluice_status take_line(call_listener *to, const st_node *root, sluice_error *err)
 {
     const st_node *params = st_node_member(root, "params");
@@ -297,6 +314,7 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
     const st_node *exit = result ? st_node_member(result, "exit") : NULL;
     if (params) {
         const st_node *stream = st_node_member(params, "stream");
+        PF_TRY(put_base64(to, st_node_member(params, "base64"), err));
         return put(to, stream && strcmp(stream->text, "2") == 0 ? 2 : 1, st_node_member(params, "text"), err);
     }
     to->done = true;
@@ -310,6 +328,7 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
         return pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
     PF_TRY(put(to, 2, st_node_member(result, "stderr"), err));
     PF_TRY(put(to, 1, st_node_member(result, "stdout"), err));
+    PF_TRY(put_base64(to, st_node_member(result, "base64"), err));
     if (st_node_member(result, "truncated"))
         op_note(to->call, "the host kept only part of this job's output");
     if (strcmp(exit->text, "0") == 0)
@@ -407,8 +426,8 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hoste
     }
     PF_GOTO(status, done, send_line(call, &line, descriptors, count, err));
     status = await_end(call, watch, &to, err);
-    if (status != SLUICE_OK && !to.refused && err) /* the job runs whatever fails on this side */
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    if (status != SLUICE_OK && !to.refused && err) /* a write runs whatever fails on this side */
+        err->committed = err->acknowledged = job->call->op->traits & OP_WRITES ? SLUICE_UNKNOWN : SLUICE_FALSE;
     *ret_hosted = to.hosted;
     pf_buffer_free(&to.lines[0]);
     pf_buffer_free(&to.lines[1]);

@@ -112,6 +112,7 @@ struct host_waiter { /* a request that is answered when its job ends */
     host_client *client;
     pf_buffer id; /* of the request, as JSON */
     bool streams; /* output is sent as it comes */
+    bool binary;  /* it accepts output as base64 */
     bool missed;  /* it began to stream after output had been dropped */
 };
 
@@ -145,6 +146,7 @@ struct host_job {
     unsigned fates;      /* runners that looked for what became of it: it has failed, and only that is not known yet */
     pf_buffer output[2]; /* what was said so far, up to the bound */
     bool truncated[2];   /* `output` lacks the end of the stream */
+    bool binary;         /* its standard output is not text */
     bool streamed;       /* a client has received part of its standard output */
     bool attached;       /* its submitter waits for it */
     bool in_doubt;       /* a runner died and may have committed it; nobody has checked the log since */

@@ -7,6 +7,8 @@
  */
 #include "host/host.h"
 #include "platform/check.h"
+#include "store/format/utf8.h"
+#include "store/schema/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -178,10 +180,18 @@ static host_job *find_job(const rpc_request *request, sluice_error *err)
 
 /* ---- what a job says ---- */
 
-static void put_output(st_json *json, const char *name, const pf_buffer *output)
+/* As text under `name`; but if the client accepts it, bytes that text would not preserve go under "base64". */
+static void put_output(st_json *json, const char *name, const uint8_t *bytes, size_t length, bool binary)
 {
-    st_json_name(json, name);
-    st_json_lossy_text(json, output->length > 0 ? (const char *)output->data : "", output->length);
+    static char encoded[(HOST_OUTPUT_KEPT + 2) / 3 * 4];
+    PF_ALWAYS(length <= HOST_OUTPUT_KEPT);
+    if (binary && length > 0 && (memchr(bytes, 0, length) || !st_utf8_is_valid(bytes, length))) {
+        st_json_name(json, "base64");
+        st_json_bytes_text(json, encoded, st_format_base64(bytes, length, encoded));
+    } else {
+        st_json_name(json, name);
+        st_json_lossy_text(json, length > 0 ? (const char *)bytes : "", length);
+    }
 }
 
 /* In whole milliseconds. */
@@ -234,14 +244,20 @@ static bool is_truncated(const host_job *job)
     return job->truncated[0] || job->truncated[1];
 }
 
-/* `missed`: the client streamed the output, but not all of it. */
+/* `waiter`: how the client takes the output; NULL if it wants none. */
 static void answer_job(host_server *host, host_client *client, const pf_buffer *id, const host_job *job,
-                       bool with_output, bool missed)
+                       const host_waiter *waiter)
 {
+    bool with_output = waiter && !waiter->streams, missed = waiter && waiter->missed;
     st_json json;
     begin(&json, client, id);
     if (job->state == HOST_ENDED && job->failed.code != SLUICE_OK) {
         put_error(&json, &job->failed);
+    } else if (waiter && job->binary && !waiter->binary) {
+        sluice_error error = {0};
+        (void)pf_fail(&error, SLUICE_USAGE, "the result is binary, and this client accepts only text");
+        pf_hint(&error, "choose a text format, or submit it with \"binary\": true to receive base64");
+        put_error(&json, &error);
     } else if (with_output && result_is_lost(job)) {
         sluice_error error = {0};
         (void)pf_fail(&error, SLUICE_RESOURCE_LIMIT, "the result exceeds the %u bytes that the host keeps for a job",
@@ -257,8 +273,8 @@ static void answer_job(host_server *host, host_client *client, const pf_buffer *
             st_json_number(&json, job->exit);
         }
         if (job->state == HOST_ENDED && with_output) {
-            put_output(&json, "stdout", &job->output[0]);
-            put_output(&json, "stderr", &job->output[1]);
+            put_output(&json, "stdout", job->output[0].data, job->output[0].length, waiter->binary);
+            put_output(&json, "stderr", job->output[1].data, job->output[1].length, false);
         }
         if (missed || (with_output && is_truncated(job))) {
             st_json_name(&json, "truncated");
@@ -274,7 +290,7 @@ static void answer_waiter(host_server *host, const host_job *job, host_waiter **
 {
     host_waiter *waiter = *link;
     *link = waiter->next;
-    answer_job(host, waiter->client, &waiter->id, job, !waiter->streams, waiter->missed);
+    answer_job(host, waiter->client, &waiter->id, job, waiter);
     waiter->client->waits--;
     pf_buffer_free(&waiter->id);
     free(waiter);
@@ -286,10 +302,11 @@ void host_rpc_ended(host_server *host, host_job *job)
         answer_waiter(host, job, &job->waiters);
 }
 
-static void put_notification(host_server *host, host_client *client, host_job *job, unsigned stream,
+static void put_notification(host_server *host, const host_waiter *waiter, host_job *job, unsigned stream,
                              const uint8_t *bytes, size_t length)
 {
     st_json json;
+    host_client *client = waiter->client;
     job->streamed |= stream == 0;
     st_json_begin(&json, &client->out);
     st_json_object(&json);
@@ -303,22 +320,23 @@ static void put_notification(host_server *host, host_client *client, host_job *j
     st_json_id(&json, &job->id);
     st_json_name(&json, "stream");
     st_json_number(&json, (int64_t)stream + 1);
-    st_json_name(&json, "text");
-    st_json_lossy_text(&json, bytes, length);
+    put_output(&json, "text", bytes, length, waiter->binary && stream == 0);
     st_json_object_end(&json);
     end(host, client, &json);
 }
 
 void host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
 {
+    /* Text may hold a NUL (in a string) or invalid UTF-8 (in a path); Arrow and Parquet hold both. */
+    job->binary |= stream == 0 && memchr(bytes, 0, length) && !st_utf8_is_valid(bytes, length);
     for (host_waiter **link = &job->waiters; *link;) {
-        if (!(*link)->streams && result_is_lost(job)) {
+        if ((!(*link)->streams && result_is_lost(job)) || (job->binary && !(*link)->binary)) {
             answer_waiter(host, job, link);
             host_job_waiter_left(host, job);
             continue;
         }
         if ((*link)->streams && length > 0)
-            put_notification(host, (*link)->client, job, stream, bytes, length);
+            put_notification(host, *link, job, stream, bytes, length);
         link = &(*link)->next;
     }
 }
@@ -331,8 +349,9 @@ static sluice_status wait_for(const rpc_request *request, host_job *job, bool st
     host_client *client = request->client;
     if (request->id.length == 0)
         return SLUICE_OK;
-    if (job->state == HOST_ENDED || result_is_lost(job)) {
-        answer_job(request->host, client, &request->id, job, true, false);
+    bool binary = is_true(request, "binary", false);
+    if (job->state == HOST_ENDED || result_is_lost(job) || (job->binary && !binary)) {
+        answer_job(request->host, client, &request->id, job, &(host_waiter){.binary = binary});
         return SLUICE_OK;
     }
     if (client->waits >= HOST_WAITS_MAX)
@@ -344,13 +363,14 @@ static sluice_status wait_for(const rpc_request *request, host_job *job, bool st
     }
     waiter->client = client;
     waiter->streams = streams;
+    waiter->binary = binary;
     waiter->missed = streams && is_truncated(job);
     waiter->next = job->waiters;
     job->waiters = waiter;
     client->waits++;
     for (unsigned stream = 0; streams && stream < 2; stream++) { /* what was said before */
         if (job->output[stream].length > 0)
-            put_notification(request->host, client, job, stream, job->output[stream].data, job->output[stream].length);
+            put_notification(request->host, waiter, job, stream, job->output[stream].data, job->output[stream].length);
     }
     return SLUICE_OK;
 }
@@ -530,7 +550,7 @@ static void submit(const rpc_request *request)
         if (status == SLUICE_OK && is_true(request, "wait", true))
             status = wait_for(request, job, is_true(request, "stream", false), &error);
         else if (status == SLUICE_OK && request->id.length > 0)
-            answer_job(request->host, request->client, &request->id, job, false, false);
+            answer_job(request->host, request->client, &request->id, job, NULL);
     }
     if (status != SLUICE_OK)
         answer_error(request, &error);

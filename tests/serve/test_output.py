@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Hosted results arrive complete or fail visibly, and a slow or dead client never keeps a worker."""
 
+import base64
 import os
 import signal
 import socket
+import subprocess
 import time
 
 from serve.serving import ServeTest, insert, workers
@@ -41,6 +43,11 @@ class Output(ServeTest):
         client = self.connect()
         self.addCleanup(client.close)
         return client
+
+    def by_name(self, *words):
+        """Starts a command where the graph's directory is out of sight."""
+        return subprocess.Popen([self.program, *words], cwd=self.sockets, stdout=subprocess.PIPE,
+                                stderr=subprocess.PIPE, env={**self.environment, "SLUICE_SOCKET": self.socket_path})
 
     def blocked_scan(self):
         """A scan whose client does not read: the client, the job id and the runner."""
@@ -100,6 +107,34 @@ class Output(ServeTest):
         self.assertEqual((error["code"], error["hint"]), ("RESOURCE_LIMIT", 'submit it with "stream": true'))
         client.send("submit", stream=True, **request)
         self.assertTrue(rest(client)[0] == ROWS)
+        self.end()
+
+    def test_binary_output_arrives_intact_or_is_refused(self):
+        self.host()
+        client = self.client()
+        words = ["P", "--format", "arrow"]
+        local = self.start("scan", "G", *words).communicate(timeout=TIMEOUT)
+        self.assertGreater(len(local[0]), 4000000)
+        self.assertTrue(self.by_name("scan", "G", *words).communicate(timeout=TIMEOUT) == local)
+
+        request = {**SCAN, "words": ["G", *words, "--limit", "2"]}
+        self.assertEqual(base64.b64decode(client.ask("submit", binary=True, **request)["result"]["base64"]),
+                         self.start("scan", *request["words"]).communicate(timeout=TIMEOUT)[0])
+        for stream in (False, True):
+            client.send("submit", stream=stream, **request)
+            self.assertIn("binary", rest(client)[1]["error"]["message"])
+        self.end()
+
+    def test_messages_for_a_tenant(self):
+        self.host()
+        for command in ("export", "backup"):
+            self.assertIn("does not run through a host", self.say(self.by_name(command, "G", "out")).err)
+        results = []
+        for start in (self.start, self.by_name):
+            scan = start("scan", "G", "P", "--format", "csv")
+            scan.stdout.close()
+            results.append((scan.communicate(timeout=TIMEOUT)[1], scan.returncode))
+        self.assertEqual(results, [(b"", 1)] * 2)
         self.end()
 
     def test_an_unreadable_answer_leaves_the_outcome_unknown(self):
