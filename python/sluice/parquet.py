@@ -36,9 +36,19 @@ def to_parquet(reader: pyarrow.RecordBatchReader, path: Path, **options: Any) ->
 
 def _write_parquet(reader: pyarrow.RecordBatchReader, path: Any, options: Mapping[str, Any]) -> int:
     import pyarrow.parquet
+
+    # pyarrow cannot read a null fixed-size list back from Parquet, so nullable vectors are written as plain lists.
+    schema = reader.schema
+    vectors = [i for i, field in enumerate(schema) if field.nullable and pyarrow.types.is_fixed_size_list(field.type)]
+    for i in vectors:
+        schema = schema.set(i, schema[i].with_type(pyarrow.list_(schema[i].type.value_field)))
     rows = 0
-    with pyarrow.parquet.ParquetWriter(path, reader.schema, **options) as writer:
+    with pyarrow.parquet.ParquetWriter(path, schema, **options) as writer:
         for batch in reader:
-            writer.write_batch(batch)
+            columns = batch.columns
+            for i in vectors:  # take drops the values below nulls, which the writer refuses
+                every_row = pyarrow.array(range(batch.num_rows), pyarrow.int64())
+                columns[i] = columns[i].cast(schema[i].type).take(every_row)
+            writer.write_batch(pyarrow.RecordBatch.from_arrays(columns, schema=schema))
             rows += batch.num_rows
     return rows

@@ -175,7 +175,10 @@ class Snapshot:
         """The rows of a type as a polars frame; takes the arguments of scan."""
         import polars
 
-        frame = polars.from_arrow(self.to_arrow(type, **choice))
+        table = self.to_arrow(type, **choice)
+        for i, field in enumerate(table.schema):  # polars has no extension types: json becomes its text
+            table = table.set_column(i, field.name, table[i].cast(getattr(field.type, "storage_type", field.type)))
+        frame = polars.from_arrow(table)
         assert isinstance(frame, polars.DataFrame)
         return frame
 
@@ -186,7 +189,7 @@ class Snapshot:
 
         dtypes = {pyarrow.int32(): pandas.Int32Dtype(), pyarrow.int64(): pandas.Int64Dtype(),
                   pyarrow.uint64(): pandas.UInt64Dtype(), pyarrow.bool_(): pandas.BooleanDtype()}
-        return self.to_arrow(type, **choice).to_pandas(types_mapper=dtypes.get)
+        return self.to_arrow(type, **choice).to_pandas(types_mapper=dtypes.get, integer_object_nulls=True)
 
     def diff(self, to: Snapshot) -> list[Change]:
         """The changes that lead from this state to another of the same graph."""

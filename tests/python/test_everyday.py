@@ -377,5 +377,24 @@ class Workers(Case):
         self.assertIsNone(caught.exception.committed)
 
 
+class NestedValues(Case):
+    def test_frames_and_parquet_keep_them(self):
+        properties = {"id": "int64", "l": "list<int64>?", "j": "json?", "v": "vector<2>?"}
+        rows = [{"id": 0, "l": [2**53 + 1, None], "j": {"a": 1}, "v": [1.0, 2.0]},
+                {"id": 1, "l": None, "j": None, "v": None}, {"id": 2, "l": [], "j": "1", "v": [3.0, 4.0]}]
+        with sluice.Graph.create(self.folder / "n", {"nodes": {"N": {"key": "id", "properties": properties}}}) as graph:
+            graph.load({"N": rows})
+            self.assertEqual(list(graph.to_pandas("N")["l"][0]), rows[0]["l"])
+            self.assertEqual(graph.to_polars("N")["j"].to_list(), ['{"a":1}', None, '"1"'])
+            path = self.folder / "n.parquet"
+            sluice.to_parquet(graph.scan("N"), path)
+            self.assertEqual(pyarrow.parquet.read_table(path)["v"].to_pylist(), [row["v"] for row in rows])
+            for source in (path, graph.to_polars("N"), graph.to_pandas("N")):
+                graph.load({"N": source}, mode="overwrite")
+                self.assertEqual([graph.get("N", key) for key in range(3)], rows)
+            with self.assertRaisesRegex(sluice.SluiceError, "inside the graph"):
+                graph.export(self.folder / "n" / "out")
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)
