@@ -252,6 +252,11 @@ static sluice_status run(rescue *job, st_graph *graph, co_salvage_report *report
 
 sluice_status co_salvage(const co_salvage_request *request, co_salvage_report *ret_report, sluice_error *err)
 {
+    if (pf_folder_is_missing(request->into) && pf_path_is_inside(request->into, request->graph)) {
+        pf_fail(err, SLUICE_USAGE, "the new graph would be inside the damaged one");
+        pf_hint(err, "choose a directory outside the graph's");
+        return SLUICE_USAGE;
+    }
     rescue job = {.request = request};
     st_graph *graph = NULL;
     *ret_report = (co_salvage_report){0};

@@ -124,7 +124,7 @@ bool pf_output_is_unread(const pf_output *output);
 
 /* The folder that a path lies in, absolute and with a slash at its end, by the text alone (links are not resolved). */
 sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *err);
-/* Would a file of this path lie in this folder, at any depth? Links resolved; false where a folder is not there. */
+/* Is the path, or else its nearest existing parent, this directory or below it? Links are resolved. */
 bool pf_path_is_inside(const char *path, const char *folder);
 /* Is it known that no folder has this path? False also where that may not be seen. */
 bool pf_folder_is_missing(const char *path);

@@ -189,8 +189,12 @@ sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *
 
 bool pf_path_is_inside(const char *path, const char *folder)
 {
-    char *copy = strdup(path), *place = copy ? pf_adopt_text(realpath(dirname(copy), NULL)) : NULL,
+    char *copy = strdup(path), *place = pf_adopt_text(realpath(path, NULL)),
          *outer = pf_adopt_text(realpath(folder, NULL));
+    for (char *parent = copy; !place && parent && strcmp(parent, ".") != 0 && strcmp(parent, "/") != 0;) {
+        parent = dirname(parent);
+        place = pf_adopt_text(realpath(parent, NULL));
+    }
     size_t length = outer ? strlen(outer) : 0;
     bool inside =
         place && outer && strncmp(place, outer, length) == 0 && (place[length] == '\0' || place[length] == '/');

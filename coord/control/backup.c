@@ -340,10 +340,7 @@ sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_pr
 
 static sluice_status check_paths(const char *graph, const char *destination, sluice_error *err)
 {
-    char below[4096];
-    int length = snprintf(below, sizeof below, "%s/x", destination); /* so that a DEST that is there is meant itself */
-    bool inside = pf_path_is_inside(destination, graph) ||
-                  (length > 0 && (size_t)length < sizeof below && pf_path_is_inside(below, graph));
+    bool inside = pf_path_is_inside(destination, graph);
     if (!inside && !pf_path_is_inside(graph, destination))
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, inside ? "the backup would be inside the graph" : "the graph is inside DEST");

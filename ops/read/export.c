@@ -128,6 +128,11 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     export_job job = {.call = call, .count = {.unit = "rows"}, .csv = {.spreadsheet = op_given(call, "spreadsheet")}};
     uint64_t rows = 0, bytes = 0;
     PF_TRY(op_pin(call, err));
+    if (pf_path_is_inside(op_text(call, "directory"), call->path)) {
+        pf_fail(err, SLUICE_USAGE, "the export would be inside the graph");
+        pf_hint(err, "choose a directory outside the graph's");
+        return SLUICE_USAGE;
+    }
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
     sluice_status status = pf_output_make_folder(op_text(call, "directory"), err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)

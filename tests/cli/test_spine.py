@@ -149,6 +149,16 @@ class Spine(ProgramTest):
         self.refused(8, "neighbors", "G", "Person", "77")
         self.refused(2, "neighbors", "G", "Person", "1", "--edge", "Place")
 
+    def test_nothing_is_exported_into_the_graph(self):
+        self.fill()
+        os.symlink("G/tables", self.path("link"))
+        before = sorted(os.listdir(self.path("G")))
+        for place in ("G", "G/x", "G/x/y/", "link", "link/x"):
+            self.assertIn("inside the graph", self.run_program("export", "G", place).err)
+        self.assertIn("inside the damaged", self.run_program("salvage", "G", "Person", "--into", "G/x").err)
+        self.assertEqual(sorted(os.listdir(self.path("G"))), before)
+        self.done("export", "G", "G/../G2")
+
     def test_export_and_load_give_an_equal_graph(self):
         self.fill()
         for form in ("csv",):
