@@ -10,13 +10,12 @@ foreach(source ${benches})
   add_executable(${bench} EXCLUDE_FROM_ALL ${source})
   target_link_libraries(${bench} PRIVATE sluice_lib sluice_allocator sluice_options)
 endforeach()
-# their processes are the tests' crew
-target_link_libraries(bench_group PRIVATE sluice_test_support)
+# its processes are the tests' crew
 target_link_libraries(bench_gate PRIVATE sluice_test_support)
 
 # Sluice as one of the peers of scripts/bench; the others are compiled by it, where their libraries are.
 add_executable(peer_sluice EXCLUDE_FROM_ALL peers/sluice.c peers/peer.c peers/files.c)
 target_link_libraries(peer_sluice PRIVATE sluice_lib sluice_allocator sluice_options)
 if(NOT SLUICE_SANITIZE)
-  set_target_properties(peer_sluice bench_commits bench_kinds bench_group bench_gate PROPERTIES EXCLUDE_FROM_ALL FALSE)
+  set_target_properties(peer_sluice bench_commits bench_kinds bench_gate PROPERTIES EXCLUDE_FROM_ALL FALSE)
 endif()

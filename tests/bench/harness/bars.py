@@ -34,16 +34,15 @@ def of_load(case, *peers):
     yield Bar("bytes on disk after %s, --compress" % case, "duckdb, primary key", load("sluice --index --compress", "disk"), load("duckdb", "disk"), 1)
 
 
-def of_pool(writers):
-    case = "%d writers" % writers
-    def pool(subject, measure="commits"):
+def of_writers(case, *peers):
+    def key(subject, measure="commits"):
         return ("commits", case, subject, measure)
-    work = "%d writer processes of one pool" % writers
-    yield Bar(work, "bare group loop", pool("sluice pool"), pool("bare group loop"), 0.6, least=True)
-    yield Bar(work, "rocksdb", pool("sluice pool"), pool("rocksdb"), 1, least=True)
-    yield Bar(work, "postgresql", pool("sluice pool"), pool("postgresql"), 1, least=True)
-    yield Bar(work + ": the busiest", "the least busy", pool("sluice pool", "most of one writer"), pool("sluice pool", "least of one writer"), 2)
-    yield Bar(work + ": p99", "the median", pool("sluice pool", "p99"), pool("sluice pool", "p50"), 10)
+    work = case + ", library"
+    for peer in peers:
+        yield Bar(work, peer, key("sluice"), key(peer), 1, least=True)
+    yield Bar(work + ": the busiest", "the least busy", key("sluice", "most of one writer"),
+              key("sluice", "least of one writer"), 2)
+    yield Bar(work + ": p99", "the median", key("sluice", "p99"), key("sluice", "p50"), 10)
 
 
 def all_bars(sizes, depth, commits, fragments):
@@ -60,8 +59,18 @@ def all_bars(sizes, depth, commits, fragments):
     bars += [Bar("one writer, small synced commits, library", "bare flush loop", ("commits", "1 writer", "sluice", "commits beside flushes"),
                  ("commits", "1 writer", "sluice", "bare flushes"), 0.85, least=True),
              Bar("one writer, small synced commits, library", "sqlite", one, ("commits", "1 writer", "sqlite", "commits"), 1, least=True)]
-    for writers in (4, 16):
-        bars += of_pool(writers)
+    for writers in (4, 16, 64):
+        bars += of_writers("%d writers" % writers, "postgresql", "rocksdb")
+    mixed = ("commits", "16 writers, mixed", "sluice")
+    bars += of_writers(mixed[1], "postgresql")
+    bars.append(Bar("16 writers, mixed: memory of the largest at the end", "at half time",
+                    mixed + ("memory at the end",), mixed + ("memory at half time",), 1.25))
+    bars.append(Bar("16 clients of the host's socket", "postgresql", ("commits", "16 writers", "sluice serve", "commits"),
+                    ("commits", "16 writers", "postgresql", "commits"), 0.6, least=True))
+    rows = ("history", "%d rows" % (10 * depth))
+    bars += [Bar("%s after %d small commits" % (what, 10 * depth), "the same rows, loaded",
+                 rows + ("sluice, committed", what), rows + ("sluice, loaded", what), 2)
+             for what in ("open", "get", "scan")]
     history = ("history", "%d commits" % depth, "sluice")
     turns = history[:2] + ("sluice, in turns",)
     bars.append(Bar("commit at depth %d" % depth, "depth 100", turns + ("commit at the end",), turns + ("commit at depth 100",), 1.1))

@@ -13,7 +13,7 @@ SOURCES = os.path.join(ROOT, "tests/bench")
 SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "int64", "name": "string", "age": "int32", "score": "float64",
                                                       "created": "timestamp"}}},
           "edges": {"E": {"from": "N", "to": "N", "properties": {"weight": "float64", "since": "int64"}}}}
-PROGRAMS = ("bench_commits", "bench_kinds", "bench_group", "bench_gate", "peer_sluice")
+PROGRAMS = ("bench_commits", "bench_kinds", "bench_gate", "peer_sluice")
 
 
 class Sizes:
@@ -25,8 +25,8 @@ class Sizes:
         self.fragments, self.mebibytes, self.calls = fragments, mebibytes, calls
 
 
-WHOLE = Sizes([("1M + 5M", 1000000, 5000000), ("5M + 25M", 5000000, 25000000)], 2.0, (1, 4, 16), 100000, 3000, 100, 1024, 20)
-QUICK = Sizes([("100k + 500k", 100000, 500000)], 0.5, (1, 4, 16), 3000, 300, 20, 256, 10)
+WHOLE = Sizes([("1M + 5M", 1000000, 5000000), ("5M + 25M", 5000000, 25000000)], 2.0, (1, 4, 16, 64), 100000, 3000, 100, 1024, 20)
+QUICK = Sizes([("100k + 500k", 100000, 500000)], 0.5, (1, 4, 16, 64), 3000, 300, 20, 256, 10)
 TINY = Sizes([("1k + 5k", 1000, 5000)], 0.02, (1,), 20, 3, 2, 1, 1)
 
 

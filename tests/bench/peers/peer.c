@@ -108,6 +108,9 @@ typedef struct writer_place {
     shared_state *shared;
     const char *database;
     unsigned seat, writers;
+    uint32_t commits; /* at most */
+    int64_t nodes;    /* of a mixed run, else 0 */
+    pid_t pid;
 } writer_place;
 
 static void *write_commits(void *context)
@@ -118,9 +121,12 @@ static void *write_commits(void *context)
     while (!__atomic_load_n(&me->shared->go, __ATOMIC_SEQ_CST))
         (void)usleep(100);
     uint32_t count = 0;
-    while (!__atomic_load_n(&me->shared->stop, __ATOMIC_RELAXED) && count < SAMPLES) {
+    while (!__atomic_load_n(&me->shared->stop, __ATOMIC_RELAXED) && count < me->commits) {
         double start = peer_now();
-        the_peer.commit(writer, (int64_t)count * me->writers + me->seat);
+        if (me->nodes)
+            the_peer.mixed(writer, count % 4, me->nodes + (int64_t)(count / 4) * me->writers + me->seat, me->nodes);
+        else
+            the_peer.commit(writer, (int64_t)count * me->writers + me->seat);
         me->shared->us[me->seat][count++] = (float)((peer_now() - start) * 1e6);
     }
     me->shared->counts[me->seat] = count;
@@ -157,24 +163,45 @@ static void print_commits(const shared_state *shared, unsigned writers, double s
     free(all);
 }
 
-static void run_commits(char **words)
+/* The largest anonymous memory among the writers of a mixed run. */
+static void print_memory(const char *measure, const writer_place *places)
+{
+    double most = 0;
+    if (!places->nodes)
+        return;
+    for (unsigned i = 0; i < places->writers; i++) {
+        char line[256];
+        (void)snprintf(line, sizeof line, "/proc/%d/status", (int)places[i].pid);
+        FILE *file = fopen(line, "re");
+        if (!file)
+            peer_fail("%s cannot be read", line);
+        while (fgets(line, sizeof line, file))
+            if (strncmp(line, "RssAnon:", 8) == 0 && strtod(line + 8, NULL) > most)
+                most = strtod(line + 8, NULL);
+        (void)fclose(file);
+    }
+    peer_print(measure, "MiB", most / 1024);
+}
+
+/* `seconds` 0: until each writer has made its commits. */
+static void run_commits(char **words, double seconds, unsigned long commits, int64_t nodes)
 {
     static writer_place places[WRITERS_MAX];
     static pthread_t threads[WRITERS_MAX];
     unsigned writers = (unsigned)strtoul(words[1], NULL, 10);
-    double seconds = strtod(words[2], NULL);
     shared_state *shared =
         mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (shared == MAP_FAILED || writers == 0 || writers > WRITERS_MAX)
-        peer_fail("from 1 to %u writers", WRITERS_MAX);
-    the_peer.make(words[0]);
+    if (shared == MAP_FAILED || writers == 0 || writers > WRITERS_MAX || commits > SAMPLES)
+        peer_fail("from 1 to %u writers, with up to %u commits each", WRITERS_MAX, SAMPLES);
+    if (!nodes)
+        the_peer.make(words[0]);
     for (unsigned i = 0; i < writers; i++) {
-        places[i] = (writer_place){shared, words[0], i, writers};
+        places[i] = (writer_place){shared, words[0], i, writers, (uint32_t)commits, nodes, 0};
         if (the_peer.threads) {
             if (pthread_create(&threads[i], NULL, write_commits, &places[i]) != 0)
                 peer_fail("no thread can be started");
         } else {
-            pid_t child = fork();
+            pid_t child = places[i].pid = fork();
             if (child < 0)
                 peer_fail("no process can be started");
             if (child == 0) {
@@ -190,15 +217,18 @@ static void run_commits(char **words)
     }
     double start = peer_now();
     __atomic_store_n(&shared->go, 1, __ATOMIC_SEQ_CST);
-    (void)usleep((useconds_t)(seconds * 1e6));
-    __atomic_store_n(&shared->stop, 1, __ATOMIC_SEQ_CST);
+    (void)usleep((useconds_t)(seconds * 5e5));
+    print_memory("memory at half time", places);
+    (void)usleep((useconds_t)(seconds * 5e5));
+    print_memory("memory at the end", places);
+    __atomic_store_n(&shared->stop, seconds > 0, __ATOMIC_SEQ_CST);
     double elapsed = peer_now() - start;
     for (unsigned i = 0; i < writers; i++) {
         int status = 0;
         if (the_peer.threads ? pthread_join(threads[i], NULL) != 0 : wait(&status) < 0 || status != 0)
             peer_fail("a writer failed");
     }
-    print_commits(shared, writers, elapsed);
+    print_commits(shared, writers, seconds > 0 ? elapsed : peer_now() - start);
 }
 
 /* ---- history ---- */
@@ -331,7 +361,13 @@ int main(int argc, char **argv)
     if (strcmp(what, "load") == 0 && argc == 5 && the_peer.load)
         run_load(argv + 2);
     else if (strcmp(what, "commits") == 0 && argc == 5 && the_peer.commit)
-        run_commits(argv + 2);
+        run_commits(argv + 2, strtod(argv[4], NULL), SAMPLES, 0);
+    else if (strcmp(what, "fill") == 0 && argc == 5 && the_peer.commit)
+        run_commits(argv + 2, 0, strtoul(argv[4], NULL, 10), 0);
+    else if (strcmp(what, "mixed") == 0 && argc == 6 && the_peer.mixed)
+        run_commits(argv + 2, strtod(argv[4], NULL), SAMPLES, strtoll(argv[5], NULL, 10));
+    else if (strcmp(what, "first-reads") == 0 && argc == 4 && the_peer.first_reads)
+        the_peer.first_reads(argv[2], strtoll(argv[3], NULL, 10));
     else if (strcmp(what, "history") == 0 && argc == 4 && the_peer.commit)
         run_history(argv + 2);
     else if (strcmp(what, "read") == 0 && argc == 4 && the_peer.open_reader)
@@ -339,7 +375,8 @@ int main(int argc, char **argv)
     else if (strcmp(what, "snapshots") == 0 && argc == 4 && the_peer.snapshots)
         run_snapshots(argv + 2);
     else
-        peer_fail("usage: PEER load NODES.csv EDGES.csv DATABASE | commits DATABASE WRITERS SECONDS | history DATABASE "
-                  "COMMITS | read DATABASE NODES | snapshots DATABASE COUNT; not every peer does all");
+        peer_fail(
+            "usage: PEER load NODES.csv EDGES.csv DATABASE | commits DATABASE WRITERS SECONDS | history DATABASE "
+            "COMMITS | read DATABASE NODES | snapshots DATABASE COUNT; see peer.h for more; not every peer does all");
     return 0;
 }

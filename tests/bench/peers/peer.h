@@ -3,6 +3,9 @@
  *
  *   PEER load NODES.csv EDGES.csv DATABASE    the graph of graph_files, all of it durable at the end
  *   PEER commits DATABASE WRITERS SECONDS     commits of one small row each, from an empty database
+ *   PEER fill DATABASE WRITERS COMMITS        the same, so many by each writer
+ *   PEER first-reads DATABASE ROWS            open, gets and a scan of what fill left, without warming up
+ *   PEER mixed DATABASE WRITERS SECONDS NODES inserts, updates, edges and deletes on what load left
  *   PEER history DATABASE COMMITS             so many of them by one writer: what one costs at depth 100, and at the
  * end PEER read DATABASE NODES                  scan, point reads, 1-hop, 2-hop of what load left
  *
@@ -54,6 +57,9 @@ typedef struct peer {
     peer_hops (*hop)(void *reader, int64_t id);              /* the ends of its edges */
     peer_hops (*hop2)(void *reader, int64_t id);             /* the ends of the edges of those */
     void (*snapshots)(const char *database, unsigned count); /* so many are opened and stay open */
+    /* One commit. Steps 0 to 3 insert node `id`, update one of the first `nodes`, join two of them, and delete `id`. */
+    void (*mixed)(void *writer, unsigned step, int64_t id, int64_t nodes);
+    void (*first_reads)(const char *database, int64_t rows);
 } peer;
 
 /* Each program has one. */

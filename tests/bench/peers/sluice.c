@@ -52,6 +52,43 @@ static void commit(void *context, int64_t id)
     check(sluice_commit(me->graph, me->batch, NULL, NULL, &err), &err);
 }
 
+static int64_t scattered(int64_t number, int64_t bound)
+{
+    return (int64_t)((uint64_t)number * UINT64_C(2654435761) % (uint64_t)bound);
+}
+
+static void mixed(void *context, unsigned step, int64_t id, int64_t nodes)
+{
+    static const sluice_op ops[] = {SLUICE_INSERT, SLUICE_UPDATE, SLUICE_INSERT, SLUICE_DELETE};
+    writer *me = context;
+    sluice_error err = {0};
+    sluice_status status;
+    sluice_batch_clear(me->batch);
+    sluice_batch_begin(me->batch, ops[step], step == 2 ? SLUICE_EDGE : SLUICE_NODE, step == 2 ? "E" : "N");
+    if (step == 0) {
+        sluice_batch_int64(me->batch, SLUICE_SET, "id", id);
+        sluice_batch_text(me->batch, SLUICE_SET, "name", PEER_NAME, sizeof PEER_NAME - 1);
+        sluice_batch_int64(me->batch, SLUICE_SET, "age", 1);
+        sluice_batch_double(me->batch, SLUICE_SET, "score", 1);
+        sluice_batch_text(me->batch, SLUICE_SET, "created", "2020-01-01T00:00:00Z", 20);
+    } else if (step == 1) {
+        sluice_batch_int64(me->batch, SLUICE_KEY, NULL, scattered(3 * id, nodes));
+        sluice_batch_double(me->batch, SLUICE_SET, "score", (double)id);
+    } else if (step == 2) {
+        sluice_batch_int64(me->batch, SLUICE_FROM, NULL, scattered(3 * id + 1, nodes));
+        sluice_batch_int64(me->batch, SLUICE_TO, NULL, scattered(3 * id + 2, nodes));
+        sluice_batch_double(me->batch, SLUICE_SET, "weight", 1);
+        sluice_batch_int64(me->batch, SLUICE_SET, "since", 1);
+    } else {
+        sluice_batch_int64(me->batch, SLUICE_KEY, NULL, id);
+    }
+    check(sluice_batch_end(me->batch, &err), &err);
+    do
+        status = sluice_commit(me->graph, me->batch, NULL, NULL, &err);
+    while (status == SLUICE_WRITE_CONFLICT);
+    check(status, &err);
+}
+
 /* ---- reads ---- */
 
 typedef struct reader {
@@ -172,7 +209,39 @@ static void snapshots(const char *path, unsigned count)
         check(sluice_snapshot_open(graph, NULL, NULL, &opened[i], &err), &err);
 }
 
-const peer the_peer = {.make = make,
+static void first_reads(const char *path, int64_t rows)
+{
+    enum { GETS = 10000 };
+    static const char *const columns[] = {"id"};
+    sluice_graph *graph = NULL;
+    reader me = {0};
+    struct ArrowArrayStream stream;
+    struct ArrowArray batch;
+    sluice_error err = {0};
+    double start = peer_now();
+    check(sluice_open(path, SLUICE_READ, &graph, &err), &err);
+    check(sluice_snapshot_open(graph, NULL, NULL, &me.snapshot, &err), &err);
+    peer_print("open", "us", (peer_now() - start) * 1e6);
+    start = peer_now();
+    check(sluice_rows_open(me.snapshot, "P", columns, 1, &me.rows, &err), &err);
+    for (int64_t i = 0; i < GETS; i++)
+        (void)point(&me, scattered(i, rows));
+    peer_print("get", "us", (peer_now() - start) * 1e6 / GETS);
+    start = peer_now();
+    check(sluice_scan(me.snapshot, "P", NULL, &stream, &err), &err);
+    while (stream.get_next(&stream, &batch) == 0 && batch.release) {
+        rows -= batch.length;
+        batch.release(&batch);
+    }
+    stream.release(&stream);
+    if (rows != 0)
+        peer_fail("sluice: the scan is off by %lld rows", (long long)rows);
+    peer_print("scan", "ms", (peer_now() - start) * 1e3);
+}
+
+const peer the_peer = {.mixed = mixed,
+                       .first_reads = first_reads,
+                       .make = make,
                        .open = open_writer,
                        .commit = commit,
                        .open_reader = open_reader,

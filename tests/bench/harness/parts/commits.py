@@ -1,4 +1,4 @@
-"""Small durable commits: a program's own handle, and 1, 4 and 16 writers at once."""
+"""Small durable commits: a program's own handle, and 1 to 64 writers at once."""
 
 import os
 import re
@@ -6,24 +6,26 @@ import sys
 
 from harness.bench import SOURCES
 
-GROUP = re.compile(r"(\w+) +(\d+) writers +([\d.]+) commits/s +least (\d+) most (\d+) +p50 ([\d.]+) ms +p99 ([\d.]+) ms +([\d.]+)")
 KINDS = "by kind"
-NAMES = {"sluice": "sluice pool", "bare": "bare group loop"}
+MIXED = "16 writers, mixed"
 
 
 def run(bench):
     for writers in bench.sizes.writers:
         case = "%d writer%s" % (writers, "s" if writers > 1 else "")
         subjects = {"sluice": lambda number, case=case, writers=writers: library(bench, case, writers, number)}
-        subjects["sluice pool"] = lambda number, case=case, writers=writers: pool(bench, case, writers, number)
-        subjects["sluice serve"] = lambda number, case=case, writers=writers: hosted(bench, case, writers, number)
+        if writers <= 16:
+            subjects["sluice serve"] = lambda number, case=case, writers=writers: hosted(bench, case, writers, number)
         for peer in bench.of("commits"):
             # Those that are called from Python write by one connection; of many they answer with errors, or one after the other.
             if writers == 1 or peer.name in ("sqlite", "lmdb", "rocksdb", "postgresql"):
                 subjects[peer.name] = lambda number, case=case, writers=writers, peer=peer: of_peer(bench, case, writers, peer, number)
         bench.in_turns("commits", case, subjects)
-        bench.remove("commits", "group", "flushes")
+        bench.remove("commits", "flushes")
     bench.in_turns("commits", KINDS, {"sluice": lambda number: kinds(bench, number)})
+    names = ["sluice"] + [peer.name for peer in bench.of("commits") if peer.name == "postgresql"]
+    bench.in_turns("commits", MIXED, {name: lambda number, name=name: mixed(bench, name, number) for name in names},
+                   runs=1)
 
 
 def kinds(bench, number):
@@ -60,14 +62,15 @@ def library(bench, case, writers, number):
         bench.results.add("commits", "1 writer", "sluice", measure, "/s", number, value)
 
 
-def pool(bench, case, writers, number):
-    """The pool and the bare loop of a group commit, one after the other, by the same program."""
-    bench.remove("group")
-    bench.run("mkdir", bench.path("group"))
-    said = bench.run(bench.built("bench_group"), bench.path("group"), bench.sizes.seconds, 1, writers).output.decode()
-    for found in GROUP.finditer(said):
-        values = [float(value) for value in found.groups()[2:]]
-        for measure, unit, value in (("commits", "/s", values[0]), ("p50", "us", values[3] * 1e3), ("p99", "us", values[4] * 1e3),
-                                     ("least of one writer", "commits", values[1]), ("most of one writer", "commits", values[2]),
-                                     ("commits of one flush", "", values[5])):
-            bench.results.add("commits", case, NAMES[found.group(1)], measure, unit, number, value)
+def mixed(bench, name, number):
+    """On a loaded graph, each writer in turn inserts a node, updates one, inserts an edge and deletes its node."""
+    graph = bench.sizes.graphs[0]
+    words = ("mixed", bench.path("mixed"), min(16, max(bench.sizes.writers)), 30 * bench.sizes.seconds, graph[1])
+    bench.remove("mixed")
+    if name == "sluice":
+        bench.load_sluice(graph, "mixed")
+        ran = bench.run(bench.built("peer_sluice"), *words)
+    else:
+        ran = bench.run(*bench.peers[name].words, *words, *bench.files(*graph), env=bench.peers[name].env)
+    bench.results.add_printed("commits", MIXED, name, number, ran)
+    bench.remove("mixed")

@@ -1,6 +1,9 @@
 """What a commit and an open cost behind many commits: by one writer, one row each."""
 
+import json
+
 FEW = 100
+SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?"}}}}  # as peer_sluice's
 
 
 def run(bench):
@@ -23,6 +26,26 @@ def run(bench):
         for measure, value in zip(("commit at the end", "commit at depth 100"), line.split()):
             bench.results.add("history", deep, "sluice, in turns", measure, "us", number, float(value))
     bench.remove("history")
+    against_bulk(bench, 10 * sizes.depth)
+
+
+def against_bulk(bench, rows):
+    """The same reads of rows that were committed one by one, and of rows that were loaded."""
+    bench.remove("committed")
+    bench.run(bench.built("peer_sluice"), "fill", bench.path("committed"), 20, rows // 20)
+    with open(bench.path("rows.csv"), "w") as file:
+        file.write("id,name\n" + "".join("%d,somebody\n" % key for key in range(rows)))
+    with open(bench.path("rows.json"), "w") as file:
+        json.dump(SCHEMA, file)
+    bench.new_graph("loaded", "rows.json")
+    bench.run(bench.program, "load", bench.path("loaded"), "P=" + bench.path("rows.csv"))
+
+    def read(name, number):
+        ran = bench.run(bench.built("peer_sluice"), "first-reads", bench.path(name), rows)
+        bench.results.add_printed("history", "%d rows" % rows, "sluice, " + name, number, ran)
+    bench.in_turns("history", "%d rows" % rows,
+                   {name: lambda number, name=name: read(name, number) for name in ("committed", "loaded")})
+    bench.remove("committed", "loaded", "rows.csv", "rows.json")
 
 
 def sluice(bench, depth, number):
