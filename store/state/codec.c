@@ -126,14 +126,25 @@ sluice_status st_take_word(const cJSON *object, const char *name, const char *co
 sluice_status st_document_decode(const void *bytes, size_t length, st_read_fn *read, st_write_fn *write, void *value,
                                  sluice_error *err)
 {
-    cJSON *document = NULL;
+    /* A text that equals its own encoding is valid JSON, so the strict parser is needed only to explain a failure. */
+    cJSON *document = cJSON_ParseWithLength(bytes, length);
     pf_buffer again = {0};
     sluice_status status;
-    PF_GOTO(status, done, st_json_parse(bytes, length, &document, err));
+    if (!document)
+        PF_GOTO(status, done, st_json_parse(bytes, length, &document, err));
     PF_GOTO(status, done, (*read)(document, value, err));
     PF_GOTO(status, done, (*write)(value, &again, err));
     PF_GOTO(status, done, st_json_check_canonical(bytes, length, &again, err));
 done:
+    if (document && status != SLUICE_OK) {
+        sluice_error syntax = {0};
+        st_json_free(document);
+        if (st_json_parse(bytes, length, &document, &syntax) == SLUICE_CORRUPT) {
+            status = SLUICE_CORRUPT;
+            if (err)
+                *err = syntax;
+        }
+    }
     st_json_free(document);
     pf_buffer_free(&again);
     return status;
