@@ -183,6 +183,14 @@ sluice_status st_log_catch_up(st_log *log, sluice_error *err)
     return known ? SLUICE_OK : st_log_refresh(log, err);
 }
 
+sluice_status st_log_read_watermark(st_log *log, uint64_t *ret_number, sluice_error *err)
+{
+    st_mark mark;
+    PF_TRY(st_mark_read(log->volume, log->folder, log->access, &log->mark_file, &mark, err));
+    *ret_number = mark.number;
+    return mark.segment ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the durable watermark is missing");
+}
+
 static sluice_status open_log(pf_volume *volume, const char *folder, uint64_t incarnation, pf_access access,
                               const st_log_cut *until, st_log **ret_log, sluice_error *err)
 {
@@ -441,4 +449,29 @@ sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, 
 sluice_status st_log_read_opening(st_log *log, st_record *ret_record, sluice_error *err)
 {
     return st_segment_read_opening(&log->active, ret_record, err);
+}
+
+sluice_status st_log_walk_openings(st_log *log, st_opening_fn *each, void *context, sluice_error *err)
+{
+    st_segment held = {0};
+    sluice_status status = SLUICE_OK;
+    for (const st_segment *at = &log->active; status == SLUICE_OK && !at->collected; at = &held) {
+        st_record record = {0};
+        st_segment next = {0};
+        uint64_t number = 0;
+        uint32_t i = 0;
+        status = st_segment_read_opening(at, &record, err);
+        if (status == SLUICE_OK)
+            status = each(context, &record, &number, err);
+        st_record_free(&record);
+        while (i < at->earlier_count && at->earlier[i].first <= number)
+            i++;
+        if (status != SLUICE_OK || number == 0 || i == at->earlier_count)
+            break;
+        status = st_log_open_earlier(log, at, i, &next, err);
+        st_segment_close(&held);
+        held = next;
+    }
+    st_segment_close(&held);
+    return status;
 }

@@ -79,6 +79,8 @@ sluice_status st_log_refresh(st_log *log, sluice_error *err);
 /* Refreshes when something was acknowledged behind the end known; else it is one small read, and a record that is whole
  * but not acknowledged is left for the next refresh. */
 sluice_status st_log_catch_up(st_log *log, sluice_error *err);
+/* The newest acknowledged generation, without following the log. NOT_FOUND if the watermark is missing or torn. */
+sluice_status st_log_read_watermark(st_log *log, uint64_t *ret_number, sluice_error *err);
 st_log_position st_log_end(const st_log *log);
 uint64_t st_log_incarnation(const st_log *log);
 /* The record of generation `number` (in any segment that still exists); NOT_FOUND when it was never there or is
@@ -97,6 +99,10 @@ sluice_status st_log_read_opening_manifest(st_log *log, st_record *ret_record, s
  * NOT_FOUND. */
 sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, st_record *ret_record,
                                      sluice_error *err);
+/* Walks back through opening records, from the active one. `each` sets *number to a generation that the next record
+ * must still follow, or to 0 to stop. The walk also stops if there is no such record, or at a collected segment. */
+typedef sluice_status st_opening_fn(void *context, const st_record *opening, uint64_t *number, sluice_error *err);
+sluice_status st_log_walk_openings(st_log *log, st_opening_fn *each, void *context, sluice_error *err);
 /* The digest of a generation of the active segment, as last refreshed, or of the one before where that is open; NULL:
  * it is none of these. */
 const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number);

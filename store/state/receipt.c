@@ -320,6 +320,17 @@ static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *o
     return status;
 }
 
+static void look_in_table(const st_receipt_table *table, const pf_id *operation, bool *ret_found,
+                          st_receipt *ret_receipt)
+{
+    for (uint32_t i = 0; i < table->count && !*ret_found; i++) {
+        if (pf_id_equal(&table->items[i].operation, operation)) {
+            *ret_found = true;
+            *ret_receipt = table->items[i];
+        }
+    }
+}
+
 static sluice_status look_up(st_log *log, const pf_id *operation, bool *ret_found, st_receipt *ret_receipt,
                              sluice_error *err)
 {
@@ -331,14 +342,44 @@ static sluice_status look_up(st_log *log, const pf_id *operation, bool *ret_foun
     for (uint64_t number = st_log_end(log).number; number > opening.number && status == SLUICE_OK && !*ret_found;
          number--)
         status = look_in_record(log, number, operation, ret_found, ret_receipt, err);
-    for (uint32_t i = 0; i < table.count && status == SLUICE_OK && !*ret_found; i++) {
-        if (pf_id_equal(&table.items[i].operation, operation)) {
-            *ret_found = true;
-            *ret_receipt = table.items[i];
-        }
-    }
+    if (status == SLUICE_OK)
+        look_in_table(&table, operation, ret_found, ret_receipt);
     st_opening_free(&opening);
     st_receipts_free(&table);
+    return status;
+}
+
+/* ---- beyond the newest table ---- */
+
+/* On a busy branch one table spans a second. A UUIDv7 says how far back its commit can be, so for one this recent the
+ * tables of earlier segments are searched too. */
+#define SEARCH_BACK_MS INT64_C(3600000)
+
+typedef struct search {
+    const pf_id *operation;
+    bool *found;
+    st_receipt *receipt;
+} search;
+
+static sluice_status search_opening(void *context, const st_record *record, uint64_t *number, sluice_error *err)
+{
+    const search *sought = context;
+    st_opening opening = {0};
+    st_attachments attachments = {0};
+    st_receipt_table table = {0};
+    const void *bytes = NULL;
+    size_t length = 0;
+    sluice_status status;
+    PF_GOTO(status, done, st_opening_decode(record, &opening, &attachments, err));
+    PF_GOTO(status, done, st_attachment_get(record, &attachments, opening.receipts, &bytes, &length, err));
+    PF_GOTO(status, done, st_receipts_decode(bytes, length, &table, err));
+    sought->receipt->expired = pf_id_time_ms(sought->operation) <= table.floor_us / 1000;
+    look_in_table(&table, sought->operation, sought->found, sought->receipt);
+    *number = sought->receipt->expired && table.count > 0 ? table.items[0].generation : 0;
+done:
+    st_receipts_free(&table);
+    st_attachments_free(&attachments);
+    st_opening_free(&opening);
     return status;
 }
 
@@ -357,5 +398,7 @@ sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operati
         PF_TRY(look_up(log, operation, ret_found, ret_receipt, err));
     if (!*ret_found && filter->floor_us != INT64_MIN && pf_id_has_time(operation))
         ret_receipt->expired = pf_id_time_ms(operation) <= filter->floor_us / 1000;
+    if (ret_receipt->expired && pf_id_time_ms(operation) >= pf_wall_us() / 1000 - SEARCH_BACK_MS)
+        return st_log_walk_openings(log, search_opening, &(search){operation, ret_found, ret_receipt}, err);
     return SLUICE_OK;
 }

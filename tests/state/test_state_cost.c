@@ -186,6 +186,14 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
             st_delta_free(&members[k]);
     }
     assert_int_equal(tables_read, 1);
+    /* For an hour, a UUIDv7 is also looked for in the tables of earlier segments. */
+    pf_id unused = first;
+    unused.bytes[15] ^= 1;
+    ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &first, &found, &receipt, &err));
+    assert_true(found && receipt.index == 3 && !receipt.expired);
+    ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &unused, &found, &receipt, &err));
+    assert_false(found || receipt.expired);
+    pf_sim_world_advance(pf_deadline_in_ms(3601000).monotonic_ns);
     ASSERT_OK(st_receipt_find(fixture.graph, fixture.log, &first, &found, &receipt, &err));
     assert_false(found);
     assert_true(receipt.expired);
