@@ -49,6 +49,9 @@ typedef struct co_adapter {
     co_step_fn *payload;          /* stages files; runs again only after a schema change; may be NULL */
     co_step_fn *plan;             /* read set, delta, gates and effects; runs again, on a new base, after a conflict */
     const co_effect_ops *effects; /* NULL if the adapter only stages files */
+    /* `plan` for another process's request, from request->text alone (coord/queue/combine.h). It fails if the caller
+     * needs more than a receipt. NULL if the adapter's requests have no text. */
+    sluice_status (*plan_text)(struct co_write *write, sluice_error *err);
 } co_adapter;
 
 typedef struct co_registry {

@@ -10,6 +10,7 @@
 #include "coord/events.h"
 #include "coord/kept_files.h"
 #include "coord/news.h"
+#include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
 #include "coord/stages/run.h"
@@ -61,6 +62,8 @@ sluice_status co_fail_other_request(sluice_error *err)
 
 void co_run_drop_plan(co_run *run)
 {
+    if (run->leading)
+        co_guests_drop(run->leading);
     lk_gates_release(run->gates);
     run->gates = NULL;
     lk_gates_release(run->source.gates);
@@ -217,6 +220,10 @@ static sluice_status pass(co_run *run, co_next *ret_next, sluice_error *err)
     co_run_enter(run, SLUICE_PHASE_BARRIER);
     *ret_next = CO_GO_ON;
     PF_TRY(run->request.creates ? co_new_find_source(run, err) : find_branch(run, err));
+    if (!run->pinned)
+        PF_TRY(co_combine_enter(run, err));
+    if (run->done)
+        return SLUICE_OK;
     PF_TRY(admit(run, err));
     PF_TRY(co_stage_barrier(run, err));
     co_run_enter(run, SLUICE_PHASE_PREPARE);
@@ -371,6 +378,8 @@ static sluice_status look_behind_failure(co_run *run, sluice_status failed, slui
         return failed;
     if (failed == SLUICE_NOT_FOUND && !run->log && !run->request.creates) /* no such branch */
         return failed;
+    pf_deadline deadline = failed == SLUICE_LIVE_WRITER_CONTENTION ? PF_AT_ONCE : co_run_deadline(run);
+    bool in_flight = run->request.text && run->locks && co_combine_await_leader(run, deadline, NULL) != SLUICE_OK;
     sluice_status status =
         run->log || run->request.creates ? look_for_operation(run, &none, &look_error) : SLUICE_RECOVERY_REQUIRED;
     if (run->done) {
@@ -382,7 +391,7 @@ static sluice_status look_behind_failure(co_run *run, sluice_status failed, slui
             *err = look_error;
         return status;
     }
-    if (!none)
+    if (!none || in_flight)
         run->committed = run->acknowledged = SLUICE_UNKNOWN;
     return failed;
 }
@@ -442,6 +451,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         status = co_epochs_void(graph, executor, co_run_deadline(&run), err);
     if (status == SLUICE_OK)
         status = drive(&run, err);
+    co_combine_leave(&run);
     if (status != SLUICE_OK)
         status = end_failed(&run, status, err);
     if (status == SLUICE_OK) {

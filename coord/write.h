@@ -64,6 +64,8 @@ typedef struct co_request {
     const uint64_t
         *tables; /* the tables that it will touch or probe, where the caller knows them before it prepares: an */
     uint32_t table_count; /* unresolvable intent then fails the write before an hour of staging instead of after it */
+    const char *text;     /* the entire input, if another process may plan it (co_adapter.plan_text); else NULL */
+    size_t text_length;
 } co_request;
 
 typedef struct co_receipt {

@@ -6,6 +6,7 @@
  * | LK_BYTE_BRANCH 1       | branch gate: keyed writers shared, branch-wide alone | whole attempt |
  * | LK_BYTE_PUBLISH 2      | publish lock: the one who appends                   | inside G       |
  * | LK_BYTE_ADMISSION 3    | admission: single/queued alone, optimistic shared   | whole write    |
+ * | LK_BYTE_GUESTS 4       | a leader that publishes other processes' writes     | inside G, by try |
  * | table id (>= 64)       | table gate: keyed writers shared, overwrite alone   | whole attempt  |
  * | LK_LINE + …            | places of who waits for the admission of a queued graph (locks/line.h) | while it waits |
  * | LK_FOLDER + table id   | folder of that table: optimize, index, folds that merge, alone | whole attempt |
@@ -23,6 +24,7 @@
 #define LK_BYTE_BRANCH    1u
 #define LK_BYTE_PUBLISH   2u
 #define LK_BYTE_ADMISSION 3u
+#define LK_BYTE_GUESTS    4u
 #define LK_TURNSTILE      (UINT64_C(1) << 62)
 #define LK_FOLDER         (UINT64_C(1) << 61)
 #define LK_GRAPH_REFS     0u

@@ -26,4 +26,5 @@ const co_adapter ad_mutate = {
     .replays = true,
     .retry_budget = 16,
     .plan = mut_plan,
+    .plan_text = mut_plan_text,
 };

@@ -68,6 +68,17 @@ sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
     return mut_add_gates(job, err);
 }
 
+sluice_status mut_plan_text(co_write *write, sluice_error *err)
+{
+    const co_mutate_options options = {0};
+    mut_input input = {.options = &options, .text = write->request->text, .length = write->request->text_length};
+    sluice_status status = mut_plan(&input, write, err);
+    if (status == SLUICE_OK && input.job.skipped > 0)
+        status = pf_fail(err, SLUICE_USAGE, "a receipt cannot report skipped records");
+    mut_model_free(&input.job);
+    return status;
+}
+
 sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, wk_executor *executor, const char *text,
                              size_t length, co_mutate_result *ret_result, sluice_error *err)
 {
@@ -78,7 +89,9 @@ sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, 
                           .actor = options->actor,
                           .message = options->message,
                           .if_head = options->if_head,
-                          .dry_run = options->dry_run};
+                          .dry_run = options->dry_run,
+                          .text = text,
+                          .text_length = length};
     co_receipt receipt = {0};
     *ret_result = (co_mutate_result){0};
     if (!request.operation_given)

@@ -23,6 +23,7 @@ sluice_status mut_apply(mut_input *input, sluice_error *err);
 
 /* The plan half, whose context is a mut_input. */
 sluice_status mut_plan(void *context, co_write *write, sluice_error *err);
+sluice_status mut_plan_text(co_write *write, sluice_error *err);
 sluice_status mut_request_digest(const co_mutate_options *options, const char *text, size_t length,
                                  pf_sha256 *ret_digest, sluice_error *err);
 

@@ -65,6 +65,7 @@ static void note(co_found *found, uint64_t generation, uint32_t index, const st_
     found->generation = generation;
     found->index = index;
     found->commit = commit->id;
+    found->epoch = commit->epoch;
     found->time_us = commit->time_us;
     found->inserted = commit->inserted;
     found->updated = commit->updated;

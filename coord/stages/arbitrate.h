@@ -39,7 +39,7 @@ typedef enum co_finding {
 typedef struct co_found { /* the commit that decided, and what met */
     uint64_t generation;
     uint32_t index;
-    pf_id commit;
+    pf_id commit, epoch;
     int64_t time_us;
     uint64_t inserted, updated, deleted;
     co_read_kind kind;

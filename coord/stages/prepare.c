@@ -6,6 +6,7 @@
  * plan half always runs again.
  */
 #include "coord/events.h"
+#include "coord/queue/combine.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
@@ -19,11 +20,9 @@
 
 #define HINT_GENERATIONS 64u /* how far back a key conflict looks for the same request */
 
-sluice_status co_stage_barrier(co_run *run, sluice_error *err)
+sluice_status co_run_repair_log(co_run *run, sluice_error *err)
 {
     sluice_error suspect_error = {0};
-    PF_TRY(PF_FAILPOINT(BARRIER_BEFORE, err));
-    PF_TRY(co_run_check(run, err));
     sluice_status status = st_log_check_suspect(run->log, &suspect_error);
     if (status == SLUICE_SUSPECT) {
         PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
@@ -35,6 +34,14 @@ sluice_status co_stage_barrier(co_run *run, sluice_error *err)
             *err = suspect_error;
         return status;
     }
+    return SLUICE_OK;
+}
+
+sluice_status co_stage_barrier(co_run *run, sluice_error *err)
+{
+    PF_TRY(PF_FAILPOINT(BARRIER_BEFORE, err));
+    PF_TRY(co_run_check(run, err));
+    PF_TRY(co_run_repair_log(run, err));
     bool known =
         run->request.tables && run->barriers == 0; /* sent back here: by something that the caller did not name */
     co_overlap overlap = {.incarnation = run->incarnation,
@@ -172,6 +179,8 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err)
     co_run *run = (co_run *)write; /* its first member, as above */
     if (write->attempt)
         return SLUICE_OK;
+    if (run->is_guest)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a queued write cannot stage files");
     PF_TRY(co_attempt_make(write->graph, &run->own, err));
     run->own.incarnation = run->incarnation;
     run->own.since = run->first_base;
@@ -277,7 +286,7 @@ static sluice_status start_plan(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status check_limits(const co_run *run, sluice_error *err)
+sluice_status co_run_check_limits(const co_run *run, sluice_error *err)
 {
     if (run->request.message && strlen(run->request.message) > ST_MESSAGE_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a commit's message has at most %u bytes", ST_MESSAGE_MAX);
@@ -415,27 +424,48 @@ static co_attempt *attempt_of_folds(co_run *run)
 
 /* A table with many small edits is folded along with the write; the fold is dropped in G where it does not fit any
  * more. Who may not fold makes no attempt either: while one folds, the others of a pool only go on. */
-static sluice_status add_folds(co_run *run, sluice_error *err)
+static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
 {
     char stem[56], id[PF_ID_TEXT];
     sluice_error gone = {0};
     run->only_folds = false;
-    if (!st_delta_wants_folds(run->write.graph, st_snapshot_view(run->write.base), &run->write.delta, take_folder, run))
+    if (!st_delta_wants_folds(run->write.graph, st_snapshot_view(run->write.base), delta, take_folder, run))
         return SLUICE_OK;
     co_attempt *attempt = attempt_of_folds(run);
     run->only_folds = attempt == &run->folds && !attempt->litter;
     attempt->litter = true;
     pf_id_text(&attempt->id, id);
     (void)snprintf(stem, sizeof stem, "%s-%uf", id, run->write.plan_number);
-    sluice_status status = st_delta_add_folds(run->write.graph, st_snapshot_view(run->write.base), &run->write.delta,
-                                              stem, take_folder, run, &gone);
-    run->fold_count = run->write.delta.fold_count;
+    sluice_status status =
+        st_delta_add_folds(run->write.graph, st_snapshot_view(run->write.base), delta, stem, take_folder, run, &gone);
+    run->fold_count = delta->fold_count;
     if (status == SLUICE_OK || (status == SLUICE_NOT_FOUND && attempt == &run->folds)) {
         run->only_folds = run->only_folds && status == SLUICE_OK; /* else collection was there: it goes on without */
         return SLUICE_OK;
     }
     if (err)
         *err = gone;
+    return status;
+}
+
+/* A leader's delta also carries the folds of the tables that its guests write. */
+static sluice_status add_group_folds(co_run *run, sluice_error *err)
+{
+    st_delta *own = &run->write.delta;
+    if (!run->leading)
+        return add_folds(run, own, err);
+    pf_buffer edits = {0}; /* shallow copies */
+    sluice_status status = pf_buffer_append(&edits, own->edits, own->edit_count * sizeof *own->edits, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < run->leading->guest_count; i++) {
+        const st_delta *guest = &run->leading->guests[i]->run.write.delta;
+        status = pf_buffer_append(&edits, guest->edits, guest->edit_count * sizeof *guest->edits, err);
+    }
+    st_delta group = {.edits = (void *)edits.data, .edit_count = (uint32_t)(edits.length / sizeof *own->edits)};
+    if (status == SLUICE_OK)
+        status = add_folds(run, &group, err);
+    own->folds = group.folds;
+    own->fold_count = group.fold_count;
+    pf_buffer_free(&edits);
     return status;
 }
 
@@ -479,9 +509,35 @@ static void assert_reads_said(const co_run *run)
 #endif
 }
 
+static void make_claim(co_run *run)
+{
+    run->claim = (co_claim){.graph = run->write.graph,
+                            .log = run->log,
+                            .reads = &run->write.reads,
+                            .commit = run->write.delta.commit.id,
+                            .operation = run->request.operation,
+                            .delta = run->digest,
+                            .request = run->request.request,
+                            .request_matters = run->request.operation_given,
+                            .verdict = st_snapshot_view(run->write.base)->generation,
+                            .seen = run->claim.seen};
+}
+
+sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err)
+{
+    PF_TRY(start_plan(run, err));
+    run->write.delta.commit.epoch = *epoch;
+    PF_TRY(run->adapter->plan_text(&run->write, err));
+    PF_TRY(collect_tables(run, err));
+    PF_TRY(st_delta_render(&run->write.delta, err));
+    run->digest = run->write.delta.rendering.digest;
+    make_claim(run);
+    return SLUICE_OK;
+}
+
 sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err)
 {
-    PF_TRY(check_limits(run, err));
+    PF_TRY(co_run_check_limits(run, err));
     PF_TRY(pin(run, err));
     PF_TRY(PF_FAILPOINT(PREPARE_AFTER_PIN, err));
     const st_view *view = st_snapshot_view(run->write.base);
@@ -504,19 +560,14 @@ sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err
     if (!changes || run->request.dry_run)
         return nothing_to_do(run, err);
     assert_reads_said(run);
-    PF_TRY(add_folds(run, err));
+    if (run->write.arms)
+        co_combine_resign(run);
+    if (run->leading)
+        co_guests_plan(run);
+    PF_TRY(add_group_folds(run, err));
     PF_TRY(collect_tables(run, err));
     run->digest = st_delta_digest(&run->write.delta);
-    run->claim = (co_claim){.graph = run->write.graph,
-                            .log = run->log,
-                            .reads = &run->write.reads,
-                            .commit = run->write.delta.commit.id,
-                            .operation = run->request.operation,
-                            .delta = run->digest,
-                            .request = run->request.request,
-                            .request_matters = run->request.operation_given,
-                            .verdict = view->generation,
-                            .seen = run->claim.seen};
+    make_claim(run);
     *ret_next = CO_GO_ON;
     return SLUICE_OK;
 }

@@ -13,6 +13,7 @@
  */
 #include "coord/stages/publish.h"
 #include "coord/events.h"
+#include "coord/queue/combine.h"
 #include "coord/stages/append.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -227,7 +228,8 @@ static sluice_status publish_once(co_run *run, co_next *ret_next, bool *ret_bloc
 {
     co_member own = {.claim = run->claim, .delta = &run->write.delta, .digest = run->digest};
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_LOCK, err));
-    PF_TRY(co_publish_members(run, &own, 1, ret_block, err));
+    PF_TRY(run->leading ? co_guests_publish(run, &own, ret_block, err)
+                        : co_publish_members(run, &own, 1, ret_block, err));
     return *ret_block ? SLUICE_OK : co_publish_take_answer(run, &own.answer, ret_next, err);
 }
 
@@ -237,6 +239,7 @@ sluice_status co_publish_alone(co_run *run, co_next *ret_next, sluice_error *err
         PF_TRY(co_publish_lock(run, err));
         sluice_status status = publish_once(run, ret_next, &block, err);
         lk_release(run->locks, LK_BYTE_PUBLISH);
+        co_combine_resign(run);
         PF_TRY(status);
         if (block)
             PF_TRY(st_control_take_row_block(run->write.graph, co_run_deadline(run), &run->row_block, err));

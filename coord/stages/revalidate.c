@@ -7,6 +7,7 @@
  * bound, and keeps the verdict.
  */
 #include "coord/events.h"
+#include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
 #include "coord/stages/run.h"
 #include "platform/check.h"
@@ -31,6 +32,8 @@ sluice_status co_stage_gates(co_run *run, co_next *ret_next, sluice_error *err)
         return SLUICE_OK;
     }
     lk_gates_settle(run->gates);
+    if (run->leading)
+        co_guests_take_gates(run);
     *ret_next = CO_GO_ON;
     PF_TRY(PF_FAILPOINT(GATES_AFTER, err));
     return co_run_check(run, err);

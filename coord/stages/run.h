@@ -62,6 +62,8 @@ typedef struct co_run {
     co_receipt receipt;
     co_finding finding; /* of the last arbitration, with what it met */
     co_found found;
+    struct co_combiner *leading; /* set while the run leads its branch's commit queue */
+    bool is_guest;               /* another process's write, planned by that leader */
 } co_run;
 
 pf_deadline co_run_deadline(const co_run *run);
@@ -83,10 +85,16 @@ sluice_status co_run_look_up(co_run *run, sluice_error *err);
 /* Is it known what the request's content is (its digest)? Some writers learn it in their payload half. */
 bool co_run_request_known(const co_run *run);
 
+/* Repairs the log if it is suspect. */
+sluice_status co_run_repair_log(co_run *run, sluice_error *err);
 /* Stage A: settles the branch's dead intents (and heals its log). */
 sluice_status co_stage_barrier(co_run *run, sluice_error *err);
 /* Stage B: pins the base, looks the operation up, runs payload and plan. */
 sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err);
+/* Stage B for a guest, whose base is set. The commit gets its owner's epoch. */
+sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err);
+/* RESOURCE_LIMIT if the actor or the message is too long. */
+sluice_status co_run_check_limits(const co_run *run, sluice_error *err);
 /* Stage C: takes the gates and lists the intents again. */
 sluice_status co_stage_gates(co_run *run, co_next *ret_next, sluice_error *err);
 /* Stage D. */

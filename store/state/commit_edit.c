@@ -85,7 +85,7 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 
 #define KEPT_RECORDS 2048u /* generations of a handle: about as many as have unfolded edits among some dozen tables */
 #define KEPT_NEWEST  16u   /* folded or not: writes that began before them are judged by them */
-#define KEPT_BYTES   ((size_t)65536)    /* of one record at most, */
+#define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
 
 static void free_parts(st_edit_record *read)

@@ -83,6 +83,10 @@ OUTSIDE = {
     "term_not_checked": "a claim is taken over from a living owner only when its lock falls, which the kernel does not do",
     "attempts_judged_without_lock": "two calls of one process have to meet two of another: once in some thousands of histories",
 }
+# The commit queue has a simulation of its own.
+for name in ("checksum_ignored", "token_ignored", "leader_not_awaited", "outcome_ignored", "repeat_ignored"):
+    DEFECTS["queue_" + name] = ("queue", "every_answer_is_true")
+    OUTSIDE["queue_" + name] = "its writers do not use the commit queue"
 SMALL = ("verdict_not_renewed", "ref_believed", "effects_not_undone")  # and the minimiser makes small what these spoil
 
 

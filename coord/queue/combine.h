@@ -1,0 +1,70 @@
+/*
+ * Group commit among unrelated processes, by flat combining.
+ *
+ * A writer that has met contention joins its branch's queue (coord/queue/queue.h). One writer at a time is the leader;
+ * the others, its members, post their requests unplanned and sleep. The leader takes them through stages B to G along
+ * with its own write, each as a commit of its own in one generation. Members therefore never follow the log, which
+ * costs more than planning does. A short lease keeps a busy leader, whose caches are warm, in place.
+ *
+ * Invariants:
+ *   1. The only result that a member takes from the queue is an acknowledged commit. After anything else it withdraws
+ *      and runs the write itself, so errors, conflicts and restarts have one path. Queue failures never fail a write.
+ *   2. A leader publishes an offer only if its token was locked while the leader held LK_BYTE_GUESTS. So once a
+ *      member has unlocked its token and seen that byte free, or passed the publish lock, the log holds the outcome.
+ *   3. Both sides search the log after the offer's `since` for its operation, so it commits at most once, whichever
+ *      leaders die and however many receipts expire.
+ *   4. An offer is planned on a base no older than `since`, so it sees all that was acknowledged before it began.
+ *
+ * Lock rule: a leader never waits on behalf of a member. It only tries their gates.
+ */
+#ifndef COORD_QUEUE_COMBINE_H
+#define COORD_QUEUE_COMBINE_H
+
+#include "coord/queue/queue.h"
+#include "coord/stages/publish.h"
+
+typedef struct co_guest { /* a member's write, in the leader */
+    co_run run;
+    uint32_t slot;
+    uint64_t token;
+} co_guest;
+
+typedef struct co_combiner { /* kept with the graph handle */
+    co_queue queue;
+    uint64_t incarnation;  /* of the branch on which the handle last met contention; 0: none */
+    uint32_t lone_rounds;  /* led in a row without a member */
+    uint32_t slow_returns; /* writes in a row that began long after the one before */
+    int64_t returned_ns;
+    bool stalled; /* an offer timed out, in this round: */
+    uint32_t stalled_round;
+    co_queue_offer offer; /* scratch */
+    /* while leading: */
+    co_guest *guests[CO_QUEUE_SLOTS];
+    uint32_t guest_count;
+    lk_gates *gates;
+} co_combiner;
+
+/* ---- member.c ---- */
+
+/* Before stage A. Afterwards the run is done, or leads (run->leading), or goes on alone. */
+sluice_status co_combine_enter(co_run *run, sluice_error *err);
+/* Waits for a leader that is publishing offers, since their owners may have died or withdrawn meanwhile. Required
+ * before an operation is reported as not committed. RECOVERY_REQUIRED at the deadline. */
+sluice_status co_combine_await_leader(co_run *run, pf_deadline deadline, sluice_error *err);
+/* Sends the replies and ends the leadership, if the run has it. */
+void co_combine_resign(co_run *run);
+/* At the end of every run. */
+void co_combine_leave(co_run *run);
+
+/* ---- leader.c; all require run->leading ---- */
+
+/* Stage B: plans the waiting offers on the run's base. */
+void co_guests_plan(co_run *run);
+/* Stage C. Declines all guests if their gates are busy or recovery is due. */
+void co_guests_take_gates(co_run *run);
+/* Stage G: co_publish_members for `own` and the guests that are still offered. */
+sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sluice_error *err);
+/* Frees the guests and releases their gates. Those without a reply keep waiting. */
+void co_guests_drop(co_combiner *combiner);
+
+#endif

@@ -1,0 +1,204 @@
+/*
+ * Stages B, C and G for the members of a commit queue, run by its leader (coord/queue/combine.h). A guest that meets
+ * anything unusual is declined and its error dropped: its owner runs the write again and reports what it finds.
+ */
+#include "coord/queue/combine.h"
+#include "coord/recovery/recovery.h"
+#include "platform/failpoint.h"
+#include "platform/sabotage.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define GROUP_TEXT_MAX ((size_t)128 * 1024) /* bounds the record, and the delay of the leader's own write */
+
+_Static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
+
+static void decline(co_queue *queue, uint32_t slot, uint64_t token)
+{
+    co_queue_set_reply(queue, slot, (co_queue_reply){.token = token});
+}
+
+static void free_guest(co_guest *guest)
+{
+    guest->run.write.base = NULL; /* the leader's */
+    co_run_drop_plan(&guest->run);
+    free(guest);
+}
+
+void co_guests_drop(co_combiner *combiner)
+{
+    lk_gates_release(combiner->gates);
+    combiner->gates = NULL;
+    while (combiner->guest_count > 0)
+        free_guest(combiner->guests[--combiner->guest_count]);
+}
+
+static bool is_new_operation(const co_run *run, const co_queue_offer *offer)
+{
+    st_receipt receipt;
+    bool found = false;
+    return !offer->operation_given ||
+           (st_receipt_find(run->write.graph, run->log, &offer->operation, &found, &receipt, NULL) == SLUICE_OK &&
+            !found && !receipt.expired);
+}
+
+/* NULL: the offer is to be declined. */
+static co_guest *plan_guest(const co_run *run, uint32_t slot, const co_queue_offer *offer)
+{
+    if (strcmp(offer->kind, run->adapter->kind) != 0 || !is_new_operation(run, offer))
+        return NULL;
+    co_guest *guest = malloc(sizeof *guest);
+    if (!guest)
+        return NULL;
+    *guest = (co_guest){.slot = slot,
+                        .token = offer->token,
+                        .run = {.write = {.graph = run->write.graph,
+                                          .request = &guest->run.request,
+                                          .executor = run->write.executor,
+                                          .base = run->write.base},
+                                .request = {.branch = run->request.branch,
+                                            .operation = offer->operation,
+                                            .operation_given = offer->operation_given != 0,
+                                            .request = offer->request,
+                                            .actor = offer->actor,
+                                            .message = offer->has_message ? offer->message : NULL,
+                                            .text = offer->text,
+                                            .text_length = offer->length},
+                                .adapter = run->adapter,
+                                .log = run->log,
+                                .claim.seen = PF_SABOTAGE(queue_repeat_ignored) ? UINT64_MAX : offer->since,
+                                .is_guest = true}};
+    if (co_run_plan_guest(&guest->run, &offer->epoch, NULL) == SLUICE_OK && guest->run.write.delta.edit_count > 0)
+        return guest;
+    free_guest(guest);
+    return NULL;
+}
+
+void co_guests_plan(co_run *run)
+{
+    co_combiner *combiner = run->leading;
+    co_queue *queue = &combiner->queue;
+    co_queue_offer *offer = &combiner->offer;
+    bool visited[CO_QUEUE_SLOTS] = {false};
+    size_t bytes = 0;
+    /* Offers keep arriving while these are planned. The first slot varies, so that a full group starves nobody. */
+    for (bool more = true; more && co_queue_read_tokens(queue, NULL) == SLUICE_OK;) {
+        more = false;
+        for (uint32_t i = 0; i < CO_QUEUE_SLOTS && bytes < GROUP_TEXT_MAX; i++) {
+            uint32_t slot = (queue->board.round * 37 + i) % CO_QUEUE_SLOTS;
+            if (visited[slot] || !co_queue_is_waiting(queue, slot))
+                continue;
+            more = visited[slot] = true;
+            bool intact = co_queue_fetch(queue, slot, offer);
+            if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
+                continue;
+            co_guest *guest = intact ? plan_guest(run, slot, offer) : NULL;
+            if (guest) {
+                combiner->guests[combiner->guest_count++] = guest;
+                bytes += offer->length;
+            } else {
+                decline(queue, slot, queue->board.tokens[slot]);
+            }
+        }
+    }
+}
+
+static bool has_gate(const pf_buffer *gates, const lk_gate_key *key)
+{
+    const lk_gate_key *keys = (const void *)gates->data;
+    for (size_t i = 0; i < gates->length / sizeof *keys; i++)
+        if (keys[i].kind == key->kind && keys[i].table == key->table && keys[i].exclusive == key->exclusive)
+            return true;
+    return false;
+}
+
+static sluice_status take_gates(co_run *run, pf_buffer *gates, pf_buffer *tables, bool *ret_due, sluice_error *err)
+{
+    co_combiner *combiner = run->leading;
+    bool orphaned = false;
+    for (uint32_t i = 0; i < combiner->guest_count; i++) {
+        const co_run *guest = &combiner->guests[i]->run;
+        for (uint32_t k = 0; k < guest->write.gate_count; k++)
+            if (!has_gate(gates, &guest->write.gates[k]))
+                PF_TRY(pf_buffer_append(gates, &guest->write.gates[k], sizeof(lk_gate_key), err));
+        PF_TRY(pf_buffer_append(tables, guest->tables, guest->table_count * sizeof(uint64_t), err));
+    }
+    co_overlap overlap = {.incarnation = run->incarnation,
+                          .tables = (const void *)tables->data,
+                          .table_count = (uint32_t)(tables->length / sizeof(uint64_t))};
+    PF_TRY(lk_gates_take(run->locks, NULL, (const void *)gates->data, (uint32_t)(gates->length / sizeof(lk_gate_key)),
+                         &run->request.operation, PF_AT_ONCE, &combiner->gates, &orphaned, err));
+    return co_recovery_is_due(run->write.graph, &overlap, ret_due, err);
+}
+
+static void decline_all(co_combiner *combiner)
+{
+    for (uint32_t i = 0; i < combiner->guest_count; i++)
+        decline(&combiner->queue, combiner->guests[i]->slot, combiner->guests[i]->token);
+}
+
+void co_guests_take_gates(co_run *run)
+{
+    pf_buffer gates = {0}, tables = {0};
+    bool due = false;
+    if (run->leading->guest_count > 0 && (take_gates(run, &gates, &tables, &due, NULL) != SLUICE_OK || due)) {
+        decline_all(run->leading);
+        co_guests_drop(run->leading);
+    }
+    pf_buffer_free(&gates);
+    pf_buffer_free(&tables);
+}
+
+static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer *answer)
+{
+    const st_commit *commit = &guest->run.write.delta.commit;
+    co_queue_set_reply(queue, guest->slot,
+                       (co_queue_reply){.token = guest->token,
+                                        .generation = answer->generation,
+                                        .index = answer->index,
+                                        .commit = commit->id,
+                                        .time_us = answer->time_us,
+                                        .inserted = commit->inserted,
+                                        .updated = commit->updated,
+                                        .deleted = commit->deleted});
+}
+
+/* members[0] is the leader's own write. Requires LK_BYTE_GUESTS. */
+static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_block, sluice_error *err)
+{
+    co_combiner *combiner = run->leading;
+    for (uint32_t i = 0; i < combiner->guest_count; i++) {
+        co_run *guest = &combiner->guests[i]->run;
+        members[i + 1] = (co_member){.claim = guest->claim, .delta = &guest->write.delta, .digest = guest->digest};
+        if (!co_queue_is_offered(&combiner->queue, combiner->guests[i]->token))
+            members[i + 1].answer.status = SLUICE_CANCELLED;
+    }
+    PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_TAKE, err));
+    PF_TRY(co_publish_members(run, members, combiner->guest_count + 1, ret_block, err));
+    for (uint32_t i = 0; i < combiner->guest_count; i++) {
+        const co_answer *answer = &members[i + 1].answer;
+        if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
+            acknowledge(&combiner->queue, combiner->guests[i], answer);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sluice_error *err)
+{
+    co_combiner *combiner = run->leading;
+    co_member *members = combiner->guest_count > 0 ? malloc((combiner->guest_count + 1) * sizeof *members) : NULL;
+    sluice_status status;
+    decline_all(combiner); /* unless acknowledged below */
+    if (members && lk_take(run->locks, LK_BYTE_GUESTS, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) == SLUICE_OK) {
+        members[0] = *own;
+        status = publish_offered(run, members, ret_block, err);
+        *own = members[0];
+        lk_release(run->locks, LK_BYTE_GUESTS);
+    } else {
+        status = co_publish_members(run, own, 1, ret_block, err);
+    }
+    free(members);
+    /* A new block of row ids that only the guests needed is not the leader's concern. */
+    *ret_block = *ret_block && own->again;
+    return status;
+}

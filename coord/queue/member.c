@@ -1,0 +1,216 @@
+/*
+ * Joining the commit queue, waiting in it, and becoming its leader (coord/queue/combine.h). The times and counts here
+ * affect only speed.
+ */
+#include "coord/queue/combine.h"
+#include "platform/failpoint.h"
+#include "platform/sabotage.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LEASE_NS         INT64_C(4000000) /* outlasts the leader's preemption by the members that it wakes */
+#define QUICK_RETURN_NS  INT64_C(500000)
+#define LEASE_MISSES_MAX 4u  /* slow returns, or rounds without a member, after which a leader takes no lease */
+#define LONE_ROUNDS_MAX  64u /* then a handle leaves the queue */
+#define POLL_MS          10  /* a leader that dies wakes nobody */
+#define PATIENCE_MS      250 /* with a leader that is stopped, or waits for its own gates */
+
+static void release_combiner(void *data)
+{
+    co_combiner *combiner = data;
+    co_queue_close(&combiner->queue);
+    free(combiner);
+}
+
+static void detach(co_combiner *combiner)
+{
+    co_queue_close(&combiner->queue);
+    combiner->incarnation = 0;
+    combiner->lone_rounds = 0;
+    combiner->stalled = false;
+}
+
+/* Writers that a supervisor can fence use their pool's queue, which knows their owner tokens. */
+static bool is_eligible(const co_run *run)
+{
+    const co_request *request = &run->request;
+    const wk_executor *executor = run->write.executor;
+    return request->text && request->text_length <= CO_QUEUE_TEXT_MAX && !request->dry_run &&
+           pf_id_is_nil(&request->if_head) && executor->own_epoch && !executor->allowed &&
+           st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC && co_run_check_limits(run, NULL) == SLUICE_OK;
+}
+
+static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
+{
+    const co_request *request = &run->request;
+    co_queue_offer *offer = &combiner->offer;
+    memset(offer, 0, offsetof(co_queue_offer, text));
+    PF_TRY(pf_volume_check_identity(run->volume, err));
+    PF_TRY(st_log_read_watermark(run->log, &offer->since, err));
+    offer->operation = request->operation;
+    offer->operation_given = request->operation_given;
+    offer->epoch = run->write.executor->epoch;
+    offer->request = request->request;
+    offer->has_message = request->message != NULL;
+    offer->length = (uint32_t)request->text_length;
+    (void)snprintf(offer->kind, sizeof offer->kind, "%s", run->adapter->kind);
+    (void)snprintf(offer->actor, sizeof offer->actor, "%s", request->actor ? request->actor : "cli");
+    (void)snprintf(offer->message, sizeof offer->message, "%s", request->message ? request->message : "");
+    memcpy(offer->text, request->text, request->text_length);
+    PF_TRY(co_queue_post(&combiner->queue, offer, err));
+    return PF_FAILPOINT(PUBLISH_AFTER_LINE, err);
+}
+
+/* A lease too far ahead is damage, or from another boot or time namespace. */
+static bool is_leased(const co_queue *queue)
+{
+    int64_t now = pf_monotonic_ns();
+    return queue->board.lease_slot != queue->slot && queue->board.lease_ns > now &&
+           queue->board.lease_ns <= now + LEASE_NS;
+}
+
+static sluice_status try_lead(co_queue *queue, bool *ret_leads, sluice_error *err)
+{
+    if (is_leased(queue) || co_queue_own_reply(queue))
+        return SLUICE_OK;
+    PF_TRY(co_queue_try_lead(queue, ret_leads, err));
+    if (!*ret_leads || !(is_leased(queue) || co_queue_own_reply(queue)))
+        return SLUICE_OK;
+    *ret_leads = false; /* the last leader resigned between the read and the try */
+    return co_queue_unlead(queue, err);
+}
+
+/* Returns when the handle leads, has a reply, or has waited long enough. */
+static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret_leads, sluice_error *err)
+{
+    co_queue *queue = &combiner->queue;
+    pf_deadline patience = pf_deadline_in_ms(PATIENCE_MS);
+    if (!queue->file)
+        PF_TRY(co_queue_open(run->volume, run->incarnation, queue, err));
+    for (;;) {
+        PF_TRY(co_queue_read(queue, err));
+        PF_TRY(try_lead(queue, ret_leads, err));
+        if (*ret_leads || co_queue_own_reply(queue))
+            return SLUICE_OK;
+        combiner->stalled =
+            pf_deadline_passed(patience) || (combiner->stalled && combiner->stalled_round == queue->board.round);
+        combiner->stalled_round = queue->board.round;
+        if (combiner->stalled)
+            return SLUICE_OK;
+        if (!queue->token)
+            PF_TRY(post(run, combiner, err));
+        pf_file_futex_wait(&queue->futex, queue->board.round,
+                           is_leased(queue) ? (pf_deadline){queue->board.lease_ns} : pf_deadline_in_ms(POLL_MS));
+    }
+}
+
+static void accept_reply(co_run *run, const co_queue_reply *reply)
+{
+    run->receipt = (co_receipt){.committed = true,
+                                .acknowledged = true,
+                                .commit = reply->commit,
+                                .operation = run->request.operation,
+                                .incarnation = run->incarnation,
+                                .generation = reply->generation,
+                                .index = (uint32_t)reply->index,
+                                .time_us = reply->time_us,
+                                .inserted = reply->inserted,
+                                .updated = reply->updated,
+                                .deleted = reply->deleted};
+    run->done = true;
+}
+
+sluice_status co_combine_await_leader(co_run *run, pf_deadline deadline, sluice_error *err)
+{
+    bool idle = false;
+    PF_TRY(lk_is_free(run->locks, LK_BYTE_GUESTS, 1, &idle, err));
+    if (idle || PF_SABOTAGE(queue_leader_not_awaited))
+        return SLUICE_OK;
+    sluice_status status = lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
+    if (status == SLUICE_OK)
+        lk_release(run->locks, LK_BYTE_PUBLISH);
+    if (status != SLUICE_LIVE_WRITER_CONTENTION)
+        return status;
+    pf_error_clear(err);
+    status = pf_fail(err, SLUICE_RECOVERY_REQUIRED, "another writer may still be publishing this write");
+    pf_hint(err, "retry with the same operation id to learn the outcome");
+    return status;
+}
+
+/* Learns from the log whether a withdrawn offer was published. If that fails, the outcome is unknown. */
+static sluice_status find_outcome(co_run *run, co_combiner *combiner, sluice_error *err)
+{
+    co_finding finding;
+    co_found found;
+    co_claim claim = {.graph = run->write.graph,
+                      .log = run->log,
+                      .operation = run->request.operation,
+                      .request = run->request.request,
+                      .request_matters = true,
+                      .verdict = combiner->offer.since,
+                      .seen = combiner->offer.since};
+    run->committed = run->acknowledged = SLUICE_UNKNOWN;
+    PF_TRY(co_combine_await_leader(run, co_run_deadline(run), err));
+    PF_TRY(co_run_repair_log(run, err)); /* may restore a record whose flush failed */
+    PF_TRY(st_log_refresh(run->log, err));
+    PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
+    if (finding == CO_REPEATED && !PF_SABOTAGE(queue_outcome_ignored)) /* another epoch: a concurrent retry */
+        return co_run_answer_found(run, &found, !pf_id_equal(&found.epoch, &run->write.executor->epoch), err);
+    run->committed = run->acknowledged = SLUICE_FALSE;
+    return SLUICE_OK;
+}
+
+sluice_status co_combine_enter(co_run *run, sluice_error *err)
+{
+    co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
+    bool leads = false;
+    if (!combiner || combiner->incarnation != run->incarnation || !is_eligible(run))
+        return SLUICE_OK;
+    PF_TRY(co_run_check(run, err));
+    combiner->slow_returns =
+        pf_monotonic_ns() - combiner->returned_ns > QUICK_RETURN_NS ? combiner->slow_returns + 1 : 0;
+    bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
+    bool posted = combiner->queue.token != 0;
+    const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
+    if (reply && reply->generation)
+        accept_reply(run, reply);
+    if (posted)
+        combiner->lone_rounds = 0;
+    co_queue_withdraw(&combiner->queue);
+    if (!usable || !combiner->queue.file)
+        detach(combiner);
+    else if (leads)
+        run->leading = combiner;
+    return posted && !run->done ? find_outcome(run, combiner, err) : SLUICE_OK;
+}
+
+void co_combine_resign(co_run *run)
+{
+    co_combiner *combiner = run->leading;
+    if (!combiner)
+        return;
+    run->leading = NULL;
+    combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
+    bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->slow_returns < LEASE_MISSES_MAX;
+    if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||
+        combiner->lone_rounds > LONE_ROUNDS_MAX)
+        detach(combiner);
+    co_guests_drop(combiner);
+}
+
+void co_combine_leave(co_run *run)
+{
+    co_combine_resign(run);
+    co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
+    bool overtaken = run->pinned && run->receipt.generation > run->first_base + 1;
+    if (overtaken && is_eligible(run)) {
+        combiner = st_graph_keep(run->write.graph, ST_KEPT_QUEUE, sizeof *combiner, release_combiner);
+        if (combiner && combiner->incarnation != run->incarnation) {
+            detach(combiner);
+            combiner->incarnation = run->incarnation;
+        }
+    }
+    if (combiner)
+        combiner->returned_ns = pf_monotonic_ns();
+}

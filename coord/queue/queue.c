@@ -1,0 +1,186 @@
+/* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer. */
+#include "coord/queue/queue.h"
+#include "platform/sabotage.h"
+#include <stdio.h>
+#include <string.h>
+
+#define VERSION    1u /* a leader declines offers of any other version */
+#define BLOCK      UINT64_C(16384)
+#define FIRST_READ 2048u /* holds most offers */
+
+enum { BYTE_LEADER, BYTE_SLOTS };
+#define TOKEN_FIRST (UINT64_C(1) << 61)
+
+_Static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOCK, "each fits its block");
+
+static sluice_status try_byte(co_queue *queue, uint64_t byte, bool *ret_taken, sluice_error *err)
+{
+    sluice_status status = pf_lock(queue->file, byte, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
+    *ret_taken = status == SLUICE_OK;
+    if (status != SLUICE_LIVE_WRITER_CONTENTION)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status take_slot(co_queue *queue, sluice_error *err)
+{
+    for (queue->slot = 0; queue->slot < CO_QUEUE_SLOTS; queue->slot++) {
+        bool taken = false;
+        PF_TRY(try_byte(queue, BYTE_SLOTS + queue->slot, &taken, err));
+        if (taken)
+            return SLUICE_OK;
+    }
+    return pf_fail(err, SLUICE_QUEUE_FULL, "the commit queue has no free slot");
+}
+
+sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
+{
+    char directory[64], path[96];
+    st_branch_folder(incarnation, directory);
+    (void)snprintf(path, sizeof path, "%s/queue", directory);
+    if (pf_create(volume, path, &queue->file, NULL) != SLUICE_OK)
+        PF_TRY(pf_open(volume, path, PF_WRITE, &queue->file, err));
+    sluice_status status = pf_file_futex_open(volume, path, &queue->futex, err);
+    if (status == SLUICE_OK)
+        status = take_slot(queue, err);
+    if (status != SLUICE_OK)
+        co_queue_close(queue);
+    return status;
+}
+
+void co_queue_close(co_queue *queue)
+{
+    pf_file_futex_close(&queue->futex);
+    (void)pf_close(queue->file, NULL); /* nothing in it has to be durable */
+    queue->file = NULL;
+    queue->token = 0;
+    queue->reply_count = 0;
+}
+
+/* Bytes past the end of the file read as zeros. */
+static sluice_status read_padded(co_queue *queue, uint64_t offset, void *bytes, size_t length, sluice_error *err)
+{
+    size_t got = 0;
+    PF_TRY(pf_read(queue->file, offset, bytes, length, &got, err));
+    memset((uint8_t *)bytes + got, 0, length - got);
+    return SLUICE_OK;
+}
+
+sluice_status co_queue_read(co_queue *queue, sluice_error *err)
+{
+    size_t through_own = offsetof(co_queue_board, replies) + (queue->slot + 1) * sizeof(co_queue_reply);
+    return read_padded(queue, 0, &queue->board, through_own, err);
+}
+
+static pf_xxh128 checksum(const void *message, size_t length)
+{
+    return pf_xxh128_of((const uint8_t *)message + sizeof(pf_xxh128), length - sizeof(pf_xxh128));
+}
+
+static bool is_intact(const void *message, size_t length)
+{
+    return pf_xxh128_equal(*(const pf_xxh128 *)message, checksum(message, length)) ||
+           PF_SABOTAGE(queue_checksum_ignored);
+}
+
+static size_t offer_size(const co_queue_offer *offer)
+{
+    return offsetof(co_queue_offer, text) + offer->length;
+}
+
+/* ---- members ---- */
+
+sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err)
+{
+    offer->token = TOKEN_FIRST + pf_random_u64() % TOKEN_FIRST;
+    offer->version = VERSION;
+    offer->check = checksum(offer, offer_size(offer));
+    PF_TRY(pf_lock(queue->file, offer->token, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
+    queue->token = offer->token;
+    PF_TRY(pf_write(queue->file, BLOCK * (queue->slot + 1), offer, offer_size(offer), err));
+    return pf_write(queue->file, offsetof(co_queue_board, tokens) + queue->slot * sizeof(uint64_t), &queue->token,
+                    sizeof queue->token, err);
+}
+
+const co_queue_reply *co_queue_own_reply(const co_queue *queue)
+{
+    const co_queue_reply *reply = &queue->board.replies[queue->slot];
+    return queue->token && reply->token == queue->token && is_intact(reply, sizeof *reply) ? reply : NULL;
+}
+
+void co_queue_withdraw(co_queue *queue)
+{
+    if (queue->token && pf_unlock(queue->file, queue->token, 1, NULL) != SLUICE_OK)
+        co_queue_close(queue);
+    queue->token = 0;
+}
+
+/* ---- leaders ---- */
+
+sluice_status co_queue_try_lead(co_queue *queue, bool *ret_leads, sluice_error *err)
+{
+    PF_TRY(try_byte(queue, BYTE_LEADER, ret_leads, err));
+    return *ret_leads ? read_padded(queue, 0, &queue->board, sizeof queue->board, err) : SLUICE_OK;
+}
+
+sluice_status co_queue_unlead(co_queue *queue, sluice_error *err)
+{
+    return pf_unlock(queue->file, BYTE_LEADER, 1, err);
+}
+
+sluice_status co_queue_read_tokens(co_queue *queue, sluice_error *err)
+{
+    return read_padded(queue, offsetof(co_queue_board, tokens), queue->board.tokens, sizeof queue->board.tokens, err);
+}
+
+bool co_queue_is_waiting(const co_queue *queue, uint32_t slot)
+{
+    return slot != queue->slot && queue->board.tokens[slot] != queue->board.replies[slot].token;
+}
+
+bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer)
+{
+    uint64_t offset = BLOCK * (slot + 1);
+    if (read_padded(queue, offset, ret_offer, FIRST_READ, NULL) != SLUICE_OK || ret_offer->version != VERSION ||
+        ret_offer->token != queue->board.tokens[slot] || ret_offer->length > CO_QUEUE_TEXT_MAX)
+        return false;
+    size_t size = offer_size(ret_offer);
+    if (size > FIRST_READ && read_padded(queue, offset + FIRST_READ, (uint8_t *)ret_offer + FIRST_READ,
+                                         size - FIRST_READ, NULL) != SLUICE_OK)
+        return false;
+    return is_intact(ret_offer, size) && ret_offer->kind[sizeof ret_offer->kind - 1] == '\0' &&
+           ret_offer->actor[ST_ACTOR_MAX - 1] == '\0' && ret_offer->message[ST_MESSAGE_MAX] == '\0';
+}
+
+bool co_queue_is_offered(co_queue *queue, uint64_t token)
+{
+    bool withdrawn = true;
+    return PF_SABOTAGE(queue_token_ignored) ||
+           (pf_lock_is_free(queue->file, token, 1, &withdrawn, NULL) == SLUICE_OK && !withdrawn);
+}
+
+void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply)
+{
+    reply.check = checksum(&reply, sizeof reply);
+    queue->board.replies[slot] = reply;
+    if (queue->reply_count <= slot)
+        queue->reply_count = slot + 1;
+}
+
+sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *err)
+{
+    co_queue_board *board = &queue->board;
+    /* Replies first: a member that has read the new round sleeps until the next. */
+    if (queue->reply_count > 0)
+        PF_TRY(pf_write(queue->file, offsetof(co_queue_board, replies), board->replies,
+                        queue->reply_count * sizeof(co_queue_reply), err));
+    queue->reply_count = 0;
+    board->round++;
+    board->lease_slot = queue->slot;
+    board->lease_ns = lease_ns;
+    PF_TRY(pf_write(queue->file, 0, board, offsetof(co_queue_board, tokens), err));
+    PF_TRY(co_queue_unlead(queue, err));
+    pf_file_futex_wake(&queue->futex);
+    return SLUICE_OK;
+}

@@ -1,0 +1,92 @@
+/*
+ * The commit queue of a branch, branches/<incarnation>/queue: a mailbox through which unrelated processes hand small
+ * requests to a leader (coord/queue/combine.h has the protocol).
+ *
+ * The content is never synced, initialized or repaired. Offers and replies are checksummed and bound to a random token,
+ * so any other bytes mean "no offer" and "no reply". Everything that safety depends on is a kernel lock:
+ *
+ *   slot byte        held by a handle while it has the queue open
+ *   token byte       held by a member while its offer may be published
+ *   leader byte      held by the process that reads offers and writes replies
+ *
+ * These are only ever tried, so they have no place in the lock order.
+ */
+#ifndef COORD_QUEUE_QUEUE_H
+#define COORD_QUEUE_QUEUE_H
+
+#include "coord/write.h"
+#include "platform/file_futex.h"
+
+#define CO_QUEUE_SLOTS    128u
+#define CO_QUEUE_TEXT_MAX 14336u
+
+typedef struct co_queue_offer {
+    pf_xxh128 check; /* of what follows, through the last byte of the text */
+    uint64_t token;
+    uint64_t since; /* the durable watermark before the offer was posted */
+    pf_id operation, epoch;
+    pf_sha256 request;
+    uint32_t version, length;
+    uint32_t operation_given, has_message;
+    char kind[16], actor[ST_ACTOR_MAX], message[ST_MESSAGE_MAX + 8];
+    char text[CO_QUEUE_TEXT_MAX];
+} co_queue_offer;
+
+typedef struct co_queue_reply {
+    pf_xxh128 check; /* of what follows */
+    uint64_t token;
+    uint64_t generation; /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
+    uint64_t index;
+    pf_id commit;
+    int64_t time_us;
+    uint64_t inserted, updated, deleted;
+} co_queue_reply;
+
+typedef struct co_queue_board { /* the start of the file */
+    uint32_t round;             /* the futex word; changes when a leader resigns */
+    uint32_t lease_slot;        /* the last leader, */
+    int64_t lease_ns;           /* which expects to lead again before this monotonic time */
+    uint64_t tokens[CO_QUEUE_SLOTS];
+    co_queue_reply replies[CO_QUEUE_SLOTS];
+} co_queue_board;
+
+typedef struct co_queue {
+    pf_file *file; /* NULL: closed */
+    pf_file_futex futex;
+    uint32_t slot;
+    uint64_t token;       /* of this handle's offer; 0: none */
+    uint32_t reply_count; /* replies up to this slot are yet to be written */
+    co_queue_board board; /* as last read */
+} co_queue;
+
+/* Creates the file if necessary and takes a slot. QUEUE_FULL if there is none. */
+sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err);
+void co_queue_close(co_queue *queue); /* releases all its locks; safe on a closed one */
+sluice_status co_queue_read(co_queue *queue, sluice_error *err);
+
+/* ---- members ---- */
+
+/* Fills in token, version and checksum. Even after a failure the offer may be published, until it is withdrawn. */
+sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err);
+/* The reply to this handle's offer in the board as last read, or NULL. */
+const co_queue_reply *co_queue_own_reply(const co_queue *queue);
+/* No leader starts to publish the offer after this. Closes the queue if it cannot unlock. */
+void co_queue_withdraw(co_queue *queue);
+
+/* ---- leaders ---- */
+
+/* Tries the leader byte and, on success, reads the board. */
+sluice_status co_queue_try_lead(co_queue *queue, bool *ret_leads, sluice_error *err);
+sluice_status co_queue_unlead(co_queue *queue, sluice_error *err);
+/* Reads only the tokens of the board again. */
+sluice_status co_queue_read_tokens(co_queue *queue, sluice_error *err);
+bool co_queue_is_waiting(const co_queue *queue, uint32_t slot);
+/* False if the slot does not hold an intact offer with the board's token. */
+bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer);
+/* True only if it is certain that the offer's owner is alive and has not withdrawn it. */
+bool co_queue_is_offered(co_queue *queue, uint64_t token);
+void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply);
+/* Writes the replies and the lease, releases the leader byte and wakes the members. */
+sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *err);
+
+#endif

@@ -1,0 +1,71 @@
+/*
+ * One offer in the commit queue (coord/queue/combine.h), its owner and two leaders that may die at any step.
+ * The queue is unreliable: leaders may see the offer at any time after it was posted, and replies may be lost.
+ * DEFECT, from the environment, removes one rule.
+ */
+#define TOKEN_IGNORED      1
+#define LEADER_NOT_AWAITED 2
+#define OUTCOME_IGNORED    3
+#define REPEAT_IGNORED     4
+#define REPLY_BEFORE_FLUSH 5
+#define TOKEN_TESTED_EARLY 6
+
+byte defect;
+bool posted, token, reply;
+bool publish_lock, guests_byte;
+byte written, durable; /* commits of the operation in the log */
+bool told_committed, told_not_committed;
+
+inline lock() { atomic { !publish_lock -> publish_lock = true } }
+inline may_die() { if :: goto release :: skip fi }
+
+proctype leader()
+{
+    bool offered;
+    posted;
+    lock();
+    offered = token;
+    guests_byte = true;
+    if :: defect != TOKEN_TESTED_EARLY -> offered = token || defect == TOKEN_IGNORED :: else fi;
+    may_die();
+    durable = written;
+    if
+    :: offered && (written == 0 || defect == REPEAT_IGNORED) ->
+        written++;
+        if :: defect == REPLY_BEFORE_FLUSH -> reply = true :: else fi;
+        may_die();
+        durable = written;
+        may_die();
+        reply = true
+    :: else
+    fi;
+release:
+    guests_byte = false;
+    publish_lock = false
+}
+
+proctype member()
+{
+    token = true;
+    posted = true;
+    if
+    :: reply -> token = false; told_committed = true
+    :: token = false; /* declined, impatient, or dead and retried by another process */
+        if :: guests_byte && defect != LEADER_NOT_AWAITED -> lock(); publish_lock = false :: else fi;
+        if
+        :: written > 0 && defect != OUTCOME_IGNORED ->
+            lock(); durable = written; publish_lock = false; told_committed = true
+        :: else ->
+            if
+            :: told_not_committed = true /* its own attempt fails */
+            :: lock(); written++; durable = written; publish_lock = false; told_committed = true
+            fi
+        fi
+    fi
+}
+
+init {
+    c_code { now.defect = atoi(getenv("DEFECT")); };
+    atomic { run member(); run leader(); run leader() };
+    assert(written <= 1 && (!told_committed || durable == 1) && (!told_not_committed || written == 0))
+}
