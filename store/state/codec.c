@@ -133,6 +133,7 @@ sluice_status st_document_decode(const void *bytes, size_t length, st_read_fn *r
     if (!document)
         PF_GOTO(status, done, st_json_parse(bytes, length, &document, err));
     PF_GOTO(status, done, (*read)(document, value, err));
+    PF_GOTO(status, done, pf_buffer_reserve(&again, length, err));
     PF_GOTO(status, done, (*write)(value, &again, err));
     PF_GOTO(status, done, st_json_check_canonical(bytes, length, &again, err));
 done:

@@ -70,15 +70,10 @@ static sluice_status read_edit(st_graph *graph, const st_record *record, const s
 sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, const st_commit_edit *edit,
                                   st_edit *ret_edit, sluice_error *err)
 {
-    st_generation generation = {0};
-    st_attachments attachments = {0};
-    if (edit->attached) {
-        PF_TRY(st_manifest_decode(record, &generation, &attachments, err));
-        st_generation_free(&generation);
-    }
-    sluice_status status = read_edit(graph, record, &attachments, edit, ret_edit, err);
-    st_attachments_free(&attachments);
-    return status;
+    const st_edit_record *decoded = &(st_edit_record){0};
+    if (edit->attached)
+        PF_TRY(st_manifest_cached(graph, record, &decoded, err));
+    return read_edit(graph, record, &decoded->attachments, edit, ret_edit, err);
 }
 
 /* ---- by place ---- */
@@ -118,6 +113,8 @@ typedef struct kept_records {
     size_t bytes;         /* of these */
     st_edit_record built; /* and not published */
     uint64_t witnessed;
+    st_edit_record manifest; /* see st_manifest_cached */
+    pf_xxh128 manifest_hash;
 } kept_records;
 
 static size_t bytes_of(const st_edit_record *read)
@@ -141,6 +138,7 @@ static void release_kept(void *data)
     kept_records *kept = data;
     for (uint32_t i = 0; i < KEPT_RECORDS; i++)
         drop(kept, i);
+    st_record_forget(&kept->manifest);
     st_record_forget(&kept->built);
     free(kept);
 }
@@ -149,6 +147,24 @@ static void release_kept(void *data)
 static kept_records *kept_of(st_graph *graph)
 {
     return st_graph_keep(graph, ST_KEPT_RECORDS, sizeof(kept_records), release_kept);
+}
+
+sluice_status st_manifest_cached(st_graph *graph, const st_record *record, const st_edit_record **ret_decoded,
+                                 sluice_error *err)
+{
+    kept_records *kept = kept_of(graph);
+    if (!kept)
+        return pf_fail_memory(err);
+    st_edit_record *last = &kept->manifest;
+    pf_xxh128 hash = pf_xxh128_of(record->manifest, record->manifest_length);
+    *ret_decoded = last;
+    if (last->number > 0 && last->number == record->number && pf_xxh128_equal(hash, kept->manifest_hash))
+        return SLUICE_OK;
+    st_record_forget(last);
+    PF_TRY(st_manifest_decode(record, &last->generation, &last->attachments, err));
+    last->number = record->number;
+    kept->manifest_hash = hash;
+    return SLUICE_OK;
 }
 
 static bool is_it(const st_edit_record *read, uint64_t incarnation, uint64_t number)
@@ -547,19 +563,12 @@ static sluice_status changes_of(st_graph *graph, const st_record *record, const 
 sluice_status st_generation_changes(st_graph *graph, const st_record *record, uint32_t commit, st_changes *ret_changes,
                                     sluice_error *err)
 {
-    st_generation generation = {0};
-    st_attachments attachments = {0};
-    PF_TRY(st_manifest_decode(record, &generation, &attachments, err));
-    sluice_status status = SLUICE_OK;
-    if (commit >= generation.commit_count) {
-        status = pf_fail(err, SLUICE_NOT_FOUND, "generation %llu has no commit %u", (unsigned long long)record->number,
-                         (unsigned)commit);
-    } else {
-        status = changes_of(graph, record, &generation, &attachments, commit, ret_changes, err);
-    }
-    st_generation_free(&generation);
-    st_attachments_free(&attachments);
-    return status;
+    const st_edit_record *decoded = NULL;
+    PF_TRY(st_manifest_cached(graph, record, &decoded, err));
+    if (commit >= decoded->generation.commit_count)
+        return pf_fail(err, SLUICE_NOT_FOUND, "generation %llu has no commit %u", (unsigned long long)record->number,
+                       (unsigned)commit);
+    return changes_of(graph, record, &decoded->generation, &decoded->attachments, commit, ret_changes, err);
 }
 
 /* ---- generations that are judged ---- */

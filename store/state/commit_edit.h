@@ -25,6 +25,11 @@ typedef struct st_edit_record {   /* a generation, as read and decoded */
     st_shared_bytes *within; /* not NULL: generation and parts lie in these */
 } st_edit_record;
 
+/* The generation and attachments of a record, decoded once for all the commits of a group. They belong to the handle,
+ * until this, st_commit_edit_read or st_generation_changes is called for another record. */
+sluice_status st_manifest_cached(st_graph *graph, const st_record *record, const st_edit_record **ret_decoded,
+                                 sluice_error *err);
+
 typedef struct st_edit_reader {
     st_graph *graph;
     st_edit_record own;          /* one that is too large to be kept */

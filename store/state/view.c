@@ -396,24 +396,24 @@ static sluice_status load_here(st_graph *graph, st_log *log, uint64_t number, ui
 {
     page_source source = {.graph = graph, .log = log};
     st_record record = {0};
-    st_generation generation = {0};
+    const st_edit_record *decoded = NULL;
     sluice_error probe = {0};
     sluice_status status = st_log_read(log, number, &record, &probe);
     bool between = false, here = status == SLUICE_OK;
     if (here)
-        PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
+        PF_GOTO(status, done, st_manifest_cached(graph, &record, &decoded, err));
     else if (status != SLUICE_NOT_FOUND)
         return hand_on(&probe, err);
     if (here && index != ST_INDEX_LAST) {
-        if (index > 0 && index >= generation.commit_count) {
+        if (index > 0 && index >= decoded->generation.commit_count) {
             status = pf_fail(err, SLUICE_NOT_FOUND, "generation %llu has no commit %u", (unsigned long long)number,
                              (unsigned)index);
             goto done;
         }
-        between = index + 1 < generation.commit_count;
+        between = index + 1 < decoded->generation.commit_count;
     }
     if (between) {
-        status = load_between(graph, &source, &record, &generation, index, view, err);
+        status = load_between(graph, &source, &record, &decoded->generation, index, view, err);
         goto done;
     }
     PF_GOTO(status, done, load_state(&source, view, number, err));
@@ -424,7 +424,6 @@ static sluice_status load_here(st_graph *graph, st_log *log, uint64_t number, ui
     status = st_graph_fetch_schema(graph, &view->schema_identity, &view->schema, err);
 done:
     source_free(&source);
-    st_generation_free(&generation);
     st_record_free(&record);
     return status;
 }
