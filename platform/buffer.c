@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define FIRST_CAPACITY 256u
-#define REUSED_MAX     ((size_t)256 << 10)
+#define REUSED_MAX     ((size_t)512 << 10)
 
 sluice_status pf_buffer_reserve(pf_buffer *buffer, size_t more, sluice_error *err)
 {

@@ -18,7 +18,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/sysmacros.h>
-#include <sys/uio.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -26,7 +25,6 @@
 #define DIRECT_ALIGN 4096u
 #define DIRECT_CHUNK (UINT64_C(1) << 20)
 #define ZERO_BLOCK   ((size_t)64 * 1024)
-#define ZERO_BLOCKS  16u
 /* A process may have 65,530 mappings by default. Beyond a quarter of that, small files are read into memory. */
 #define MAPPINGS_MAX 16384u
 #define SMALL_FILE   ((size_t)64 * 1024)
@@ -309,7 +307,6 @@ sluice_status pf_posix_write(pf_file *file, uint64_t offset, const void *bytes, 
 sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_written, sluice_error *err)
 {
     static uint8_t zeros[ZERO_BLOCK]; /* never written */
-    struct iovec parts[ZERO_BLOCKS];
     struct stat st;
     int fd = pf_posix_file_of(file)->fd;
 
@@ -322,13 +319,8 @@ sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_wri
         (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, (off_t)size - st.st_size);
     for (uint64_t at = (uint64_t)st.st_size; at < size;) {
         uint64_t left = size - at;
-        int count = 0;
-        for (; count < (int)ZERO_BLOCKS && left > 0; count++) {
-            size_t part = left < ZERO_BLOCK ? (size_t)left : ZERO_BLOCK;
-            parts[count] = (struct iovec){.iov_base = zeros, .iov_len = part};
-            left -= part;
-        }
-        ssize_t n = pwritev(fd, parts, count, (off_t)at);
+        /* Larger writes get larger folios in the page cache, which slow every later flush of one block. */
+        ssize_t n = pwrite(fd, zeros, left < ZERO_BLOCK ? (size_t)left : ZERO_BLOCK, (off_t)at);
         if (n == 0)
             return pf_fail(err, SLUICE_IO, "writing %s: nothing was written", file->path);
         if (n < 0 && errno != EINTR)

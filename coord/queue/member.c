@@ -5,16 +5,18 @@
 #include "coord/queue/combine.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/state/commit_edit.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LEASE_NS         INT64_C(4000000) /* outlasts the leader's preemption by the members that it wakes */
+#define STAGGER_NS       INT64_C(250000)  /* per slot, so that few members wake to check on the leader */
 #define QUICK_RETURN_NS  INT64_C(500000)
-#define LEASE_MISSES_MAX 4u  /* slow returns, or rounds without a member, after which a leader takes no lease */
-#define LONE_ROUNDS_MAX  64u /* then a handle leaves the queue */
-#define POLL_MS          10  /* a leader that dies wakes nobody */
-#define PATIENCE_MS      250 /* with a leader that is stopped, or waits for its own gates */
+#define LEASE_MISSES_MAX 4u   /* slow returns, or rounds without a member, after which a leader takes no lease */
+#define LONE_ROUNDS_MAX  64u  /* then a handle leaves the queue */
+#define POLL_MS          10   /* a leader that dies wakes nobody */
+#define PATIENCE_MS      2000 /* with a stopped leader; long, since members that leave slow a live one further */
 
 static void release_combiner(void *data)
 {
@@ -100,8 +102,9 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
             return SLUICE_OK;
         if (!queue->token)
             PF_TRY(post(run, combiner, err));
-        pf_file_futex_wait(&queue->futex, queue->board.round,
-                           is_leased(queue) ? (pf_deadline){queue->board.lease_ns} : pf_deadline_in_ms(POLL_MS));
+        pf_deadline until = is_leased(queue) ? (pf_deadline){queue->board.lease_ns} : pf_deadline_in_ms(POLL_MS);
+        until.monotonic_ns += queue->slot * STAGGER_NS;
+        pf_file_futex_wait(&queue->futex, queue->board.round, until);
     }
 }
 
@@ -161,12 +164,36 @@ static sluice_status find_outcome(co_run *run, co_combiner *combiner, sluice_err
     return SLUICE_OK;
 }
 
+static bool is_attached(const co_run *run)
+{
+    const co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
+    return combiner && combiner->incarnation == run->incarnation;
+}
+
+static bool attach(const co_run *run)
+{
+    co_combiner *combiner = st_graph_keep(run->write.graph, ST_KEPT_QUEUE, sizeof *combiner, release_combiner);
+    if (!combiner)
+        return false;
+    detach(combiner);
+    combiner->incarnation = run->incarnation;
+    return true;
+}
+
+/* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. */
+static bool starts_among_writers(co_run *run)
+{
+    bool alone = true;
+    return st_records_witnessed(run->write.graph) == 0 &&
+           lk_is_free(run->locks, LK_BYTE_ADMISSION, 1, &alone, NULL) == SLUICE_OK && !alone;
+}
+
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
 {
+    if (!is_eligible(run) || !(is_attached(run) || (starts_among_writers(run) && attach(run))))
+        return SLUICE_OK;
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;
-    if (!combiner || combiner->incarnation != run->incarnation || !is_eligible(run))
-        return SLUICE_OK;
     PF_TRY(co_run_check(run, err));
     combiner->slow_returns =
         pf_monotonic_ns() - combiner->returned_ns > QUICK_RETURN_NS ? combiner->slow_returns + 1 : 0;
@@ -202,15 +229,10 @@ void co_combine_resign(co_run *run)
 void co_combine_leave(co_run *run)
 {
     co_combine_resign(run);
-    co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool overtaken = run->pinned && run->receipt.generation > run->first_base + 1;
-    if (overtaken && is_eligible(run)) {
-        combiner = st_graph_keep(run->write.graph, ST_KEPT_QUEUE, sizeof *combiner, release_combiner);
-        if (combiner && combiner->incarnation != run->incarnation) {
-            detach(combiner);
-            combiner->incarnation = run->incarnation;
-        }
-    }
+    if (overtaken && !is_attached(run) && is_eligible(run))
+        (void)attach(run);
+    co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     if (combiner)
         combiner->returned_ns = pf_monotonic_ns();
 }

@@ -61,7 +61,7 @@ static uint64_t size_of(const join_state *join, const st_change *side)
 static sluice_status keep_hit(join_state *join, uint64_t hash, uint64_t position, uint32_t run, sluice_error *err)
 {
     if (join->hit_count == join->hit_room) {
-        size_t room = join->hit_room ? join->hit_room * 2 : 1024;
+        size_t room = join->hit_room ? join->hit_room * 2 : 32;
         hash_hit *grown = realloc(join->hits, room * sizeof *grown);
         if (!grown)
             return pf_fail_memory(err);
@@ -304,6 +304,12 @@ static sluice_status join_slice(join_state *join, uint64_t low, uint64_t high, b
 sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_change *mine, const st_change *theirs,
                       co_join_rule rule, bool *ret_meet, sluice_error *err)
 {
+    /* A group of one-row commits compares every pair. */
+    if (mine->hash_count == 1 && theirs->hash_count == 1 && mine->run_count == 0 && theirs->run_count == 0 &&
+        mine->hashes[0] != theirs->hashes[0]) {
+        *ret_meet = false;
+        return SLUICE_OK;
+    }
     join_state join = {
         .graph = graph, .identity = identity, .small = mine, .large = theirs, .mine_is_small = true, .rule = rule};
     sluice_error join_error = {0};

@@ -14,6 +14,13 @@
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 
+/* Members must not wait for gates that only their leader needs. */
+static bool resign(void *context)
+{
+    co_combine_resign(context);
+    return false;
+}
+
 sluice_status co_stage_gates(co_run *run, co_next *ret_next, sluice_error *err)
 {
     if (run->request.creates) {
@@ -24,8 +31,12 @@ sluice_status co_stage_gates(co_run *run, co_next *ret_next, sluice_error *err)
     }
     bool orphaned = false, due = false;
     co_overlap overlap = {.incarnation = run->incarnation, .tables = run->tables, .table_count = run->table_count};
-    PF_TRY(lk_gates_take(run->locks, run->write.executor->gates, run->write.gates, run->write.gate_count,
-                         &run->request.operation, co_run_deadline(run), &run->gates, &orphaned, err));
+    lk_while_waiting(run->locks, resign, run);
+    sluice_status status =
+        lk_gates_take(run->locks, run->write.executor->gates, run->write.gates, run->write.gate_count,
+                      &run->request.operation, co_run_deadline(run), &run->gates, &orphaned, err);
+    lk_while_waiting(run->locks, NULL, NULL);
+    PF_TRY(status);
     PF_TRY(co_recovery_is_due(run->write.graph, &overlap, &due, err));
     if (due) {
         *ret_next = CO_AGAIN;

@@ -38,7 +38,8 @@ typedef struct history {
     pf_sim_disk *disk;
     fibers *fibers;
     bool quiet; /* the test itself is using the disk */
-    st_graph *graphs[WRITERS];
+    bool gate_held;
+    st_graph *graphs[FIBERS_MAX];
     outcome outcomes[WRITERS * WRITES];
     uint8_t stale[(WRITERS + 1) * 16384]; /* an earlier content of the queue */
     size_t stale_length;
@@ -89,7 +90,7 @@ static void strike(history *run, pf_volume *volume)
     if (kind == DEATH)
         pf_sim_kill(volume);
     else if (kind == STOP || kind == LONG_STOP)
-        fibers_sleep(run->fibers, pf_sim_world_now() + (kind == STOP ? 400 : CO_WAIT_MS + 5000) * MS);
+        fibers_sleep(run->fibers, pf_sim_world_now() + (kind == STOP ? 2100 : CO_WAIT_MS + 5000) * MS);
     else if (kind == WRITE_ERROR)
         pf_sim_fail_at(volume, 1, EIO, 1);
     else if (kind == READ_ERROR)
@@ -185,6 +186,8 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
     if (write->key >= 0)
         (void)snprintf(text, sizeof text, "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":%u,\"u\":%d}}\n", number,
                        write->key);
+    bool gated = run->gate_held;
+    int64_t began = pf_sim_world_now();
     sluice_status status = co_mutate_text(*graph, &options, &executor, text, strlen(text), &result, &err);
     if (pf_sim_is_dead(st_graph_volume(*graph))) {
         write->committed = SLUICE_UNKNOWN;
@@ -193,6 +196,9 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
     }
     if (run->fault == NONE || run->fault == DEATH || run->fault == STOP || run->fault == DAMAGE)
         REQUIRE(status == SLUICE_OK || (status == SLUICE_CONSTRAINT_UNIQUE && err.committed == SLUICE_FALSE));
+    if (run->fault == NONE) /* the gate holds up the writes to P, and no others */
+        REQUIRE(write->key < 0 ? pf_sim_world_now() - began < 500 * MS
+                               : !(gated && run->gate_held && status == SLUICE_OK));
     REQUIRE(!result.receipt.repeated || write->committed == SLUICE_UNKNOWN);
     write->committed = status == SLUICE_OK             ? SLUICE_TRUE
                        : err.committed == SLUICE_FALSE ? SLUICE_FALSE
@@ -200,12 +206,31 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
     write->receipt = result.receipt;
 }
 
+/* Holds P's gate exclusively for a while, as an overwrite does. */
+static void hold_gate(void *context)
+{
+    history *run = context;
+    sluice_error err = {0};
+    pf_volume *volume = NULL;
+    lk_lockfile *locks = NULL;
+    for (uint32_t steps = below(1000); steps > 0; steps--)
+        (void)fibers_step(run->fibers);
+    ASSERT_OK(pf_sim_actor(run->disk, "g", &volume, &err));
+    ASSERT_OK(lk_lockfile_open(volume, "branches/1/locks", &locks, &err));
+    ASSERT_OK(lk_take(locks, ST_FIRST_TABLE, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), &err));
+    run->gate_held = true;
+    on_sleep(run, pf_sim_world_now() + 1000 * MS);
+    run->gate_held = false;
+    lk_lockfile_close(locks);
+    pf_volume_close(volume);
+}
+
 static void run_writer(void *context)
 {
     history *run = context;
     uint32_t me = fibers_current(run->fibers);
     for (uint32_t number = me * WRITES; number < (me + 1) * WRITES; number++) {
-        if (below(4) == 0)
+        if (run->fault == DEATH && below(4) == 0)
             on_sleep(run, pf_sim_world_now() + below(8) * MS);
         pf_id operation = below(2) ? pf_id_new() : (pf_id){0};
         run->outcomes[number].key = below(4) == 0 ? (int)below(KEYS) : -1;
@@ -299,6 +324,8 @@ static unsigned run_history(const pf_sim_disk *empty, uint64_t seed)
     run->fibers = fibers_new(seed, &schedule);
     for (uint32_t i = 0; i < WRITERS; i++)
         (void)fibers_add(run->fibers, run_writer, run);
+    if (run->fault == NONE)
+        (void)fibers_add(run->fibers, hold_gate, run);
     pf_sim_set_turns(run->disk, &turns);
     pf_sim_world_set_sleeper(&sleeper);
     pf_failpoints_watch(on_point, run);
