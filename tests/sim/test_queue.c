@@ -62,13 +62,13 @@ static void damage_queue(history *run)
     sluice_error err = {0};
     pf_volume *volume = NULL;
     pf_file *file = NULL;
-    uint32_t slot = below(WRITERS), kind = below(16);
+    uint32_t slot = below(WRITERS), kind = below(64);
     run->quiet = true;
     ASSERT_OK(pf_sim_actor(run->disk, "g", &volume, &err));
     if (pf_open(volume, QUEUE, PF_WRITE, &file, NULL) == SLUICE_OK) { /* damage may fail, on a full disk */
         uint64_t noise = pf_random_u64();
-        size_t offset = kind < 9    ? offsetof(co_queue_board, replies) + slot * sizeof(co_queue_reply) + below(80)
-                        : kind < 12 ? (size_t)(slot + 1) * 16384 + below(200)
+        size_t offset = kind < 40   ? offsetof(co_queue_board, replies) + slot * sizeof(co_queue_reply) + below(80)
+                        : kind < 56 ? (size_t)(slot + 1) * 16384 + below(200)
                                     : below(48);
         if (kind == 0)
             (void)pf_remove(volume, QUEUE, NULL);
@@ -106,14 +106,14 @@ static void strike(history *run, pf_volume *volume)
 static void on_call(void *context, pf_volume *volume, bool changes, const char *doing, const char *path)
 {
     history *run = context;
-    (void)changes, (void)doing, (void)path;
+    (void)changes, (void)doing;
     if (run->quiet)
         return;
     (void)fibers_step(run->fibers);
     if (run->graphs[fibers_current(run->fibers)] && !pf_sim_is_dead(volume) &&
-        below(run->fault == DAMAGE  ? 15
-              : run->fault == POWER ? 2000
-                                    : 300) == 0)
+        below(run->fault == DAMAGE && strcmp(path, QUEUE) == 0 ? 6
+              : run->fault == POWER                            ? 2000
+                                                               : 300) == 0)
         strike(run, volume);
 }
 
@@ -125,13 +125,17 @@ static void on_point(void *context, pf_failpoint point)
         point != PF_FP_PUBLISH_AFTER_MARK && point != PF_FP_REVALIDATE_AFTER && point != PF_FP_PUBLISH_AFTER_LINE)
         return;
     pf_volume *volume = st_graph_volume(run->graphs[fibers_current(run->fibers)]);
-    if (!pf_sim_is_dead(volume) && below(point == PF_FP_PUBLISH_AFTER_TAKE ? 4 : 16) == 0)
+    if (!pf_sim_is_dead(volume) && below(point == PF_FP_PUBLISH_AFTER_MARK   ? 3
+                                         : point == PF_FP_PUBLISH_AFTER_TAKE ? 6
+                                                                             : 16) == 0)
         strike(run, volume);
 }
 
 static bool on_wait(void *context, pf_deadline deadline)
 {
-    return fibers_wait(((history *)context)->fibers, deadline.monotonic_ns);
+    history *run = context;
+    int64_t poll = pf_sim_world_now() + 5 * MS; /* real waits poll, which matters where latency is checked */
+    return fibers_wait(run->fibers, run->fault == NONE && poll < deadline.monotonic_ns ? poll : deadline.monotonic_ns);
 }
 
 static void on_release(void *context)
@@ -146,7 +150,8 @@ static void on_sleep(void *context, int64_t until_ns)
 
 static void on_futex_wait(void *context, int64_t until_ns)
 {
-    if (below(16) == 0) /* a member that wakes late leaves its offer to a second leader */
+    if (below(((history *)context)->fault == DEATH ? 3 : 16) ==
+        0) /* a member that wakes late leaves its offer to a second leader */
         on_sleep(context, until_ns);
     else if (!on_wait(context, (pf_deadline){until_ns}))
         pf_sim_world_advance(until_ns);
@@ -230,7 +235,7 @@ static void run_writer(void *context)
     history *run = context;
     uint32_t me = fibers_current(run->fibers);
     for (uint32_t number = me * WRITES; number < (me + 1) * WRITES; number++) {
-        if (run->fault == DEATH && below(4) == 0)
+        if (run->fault == DEATH && below(16) == 0)
             on_sleep(run, pf_sim_world_now() + below(8) * MS);
         pf_id operation = below(2) ? pf_id_new() : (pf_id){0};
         run->outcomes[number].key = below(4) == 0 ? (int)below(KEYS) : -1;
