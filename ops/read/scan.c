@@ -1,10 +1,10 @@
 /*
- * scan: the rows of a type, with a projection and a filter. Rows stream, unless they are ordered: then the selected
- * rows are held in memory.
+ * scan: the rows of a type, with a projection and a filter. Rows stream, through an external sort if ordered.
  */
 #include "ops/operation.h"
 #include "ops/output/rows.h"
 #include "store/read/filter.h"
+#include "store/read/row_sort.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,11 +14,12 @@ static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
     {"columns", 0, OP_TEXT, "A,B", "print these columns, in this order", 0},
     {"where", 0, OP_TEXT, "EXPR", "print only matching rows, for example: age >= 18 and name != 'Ada'", 0},
-    {"order-by", 0, OP_CHOICE, "key", "sort by key (edges by both endpoints); keeps the rows in memory", 0},
+    {"order-by", 0, OP_CHOICE, "key", "sort by key (edges by both endpoints)", 0},
     {"limit", 0, OP_NUMBER, "N", "print no more than N rows", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
      "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
     OP_SPREADSHEET_FIELD,
+    OP_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
 };
@@ -224,85 +225,66 @@ static sluice_status print_each(void *context, scan_plan *scan, uint64_t row, ui
 
 /* ---- sorted ---- */
 
-typedef struct kept_rows {
-    st_column_builder **builders; /* one per scanned column */
-    pf_buffer row_ids;            /* uint64_t */
-    st_column *views;             /* by layout */
-    const scan_plan *scan;
-    uint64_t rows;
-} kept_rows;
+typedef struct sorted_scan {
+    st_row_sort *sort;
+    uint32_t key[ST_KEY_MEMBERS_MAX + 2], key_count;
+    st_column_builder **builders; /* one row of each printed column */
+    st_column *views;
+} sorted_scan;
 
-static sluice_status keep_each(void *context, scan_plan *scan, uint64_t row, uint64_t row_id, sluice_error *err)
+static sluice_status sort_each(void *context, scan_plan *scan, uint64_t row, uint64_t row_id, sluice_error *err)
 {
-    kept_rows *kept = context;
-    for (uint32_t i = 0; i < scan->scanned_count; i++)
-        PF_TRY(st_append_from(kept->builders[i], scan->columns[scan->scanned[i]], row, err));
-    kept->rows++;
-    return pf_buffer_append(&kept->row_ids, &row_id, sizeof row_id, err);
+    sorted_scan *sorted = context;
+    const st_column *key[ST_KEY_MEMBERS_MAX + 3];
+    for (uint32_t i = 0; i < sorted->key_count; i++)
+        key[i] = scan->columns[sorted->key[i]];
+    key[sorted->key_count] = NULL;
+    return st_row_sort_add(sorted->sort, key, scan->printed_columns, row, row_id, err);
 }
 
-static const uint64_t *row_ids_of(const kept_rows *kept)
+static sluice_status print_sorted(op_call *call, scan_plan *scan, sorted_scan *sorted, sluice_error *err)
 {
-    return (const uint64_t *)(const void *)kept->row_ids.data;
-}
-
-static int order_of_rows(const void *a, const void *b, void *context)
-{
-    const kept_rows *kept = context;
-    uint64_t row_a = *(const uint64_t *)a;
-    uint64_t row_b = *(const uint64_t *)b;
-    int order = 0;
-    for (uint32_t i = 0; i < kept->scan->spec_count; i++) {
-        const st_column *column = &kept->views[i];
-        if (is_sort_column(kept->scan, i) && st_value_compare(column, row_a, column, row_b, &order) && order != 0)
-            return order;
+    for (;;) {
+        uint64_t row_id = 0;
+        bool found = false;
+        if (scan->left % 4096 == 0)
+            PF_TRY(op_check_cancelled(call, err));
+        PF_TRY(st_row_sort_next(sorted->sort, sorted->builders, &row_id, &found, err));
+        if (!found)
+            return SLUICE_OK;
+        for (uint32_t i = 0; i < scan->printed_count; i++) {
+            st_builder_view(sorted->builders[i], &sorted->views[i]);
+            scan->printed_columns[i] = &sorted->views[i];
+        }
+        PF_TRY(print_row(scan, 0, row_id, err));
+        for (uint32_t i = 0; i < scan->printed_count; i++)
+            st_builder_truncate(sorted->builders[i], 0);
     }
-    const uint64_t *ids = row_ids_of(kept);
-    return (ids[row_a] > ids[row_b]) - (ids[row_a] < ids[row_b]);
-}
-
-static sluice_status print_sorted(scan_plan *scan, kept_rows *kept, sluice_error *err)
-{
-    uint64_t *order = calloc(kept->rows + 1, sizeof *order);
-    sluice_status status = SLUICE_OK;
-    if (!order)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < scan->scanned_count; i++) {
-        st_builder_view(kept->builders[i], &kept->views[scan->scanned[i]]);
-        scan->columns[scan->scanned[i]] = &kept->views[scan->scanned[i]];
-    }
-    for (uint32_t i = 0; i < scan->printed_count; i++)
-        scan->printed_columns[i] = scan->columns[scan->printed[i]];
-    for (uint64_t row = 0; row < kept->rows; row++)
-        order[row] = row;
-    qsort_r(order, kept->rows, sizeof *order, order_of_rows, kept);
-    for (uint64_t row = 0; row < kept->rows && scan->left > 0; row++)
-        PF_GOTO(status, done, print_row(scan, order[row], row_ids_of(kept)[order[row]], err));
-done:
-    free(order);
-    return status;
 }
 
 static sluice_status scan_sorted(op_call *call, scan_plan *scan, sluice_error *err)
 {
-    kept_rows kept = {.scan = scan};
+    sorted_scan sorted = {.sort = st_row_sort_new(scan->left),
+                          .builders = calloc((size_t)scan->printed_count + 1, sizeof(void *)),
+                          .views = calloc((size_t)scan->printed_count + 1, sizeof(st_column))};
     sluice_status status = SLUICE_OK;
-    kept.builders = calloc((size_t)scan->scanned_count + 1, sizeof(void *));
-    kept.views = calloc((size_t)scan->spec_count + 1, sizeof *kept.views);
-    if (!kept.builders || !kept.views) {
+    if (!sorted.sort || !sorted.builders || !sorted.views) {
         status = pf_fail_memory(err);
         goto done;
     }
-    for (uint32_t i = 0; i < scan->scanned_count; i++)
-        PF_GOTO(status, done, st_column_builder_new(&scan->specs[scan->scanned[i]], &kept.builders[i], err));
-    PF_GOTO(status, done, walk(call, scan, false, keep_each, &kept, err));
-    status = print_sorted(scan, &kept, err);
+    for (uint32_t i = 0; i < scan->spec_count; i++)
+        if (is_sort_column(scan, i))
+            sorted.key[sorted.key_count++] = i;
+    for (uint32_t i = 0; i < scan->printed_count; i++)
+        PF_GOTO(status, done, st_column_builder_new(scan->printed_specs[i], &sorted.builders[i], err));
+    PF_GOTO(status, done, walk(call, scan, false, sort_each, &sorted, err));
+    status = print_sorted(call, scan, &sorted, err);
 done:
-    for (uint32_t i = 0; kept.builders && i < scan->scanned_count; i++)
-        st_column_builder_free(kept.builders[i]);
-    free(kept.builders);
-    free(kept.views);
-    pf_buffer_free(&kept.row_ids);
+    for (uint32_t i = 0; sorted.builders && i < scan->printed_count; i++)
+        st_column_builder_free(sorted.builders[i]);
+    free(sorted.builders);
+    free(sorted.views);
+    st_row_sort_close(sorted.sort);
     return status;
 }
 
@@ -313,6 +295,8 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
     scan_plan scan = {0};
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     sluice_status status;
+    if (op_given(call, "order-by") || op_given(call, "memory"))
+        op_limit_memory(call);
     PF_GOTO(status, done, prepare(call, &scan, err));
     PF_GOTO(
         status, done,
