@@ -101,7 +101,7 @@ const cli_command cli_describe = {.name = "describe",
 const cli_command cli_export = {
     .name = "export",
     .operands = "GRAPH DIR",
-    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl, .arrow or .parquet.",
+    .summary = "Write one file per type: DIR/TYPE.csv, .jsonl, .arrow or .parquet; or DIR/graph.graphml.",
     .least = 2,
     .most = 2,
     .forms = {{&op_export_def, .text = "{rows*{$directory}/{@}.{extension}: {rows} rows, {bytes} bytes\n}"}}};

@@ -68,6 +68,8 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
     if (given->format)
         dialect.format = given->format;
     PF_TRY(wk_dialect_resolve(&dialect, given->path, &input->dialect, &input->format, &input->packing, err));
+    if (!dialect.infers && strcmp(input->dialect.format, "graphml") == 0)
+        return pf_fail_private(err, SLUICE_USAGE, "GraphML needs `import`", "%s: GraphML needs `import`", given->path);
     find_header(spec, number);
     if (given->source) {
         spec->descriptors[number] = pf_scratch_descriptor(given->scratch);

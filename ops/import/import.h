@@ -49,6 +49,8 @@ typedef struct imp_table {
     bool json;            /* of any layout: columns are added as records name them */
     bool envelope;        /* JSON: members of "data", "properties" and endpoints are columns */
     bool as_text;         /* JSON: numbers and bools may fill string properties */
+    bool graphml;         /* converted to JSON */
+    st_schema *schema;    /* that an exported GraphML file holds; owned */
     char *document;       /* JSON other than lines: all of it */
     const char *reported; /* skipped parts of it were reported up to here */
     imp_column *columns;
@@ -176,6 +178,11 @@ static inline bool imp_has_value(const imp_table *table, uint32_t column)
 {
     return column != IMP_NONE && table->cells[column].kind > WK_CELL_NULL;
 }
+
+/* ---- graphml.c ---- */
+
+sluice_status imp_graphml_open(imp_job *job, imp_table *table, sluice_error *err); /* replaces the table's source */
+sluice_status imp_graphml_plan(imp_job *job, imp_table *table, sluice_error *err); /* job->plan, from table->schema */
 
 /* ---- keys.c: numbered sets of keys. The key at hand is job->key. ---- */
 

@@ -312,6 +312,8 @@ void imp_report(imp_job *job)
 {
     imp_inference *in = job->inference;
 
+    if (!in) /* the input had its schema */
+        return;
     for (uint32_t i = 0; i < job->table_count; i++)
         report_source(in, &in->sources[i]);
     IMP_EACH (const imp_type, type, in->types) {
@@ -369,6 +371,9 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     imp_inference *in;
     st_json json;
 
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (job->tables[i].schema)
+            return imp_graphml_plan(job, &job->tables[i], err);
     IMP_NEW(job, in, 1);
     *in = (imp_inference){.job = job, .limit = sample ? SAMPLE_ROWS : IMP_ALL_ROWS};
     job->inference = in;

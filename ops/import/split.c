@@ -142,7 +142,7 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
                             "give it a value or null, or use flat JSON Lines of one type", err,
                             "column %s is absent, and an upsert through a mapping would erase its value",
                             table->columns[mapping->sources[i]].name);
-        PF_TRY(put_cell(job, cell, mapping->types[i], err));
+        PF_TRY(put_cell(job, cell, table->graphml ? ST_STRING : mapping->types[i], err)); /* its json is text */
     }
     if (mapping->distinct) {
         size_t length = job->key.length;

@@ -403,7 +403,7 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
-    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || !from->heading[0]))
+    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->graphml || !from->heading[0]))
         return imp_need_all_rows(job, err);
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
         if (source->group_count == 1 && (source->type || strcmp(group->label.text, group->type->name) == 0))

@@ -131,6 +131,8 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
     table->input = (wk_input){.dialect = &table->dialect, .state = &table->state, .source = load_file_source(file)};
     if (file->spooled)
         PF_TRY(unpack(job, table, file, err));
+    if (strcmp(table->dialect.format, "graphml") == 0)
+        PF_TRY(imp_graphml_open(job, table, err));
     wk_input_prepare(&table->input, table->format);
     PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
     PF_TRY(report_fault(table, 1, &fault, err));
@@ -141,6 +143,7 @@ void imp_table_close(imp_table *table)
 {
     if (table->input.format && table->input.format->release)
         table->input.format->release(&table->input);
+    st_schema_free(table->schema);
     pf_spill_unmap(table->document, table->input.source.size);
     pf_buffer_free(&table->text);
 }

@@ -214,6 +214,10 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     const char *top = text, *cr = strchr(text, '\r');
     reading best;
 
+    if (d->infers && !d->delimiter_given && (strncmp(text, "<?xml ", 6) == 0 || strncmp(text, "<graphml", 8) == 0)) {
+        d->format = "graphml";
+        return SLUICE_OK;
+    }
     d->cr_lines = cr && cr[1] && !d->escape && !strchr(text, '\n');
     for (char *at = text; d->cr_lines && (at = strchr(at, '\r'));)
         *at = '\n';
