@@ -1,21 +1,22 @@
 /*
- * export: one file per type, from one snapshot. Loading the files into a graph of the same schema gives an equal
+ * export: one file per type, or one GraphML file, from one snapshot. Loading the files into a graph of the same schema gives an equal
  * graph, up to row ids.
  */
 #include "ops/operation.h"
+#include "ops/output/graphml.h"
 #include "ops/output/rows.h"
 #include "ops/query/sql.h"
 #include <stdlib.h>
 
 static const op_field fields[] = {
     {"directory", 0, OP_TEXT, "DIR", "the directory for the files", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
-    {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet", "the file format (default: csv)", 0},
+    {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
 };
-static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet"};
+static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet", "graphml"};
 static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_ARROW_FILE};
 
 typedef struct export_job {
@@ -93,6 +94,7 @@ done:
     return status;
 }
 
+/* `type` NULL: all types, as GraphML. */
 static sluice_status export_type(op_call *call, export_job *job, const st_type_def *type, uint64_t *ret_rows,
                                  uint64_t *ret_bytes, sluice_error *err)
 {
@@ -102,10 +104,13 @@ static sluice_status export_type(op_call *call, export_job *job, const st_type_d
     pf_output *out = NULL;
     sluice_status status;
     PF_GOTO(status, done,
-            pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(call, "directory"), type->name, extensions[which],
-                                    '\0'));
+            pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(call, "directory"), type ? type->name : "graph",
+                                    extensions[which], '\0'));
     PF_GOTO(status, done, pf_output_open((const char *)path.data, mode, &out, err));
-    if (which < sizeof formats / sizeof *formats)
+    *ret_rows = job->count.total;
+    if (!type)
+        status = op_write_graphml(call, *ret_rows, out, err);
+    else if (which < sizeof formats / sizeof *formats)
         status = write_rows(job, type, formats[which], out, ret_rows, err);
     else if ((status = st_snapshot_count(call->snapshot, type, ret_rows, err)) == SLUICE_OK)
         status = op_write_parquet(call, type, out, err);
@@ -127,6 +132,9 @@ static sluice_status run_export(op_call *call, sluice_error *err)
 {
     export_job job = {.call = call, .count = {.unit = "rows"}, .csv = {.spreadsheet = op_given(call, "spreadsheet")}};
     uint64_t rows = 0, bytes = 0;
+    bool one_file = strcmp(extensions[op_number(call, "format")], "graphml") == 0;
+    if (job.csv.spreadsheet && op_number(call, "format") != 0)
+        return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
     PF_TRY(op_pin(call, err));
     if (pf_path_is_inside(op_text(call, "directory"), call->path)) {
         pf_fail(err, SLUICE_USAGE, "the export would be inside the graph");
@@ -143,13 +151,14 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     }
     st_json *json = op_begin(call);
     op_put_object(json, "rows");
-    for (uint32_t i = 0; i < schema->type_count; i++) {
-        PF_TRY(export_type(call, &job, &schema->types[i], &rows, &bytes, err));
+    for (uint32_t i = 0; i < (one_file ? 1 : schema->type_count); i++) {
+        const char *name = one_file ? "graph" : schema->types[i].name;
+        PF_TRY(export_type(call, &job, one_file ? NULL : &schema->types[i], &rows, &bytes, err));
         if (!call->detail) {
-            op_put_number(json, schema->types[i].name, rows);
+            op_put_number(json, name, rows);
             continue;
         }
-        op_put_object(json, schema->types[i].name);
+        op_put_object(json, name);
         op_put_text(json, "extension", extensions[op_number(call, "format")]);
         op_put_number(json, "rows", rows);
         op_put_number(json, "bytes", bytes);
