@@ -18,6 +18,10 @@ foreach(layer ${layers})
   list(TRANSFORM layer PREPEND sluice_ OUTPUT_VARIABLE below)
 endforeach()
 
+# Only where it is used, so that a new version does not recompile everything.
+set_property(SOURCE cli/cmd_help.c cli/cmd_version.c cli/delegate.c host/metrics.c host/page.c host/status.c lib/handle.c
+  APPEND PROPERTY COMPILE_DEFINITIONS SLUICE_VERSION="${PROJECT_VERSION}")
+
 target_link_libraries(sluice_cli PUBLIC sluice_allocator)
 add_executable(sluice cli/main.c)
 target_link_libraries(sluice PRIVATE sluice_cli sluice_options)

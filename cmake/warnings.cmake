@@ -1,8 +1,7 @@
 # Compiler settings shared by every target: strict warnings, hardening on, identical on GCC and Clang.
 option(SLUICE_WERROR "Treat warnings as errors (the development presets do)" OFF)
 add_library(sluice_options INTERFACE)
-target_compile_definitions(sluice_options INTERFACE _GNU_SOURCE SLUICE_FAILPOINTS=$<BOOL:${SLUICE_FAILPOINTS}>
-  SLUICE_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(sluice_options INTERFACE _GNU_SOURCE SLUICE_FAILPOINTS=$<BOOL:${SLUICE_FAILPOINTS}>)
 target_compile_options(sluice_options INTERFACE
   -Wall -Wextra $<$<BOOL:${SLUICE_WERROR}>:-Werror> -Wshadow -Wpointer-arith -Wcast-qual -Wwrite-strings -Wstrict-prototypes -Wmissing-prototypes
   -Wold-style-definition -Wundef -Wvla -Wformat=2 -Wconversion -Wno-sign-conversion -Wimplicit-fallthrough
