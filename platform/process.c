@@ -44,6 +44,11 @@ sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err
     sigset_t all;
     sigset_t before;
     pid_t parent = getpid();
+    /* A child that could not be watched might finish its job before it is killed, so none is started. */
+    int pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, parent, 0);
+    if (pidfd < 0)
+        return pf_fail_call(err, errno, "pidfd_open", "watching a process");
+    (void)close(pidfd);
     (void)fflush(NULL);
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, &before);
@@ -58,7 +63,7 @@ sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     if (pid < 0)
         return pf_fail_errno(err, fork_error == EAGAIN ? ENOMEM : fork_error, "starting a process");
-    int pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, pid, 0);
+    pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, pid, 0);
     if (pidfd < 0) {
         int open_error = errno;
         (void)kill(pid, SIGKILL);
