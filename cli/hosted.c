@@ -125,7 +125,7 @@ static sluice_status run_local(op_call *call, sluice_error *err)
     if (status == SLUICE_NOT_FOUND && socket && *socket && pf_folder_is_missing(call->path))
         pf_hint(err,
                 "%s does not run through a host: it needs the path of the graph's directory and access to its files; "
-                "`sluice scan` reads a hosted graph by name",
+                "scan reads a hosted graph by name",
                 call->op->name);
     return status;
 }

@@ -194,7 +194,7 @@ static sluice_status start(void *context, sluice_error *err)
     int kind = duck.prepared_statement_type(q->statement);
     if (kind != DUCK_SELECT && kind != DUCK_EXPLAIN) {
         pf_fail(err, SLUICE_USAGE, "SQL is read-only: the query must be one SELECT");
-        pf_hint(err, "`sluice mutate` changes rows, and `sluice load` takes a query's result as Arrow");
+        pf_hint(err, "change rows with mutate, or give a query's result to load as Arrow");
         return SLUICE_USAGE;
     }
     if (q->parquet) {

@@ -12,8 +12,11 @@ static const op_field fields[] = {
 
 static sluice_status check_request(const op_call *call, sluice_error *err)
 {
-    if (!op_given(call, "inputs") && call->input_count == 0 && !op_given(call, "plan"))
-        return pf_fail(err, SLUICE_USAGE, "there is no input to load");
+    if (!op_given(call, "inputs") && call->input_count == 0 && !op_given(call, "plan")) {
+        pf_fail(err, SLUICE_USAGE, "there is no input to load");
+        pf_hint(err, "usage: name each input as TYPE=FILE, or give --plan");
+        return SLUICE_USAGE;
+    }
     if (op_given(call, "create-branch") && !op_given(call, "branch"))
         return pf_fail(err, SLUICE_USAGE, "--create-branch requires --branch");
     if (op_given(call, "from") && !op_given(call, "create-branch"))
