@@ -186,7 +186,7 @@ static sluice_status scan_block(search *search_, const edge_table *table, const 
         const reached *at = table->at[i % 2];
         uint64_t hash = all[i % 2][i / 2];
         candidates[count] = i;
-        count += at->bits[(hash & at->mask) / 64] >> hash % 64 & 1;
+        count += (uint32_t)(at->bits[(hash & at->mask) / 64] >> hash % 64 & 1);
     }
     for (int side = 0; side < 2; side++) {
         const st_column *end = &ends[side];
