@@ -60,13 +60,14 @@ class Refusals(ProgramTest):
         self.bad("KEY_CONFLICT", [], "from,to\n1,2\n1,2\n", 3, operand="KNOWS=bad.csv")
 
     def test_usage_ends_with_2_and_a_hint(self):
+        os.mkdir(self.path("empty"))
         for words, hint in ((("lod", "G"), "load"), (("load", "G", "Person=people.csv", "--mod=insert"), "--mode"),
                             (("load", "G"), "usage"), (("scan", "G"), "usage"), (("load", "G", "Person"), "Person=people.csv"),
                             (("count", "G", "Person", "x"), "usage"), (("load", "G", "Persn=people.csv"), "Person"),
                             (("load", "G", "Person=people.csv", "--workers=0"), None),
                             (("load", "G", "Person=people.csv", "--mode=replace"), None),
                             (("load", "G", "Person=people.csv", "--op-id=7"), None),
-                            (("load", "G", "Person=absent.csv"), None), (("load", "G", "Person=."), None), ((), "help"),
+                            (("load", "G", "Person=absent.csv"), None), (("load", "G", "Person=empty"), None), ((), "help"),
                             (("help", "lod"), "help"), (("schema", "paint", "G"), "show")):
             said = self.refused(2, *words)
             self.assertEqual(said.out, "")

@@ -247,7 +247,7 @@ class Skip(ProgramTest):
         self.write("bad.jsonl", "kept\n")
         whole = gzip.compress(PEOPLE)
         files = {"open.csv": (b'id,name,mail\nx,1,\n2,"b,\n3,c,\n', 3), "name.csv": (b"id,nam,mail\n1,a,\n", 1),
-                 "twice.csv": (b"id,name,name\n1,a,b\n", 1), "empty.csv": (b"", 1), "wide.csv": (b"\xff\xfei\0d\0", 1),
+                 "twice.csv": (b"id,name,name\n1,a,b\n", 1), "empty.csv": (b"", 1), "wide.csv": (b"\xff\xfei\0d", 1),
                  "cut.csv.gz": (whole[:-5], None), "sum.csv.gz": (whole[:-6] + b"\0\0\0\0\0\0", None)}
         for name, (content, line) in files.items():
             self.write(name, content)

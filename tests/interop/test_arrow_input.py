@@ -480,9 +480,11 @@ class ArrowInput(ProgramTest):
 
     def test_what_is_no_arrow_is_told_apart(self):
         for name, content, text in (("a.arrow", b"id,text\n1,x\n", "not an Arrow IPC file or stream"), ("b.arrow", b"", "empty"),
-                                    ("c.arrow", b"PAR1" + bytes(60), "Parquet"), ("d.feather", b"FEA1" + bytes(60), "Feather version 1")):
+                                    ("d.feather", b"FEA1" + bytes(60), "Feather version 1")):
             self.write(name, content)
             self.refuse(None, text, 7, name)
+        self.write("c.arrow", b"PAR1" + bytes(60))  # Parquet is recognized by content, and this one is truncated
+        self.assertIn("damaged or not complete", self.refused(4, "load", self.fresh(), "T=c.arrow").err)
 
     def test_cut_files_are_refused_behind_their_last_whole_row(self):
         data = table(100)

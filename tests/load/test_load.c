@@ -277,9 +277,9 @@ static void the_request_itself_is_judged_before_any_work(void **state)
     co_load_result result;
     sluice_error err;
     load_fixture_text(f, "p.csv", "id\na\n");
-    load_fixture_text(f, "p.parquet", "PAR1");
     ASSERT_FAILS(SLUICE_USAGE, load_fixture_try(f, f->graph, "P=missing.csv", NULL, &result, &err));
-    ASSERT_FAILS(SLUICE_USAGE, load_fixture_try(f, f->graph, "P=p.parquet", NULL, &result, &err));
+    ASSERT_FAILS(SLUICE_USAGE,
+                 load_fixture_try(f, f->graph, "P=p.csv", &(co_load_options){.dialect.format = "orc"}, &result, &err));
     ASSERT_FAILS(SLUICE_USAGE, load_fixture_try(f, f->graph, "Q=p.csv", NULL, &result, &err));
     assert_non_null(strstr(err.text, "Q"));
     co_load_options options = {.branch = "nowhere"};

@@ -283,6 +283,15 @@ static void read_record(model *m, unsigned number, const ref_record *record, uin
     m->rows[m->row_count++] = row;
 }
 
+/* Spreadsheets write such rows for empty lines, and a load skips them. */
+static bool is_only_delimiters(const ref_record *record)
+{
+    for (uint32_t i = 0; i < record->count; i++)
+        if (record->fields[i].length || record->fields[i].quoted || record->fields[i].junk || record->fields[i].bare_cr)
+            return false;
+    return !record->unclosed;
+}
+
 static void read_file(model *m, unsigned number)
 {
     const model_file *file = &m->files[number];
@@ -291,7 +300,8 @@ static void read_file(model *m, unsigned number)
 
     ref_parse(file->text + mark, file->length - mark, ',', '"', 0, &parsed);
     for (uint64_t i = 1; i < parsed.count; i++)
-        read_record(m, number, &parsed.records[i], i);
+        if (!is_only_delimiters(&parsed.records[i]))
+            read_record(m, number, &parsed.records[i], i);
     ref_free(&parsed);
 }
 

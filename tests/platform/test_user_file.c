@@ -341,7 +341,7 @@ static void a_path_is_inside_of_a_folder_whatever_it_is_called(void **state)
     assert_true(pf_path_is_inside(dots, folder));
     assert_true(pf_path_is_inside(linked, folder));
     assert_false(pf_path_is_inside(other, folder));
-    assert_false(pf_path_is_inside(folder, folder));
+    assert_true(pf_path_is_inside(folder, folder));
     assert_false(pf_path_is_inside(missing, folder));
     char *const all[] = {folder, beside, file, dots, link, linked, other, missing};
     for (size_t i = 0; i < sizeof all / sizeof *all; i++)

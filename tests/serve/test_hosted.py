@@ -61,6 +61,7 @@ class Hosted(ServeTest):
         self.write("p.csv", "id,v\n4,a\n")
         self.write("s2.json", {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?", "w": "int64?"}}},
                                "edges": {}})
+        self.write("more.csv", "id,v\n5,b\n")
         rows = [
             (0, "mutate", "GRAPH", "m.jsonl"), (0, "branch", "create", "GRAPH", "b"), (0, "branch", "list", "GRAPH"),
             (0, "mutate", "GRAPH", "m2.jsonl", "--branch", "b"), (0, "merge", "GRAPH", "b"), (8, "merge", "GRAPH", "nobody"),
@@ -68,6 +69,8 @@ class Hosted(ServeTest):
             (0, "merge", "GRAPH", "b", "--on-conflict", "ours"), (0, "load", "GRAPH", "P=p.csv"), (2, "load", "GRAPH", "P=no.csv"),
             (0, "get", "GRAPH", "P", "1"), (8, "get", "GRAPH", "P", "99"), (2, "scan", "GRAPH", "Nobody"),
             (0, "scan", "GRAPH", "P", "--order-by", "key"), (0, "count", "GRAPH"), (0, "describe", "GRAPH", "P"),
+            (0, "sql", "GRAPH", "SELECT count(*) AS n FROM P"), (8, "path", "GRAPH", "P", "1", "P", "2"),
+            (0, "import", "GRAPH", "P=more.csv"),
             (0, "neighbors", "GRAPH", "P", "1"), (0, "log", "GRAPH"), (0, "show", "GRAPH", "head"),
             (0, "diff", "GRAPH", "main", "b"), (0, "changes", "GRAPH"), (0, "status", "GRAPH"), (0, "verify", "GRAPH"),
             (0, "checkpoint", "create", "GRAPH", "c"), (8, "checkpoint", "create", "GRAPH", "c"), (0, "checkpoint", "list", "GRAPH"),
