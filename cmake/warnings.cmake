@@ -13,6 +13,8 @@ if(SLUICE_SANITIZE)
   # Tests start thousands of processes: at fixed addresses, and with one runtime less, a start takes half as long.
   target_link_options(sluice_options INTERFACE -fsanitize=address,undefined $<$<C_COMPILER_ID:GNU>:-static-libubsan>
     $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+  # AddressSanitizer looks for the C++ runtime only at startup, and aborts when DuckDB, loaded later, throws.
+  target_link_options(sluice_options INTERFACE "LINKER:--push-state,--no-as-needed,-l:libstdc++.so.6,--pop-state")
 endif()
 if(SLUICE_FUZZ)
   if(NOT CMAKE_C_COMPILER_ID MATCHES Clang)
