@@ -95,10 +95,12 @@ sluice_status sluice_revert(sluice_graph *graph, const char *to, const sluice_wr
 /* Members that have no effect are ignored here, where a request would be refused. */
 static sluice_status set_load_options(op_call *call, const sluice_load_options *how, sluice_error *err)
 {
-    if ((unsigned)how->mode > SLUICE_LOAD_OVERWRITE)
+    if ((unsigned)how->mode > SLUICE_LOAD_DELETE_DETACH)
         return pf_fail(err, SLUICE_USAGE, "there is no such mode");
     call->reject = how->reject;
-    op_set_number(call, "mode", how->mode);
+    bool detach = how->mode == SLUICE_LOAD_DELETE_DETACH;
+    op_set_number(call, "mode", detach ? SLUICE_LOAD_DELETE : how->mode);
+    op_set_number(call, "detach", detach);
     op_set_number(call, "on-error", how->skip_bad_rows);
     op_set_number(call, "max-errors", how->skip_bad_rows ? how->max_errors : 0);
     op_set_number(call, "create-branch", how->create_branch);

@@ -132,6 +132,7 @@ static co_job job_of(const co_load_options *options)
     request.actor = options->actor;
     request.message = options->message;
     request.if_head = options->if_head;
+    request.dry_run = options->dry_run;
     request.once = options->mode == CO_LOAD_OVERWRITE;
     return (co_job){.request = request,
                     .memory = options->memory,
@@ -158,11 +159,20 @@ sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sl
     return check_flags(spec, err);
 }
 
-/* An upsert goes by keys. */
+/* Upserts and deletes go by keys. */
 static sluice_status check_mode(const load_spec *spec, const st_type_def *type, sluice_error *err)
 {
-    if (spec->options->mode != CO_LOAD_UPSERT || (type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0))
+    co_load_mode mode = spec->options->mode;
+
+    if (mode == CO_LOAD_INSERT || mode == CO_LOAD_OVERWRITE ||
+        (type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0))
         return SLUICE_OK;
+    if (mode == CO_LOAD_DELETE) {
+        (void)pf_fail_private(err, SLUICE_USAGE, "delete requires a type with a key",
+                              "type %s has no key: --mode delete cannot identify its rows", type->name);
+        pf_hint(err, "`sluice mutate GRAPH FILE` deletes rows by _row_id");
+        return SLUICE_USAGE;
+    }
     (void)pf_fail_private(err, SLUICE_USAGE, "upsert requires a type with a key",
                           "type %s has no key: --mode upsert cannot identify existing rows", type->name);
     pf_hint(err, "--mode insert adds the rows, --mode overwrite replaces them all");
@@ -239,8 +249,19 @@ static sluice_status list_types(const load_spec *spec, co_load_result *result, s
     return SLUICE_OK;
 }
 
-/* What the commit added: also that of a repeated request, whose own first receipt this is. */
-static sluice_status rows_of_commit(st_graph *graph, co_load_result *result, sluice_error *err)
+static sluice_status add_deleted(st_graph *graph, const st_record *record, const st_commit_edit *named,
+                                 co_load_result *result, sluice_error *err)
+{
+    st_edit edit = {0};
+
+    PF_TRY(st_commit_edit_read(graph, record, named, &edit, err));
+    add_rows(result, edit.table, edit.deletes.present ? edit.deletes.rows : edit.delete_count);
+    st_edit_free(&edit);
+    return SLUICE_OK;
+}
+
+/* What the commit added, or deleted: also that of a repeated request, whose own first receipt this is. */
+static sluice_status rows_of_commit(st_graph *graph, bool deletes, co_load_result *result, sluice_error *err)
 {
     const co_receipt *receipt = &result->receipt;
     st_log *log = NULL;
@@ -258,8 +279,11 @@ static sluice_status rows_of_commit(st_graph *graph, co_load_result *result, slu
     }
     const st_commit *commit = &generation.commits[receipt->index];
     result->rejected = commit->rejected;
-    for (uint32_t i = 0; i < commit->edit_count; i++)
+    for (uint32_t i = 0; i < commit->edit_count; i++) {
         add_rows(result, commit->edits[i].table, commit->edits[i].rows);
+        if (deletes && !record.collected)
+            PF_GOTO(status, done, add_deleted(graph, &record, &commit->edits[i], result, err));
+    }
 done:
     st_generation_free(&generation);
     st_record_free(&record);
@@ -292,7 +316,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
     ret_result->receipt = answer->job.receipt;
     sluice_status status = list_types(spec, ret_result, err);
     if (status == SLUICE_OK && answer->job.receipt.committed)
-        status = rows_of_commit(graph, ret_result, err);
+        status = rows_of_commit(graph, spec->options->mode == CO_LOAD_DELETE, ret_result, err);
     /* A branch that it made may be deleted since, and collected: its receipt stays, the numbers of rows are gone. */
     if (status != SLUICE_OK && spec->options->create_branch && answer->job.receipt.repeated) {
         pf_error_clear(err);

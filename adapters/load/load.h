@@ -9,7 +9,7 @@
 #include "platform/user_file.h"
 #include "worker/ingest/format.h"
 
-typedef enum co_load_mode { CO_LOAD_INSERT, CO_LOAD_UPSERT, CO_LOAD_OVERWRITE } co_load_mode;
+typedef enum co_load_mode { CO_LOAD_INSERT, CO_LOAD_UPSERT, CO_LOAD_OVERWRITE, CO_LOAD_DELETE } co_load_mode;
 
 typedef struct co_load_input {
     const char *type;          /* as named in the command */
@@ -31,6 +31,7 @@ typedef struct co_load_options {
     uint32_t input_count;
     wk_dialect dialect;
     co_load_mode mode;
+    bool detach;              /* delete: also the edges of deleted nodes */
     unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
     uint64_t memory;          /* anonymous memory of all processes of the job; 0: half of what there is */
     unsigned stopped_seconds; /* coord/pool/pool.h */
@@ -58,7 +59,7 @@ typedef struct co_load_result {
         const char *name; /* the command's */
         uint64_t table;
         uint64_t rows;
-    } * types; /* rows loaded per table, in the order of the command; every type of the command is there */
+    } * types; /* rows loaded or deleted per table, in the order of the command; every type of the command is there */
     uint32_t bare_count;
     struct co_load_bare { /* an input of a skipping load of which every row was left out */
         const char *path; /* the caller's */

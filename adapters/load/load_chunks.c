@@ -232,7 +232,7 @@ sluice_status load_inputs_check(load_job *job, sluice_error *err)
  */
 static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sluice_error *err)
 {
-    static const char *const modes[] = {"insert", "upsert", "overwrite"};
+    static const char *const modes[] = {"insert", "upsert", "overwrite", "delete"};
     const co_load_options *options = job->spec->options;
     st_json json;
 
@@ -241,7 +241,7 @@ static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sl
     st_json_name(&json, "format");
     st_json_text(&json, "sluice-load-request/1");
     st_json_name(&json, "mode");
-    st_json_text(&json, modes[options->mode]);
+    st_json_text(&json, options->detach ? "detach" : modes[options->mode]);
     st_json_name(&json, "skip");
     st_json_bool(&json, options->skip_bad_rows);
     st_json_name(&json, "max_errors");

@@ -112,7 +112,11 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
     case WK_RULE_KEY:
     case WK_RULE_IDENTITY: {
         const char *what = probe->of_names ? "the name" : probe->type->edge ? "the edge" : "the key";
-        if (probe->last_counts) {
+        if (probe->must_exist) {
+            wk_fault_set(fault, SLUICE_NOT_FOUND, "%s %s: %s %s does not exist in type %s", columns, names, what,
+                         values, probe->type->name);
+            wk_hint(fault, "--on-error skip deletes the rows that exist and reports the other keys");
+        } else if (probe->last_counts) {
             wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is superseded by %s, which is skipped", columns,
                          names, what, values, other);
         } else if (event->other_in_base) {
@@ -148,6 +152,11 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
                      "%s %s: %s %s may have at most %" PRIu64 " edges of type %s %s", columns, names, probe->node->name,
                      values, probe->limit, probe->type->name,
                      probe->plan.use == ST_RUN_FROM ? "going out" : "coming in");
+        break;
+    case WK_RULE_DELETE:
+        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s %s: %s %s still has edges of type %s", columns, names,
+                     probe->type->name, values, probe->joined->name);
+        wk_hint(fault, "--detach deletes them with it");
         break;
     case WK_RULE_ROW:
     case WK_RULE_STRANDED:

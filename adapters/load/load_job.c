@@ -145,7 +145,14 @@ static sluice_status leave_rows(load_job *job, sluice_error *err)
     if (rows == NULL)
         return pf_fail_memory(err);
     const wk_catalogue *catalogue = load_plan_rows(job);
-    for (uint32_t i = 0; i < catalogue->count; i++) {
+    for (uint32_t i = 0; i < job->plan.deleted_count; i++) { /* at the type's first input */
+        uint32_t input = 0;
+        while (input < job->spec->input_count && job->spec->inputs[input].table != job->payload.schema->types[i].table)
+            input++;
+        if (input < job->spec->input_count)
+            rows[input] = st_row_set_count(job->plan.deleted[i]);
+    }
+    for (uint32_t i = 0; i < catalogue->count && !load_deletes(job); i++) {
         const wk_staged *item = &catalogue->items[i];
         rows[item->argument] += item->add.fragment.rows;
         if (catalogue->dead && catalogue->dead[i])

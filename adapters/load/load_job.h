@@ -127,9 +127,11 @@ typedef struct load_plan {
     bool has_probes;
     wk_probe *probes;
     uint32_t probe_count;
-    uint32_t dead_below; /* the catalogue's dead rows are those left out by the rules below this one, or passed over by
+    uint32_t dead_below;  /* the catalogue's dead rows are those left out by the rules below this one, or passed over by
                             an upsert; 0: none is there yet */
-    bool *refused;       /* per probe: has it refused a row? */
+    bool *refused;        /* per probe: has it refused a row? */
+    st_row_set **deleted; /* of the leader of a deleting load, per type: places in the base */
+    uint32_t deleted_count;
 } load_plan;
 
 typedef struct load_lines { /* the list of lines that was asked last */
@@ -231,6 +233,16 @@ sluice_status load_overwrite_probes(load_job *job, sluice_error *err);
 sluice_status load_overwrite_sets(const load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
 /* An edge that would be stranded, as a fault of the first input of its node's type. */
 sluice_status load_fault_of_stranded(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err);
+
+/* load_delete.c: loads that delete rows by key */
+bool load_deletes(const load_job *job);
+sluice_status load_delete_probes(load_job *job, sluice_error *err);
+/* Fills plan.deleted and counts it in the commit. */
+sluice_status load_delete_run(load_job *job, co_write *write, sluice_error *err);
+/* The edit of one type, with its change sets and its read of the deleted rows. */
+sluice_status load_delete_edit(const load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
+sluice_status load_delete_ids(const load_job *job, const co_write *write, const st_row_set *ids, st_edit *edit,
+                              sluice_error *err);
 
 /* load_skip.c: the phases of a skipping load */
 /* Makes the dead rows of the catalogue those that the rules below `rule` refuse. *ret_whole false: they are not all
@@ -363,6 +375,8 @@ sluice_status load_fault_of_record(load_job *job, const wk_event *event, wk_reco
 sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error *err);
 
 /* load_plan.c: the plan half */
+/* Takes the edit's insides over, also when it fails. */
+sluice_status load_add_edit(const load_job *job, co_write *write, st_edit *edit, sluice_error *err);
 sluice_status load_plan_make(void *context, co_write *write, sluice_error *err);
 
 co_step_fn load_payload_make; /* of the adapter */

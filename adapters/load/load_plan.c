@@ -244,6 +244,7 @@ static sluice_status add_refusals(const load_job *job, co_write *write, sluice_e
             break;
         case WK_RULE_ROW:
         case WK_RULE_STRANDED:
+        case WK_RULE_DELETE:
         case WK_RULE_END:
             continue;
         }
@@ -382,12 +383,12 @@ static sluice_status add_upsert_sets(const load_job *job, const run_set *set, co
     return count_entries(job, &part, &runs) > 0 ? add_sets(job, &part, write, err) : SLUICE_OK;
 }
 
-/* Has an upsert looked for keys of the type? Then it has read them, also when it changes nothing. */
+/* Has an upsert or a delete looked for keys of the type? Then it has read them, also when it changes nothing. */
 static bool has_looked_for(const load_job *job, const st_type_def *type)
 {
     const run_set keys = {.type = type, .use = ST_RUN_KEY, .rows = STAGED_ROWS, .all = true};
     uint32_t runs;
-    return load_completes(job) && count_entries(job, &keys, &runs) > 0;
+    return (load_completes(job) || load_deletes(job)) && count_entries(job, &keys, &runs) > 0;
 }
 
 /* ---- edits ---- */
@@ -415,12 +416,20 @@ static sluice_status add_fragment(const load_job *job, const co_write *write, ui
     return SLUICE_OK;
 }
 
+sluice_status load_add_edit(const load_job *job, co_write *write, st_edit *edit, sluice_error *err)
+{
+    char attempt[PF_ID_TEXT], stem[64];
+
+    pf_id_text(&job->spool.attempt, attempt);
+    (void)snprintf(stem, sizeof stem, "%s-p%u", attempt, write->plan_number);
+    return st_delta_add_edit(job->spool.volume, &write->delta, edit, stem, err);
+}
+
 static sluice_status add_edit(const load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
     const wk_catalogue *catalogue = load_plan_rows(job);
     const st_table_entry *entry = st_view_table(st_snapshot_view(write->base), type->table);
     st_edit edit = {.table = type->table};
-    char attempt[PF_ID_TEXT], stem[64];
     bool dead = false;
     sluice_status status;
 
@@ -450,12 +459,24 @@ static sluice_status add_edit(const load_job *job, const st_type_def *type, co_w
         PF_GOTO(status, failed, pf_sync_dir(job->spool.volume, folder, err));
     }
     PF_GOTO(status, failed, load_upsert_deletes(job, type, write, &edit, err));
-    pf_id_text(&job->spool.attempt, attempt);
-    (void)snprintf(stem, sizeof stem, "%s-p%u", attempt, write->plan_number);
-    return st_delta_add_edit(job->spool.volume, &write->delta, &edit, stem, err);
+    return load_add_edit(job, write, &edit, err);
 failed:
     st_edit_free(&edit);
     return status;
+}
+
+/* A delete reads every key, found or not, and that its nodes get no new edges. */
+static sluice_status add_deleted_type(const load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+{
+    const run_set keys = {.type = type, .use = ST_RUN_KEY, .rows = STAGED_ROWS, .all = true};
+
+    PF_TRY(load_delete_edit(job, type, write, err));
+    if (!has_looked_for(job, type))
+        return SLUICE_OK;
+    PF_TRY(add_read(job, &keys, CO_READ_ROW, ST_SPACE_ROW_UPDATED, type->table, &write->reads, err));
+    if (type->edge)
+        return SLUICE_OK;
+    return add_read(job, &keys, CO_READ_EDGES_EMPTY, ST_SPACE_ENDPOINT_USED, type->table, &write->reads, err);
 }
 
 static sluice_status add_type(const load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
@@ -464,6 +485,8 @@ static sluice_status add_type(const load_job *job, const st_type_def *type, co_w
     uint32_t count = 0, edits = write->delta.edit_count;
     sluice_status status = SLUICE_OK;
 
+    if (load_deletes(job))
+        return add_deleted_type(job, type, write, err);
     if (load_replaces(job, type))
         PF_TRY(load_overwrite_sets(job, type, write, err));
     PF_TRY(add_edit(job, type, write, err));
@@ -524,6 +547,8 @@ static sluice_status add_gates(const load_job *job, co_write *write, sluice_erro
         add_gate(write, LK_GATE_TABLE, probe->type->table, false);
         if (probe->node)
             add_gate(write, LK_GATE_TABLE, probe->node->table, false);
+        if (probe->joined)
+            add_gate(write, LK_GATE_TABLE, probe->joined->table, false);
     }
     return SLUICE_OK;
 }
@@ -539,6 +564,8 @@ sluice_status load_plan_make(void *context, co_write *write, sluice_error *err)
     PF_TRY(load_complete_run(job, write, err));
     if (!job->spec->options->skip_bad_rows)
         PF_TRY(load_probes_run(job, err));
+    if (load_deletes(job))
+        PF_TRY(load_delete_run(job, write, err));
     write->delta.commit.rejected = job->rejected;
     if (job->spec->options->dry_run)
         return SLUICE_OK;

@@ -53,6 +53,7 @@ void load_plan_drop(load_job *job)
     free(job->plan.refused);
     load_row_sets_free(job->plan.passed, job->catalogue.count);
     load_row_sets_free(job->plan.followers, job->catalogue.count);
+    load_row_sets_free(job->plan.deleted, job->plan.deleted_count);
     load_plan_rows_drop(job);
     load_whole_drop(job);
     job->plan = (load_plan){0};
@@ -70,6 +71,7 @@ sluice_status load_probes_make(load_job *job, sluice_error *err)
     PF_TRY(wk_probes_make(job->payload.schema, load_judged(job), &job->plan.probes, &job->plan.probe_count, err));
     load_upsert_probes(job);
     PF_TRY(load_overwrite_probes(job, err));
+    PF_TRY(load_delete_probes(job, err));
     PF_TRY(load_names_probes(job, err));
     job->plan.refused = calloc((size_t)job->plan.probe_count + 1, sizeof *job->plan.refused);
     if (job->plan.refused == NULL)
@@ -185,7 +187,7 @@ done:
 static bool is_of_phase(const wk_probe *probe, uint32_t phase)
 {
     uint32_t rule = phase - LOAD_PROBES;
-    return rule == 0 || rule == probe->rule;
+    return rule == probe->rule || (rule == 0 && probe->rule != WK_RULE_DELETE);
 }
 
 /* Which probe a task of a phase is, and which of its ranges; false: none (a task of an older, longer plan). */
@@ -358,6 +360,8 @@ sluice_status load_probe_task(load_job *job, uint32_t phase, uint32_t task, slui
     run.base = job->plan.base;
     run.probe = &job->plan.probes[run.number];
     run.catalogue = load_probe_rows(job, run.probe);
+    if (run.probe->rule == WK_RULE_DELETE) /* skipped keys match nothing */
+        return load_list_events(job, run, name, err);
     if (skip)
         return skip_check(job, run, phase - LOAD_PROBES, name, err);
     PF_GOTO(status, done, wk_probe_check(&run, err));

@@ -103,7 +103,7 @@ sluice_status load_payload_get(load_job *job, uint32_t number, sluice_error *err
         file->columns = (wk_columns){.schema = job->payload.schema,
                                      .type = st_schema_find(job->payload.schema, job->spec->inputs[i].type),
                                      .ignore_unknown = job->spec->options->ignore_unknown,
-                                     .partial = load_completes(job)};
+                                     .partial = load_completes(job) || load_deletes(job)};
         if (file->columns.type == NULL) {
             status = pf_fail_private(err, SLUICE_USAGE, "an input names an unknown type", "there is no type \"%s\"",
                                      job->spec->inputs[i].type);

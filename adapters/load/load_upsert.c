@@ -21,7 +21,6 @@
 #include "store/arrow/bits.h"
 #include "worker/load/complete.h"
 #include "worker/load/match.h"
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -356,27 +355,6 @@ static int by_value(const void *a, const void *b)
     return (*left > *right) - (*left < *right);
 }
 
-static sluice_status list_rows(const st_row_set *set, st_edit *edit, sluice_error *err)
-{
-    uint64_t count = 0;
-
-    PF_TRY(st_row_set_rows(set, &edit->delete_rows, &count, err));
-    edit->delete_count = (uint32_t)count;
-    return SLUICE_OK;
-}
-
-static sluice_status write_rows(const load_job *job, const co_write *write, st_row_set *set, st_edit *edit,
-                                sluice_error *err)
-{
-    char attempt[PF_ID_TEXT], name[72], folder[64];
-
-    pf_id_text(&job->spool.attempt, attempt);
-    (void)snprintf(name, sizeof name, "%s-p%u.gone", attempt, write->plan_number);
-    (void)snprintf(folder, sizeof folder, "tables/%" PRIu64 "/deletions", edit->table);
-    PF_TRY(st_deletion_write(job->spool.volume, edit->table, name, set, &edit->deletes, err));
-    return pf_sync_dir(job->spool.volume, folder, err);
-}
-
 sluice_status load_upsert_deletes(const load_job *job, const st_type_def *type, co_write *write, st_edit *edit,
                                   sluice_error *err)
 {
@@ -397,9 +375,8 @@ sluice_status load_upsert_deletes(const load_job *job, const st_type_def *type, 
             status = st_row_set_add_many(set, gone.rows, gone.count, err);
         wk_gone_free(&gone);
     }
-    if (status == SLUICE_OK && st_row_set_count(set) > 0)
-        status = st_row_set_count(set) <= ST_LISTED_ROWS_MAX ? list_rows(set, edit, err)
-                                                             : write_rows(job, write, set, edit, err);
+    if (status == SLUICE_OK)
+        status = load_delete_ids(job, write, set, edit, err);
     st_row_set_free(set);
     return status;
 }

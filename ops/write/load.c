@@ -6,7 +6,10 @@
 #include "platform/watch.h"
 
 static const op_field fields[] = {
-    OP_LOAD_FIELDS,
+    OP_LOAD_FIELDS_WITH(
+        "insert|upsert|overwrite|delete",
+        "fail on existing keys (default), update them, replace all rows of the types, or delete by key"),
+    {"detach", 0, OP_FLAG, NULL, "with --mode delete: also delete the edges of the deleted nodes", 0},
     {0},
 };
 
@@ -58,7 +61,8 @@ sluice_status op_load_report(op_call *call, const co_load_result *result, sluice
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);
     /* The receipt of a dry run counts the checked rows as inserted; the document has them in "rows". */
-    for (uint32_t i = 0; !result->receipt.committed && i < result->type_count; i++)
+    bool inserts = !result->receipt.committed && op_number(call, "mode") != CO_LOAD_DELETE;
+    for (uint32_t i = 0; inserts && i < result->type_count; i++)
         call->receipt.inserted += result->types[i].rows;
     return op_end(call, err);
 }
@@ -106,12 +110,23 @@ static sluice_status read_inputs(imp_job *job, sluice_error *err)
     return imp_split(job, err);
 }
 
+static sluice_status read_delete_options(const op_call *call, co_load_options *options, sluice_error *err)
+{
+    options->detach = op_given(call, "detach");
+    if (options->mode != CO_LOAD_DELETE)
+        return options->detach ? pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete") : SLUICE_OK;
+    if (op_given(call, "plan") || options->index || options->compress)
+        return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --plan, --index or --compress");
+    return SLUICE_OK;
+}
+
 static sluice_status run_load(op_call *call, sluice_error *err)
 {
     imp_job job = {.call = call};
     co_load_result result = {0};
     sluice_status status;
     PF_TRY(op_load_options(call, &job.options, err));
+    PF_TRY(read_delete_options(call, &job.options, err));
     PF_GOTO(status, done, read_inputs(&job, err));
     PF_GOTO(status, done, op_load_run(call, &job.options, &result, err));
     status = op_load_report(call, &result, err);

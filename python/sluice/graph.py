@@ -218,19 +218,22 @@ class Graph:
              ignore_unknown: bool = False, format: str | None = None, delimiter: str | None = None,
              quote: str | None = None, escape: str | None = None, null: str | None = None, no_header: bool = False,
              columns: str | Sequence[str] | None = None, index: bool = False, compress: bool = False,
-             workers: int | None = None, memory: int | str | None = None, **flags: Any) -> Receipt:
+             workers: int | None = None, memory: int | str | None = None, detach: bool = False,
+             **flags: Any) -> Receipt:
         """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
 
         `progress` receives rows and bytes. on_error="skip" skips at most `max_errors` bad rows and appends them to
         `rejects`. create_branch=True creates `branch` at `start`. `workers`, `memory` or a large input start worker
-        processes; workers=0 never does. Other arguments are the flags of `sluice load`.
+        processes; workers=0 never does. mode="delete" deletes the rows with the given keys, and with detach=True their
+        edges too. Other arguments are the flags of `sluice load`.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
             raise ValueError("max_errors is at least 1")
         dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
                            no_header=bool(no_header), ignore_unknown=bool(ignore_unknown))
-        return self._run("load", mode=choice(mode, ("insert", "upsert", "overwrite")), data=data, branch=branch,
+        mode = choice(mode, ("insert", "upsert", "overwrite", "delete"))
+        return self._run("load", mode=mode, detach=bool(detach), data=data, branch=branch,
                          message=message, actor=actor, op_id=operation, if_head=if_head, dry_run=bool(dry_run),
                          progress=progress, on_error=on_error, max_errors=max_errors if skips else None,
                          rejects=rejects, create_branch=bool(create_branch), from_=start if create_branch else None,

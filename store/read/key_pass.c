@@ -3,6 +3,7 @@
  */
 #include "store/read/key_pass.h"
 #include "platform/check.h"
+#include "store/fragment/fragment_format.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,26 +27,49 @@ static uint32_t part_of(uint64_t hash, uint32_t parts)
     return (uint32_t)((hash >> 32) * parts >> 32);
 }
 
+/* The row ids of a batch; `room` holds those that no column has. */
+static sluice_status id_column(const st_edit_add *add, st_fragment *fragment, uint32_t batch, uint64_t first,
+                               uint64_t *room, st_column *ret_column, sluice_error *err)
+{
+    *ret_column = (st_column){.type = ST_ROW_ID, .length = st_fragment_batch_rows(fragment, batch), .values = room};
+    if (!add->fragment.explicit_ids) {
+        for (uint64_t row = 0; row < ret_column->length; row++)
+            room[row] = add->first_row + first + row;
+        return SLUICE_OK;
+    }
+    int at = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID);
+    if (at >= 0)
+        PF_TRY(st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err));
+    return at >= 0 && ret_column->type == ST_ROW_ID ? SLUICE_OK
+                                                    : pf_fail(err, SLUICE_CORRUPT, "a fragment lacks its row ids");
+}
+
 static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragment *fragment, uint32_t batch,
                                 uint64_t first, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
-    const st_column *key[ST_RUN_COLUMNS_MAX];
+    const st_column *key[ST_RUN_COLUMNS_MAX] = {storage};
     uint64_t rows = st_fragment_batch_rows(fragment, batch);
-    sluice_status status = SLUICE_OK;
-    PF_TRY(st_run_key(walk->reader, fragment, batch, walk->columns, walk->column_count, storage, key, err));
-    uint64_t *hashes = malloc((rows + 1) * (sizeof(*hashes) + sizeof(uint32_t) + 1));
+    uint32_t members = walk->column_count > 0 ? walk->column_count : 1;
+    sluice_status status;
+    uint64_t *hashes = malloc((rows + 1) * (2 * sizeof(*hashes) + sizeof(uint32_t) + 2));
     if (!hashes)
         return pf_fail_memory(err);
-    st_key_batch selected = {key, walk->column_count, hashes, (uint32_t *)(hashes + rows), 0};
-    uint8_t *live = (uint8_t *)(selected.rows + rows);
+    st_key_batch selected = {key, members, hashes, (uint32_t *)(hashes + 2 * rows), 0};
+    uint8_t *live = (uint8_t *)(selected.rows + rows), *unwanted = live + rows;
     const st_row_set *dead = walk->reader->list.dead[i];
+    PF_GOTO(status, done,
+            walk->column_count > 0
+                ? st_run_key(walk->reader, fragment, batch, walk->columns, members, storage, key, err)
+                : id_column(&walk->reader->list.fragments[i], fragment, batch, first, hashes + rows, storage, err));
     if (dead)
         st_row_set_mask(dead, first, rows, live);
-    st_key_hash_rows(key, walk->column_count, rows, hashes);
+    if (walk->only)
+        st_row_set_mask(walk->only, ST_PLACE(i, first), rows, unwanted);
+    st_key_hash_rows(key, members, rows, hashes);
     for (uint32_t row = 0; row < rows; row++)
-        if (part_of(hashes[row], walk->parts) == walk->part && (!dead || live[row]) &&
-            !(walk->skips_nulls && st_key_has_null(key, walk->column_count, row)))
+        if (part_of(hashes[row], walk->parts) == walk->part && (!dead || live[row]) && !(walk->only && unwanted[row]) &&
+            !(walk->skips_nulls && st_key_has_null(key, members, row)))
             selected.rows[selected.count++] = row;
     if (walk->batch) {
         status = walk->batch(walk->context, i, first, &selected, err);
@@ -53,8 +77,14 @@ static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragmen
     }
     for (uint32_t k = 0; walk->row && k < selected.count && status == SLUICE_OK; k++)
         status = walk->row(walk->context, i, first + selected.rows[k], hashes[selected.rows[k]], err);
+done:
     free(hashes);
     return status;
+}
+
+static bool is_wanted(const st_hash_walk *walk, uint32_t fragment, uint64_t first, uint64_t rows)
+{
+    return !walk->only || st_row_set_count_range(walk->only, ST_PLACE(fragment, first), rows) > 0;
 }
 
 sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
@@ -62,11 +92,27 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
     for (uint32_t i = 0; i < walk->reader->list.count; i++) {
         st_fragment *fragment = NULL;
         uint64_t first = 0;
+        if (!is_wanted(walk, i, 0, walk->reader->list.fragments[i].fragment.rows))
+            continue;
         PF_TRY(st_table_reader_fragment(walk->reader, i, &fragment, err));
         for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
-            PF_TRY(hash_batch(walk, i, fragment, batch, first, err));
+            if (is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
+                PF_TRY(hash_batch(walk, i, fragment, batch, first, err));
             first += st_fragment_batch_rows(fragment, batch);
         }
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_row_set_add_selected(st_row_set *set, const uint64_t *values, uint64_t first,
+                                      const st_key_batch *batch, sluice_error *err)
+{
+    uint64_t window[ST_ROW_WINDOW];
+    for (uint32_t at = 0; at < batch->count;) {
+        uint32_t count = 0;
+        for (; count < ST_ROW_WINDOW && at < batch->count; at++)
+            window[count++] = values ? values[batch->rows[at]] : first + batch->rows[at];
+        PF_TRY(st_row_set_add_many(set, window, count, err));
     }
     return SLUICE_OK;
 }
@@ -77,7 +123,7 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
 static sluice_status gather(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
 {
     for (uint32_t i = 0; i < batch->count; i++) {
-        st_run_entry entry = {batch->hashes[batch->rows[i]], (uint64_t)fragment << 32 | (first + batch->rows[i])};
+        st_run_entry entry = {batch->hashes[batch->rows[i]], ST_PLACE(fragment, first + batch->rows[i])};
         PF_TRY(pf_buffer_append(context, &entry, sizeof entry, err));
     }
     return SLUICE_OK;

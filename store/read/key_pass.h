@@ -11,6 +11,9 @@
 #include "store/fragment/key_set.h"
 #include "store/read/reader.h"
 
+/* A row's place in a table reader as one number, for row sets. */
+#define ST_PLACE(fragment, position) ((uint64_t)(fragment) << 32 | (position))
+
 /* Calls `row` for each living row of a table with its hash over these columns, if it falls into the part. */
 typedef sluice_status st_hashed_row_fn(void *context, uint32_t fragment, uint64_t position, uint64_t hash,
                                        sluice_error *err);
@@ -19,7 +22,8 @@ typedef sluice_status st_hashed_batch_fn(void *context, uint32_t fragment, uint6
                                          sluice_error *err);
 typedef struct st_hash_walk {
     st_table_reader *reader;
-    const uint32_t *columns; /* of the type's layout */
+    const st_row_set *only;  /* places; NULL: all rows */
+    const uint32_t *columns; /* of the type's layout; none: the row id */
     uint32_t column_count, part, parts;
     bool skips_nulls; /* unique tuples: one with a null never collides */
     st_hashed_row_fn *row;
@@ -28,6 +32,9 @@ typedef struct st_hash_walk {
     void *context;
 } st_hash_walk;
 sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err);
+/* Adds, for each selected row, values[row]; or first + row if `values` is NULL. */
+sluice_status st_row_set_add_selected(st_row_set *set, const uint64_t *values, uint64_t first,
+                                      const st_key_batch *batch, sluice_error *err);
 
 typedef struct st_row_key { /* the key of one row; valid while the reader is */
     st_column storage[ST_RUN_COLUMNS_MAX];

@@ -274,6 +274,9 @@ static void loads_that_fail_change_nothing_and_take_their_streams(void **state)
     assert_int_equal(lib_count(fixture->graph, "Person"), 102);
     ASSERT_OK(sluice_load(fixture->graph, &bad, 1, SLUICE_LOAD_OVERWRITE, NULL, &receipt, &err));
     assert_int_equal(lib_count(fixture->graph, "Person"), 2);
+    ASSERT_OK(sluice_load(fixture->graph, &bad, 1, SLUICE_LOAD_DELETE_DETACH, NULL, &receipt, &err));
+    assert_int_equal(receipt.deleted, 2);
+    ASSERT_FAILS(SLUICE_NOT_FOUND, sluice_load(fixture->graph, &bad, 1, SLUICE_LOAD_DELETE, NULL, &receipt, &err));
     sluice_snapshot_close(snapshot);
     free(path);
     free(edges);

@@ -121,6 +121,12 @@ class Package(unittest.TestCase):
         self.assertEqual(found, (len(rows), sum(row["age"] for row in rows), min(row["name"] for row in rows)))
         self.assertEqual(frame["age"].sum(), int(pandas_frame["age"].sum()))
 
+    def test_a_load_deletes_by_key(self):
+        self.load_people(10)
+        self.graph.load({"KNOWS": [{"from": 1, "to": 2}]})
+        keys = {"Person": pyarrow.table({"id": [1, 5]})}
+        self.assertEqual(self.graph.load(keys, mode="delete", detach=True).deleted, 3)
+
     def test_what_other_libraries_hold_loads(self):
         self.graph.load({"Person": pandas.DataFrame({"id": [1, 2], "name": ["a", None]})})
         self.graph.load({"Person": duckdb.sql("select 3 :: bigint as id, 'c' as name, 7 :: int as age")})

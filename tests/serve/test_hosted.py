@@ -125,6 +125,7 @@ class Hosted(ServeTest):
                 (2, ("load", "GRAPH", "Nobody=p.csv"), b""),
                 (0, ("load", "GRAPH", "P=-", "--format", "csv"), b"id,v\n5,e\n"),
                 (0, ("load", "GRAPH", "P=bad.csv", "--on-error", "skip", "--rejects", "rejects"), b""),
+                (0, ("load", "GRAPH", "P=-", "--mode", "delete", "--detach"), b"id\n5\n"),
                 (0, ("mutate", "GRAPH", "m.jsonl"), b""), (4, ("mutate", "GRAPH", "m.jsonl"), b""),
                 (0, ("mutate", "GRAPH"), insert(12).encode()), (0, ("mutate", "GRAPH"), b""),
                 (4, ("mutate", "GRAPH", "wrong.jsonl"), b""), (4, ("mutate", "GRAPH"), b"{\xff}\n"),

@@ -1,6 +1,7 @@
 #include "worker/load/probe.h"
 
 #include "platform/check.h"
+#include "store/state/layout.h"
 #include "worker/load/ends.h"
 #include "worker/load/group.h"
 #include <stdlib.h>
@@ -371,7 +372,8 @@ static sluice_status run_ends(checking *c, sluice_error *err)
             PF_TRY(wk_stream_next(c->stream, &place, err));
             PF_TRY(wk_group_find(&c->group, &place, &c->probe->plan, &member, err));
             if (member == UINT32_MAX)
-                PF_TRY(c->probe->rule == WK_RULE_ENDS ? report(c, &place, NULL, err) : report(c, NULL, &place, err));
+                PF_TRY(c->probe->rule == WK_RULE_STRANDED ? report(c, NULL, &place, err)
+                                                          : report(c, &place, NULL, err));
         }
     }
     return SLUICE_OK;
@@ -510,6 +512,36 @@ static sluice_status check_stranded(checking *c, uint64_t expected, sluice_error
     return run_ends(c, err);
 }
 
+/* Of a repeated key, the first row is reported. */
+static sluice_status check_delete(checking *c, uint64_t expected, sluice_error *err)
+{
+    wk_run_plan joined = {.use = c->probe->joined_use};
+    uint64_t hash, next;
+    uint32_t member;
+    wk_place place;
+
+    joined.count = st_run_columns(c->probe->joined, joined.use, 0, joined.columns);
+    PF_TRY(side_of_base(c->run, c->probe->joined, &c->base, err));
+    PF_TRY(wk_lookup_open(c->base, joined.use, 0, c->run->range, expected, &c->lookup_base, err));
+    while (wk_stream_peek(c->stream, &hash)) {
+        c->places.count = 0;
+        PF_TRY(find_in(c->lookup_base, hash, false, &c->places, err));
+        wk_group_clear(&c->group, c->exact);
+        while (wk_stream_peek(c->stream, &next) && next == hash) {
+            PF_TRY(wk_stream_next(c->stream, &place, err));
+            PF_TRY(wk_group_find(&c->group, &place, &c->probe->plan, &member, err));
+            if (member == UINT32_MAX)
+                PF_TRY(wk_group_add(&c->group, &place, &c->probe->plan, err));
+        }
+        for (uint32_t i = 0; i < c->places.count; i++) {
+            PF_TRY(wk_group_find(&c->group, &c->places.items[i], &joined, &member, err));
+            if (member != UINT32_MAX)
+                PF_TRY(report(c, &c->group.members.items[member], &c->places.items[i], err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 /* Rows that are written anew give up their unique tuples for what the load says. */
 static const st_row_set *find_hidden(const wk_catalogue *catalogue, const st_type_def *type)
 {
@@ -540,6 +572,8 @@ static sluice_status check(checking *c, sluice_error *err)
         PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->behind, err));
         return run_last(c, err);
     }
+    if (probe->rule == WK_RULE_DELETE)
+        return check_delete(c, expected, err);
     if (probe->rule == WK_RULE_ENDS)
         return probe->node->key_count == 0 ? run_row_ids(c, err) : check_ends(c, expected, err);
     if (!probe->alone) {
@@ -548,6 +582,10 @@ static sluice_status check(checking *c, sluice_error *err)
             wk_side_hide(c->base, c->run->hidden ? c->run->hidden : find_hidden(c->run->catalogue, probe->type));
         PF_TRY(wk_lookup_open(c->base, probe->plan.use, probe->plan.unique, c->run->range, expected, &c->lookup_base,
                               err));
+    }
+    if (probe->must_exist) {
+        c->node_plan = probe->plan;
+        return run_ends(c, err);
     }
     return probe->rule == WK_RULE_COUNTS ? run_counts(c, err) : run_new(c, err);
 }

@@ -8,6 +8,7 @@
  *   identity  an edge of a keyed type is new
  *   counts    no node has more edges of a type than it may have, base and input together
  *   stranded  where nodes are replaced, every edge of the base that stays finds its nodes in the input
+ *   delete    refuses nothing: reports each row of the base that holds a key of the input, as `other`
  *
  * Runs are joined by hash; an equal hash is confirmed on the key itself unless it proves it. What a rule refuses is
  * always the later record: with "insert" the first in order of the input wins. (With "upsert" the last one does: then
@@ -26,6 +27,7 @@ typedef enum wk_rule { /* in the order of the phases of a skipping load; also wk
                        WK_RULE_IDENTITY,
                        WK_RULE_COUNTS,
                        WK_RULE_STRANDED, /* of no record: it ends also a load that skips bad rows */
+                       WK_RULE_DELETE,
                        WK_RULE_END
 } wk_rule;
 
@@ -41,6 +43,9 @@ typedef struct wk_probe {
     bool node_named;         /* ends: row ids that the load gives to its own nodes */
     bool of_names;           /* checked on load-local names (worker/load/names.h) */
     bool last_counts;        /* keys, alone: of equal rows the last one counts, and the earlier ones are reported */
+    bool must_exist;         /* keys: those that the base lacks are refused instead */
+    const st_type_def *joined; /* delete: the type in the base, */
+    st_run_use joined_use;     /* and where its rows hold the key */
 } wk_probe;
 
 /* A row that a rule refuses. `stranded` refuses no row of the load: `other` is the edge of the base. */
