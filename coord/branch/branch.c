@@ -69,7 +69,7 @@ sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool g
     *ret_found = receipt != NULL;
     if (receipt)
         *ret_receipt = *receipt;
-    if (receipt && given && !pf_sha256_equal(&receipt->request, request))
+    if (receipt && given && request && !pf_sha256_equal(&receipt->request, request))
         status = co_fail_other_request(err);
     else if (!receipt && given && has_expired(&control, operation)) {
         status = pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,

@@ -109,7 +109,7 @@ static sluice_status put_row(writer *w, const st_type_def *type, const st_batch 
     char markup[48];
 
     w->property = "a key";
-    for (int end = 0; end <= type->edge; end++) {
+    for (int end = 0; end < (type->edge ? 2 : 1); end++) {
         const st_type_def *node = type->edge ? &w->schema->types[end ? type->to : type->from] : type;
         const char *start = !type->edge ? "<node id=\"" : end ? "\" target=\"" : "<edge source=\"";
         w->text.length = 0;

@@ -177,8 +177,8 @@ static void hash_block(const st_column *end, uint64_t first, uint32_t rows, uint
 static sluice_status scan_block(search *search_, const edge_table *table, const st_column *ends, uint64_t first,
                                 uint32_t rows, sluice_error *err)
 {
-    uint64_t all[2][BLOCK], chosen[2][2 * BLOCK]; /* hashes of both ends: by row, and by candidate */
-    uint32_t candidates[2 * BLOCK], count = 0;    /* 2 * row + the end that may be in the frontier */
+    uint64_t all[2][BLOCK] = {0}, chosen[2][2 * BLOCK]; /* hashes of both ends: by row, and by candidate */
+    uint32_t candidates[2 * BLOCK] = {0}, count = 0;    /* 2 * row + the end that may be in the frontier */
     int low = !table->leaves[0], high = table->leaves[1];
     for (int side = low; side <= high; side++)
         hash_block(&ends[side], first, rows, all[side]);

@@ -1,6 +1,7 @@
 #include "worker/ingest/header.h"
 #include "worker/ingest/hints.h"
 
+#include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/schema/nearest.h"
 #include "store/schema/scalar.h"
@@ -686,6 +687,7 @@ sluice_status wk_columns_given(const st_type_def *type, const char *columns, pf_
     wk_fault fault = {0};
     uint64_t line = 0;
 
+    PF_ALWAYS(type || columns);
     if (columns == NULL)
         return own_order(type, storage, ret_names, ret_count, err);
     wk_memory_source memory = {columns, strlen(columns)};
