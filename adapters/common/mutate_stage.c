@@ -9,6 +9,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/fragment/fragment_format.h"
+#include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -144,20 +145,25 @@ static sluice_status columns_fill(const table_edit *table, mut_object *const *ob
 
 /* ---- attached ---- */
 
-static sluice_status attach_rows(table_edit *table, uint32_t count, const row_columns *into, st_edit_add *add,
+static sluice_status attach_rows(table_edit *table, uint32_t count, const row_columns *from, st_edit_add *add,
                                  sluice_error *err)
 {
-    char id[PF_ID_TEXT], name[sizeof(add->fragment.name)];
-    st_fragment_writer *writer = NULL;
-    pf_id_text(&table->job->write->delta.commit.id, id);
-    (void)snprintf(name, sizeof(name), "%s-%" PRIu64 ".arrow", id, table->job->staged++);
-    PF_TRY(st_fragment_create(NULL, table->type->def->table, name, into->specs, into->count, false, &writer, err));
-    sluice_status status = st_fragment_write(writer, into->views, count, err);
-    if (status != SLUICE_OK) {
-        st_fragment_abandon(writer);
-        return status;
+    mut_job *job = table->job;
+    const st_view *base = st_snapshot_view(job->write->base);
+    char id[PF_ID_TEXT];
+    const pf_sha256 *schema =
+        job->schema == base->schema ? &base->schema_identity : NULL; /* a merge may have its own */
+    pf_id_text(&job->write->delta.commit.id, id);
+    (void)snprintf(add->fragment.name, sizeof(add->fragment.name), "%s-%" PRIu64 ".arrow", id, job->staged++);
+    add->fragment.rows = count;
+    add->fragment.explicit_ids = from->count > table->type->count;
+    if (add->fragment.explicit_ids) {
+        const uint64_t *ids = from->views[table->type->count].values;
+        add->low = ids[0];
+        add->high = ids[count - 1];
     }
-    return st_fragment_finish(writer, &add->fragment, err);
+    return st_workspace_encode(job->graph, schema, table->type->def->table, from->specs, from->views, from->count,
+                               &add->fragment, err);
 }
 
 static sluice_status attach(table_edit *table, mut_object *const *objects, uint32_t count, bool ids, sluice_error *err)

@@ -9,7 +9,7 @@
 #ifndef STORE_ARROW_FLATBUFFER_H
 #define STORE_ARROW_FLATBUFFER_H
 
-#include "platform/fail.h"
+#include "platform/buffer.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -43,6 +43,10 @@ void st_fb_put_u32(st_fb_builder *builder, uint32_t slot, uint32_t value, uint32
 void st_fb_put_u64(st_fb_builder *builder, uint32_t slot, uint64_t value, uint64_t fallback);
 void st_fb_put_ref(st_fb_builder *builder, uint32_t slot, st_fb_ref ref);
 st_fb_ref st_fb_table_end(st_fb_builder *builder);
+/* Appends to `saved` all that was built since `used` had the value `from`; the last object must be a table. */
+void st_fb_save(st_fb_builder *builder, size_t from, pf_buffer *saved);
+/* Builds the saved objects again, and returns that table. `used` must be what it was then, modulo 8. */
+st_fb_ref st_fb_restore(st_fb_builder *builder, const pf_buffer *saved);
 /* Closes the buffer; its bytes belong to the builder and have a length that is a multiple of 8. */
 sluice_status st_fb_finish(st_fb_builder *builder, st_fb_ref root, const uint8_t **ret_bytes, size_t *ret_length,
                            sluice_error *err);

@@ -49,9 +49,10 @@ static bool make_room(st_fb_builder *builder, size_t more)
     return true;
 }
 
-static void prepend(st_fb_builder *builder, const void *bytes, size_t length)
+static inline void prepend(st_fb_builder *builder, const void *bytes, size_t length)
 {
-    if (!length || !make_room(builder, length))
+    bool fits = builder->failed == SLUICE_OK && length <= builder->capacity - builder->used;
+    if (!length || !(fits || make_room(builder, length)))
         return;
     builder->used += length;
     memcpy(builder->bytes + builder->capacity - builder->used, bytes, length);
@@ -188,6 +189,22 @@ st_fb_ref st_fb_table_end(st_fb_builder *builder)
         vtable[2 + i] = builder->slots[i] ? (uint16_t)(table - builder->slots[i]) : 0;
     prepend(builder, vtable, vtable_size);
     return table;
+}
+
+void st_fb_save(st_fb_builder *builder, size_t from, pf_buffer *saved)
+{
+    if (builder->failed == SLUICE_OK)
+        builder->failed =
+            pf_buffer_append(saved, builder->bytes + builder->capacity - builder->used, builder->used - from, NULL);
+}
+
+/* Offsets are relative, so objects that refer only to each other are valid anywhere. */
+st_fb_ref st_fb_restore(st_fb_builder *builder, const pf_buffer *saved)
+{
+    uint16_t vtable_size;
+    memcpy(&vtable_size, saved->data, sizeof vtable_size);
+    prepend(builder, saved->data, saved->length);
+    return builder->failed == SLUICE_OK ? here(builder) - vtable_size : 0;
 }
 
 sluice_status st_fb_finish(st_fb_builder *builder, st_fb_ref root, const uint8_t **ret_bytes, size_t *ret_length,

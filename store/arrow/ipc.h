@@ -43,6 +43,8 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
 sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err);
 /* Puts the end of the stream and, for a file, the footer with this custom metadata (NULL for none). */
 sluice_status st_ipc_finish(st_ipc_writer *writer, const st_arrow_pairs *metadata, sluice_error *err);
+/* After st_ipc_finish: begins another file or stream with the same schema. */
+sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err);
 void st_ipc_writer_free(st_ipc_writer *writer); /* NULL allowed */
 
 /* ---- reading ---- */

@@ -40,6 +40,7 @@ struct st_ipc_writer {
     piece *pieces;
     st_column_builder **unpacked; /* per node: the offsets of a list, its items; kept until the next batch */
     pf_buffer scratch, message;
+    pf_buffer schema_message, footer_schema; /* encoded once for all restarts */
     ZSTD_CCtx *zstd;
     st_arrow_block *blocks;
     uint32_t block_count, block_capacity;
@@ -140,6 +141,18 @@ static sluice_status allocate(st_ipc_writer *writer, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err)
+{
+    writer->offset = writer->block_count = 0;
+    if (writer->options.file) {
+        PF_TRY(put(writer, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH, err));
+        PF_TRY(put_zeros_to(writer, ST_IPC_FILE_START, err));
+    }
+    PF_TRY(begin_message(writer, err));
+    PF_TRY(pf_buffer_append(&writer->message, writer->schema_message.data, writer->schema_message.length, err));
+    return put_message(writer, err);
+}
+
 sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_spec *specs, uint32_t count,
                                 const st_arrow_pairs *metadata, st_ipc_writer **ret_writer, sluice_error *err)
 {
@@ -160,13 +173,8 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
         PF_GOTO(status, failed,
                 st_arrow_pairs_add(&writer->schema.metadata, metadata->items[i].key, metadata->items[i].value,
                                    metadata->items[i].value_length, err));
-    if (options->file) {
-        PF_GOTO(status, failed, put(writer, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH, err));
-        PF_GOTO(status, failed, put_zeros_to(writer, ST_IPC_FILE_START, err));
-    }
-    PF_GOTO(status, failed, begin_message(writer, err));
-    PF_GOTO(status, failed, st_arrow_encode_schema(&writer->schema, &writer->message, err));
-    PF_GOTO(status, failed, put_message(writer, err));
+    PF_GOTO(status, failed, st_arrow_encode_schema(&writer->schema, &writer->schema_message, err));
+    PF_GOTO(status, failed, st_ipc_restart(writer, err));
     *ret_writer = writer;
     return SLUICE_OK;
 failed:
@@ -190,6 +198,8 @@ void st_ipc_writer_free(st_ipc_writer *writer)
     free(writer->blocks);
     pf_buffer_free(&writer->scratch);
     pf_buffer_free(&writer->message);
+    pf_buffer_free(&writer->schema_message);
+    pf_buffer_free(&writer->footer_schema);
     ZSTD_freeCCtx(writer->zstd);
     free(writer);
 }
@@ -383,7 +393,10 @@ sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint
 sluice_status st_ipc_finish(st_ipc_writer *writer, const st_arrow_pairs *metadata, sluice_error *err)
 {
     static const uint32_t end[2] = {CONTINUATION, 0};
-    st_arrow_footer footer = {.schema = writer->schema, .batches = writer->blocks, .batch_count = writer->block_count};
+    st_arrow_footer footer = {.schema = writer->schema,
+                              .batches = writer->blocks,
+                              .batch_count = writer->block_count,
+                              .schema_cache = &writer->footer_schema};
 
     PF_TRY(put(writer, end, sizeof end, err));
     if (!writer->options.file)

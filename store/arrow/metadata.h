@@ -121,6 +121,7 @@ typedef struct st_arrow_footer {
     st_arrow_block *dictionaries;
     uint32_t dictionary_count;
     st_arrow_pairs metadata;
+    pf_buffer *schema_cache; /* for encoding many footers with one schema; initially empty. NULL: none */
 } st_arrow_footer;
 
 /* The header of a message, the Flatbuffers union MessageHeader with its numbers. */
@@ -150,6 +151,9 @@ sluice_status st_arrow_encode_footer(const st_arrow_footer *footer, pf_buffer *b
 sluice_status st_arrow_decode_message(const void *bytes, size_t length, st_arrow_message *ret_message,
                                       sluice_error *err);
 sluice_status st_arrow_decode_footer(const void *bytes, size_t length, st_arrow_footer *ret_footer, sluice_error *err);
+/* The same, but leaves the schema empty. */
+sluice_status st_arrow_decode_footer_blocks(const void *bytes, size_t length, st_arrow_footer *ret_footer,
+                                            sluice_error *err);
 
 /* All safe on zeroed structs. */
 void st_arrow_schema_free(st_arrow_schema *schema);

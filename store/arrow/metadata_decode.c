@@ -305,7 +305,8 @@ static void decode_blocks(decoder *in, const st_fb_table *table, uint32_t slot, 
     }
 }
 
-sluice_status st_arrow_decode_footer(const void *bytes, size_t length, st_arrow_footer *ret_footer, sluice_error *err)
+static sluice_status decode_footer(const void *bytes, size_t length, bool with_schema, st_arrow_footer *ret_footer,
+                                   sluice_error *err)
 {
     decoder in = decoder_for(bytes, length);
     st_fb_table footer = st_fb_root(&in.view), schema = st_fb_table_at(&footer, 1);
@@ -313,7 +314,8 @@ sluice_status st_arrow_decode_footer(const void *bytes, size_t length, st_arrow_
     *ret_footer = (st_arrow_footer){0};
     check_version(&in, &footer);
     ret_footer->is_v4 = in.is_v4;
-    decode_schema(&in, &schema, &ret_footer->schema);
+    if (with_schema)
+        decode_schema(&in, &schema, &ret_footer->schema);
     decode_blocks(&in, &footer, 2, &ret_footer->dictionaries, &ret_footer->dictionary_count);
     decode_blocks(&in, &footer, 3, &ret_footer->batches, &ret_footer->batch_count);
     decode_pairs(&in, &footer, 4, &ret_footer->metadata);
@@ -321,4 +323,15 @@ sluice_status st_arrow_decode_footer(const void *bytes, size_t length, st_arrow_
     if (status != SLUICE_OK)
         st_arrow_footer_free(ret_footer);
     return status;
+}
+
+sluice_status st_arrow_decode_footer(const void *bytes, size_t length, st_arrow_footer *ret_footer, sluice_error *err)
+{
+    return decode_footer(bytes, length, true, ret_footer, err);
+}
+
+sluice_status st_arrow_decode_footer_blocks(const void *bytes, size_t length, st_arrow_footer *ret_footer,
+                                            sluice_error *err)
+{
+    return decode_footer(bytes, length, false, ret_footer, err);
 }

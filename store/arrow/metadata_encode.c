@@ -196,6 +196,17 @@ static st_fb_ref put_blocks(st_fb_builder *fb, const st_arrow_block *blocks, uin
     return vector;
 }
 
+static st_fb_ref put_footer_schema(st_fb_builder *fb, const st_arrow_footer *footer)
+{
+    size_t from = fb->used; /* follows a vector of structs, so it is always aligned alike */
+    if (footer->schema_cache && footer->schema_cache->length > 0)
+        return st_fb_restore(fb, footer->schema_cache);
+    st_fb_ref schema = put_schema(fb, &footer->schema);
+    if (footer->schema_cache)
+        st_fb_save(fb, from, footer->schema_cache);
+    return schema;
+}
+
 sluice_status st_arrow_encode_footer(const st_arrow_footer *footer, pf_buffer *buffer, sluice_error *err)
 {
     st_fb_builder fb = {0};
@@ -204,7 +215,7 @@ sluice_status st_arrow_encode_footer(const st_arrow_footer *footer, pf_buffer *b
     st_fb_ref metadata = put_pairs(&fb, &footer->metadata);
     st_fb_ref batches = put_blocks(&fb, footer->batches, footer->batch_count);
     st_fb_ref dictionaries = put_blocks(&fb, footer->dictionaries, footer->dictionary_count);
-    st_fb_ref schema = put_schema(&fb, &footer->schema);
+    st_fb_ref schema = put_footer_schema(&fb, footer);
 
     st_fb_table_begin(&fb);
     st_fb_put_ref(&fb, 1, schema);

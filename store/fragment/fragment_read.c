@@ -9,7 +9,7 @@
  */
 #include "platform/bytes.h"
 #include "store/arrow/ipc.h"
-#include "store/fragment/fragment.h"
+#include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
 
@@ -31,6 +31,7 @@ struct st_fragment {
     pf_map map;
     uint8_t *copy; /* of one that is attached: what `map` shows, aligned */
     uint64_t footer_at, rows;
+    st_fragment *like; /* not NULL: held, and owns `specs`, `nodes` and `buffers` */
     st_column_spec *specs;
     uint32_t *nodes, *buffers; /* the first one of each column within a batch */
     uint32_t columns, buffers_per_batch;
@@ -196,7 +197,27 @@ static sluice_status take_batches(st_fragment *fragment, const st_arrow_footer *
     return fragment->cache && fragment->ready ? SLUICE_OK : pf_fail_memory(err);
 }
 
-static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st_fragment_info *info, sluice_error *err)
+static bool has_same_schema(const st_fragment *fragment, const st_fragment *like)
+{
+    if (!like || !like->copy || !fragment->copy || like->batch_count == 0)
+        return false;
+    uint64_t end = like->batches[0].block.offset;
+    return end <= fragment->map.length && memcmp(fragment->copy, like->copy, (size_t)end) == 0;
+}
+
+static void share_columns(st_fragment *fragment, st_fragment *like)
+{
+    fragment->like = like->like ? like->like : like;
+    st_fragment_hold(fragment->like);
+    fragment->specs = like->specs;
+    fragment->nodes = like->nodes;
+    fragment->buffers = like->buffers;
+    fragment->columns = like->columns;
+    fragment->buffers_per_batch = like->buffers_per_batch;
+}
+
+static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st_fragment_info *info, st_fragment *like,
+                                 sluice_error *err)
 {
     st_arrow_footer footer = {0};
     sluice_error inner = {0};
@@ -205,11 +226,17 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     uint32_t length = 0;
 
     PF_TRY(find_footer(fragment, &info->footer, &bytes, &length, err));
-    status = st_arrow_decode_footer(bytes, length, &footer, &inner);
+    bool shares = has_same_schema(fragment, like);
+    status = shares ? st_arrow_decode_footer_blocks(bytes, length, &footer, &inner)
+                    : st_arrow_decode_footer(bytes, length, &footer, &inner);
     if (status != SLUICE_OK)
         return blame(fragment, status, &inner, err);
-    PF_GOTO(status, done, check_identity(fragment, &footer, table, err));
-    PF_GOTO(status, done, take_columns(fragment, &footer, err));
+    if (shares) {
+        share_columns(fragment, like);
+    } else {
+        PF_GOTO(status, done, check_identity(fragment, &footer, table, err));
+        PF_GOTO(status, done, take_columns(fragment, &footer, err));
+    }
     PF_GOTO(status, done,
             take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_HEADS, (uint64_t)footer.batch_count + 1,
                            &fragment->messages, err));
@@ -240,18 +267,18 @@ static sluice_status map_content(st_fragment *fragment, const st_fragment_info *
     return SLUICE_OK;
 }
 
-static sluice_status open_at(pf_volume *volume, uint64_t table, const st_fragment_info *info, st_fragment *fragment,
-                             sluice_error *err)
+static sluice_status map_and_open(pf_volume *volume, uint64_t table, const st_fragment_info *info, st_fragment *like,
+                                  st_fragment *fragment, sluice_error *err)
 {
     if (info->attached)
         PF_TRY(map_content(fragment, info, err));
     else
         PF_TRY(st_sealed_map(volume, fragment->path, info->bytes, &fragment->map, err));
-    return open_mapped(fragment, table, info, err);
+    return open_mapped(fragment, table, info, like, err);
 }
 
-sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
-                                  st_fragment **ret_fragment, sluice_error *err)
+static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
+                             st_fragment *like, st_fragment **ret_fragment, sluice_error *err)
 {
     sluice_status status;
     st_fragment *fragment = calloc(1, sizeof *fragment);
@@ -259,8 +286,8 @@ sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t 
     *ret_fragment = NULL;
     if (!fragment)
         return pf_fail_memory(err);
-    (void)snprintf(fragment->path, sizeof fragment->path, "%s", path);
-    status = open_at(volume, table, info, fragment, err);
+    memcpy(fragment->path, path, strnlen(path, sizeof fragment->path - 1));
+    status = map_and_open(volume, table, info, like, fragment, err);
     if (status == SLUICE_OK)
         *ret_fragment = fragment;
     else
@@ -268,14 +295,26 @@ sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t 
     return status;
 }
 
-sluice_status st_fragment_open(pf_volume *volume, uint64_t table, const st_fragment_info *info,
-                               st_fragment **ret_fragment, sluice_error *err)
+sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
+                                  st_fragment **ret_fragment, sluice_error *err)
+{
+    return open_at(volume, path, table, info, NULL, ret_fragment, err);
+}
+
+sluice_status st_fragment_open_like(pf_volume *volume, uint64_t table, const st_fragment_info *info, st_fragment *like,
+                                    st_fragment **ret_fragment, sluice_error *err)
 {
     char path[ST_PATH_MAX];
 
     *ret_fragment = NULL;
     PF_TRY(st_sealed_path(table, info->attached ? ST_FRAGMENT_ATTACHED : ST_FRAGMENT_FOLDER, info->name, path, err));
-    return st_fragment_open_at(volume, path, table, info, ret_fragment, err);
+    return open_at(volume, path, table, info, like, ret_fragment, err);
+}
+
+sluice_status st_fragment_open(pf_volume *volume, uint64_t table, const st_fragment_info *info,
+                               st_fragment **ret_fragment, sluice_error *err)
+{
+    return st_fragment_open_like(volume, table, info, NULL, ret_fragment, err);
 }
 
 void st_fragment_hold(st_fragment *fragment)
@@ -311,13 +350,17 @@ void st_fragment_close(st_fragment *fragment)
 {
     if (!fragment || __atomic_fetch_sub(&fragment->holds, 1, __ATOMIC_ACQ_REL) > 0)
         return;
-    for (uint32_t i = 0; i < fragment->columns; i++)
-        st_column_spec_free(&fragment->specs[i]);
+    if (fragment->like) {
+        st_fragment_close(fragment->like);
+    } else {
+        for (uint32_t i = 0; i < fragment->columns; i++)
+            st_column_spec_free(&fragment->specs[i]);
+        free(fragment->specs);
+        free(fragment->nodes);
+        free(fragment->buffers);
+    }
     for (uint32_t i = 0; i < fragment->batch_count; i++)
         st_arrow_batch_free(&fragment->batches[i].layout); /* a zeroed one, unless decoded */
-    free(fragment->specs);
-    free(fragment->nodes);
-    free(fragment->buffers);
     free(fragment->batches);
     free(fragment->messages);
     free(fragment->checksums);

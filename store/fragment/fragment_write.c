@@ -5,7 +5,7 @@
  * have been put; its file is litter that nothing names.
  */
 #include "store/arrow/ipc.h"
-#include "store/fragment/fragment.h"
+#include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
 
@@ -129,6 +129,12 @@ sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_
     return create(volume, path, table, "", specs, count, false, ret_writer, err);
 }
 
+static sluice_status note_rows(st_fragment_writer *writer, uint64_t rows, sluice_error *err)
+{
+    char text[24];
+    return pf_buffer_append(&writer->rows, text, (size_t)snprintf(text, sizeof text, "%" PRIu64 ",", rows), err);
+}
+
 sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
 {
     if (writer->failed != SLUICE_OK)
@@ -137,7 +143,7 @@ sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *col
         return SLUICE_OK;
     writer->failed = st_ipc_write(writer->ipc, columns, rows, err);
     if (writer->failed == SLUICE_OK)
-        writer->failed = pf_buffer_append_format(&writer->rows, err, "%" PRIu64 ",", rows);
+        writer->failed = note_rows(writer, rows, err);
     writer->info.rows += rows;
     return writer->failed;
 }
@@ -148,38 +154,57 @@ sluice_status st_fragment_describe(st_fragment_writer *writer, const void *type,
     return length > ST_FRAGMENT_TYPE_MAX ? SLUICE_OK : pf_buffer_append(&writer->type, type, length, err);
 }
 
-static sluice_status add_text(st_arrow_pairs *metadata, const char *key, const pf_buffer *text, sluice_error *err)
+/* Borrows both texts, for encoding only. */
+static st_arrow_pair pair_of(char *key, const pf_buffer *text)
 {
-    return st_arrow_pairs_add(metadata, key, (const char *)text->data, text->length, err);
+    return (st_arrow_pair){key, (char *)text->data, (uint32_t)strlen(key), (uint32_t)text->length};
 }
 
-sluice_status st_fragment_finish(st_fragment_writer *writer, st_fragment_info *ret_info, sluice_error *err)
+static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
 {
-    st_arrow_pairs metadata = {0};
-    sluice_status status;
+    static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
+                type[] = ST_FRAGMENT_KEY_TYPE;
+    if (writer->failed != SLUICE_OK)
+        return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
+    if (writer->rows.length + writer->messages.length + writer->checksums.length >= UINT32_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
+    st_arrow_pair pairs[] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+                             pair_of(sums, &writer->checksums), pair_of(type, &writer->type)};
+    return st_ipc_finish(writer->ipc, &(st_arrow_pairs){pairs, writer->type.length > 0 ? 4 : 3}, err);
+}
 
-    if (writer->failed != SLUICE_OK) {
-        status = pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
-        goto done;
-    }
-    PF_GOTO(status, done, add_text(&metadata, ST_FRAGMENT_KEY_ROWS, &writer->rows, err));
-    PF_GOTO(status, done, add_text(&metadata, ST_FRAGMENT_KEY_HEADS, &writer->messages, err));
-    PF_GOTO(status, done, add_text(&metadata, ST_FRAGMENT_KEY_SUMS, &writer->checksums, err));
-    if (writer->type.length > 0)
-        PF_GOTO(status, done, add_text(&metadata, ST_FRAGMENT_KEY_TYPE, &writer->type, err));
-    PF_GOTO(status, done, st_ipc_finish(writer->ipc, &metadata, err));
+static sluice_status finish(st_fragment_writer *writer, st_fragment_info *ret_info, sluice_error *err)
+{
+    PF_TRY(put_footer(writer, err));
     if (writer->info.attached) {
         writer->info.bytes = writer->memory.length;
         writer->info.content = writer->memory.data;
         writer->memory = (pf_buffer){0};
     } else {
-        PF_GOTO(status, done, st_output_finish(&writer->output, &writer->info.bytes, err));
+        PF_TRY(st_output_finish(&writer->output, &writer->info.bytes, err));
     }
     *ret_info = writer->info;
-done:
-    st_arrow_pairs_free(&metadata);
+    return SLUICE_OK;
+}
+
+sluice_status st_fragment_finish(st_fragment_writer *writer, st_fragment_info *ret_info, sluice_error *err)
+{
+    sluice_status status = finish(writer, ret_info, err);
     writer_free(writer);
     return status;
+}
+
+sluice_status st_fragment_encode(st_fragment_writer *writer, const char *name, const st_column *columns, uint64_t rows,
+                                 st_fragment_info *ret_info, sluice_error *err)
+{
+    PF_ALWAYS(writer->info.attached && strlen(name) < sizeof writer->info.name);
+    PF_TRY(pf_buffer_reserve(&writer->memory, (size_t)writer->info.bytes, err)); /* probably as large as the last */
+    writer->info = (st_fragment_info){.explicit_ids = writer->info.explicit_ids, .attached = true};
+    memcpy(writer->info.name, name, strlen(name));
+    writer->memory.length = writer->checksums.length = writer->messages.length = writer->rows.length = 0;
+    PF_TRY(st_ipc_restart(writer->ipc, err));
+    PF_TRY(st_fragment_write(writer, columns, rows, err));
+    return finish(writer, ret_info, err);
 }
 
 void st_fragment_abandon(st_fragment_writer *writer)

@@ -81,18 +81,13 @@ sluice_status st_log_check_suspect(st_log *log, sluice_error *err)
 {
     char path[128];
     pf_stat stat;
-    sluice_error local = {0};
-    bool suspect = log->suspect;
-    if (!suspect) {
+    if (!log->suspect) {
         suspect_path(log, path);
-        sluice_status status = pf_stat_path(log->volume, path, &stat, &local);
+        sluice_status status = pf_stat_path(log->volume, path, &stat, NULL); /* every commit asks: format no error */
         if (status == SLUICE_NOT_FOUND)
             return SLUICE_OK;
-        if (status != SLUICE_OK) {
-            if (err)
-                *err = local;
-            return status;
-        }
+        if (status != SLUICE_OK)
+            return pf_fail(err, status, "examining %s failed", path);
     }
     pf_fail(err, SLUICE_SUSPECT,
             "the log of branch incarnation %" PRIu64 " had an I/O error and is read-only until it is repaired",

@@ -6,6 +6,7 @@
  * an error, since nothing is answered from it.
  */
 #include "platform/check.h"
+#include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,8 +166,8 @@ sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_f
     PF_ASSERT(i < reader->list.count);
     st_opened *opened = &reader->opened[i];
     if (!opened->fragment)
-        PF_TRY(st_fragment_open(st_graph_volume(reader->graph), reader->table, &reader->list.fragments[i].fragment,
-                                &opened->fragment, err));
+        PF_TRY(st_fragment_open_like(st_graph_volume(reader->graph), reader->table, &reader->list.fragments[i].fragment,
+                                     i > 0 ? opened[-1].fragment : NULL, &opened->fragment, err));
     *ret_fragment = opened->fragment;
     return SLUICE_OK;
 }

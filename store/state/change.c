@@ -108,9 +108,9 @@ static void write_run(st_json *json, const struct st_change_run *run)
 {
     st_json_object(json);
     st_put_u64(json, "table", run->table);
-    st_json_name(json, "run");
+    st_put_name(json, "run");
     st_run_ref_write(json, &run->run);
-    st_json_name(json, "of");
+    st_put_name(json, "of");
     st_json_object(json);
     st_fragment_info_write(json, &run->fragment);
     st_put_bool(json, "explicit_ids", run->fragment.explicit_ids);
@@ -120,7 +120,7 @@ static void write_run(st_json *json, const struct st_change_run *run)
 
 static sluice_status write_runs(st_json *json, const st_change *change, const st_edit_source *edits, sluice_error *err)
 {
-    st_json_name(json, "runs");
+    st_put_name(json, "runs");
     st_json_array(json);
     for (uint32_t next = 0; next < change->run_count;) {
         const struct st_change_run *run = &change->runs[next];
@@ -153,7 +153,7 @@ sluice_status st_changes_write(st_json *json, const st_changes *changes, const s
 {
     st_json_object(json);
     st_put_text(json, "format", "sluice-changes/1");
-    st_json_name(json, "items");
+    st_put_name(json, "items");
     st_json_array(json);
     for (uint32_t i = 0; i < changes->count; i++) {
         const st_change *change = &changes->items[i];

@@ -11,9 +11,26 @@ static sluice_status damaged(const char *name, sluice_error *err)
     return pf_fail(err, SLUICE_CORRUPT, "a control document: \"%s\" is invalid", name);
 }
 
+void st_put_plain_name(st_json *json, const char *name, size_t length)
+{
+    pf_buffer *buffer = json->buffer;
+    if (buffer->capacity - buffer->length < length + sizeof ",\"\":") {
+        st_json_name(json, name);
+        return;
+    }
+    uint8_t *to = buffer->data + buffer->length;
+    *to = ',';
+    to += json->comma;
+    to[0] = to[length + 1] = '"';
+    to[length + 2] = ':';
+    buffer->length += json->comma + length + 3;
+    json->comma = false;
+    memcpy(to + 1, name, length);
+}
+
 void st_put_id(st_json *json, const char *name, const pf_id *id)
 {
-    st_json_name(json, name);
+    st_put_name(json, name);
     if (pf_id_is_nil(id))
         st_json_null(json);
     else
@@ -31,7 +48,7 @@ void st_put_time(st_json *json, const char *name, int64_t us)
     } while (rest > 0);
     if (us < 0)
         text[--at] = '-';
-    st_json_name(json, name);
+    st_put_name(json, name);
     st_json_bytes_text(json, text + at, sizeof(text) - at);
 }
 
@@ -169,7 +186,7 @@ bool st_object_name_is_valid(const char *name, size_t room)
 
 void st_dead_write(st_json *json, const char *name, const st_dead_ref *dead)
 {
-    st_json_name(json, name);
+    st_put_name(json, name);
     if (!dead->present) {
         st_json_null(json);
         return;
@@ -244,7 +261,7 @@ sluice_status st_run_ref_read(const cJSON *object, st_run_ref *ret_run, sluice_e
 
 void st_runs_write(st_json *json, const st_run_ref *runs, uint32_t count)
 {
-    st_json_name(json, "runs");
+    st_put_name(json, "runs");
     st_json_array(json);
     for (uint32_t i = 0; i < count; i++)
         st_run_ref_write(json, &runs[i]);
@@ -267,7 +284,7 @@ sluice_status st_runs_read(const cJSON *object, st_run_ref **ret_runs, uint32_t 
 
 static void sorted_file_write(st_json *json, const char *name, const st_run_info *file)
 {
-    st_json_name(json, name);
+    st_put_name(json, name);
     st_json_object(json);
     st_put_text(json, "file", file->name);
     st_put_u64(json, "entries", file->entries);
@@ -289,7 +306,7 @@ void st_index_write(st_json *json, const st_index_ref *index)
 {
     if (!index->present)
         return;
-    st_json_name(json, "index");
+    st_put_name(json, "index");
     st_json_object(json);
     st_put_number(json, "ordinal", index->ordinal);
     sorted_file_write(json, "out", &index->out);
@@ -318,7 +335,7 @@ void st_hashes_write(st_json *json, const char *name, const uint64_t *hashes, ui
             hex[k] = digits[hashes[i] >> (60 - 4 * k) & 15];
         json->status = pf_buffer_append(&text, hex, sizeof(hex), NULL);
     }
-    st_json_name(json, name);
+    st_put_name(json, name);
     st_json_bytes_text(json, text.data ? (const char *)text.data : "", text.length);
     pf_buffer_free(&text);
 }

@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SMALL_DELTA_BYTES 2048u /* most encodings fit */
+
 void st_delta_free(st_delta *delta)
 {
     st_commit_free(&delta->commit);
@@ -54,9 +56,9 @@ st_edit_source st_delta_edits(const st_delta *delta)
 static void write_edit(st_json *json, const struct st_delta_edit *edit)
 {
     st_json_object(json);
-    st_json_name(json, "edit");
+    st_put_name(json, "edit");
     st_edit_write(json, &edit->edit);
-    st_json_name(json, "file");
+    st_put_name(json, "file");
     if (edit->staged)
         st_json_text(json, edit->file);
     else
@@ -78,7 +80,7 @@ sluice_status st_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_e
     st_put_sha256(&json, "request", &commit->request);
     st_put_text(&json, "kind", commit->kind);
     st_put_text(&json, "actor", commit->actor);
-    st_json_name(&json, "message");
+    st_put_name(&json, "message");
     if (commit->message)
         st_json_text(&json, commit->message);
     else
@@ -95,12 +97,12 @@ sluice_status st_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_e
     st_put_sha256(&json, "schema", &delta->schema_identity);
     if (st_delta_changes_schema(delta))
         st_put_sha256(&json, "new_schema", &delta->new_schema);
-    st_json_name(&json, "edits");
+    st_put_name(&json, "edits");
     st_json_array(&json);
     for (uint32_t i = 0; i < delta->edit_count; i++)
         write_edit(&json, &delta->edits[i]);
     st_json_array_end(&json);
-    st_json_name(&json, "changes");
+    st_put_name(&json, "changes");
     PF_TRY(st_changes_write(&json, &delta->changes, &edits, err));
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
@@ -110,7 +112,8 @@ pf_sha256 st_delta_digest(const st_delta *delta)
 {
     pf_buffer bytes = {0};
     pf_sha256 digest;
-    if (st_delta_encode(delta, &bytes, NULL) == SLUICE_OK)
+    if (pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, NULL) == SLUICE_OK &&
+        st_delta_encode(delta, &bytes, NULL) == SLUICE_OK)
         digest = pf_sha256_of(bytes.data, bytes.length);
     else
         pf_random_bytes(digest.bytes, sizeof(digest.bytes)); /* equals no other: the write is refused, not confused */
@@ -124,6 +127,7 @@ sluice_status st_delta_render(st_delta *delta, sluice_error *err)
     pf_buffer text = {0};
     sluice_status status;
 
+    PF_TRY(pf_buffer_reserve(&text, SMALL_DELTA_BYTES, err));
     PF_GOTO(status, failed, st_delta_encode(delta, &text, err));
     pf_sha256 digest = pf_sha256_of(text.data, text.length);
     st_commit commit = delta->commit;
@@ -281,6 +285,7 @@ sluice_status st_delta_add_edit(pf_volume *volume, st_delta *delta, st_edit *edi
     }
     delta->edits = edits;
     PF_GOTO(status, done, check_edit(&made.edit, err));
+    PF_GOTO(status, done, pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, err));
     PF_GOTO(status, done, st_edit_encode(&made.edit, &bytes, err));
     made.digest = pf_sha256_of(bytes.data, bytes.length);
     if (bytes.length > ST_ATTACHED_EDIT_MAX && has_attached(&made.edit)) {

@@ -112,7 +112,7 @@ static void write_delete(st_json *json, const st_edit *edit)
         st_dead_write(json, "delete", &edit->deletes);
         return;
     }
-    st_json_name(json, "delete");
+    st_put_name(json, "delete");
     st_json_array(json);
     for (uint32_t i = 0; i < edit->delete_count; i++)
         st_json_u64(json, edit->delete_rows[i]);
@@ -121,7 +121,7 @@ static void write_delete(st_json *json, const st_edit *edit)
 
 static void write_substitute(st_json *json, const st_edit *edit)
 {
-    st_json_name(json, "substitute");
+    st_put_name(json, "substitute");
     if (edit->out_count == 0) {
         st_json_null(json);
         return;
@@ -144,7 +144,7 @@ void st_edit_write(st_json *json, const st_edit *edit)
     st_json_object(json);
     st_put_text(json, "format", "sluice-edit/1");
     st_put_u64(json, "table", edit->table);
-    st_json_name(json, "add");
+    st_put_name(json, "add");
     st_json_array(json);
     for (uint32_t i = 0; i < edit->add_count; i++)
         write_add(json, &edit->adds[i]);

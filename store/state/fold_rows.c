@@ -7,6 +7,7 @@
  * more than the bound. The new fragment has _row_id and _commit columns, ascending by row id, and stands at the end.
  */
 #include "platform/check.h"
+#include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/key.h"
 #include "store/state/fold.h"
@@ -39,6 +40,7 @@ typedef struct fold_rows {
     const char *stem;
     moving *from;
     uint32_t count, room;
+    st_fragment *last[2]; /* opened, without and with explicit ids */
     uint64_t live, bytes; /* living rows of them, and bytes of their fragments */
     moved_row *rows;
     uint64_t row_count;
@@ -105,7 +107,9 @@ static sluice_status choose_small(fold_rows *fold, sluice_error *err)
 static sluice_status open_one(fold_rows *fold, moving *from, sluice_error *err)
 {
     const st_fragment_info *info = &from->item->add.fragment;
-    PF_TRY(st_fragment_open(st_graph_volume(fold->list->graph), fold->list->table, info, &from->fragment, err));
+    PF_TRY(st_fragment_open_like(st_graph_volume(fold->list->graph), fold->list->table, info,
+                                 fold->last[info->explicit_ids], &from->fragment, err));
+    fold->last[info->explicit_ids] = from->fragment;
     from->columns = calloc((size_t)fold->layout + 1, sizeof(*from->columns));
     if (!from->columns)
         return pf_fail_memory(err);
@@ -155,8 +159,23 @@ static int by_id(const void *a, const void *b)
     return (left->id > right->id) - (left->id < right->id);
 }
 
+static int by_first_id(const void *a, const void *b)
+{
+    const moving *left = a, *right = b;
+    return (left->item->low > right->item->low) - (left->item->low < right->item->low);
+}
+
+static bool rows_ascend(const fold_rows *fold)
+{
+    for (uint64_t i = 1; i < fold->row_count; i++)
+        if (fold->rows[i - 1].id > fold->rows[i].id)
+            return false;
+    return true;
+}
+
 static sluice_status gather(fold_rows *fold, sluice_error *err)
 {
+    qsort(fold->from, fold->count, sizeof(*fold->from), by_first_id); /* then inserted rows need no sorting */
     fold->rows = malloc(((size_t)fold->live + 1) * sizeof(*fold->rows));
     if (!fold->rows)
         return pf_fail_memory(err);
@@ -166,7 +185,8 @@ static sluice_status gather(fold_rows *fold, sluice_error *err)
         PF_TRY(open_one(fold, &fold->from[i], err));
         PF_TRY(note_rows(fold, i, err));
     }
-    qsort(fold->rows, fold->row_count, sizeof(*fold->rows), by_id);
+    if (!rows_ascend(fold))
+        qsort(fold->rows, fold->row_count, sizeof(*fold->rows), by_id);
     return SLUICE_OK;
 }
 
@@ -399,13 +419,13 @@ static sluice_status move(fold_rows *rows, st_fold *fold, sluice_error *err)
         fold->merged = fold->merged || !rows->from[i].item->add.fragment.attached;
     fold->bytes_out = rows->bytes;
     PF_TRY(st_type_columns(rows->schema, rows->type, &rows->specs, &rows->layout, err));
+    pf_id commit = rows->from[0].item->add.commit; /* each row has its own in the column */
     PF_TRY(gather(rows, err));
     if (rows->row_count > 0) {
         fold->made.add_count = 1; /* from here on what it holds is freed with it */
         PF_TRY(write_rows(rows, &fold->made.adds[0], err));
         fold->bytes_in = fold->made.adds[0].fragment.bytes;
     }
-    pf_id commit = rows->from[0].item->add.commit; /* each row has its own in the column */
     take_out(rows);
     if (fold->made.add_count == 0)
         return SLUICE_OK;

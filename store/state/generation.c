@@ -49,12 +49,12 @@ static void write_commit_edit(st_json *json, const st_commit_edit *edit)
 {
     st_json_object(json);
     st_put_u64(json, "table", edit->table);
-    st_json_name(json, "attachment");
+    st_put_name(json, "attachment");
     if (edit->attached)
         st_json_unsigned(json, edit->attachment);
     else
         st_json_null(json);
-    st_json_name(json, "file");
+    st_put_name(json, "file");
     if (edit->attached)
         st_json_null(json);
     else
@@ -74,7 +74,7 @@ static void write_before_slots(st_json *json, const st_commit *commit)
     st_put_sha256(json, "delta", &commit->delta);
     st_put_text(json, "kind", commit->kind);
     st_put_text(json, "actor", commit->actor);
-    st_json_name(json, "message");
+    st_put_name(json, "message");
     if (commit->message)
         st_json_text(json, commit->message);
     else
@@ -118,7 +118,7 @@ static void write_commit(st_json *json, const st_commit *commit, const st_commit
         st_json_raw(json, text->lines[1], text->lengths[1] - 1);
     else
         write_behind_slots(json, commit);
-    st_json_name(json, "edits");
+    st_put_name(json, "edits");
     st_json_array(json);
     for (uint32_t i = 0; i < commit->edit_count; i++)
         write_commit_edit(json, &commit->edits[i]);
@@ -141,7 +141,7 @@ sluice_status st_manifest_encode(const st_generation *generation, const st_commi
     st_put_time(&json, "time", generation->head_time_us);
     st_put_u64(&json, "row_block", generation->row_block);
     st_put_u64(&json, "next_row", generation->next_row);
-    st_json_name(&json, "commits");
+    st_put_name(&json, "commits");
     st_json_array(&json);
     for (uint32_t i = 0; i < generation->commit_count; i++)
         write_commit(&json, &generation->commits[i], texts ? &texts[i] : NULL);

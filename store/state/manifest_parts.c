@@ -14,7 +14,7 @@ void st_merged_write(st_json *json, const st_commit *commit)
 {
     if (commit->merged_count == 0)
         return;
-    st_json_name(json, "ancestry");
+    st_put_name(json, "ancestry");
     st_json_array(json);
     for (uint32_t i = 0; i < commit->merged_count; i++) {
         st_json_object(json);
@@ -56,7 +56,7 @@ static sluice_status damaged(const char *what, sluice_error *err)
 
 void st_pages_write(st_json *json, const st_state_page *pages, const uint32_t *places, uint32_t count)
 {
-    st_json_name(json, "pages");
+    st_put_name(json, "pages");
     st_json_array(json);
     for (uint32_t i = 0; i < count; i++) {
         st_json_object(json);
@@ -105,7 +105,7 @@ sluice_status st_pages_read(const cJSON *document, st_state_page **ret_pages, ui
 
 void st_skips_write(st_json *json, const st_skip *skips, uint32_t count)
 {
-    st_json_name(json, "skips");
+    st_put_name(json, "skips");
     st_json_array(json);
     for (uint32_t k = 0; k < count; k++) {
         st_json_object(json);
@@ -163,7 +163,7 @@ sluice_status st_skips_next(uint64_t number, const pf_sha256 *digest, const st_s
 
 void st_attachments_write(st_json *json, const st_attachments *attachments)
 {
-    st_json_name(json, "attachments");
+    st_put_name(json, "attachments");
     st_json_array(json);
     for (uint32_t i = 0; i < attachments->count; i++) {
         char check[PF_XXH128_TEXT];

@@ -84,7 +84,7 @@ bool st_edit_places_equal(const st_edit_place *a, const st_edit_place *b, uint32
 
 void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs, uint32_t count)
 {
-    st_json_name(json, name);
+    st_put_name(json, name);
     st_json_array(json);
     for (uint32_t i = 0; i < count; i++) {
         st_json_object(json);
@@ -139,7 +139,7 @@ static bool write_entry(st_json *json, const st_table_entry *entry)
     st_put_text(json, "kind", entry->edge ? "edge" : "node");
     st_put_text(json, "state", entry->live ? "live" : "tombstoned");
     st_list_refs_write(json, "list", entry->pages, entry->page_count);
-    st_json_name(json, "edits");
+    st_put_name(json, "edits");
     st_json_array(json);
     for (uint32_t i = 0; i < entry->edit_count; items++) {
         st_json_object(json);

@@ -49,6 +49,11 @@ sluice_status st_row_ids_bounds(pf_volume *volume, uint64_t table, const st_edit
         *ret_low = add->first_row;
         return pf_add_u64(add->first_row, add->fragment.rows - 1, ret_high) ? SLUICE_OK : damaged(add, table, err);
     }
+    if (add->fragment.attached && add->high > 0) { /* noted by the write that made it */
+        *ret_low = add->low;
+        *ret_high = add->high;
+        return SLUICE_OK;
+    }
     PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
     uint32_t batches = st_fragment_batches(fragment);
     if (batches == 0) {
