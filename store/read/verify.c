@@ -7,8 +7,9 @@
  * held (st_branch_hold) while it is read, so that nothing goes meanwhile.
  *
  * Order: control/, the refs, then for each branch its log record by record (chain and digests by store/log; here
- * manifest, skip pointers, schema, edits with their objects, change sets, state pages with their lists, receipts), then
- * the rows of its head. Deleted branches that others were forked from are read, too.
+ * manifest, skip pointers, schema, edits with their objects, change sets, state pages with their lists, receipts), the
+ * logs of the branches it was forked from, deleted or not, and the rows of its head. A branch that is deleted during the
+ * walk is not damage.
  */
 #include "store/read/verify.h"
 #include "platform/check.h"
@@ -345,9 +346,12 @@ typedef struct ref_walk {
     uint32_t count;
 } ref_walk;
 
-/* `name` NULL: a branch without a name, that another leads into. */
-static sluice_status add_branch(ref_walk *walk, const char *name, uint64_t incarnation, sluice_error *err)
+static sluice_status note_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
 {
+    ref_walk *walk = context;
+    walk->verify->checked++;
+    if (!name)
+        return st_verify_report(walk->verify, "refs", err, "a branch ref cannot be read");
     char **names = realloc(walk->names, ((size_t)walk->count + 1) * sizeof(*names));
     if (!names)
         return pf_fail_memory(err);
@@ -356,20 +360,11 @@ static sluice_status add_branch(ref_walk *walk, const char *name, uint64_t incar
     if (!incarnations)
         return pf_fail_memory(err);
     walk->incarnations = incarnations;
-    names[walk->count] = name ? strdup(name) : NULL;
-    if (name && !names[walk->count])
+    names[walk->count] = strdup(name);
+    if (!names[walk->count])
         return pf_fail_memory(err);
     incarnations[walk->count++] = incarnation;
     return SLUICE_OK;
-}
-
-static sluice_status note_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
-{
-    ref_walk *walk = context;
-    walk->verify->checked++;
-    if (!name)
-        return st_verify_report(walk->verify, "refs", err, "a branch ref cannot be read");
-    return add_branch(walk, name, incarnation, err);
 }
 
 /* A callback of verify failed for a reason of its own: then that, not damage, ends the walk of the log. */
@@ -386,58 +381,75 @@ static sluice_status guarded_record(void *context, const st_record *record, slui
     return walk->failed == SLUICE_OK ? SLUICE_OK : pf_fail(err, SLUICE_CANCELLED, "verify was cancelled");
 }
 
-static sluice_status verify_held(st_verify *verify, const char *name, uint64_t incarnation, sluice_error *err)
+static sluice_status verify_log(st_verify *verify, uint64_t incarnation, st_log *log, const char *object,
+                                sluice_error *err)
 {
     st_control control = {0};
-    branch_walk branch = {.verify = verify, .incarnation = incarnation};
+    branch_walk branch = {.verify = verify, .incarnation = incarnation, .log = log};
     log_walk walk = {.branch = &branch, .err = err};
-    char object[80];
-    st_log *log = NULL;
     sluice_error found = {0};
-    (void)snprintf(object, sizeof(object), "branches/%llu", (unsigned long long)incarnation);
-    uint64_t now = 0;
-    sluice_status status = st_graph_log(verify->graph, incarnation, &log, &found);
-    if (status != SLUICE_OK && name &&
-        (st_ref_read(verify->graph, name, &now, NULL) == SLUICE_NOT_FOUND || now != incarnation))
-        return SLUICE_OK; /* deleted and collected meanwhile */
-    if (status != SLUICE_OK)
-        return st_verify_judge(verify, object, status, &found, err);
     if (st_control_read(verify->graph, &control, NULL) == SLUICE_OK) /* else it was reported */
         branch.boundary = st_control_find_boundary(&control, incarnation);
-    branch.log = log;
-    (void)snprintf(object, sizeof(object), "branches/%llu/log", (unsigned long long)incarnation);
-    status = st_log_verify(log, guarded_record, &walk, &found);
-    if (walk.failed != SLUICE_OK)
-        status = walk.failed;
-    else
-        status = st_verify_judge(verify, object, status, &found, err);
+    sluice_status status = st_log_verify(log, guarded_record, &walk, &found);
+    status = walk.failed != SLUICE_OK ? walk.failed : st_verify_judge(verify, object, status, &found, err);
     free(branch.digests);
     st_control_free(&control);
-    return status == SLUICE_OK && name ? st_verify_rows(verify, name, err) : status;
+    return status;
 }
 
-static sluice_status verify_branch(st_verify *verify, const char *name, uint64_t incarnation, sluice_error *err)
+/* Checks a log unless that was done before. *ret_parent is the branch it was forked from, or 0 if none is left to check.
+ */
+static sluice_status verify_once(st_verify *verify, uint64_t incarnation, uint64_t *ret_parent, sluice_error *err)
 {
+    char folder[64], object[80];
+    bool first = false;
     pf_file *pins = NULL;
+    st_log *log = NULL;
+    st_fork fork = {0};
+    sluice_error found = {0};
+    *ret_parent = 0;
+    st_branch_folder(incarnation, folder);
+    (void)snprintf(object, sizeof(object), "%s/log", folder);
+    PF_TRY(st_path_set_add(&verify->seen, folder, &first, err));
+    if (!first)
+        return SLUICE_OK;
     (void)st_branch_hold(verify->graph, incarnation, &pins, NULL); /* without it, what goes meanwhile is reported */
-    sluice_status status = verify_held(verify, name, incarnation, err);
+    sluice_status status = st_graph_log(verify->graph, incarnation, &log, &found);
+    if (status == SLUICE_OK) {
+        status = verify_log(verify, incarnation, log, object, err);
+        if (st_log_fork(log, &fork, NULL) == SLUICE_OK) /* else it was reported */
+            *ret_parent = fork.incarnation;
+    } else {
+        status = st_verify_judge(verify, folder, status, &found, err);
+    }
     (void)pf_close(pins, NULL); /* only locked */
     return status;
 }
 
-/* Branches that are deleted and that others were forked from: their records are read as well. One that cannot be opened
- * was reported with the branch that leads there. */
-static sluice_status add_parents(ref_walk *walk, uint32_t which, sluice_error *err)
+bool st_verify_is_deleted(const st_verify *verify, const char *branch, uint64_t incarnation)
 {
+    uint64_t now = 0;
+    sluice_status status = st_ref_read(verify->graph, branch, &now, NULL);
+    return status == SLUICE_NOT_FOUND || (status == SLUICE_OK && now != incarnation);
+}
+
+/* The pin comes before the look at the ref: gc then keeps the branch and its ancestors even if it is deleted later. */
+static sluice_status verify_branch(st_verify *verify, const char *name, uint64_t incarnation, bool rows,
+                                   sluice_error *err)
+{
+    pf_file *pins = NULL;
+    sluice_status status = SLUICE_OK;
+    (void)st_branch_hold(verify->graph, incarnation, &pins, NULL); /* as in verify_once */
+    if (st_verify_is_deleted(verify, name, incarnation))
+        goto done;
+    for (uint64_t next = incarnation; next != 0;)
+        PF_GOTO(status, done, verify_once(verify, next, &next, err));
     st_log *log = NULL;
-    st_fork fork = {0};
-    if (st_graph_log(walk->verify->graph, walk->incarnations[which], &log, NULL) != SLUICE_OK ||
-        st_log_fork(log, &fork, NULL) != SLUICE_OK || fork.incarnation == 0)
-        return SLUICE_OK;
-    for (uint32_t i = 0; i < walk->count; i++)
-        if (walk->incarnations[i] == fork.incarnation)
-            return SLUICE_OK;
-    return add_branch(walk, NULL, fork.incarnation, err);
+    if (rows && st_graph_log(verify->graph, incarnation, &log, NULL) == SLUICE_OK) /* else it was reported */
+        status = st_verify_rows(verify, name, incarnation, err);
+done:
+    (void)pf_close(pins, NULL); /* only locked */
+    return status;
 }
 
 static sluice_status verify_control(st_verify *verify, sluice_error *err)
@@ -459,10 +471,8 @@ static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_check
     PF_GOTO(status, done, verify_control(&verify, err));
     listed = st_ref_list(graph, note_ref, &refs, &found);
     PF_GOTO(status, done, st_verify_judge(&verify, "refs", listed, &found, err));
-    for (uint32_t i = 0; i < refs.count; i++) { /* grows at its end */
-        PF_GOTO(status, done, verify_branch(&verify, rows ? refs.names[i] : NULL, refs.incarnations[i], err));
-        PF_GOTO(status, done, add_parents(&refs, i, err));
-    }
+    for (uint32_t i = 0; i < refs.count; i++)
+        PF_GOTO(status, done, verify_branch(&verify, refs.names[i], refs.incarnations[i], rows, err));
 done:
     *ret_checked = verify.checked;
     for (uint32_t i = 0; i < refs.count; i++)

@@ -60,8 +60,10 @@ sluice_status st_verify_list(st_verify *verify, uint64_t table, const st_list_re
                              sluice_error *err);
 void st_path_set_free(st_path_set *set);
 
+/* Has the name stopped referring to this incarnation since the refs were listed? */
+bool st_verify_is_deleted(const st_verify *verify, const char *branch, uint64_t incarnation);
 /* The rows of a branch's head: totals; in full mode keys, unique tuples and ends too. */
-sluice_status st_verify_rows(st_verify *verify, const char *branch, sluice_error *err);
+sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err);
 
 /* st_graph_verify while somebody looks on; both functions get `context`. */
 sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_verify_watch_fn *watch,

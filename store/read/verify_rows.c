@@ -252,12 +252,14 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
     return SLUICE_OK;
 }
 
-sluice_status st_verify_rows(st_verify *verify, const char *branch, sluice_error *err)
+sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err)
 {
     rows_check check = {.verify = verify};
     sluice_error found = {0};
     char object[64];
     sluice_status status = st_snapshot_open(verify->graph, branch, NULL, &check.snapshot, &found);
+    if (status != SLUICE_OK && st_verify_is_deleted(verify, branch, incarnation))
+        return SLUICE_OK;
     if (status != SLUICE_OK)
         return st_verify_judge(verify, "branches", status, &found, err);
     const st_schema *schema = check.snapshot->view->schema;
