@@ -23,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define POLL_ROWS 1024u      /* between checks for cancellation */
 #define AMBIGUOUS UINT64_MAX /* a value of a virtual base on which its ancestors conflict: it equals nothing */
 
 typedef struct row { /* of one side: rows of the type's pool */
@@ -36,7 +37,8 @@ typedef struct row { /* of one side: rows of the type's pool */
 typedef struct comparing {
     mrg_job *job;
     mut_type *type;
-    uint32_t from; /* which of the bases the differences are from */
+    uint64_t changes; /* compared so far */
+    uint32_t from;    /* which of the bases the differences are from */
     row source, base, target;
 } comparing;
 
@@ -392,6 +394,14 @@ static sluice_status compare_object(comparing *with, mut_object *object, const s
     return decide(with, object, err);
 }
 
+static sluice_status poll_cancelled(comparing *with, sluice_error *err)
+{
+    const wk_executor *executor = with->job->mut.write->executor;
+    if (++with->changes % POLL_ROWS == 0 && executor->cancelled && executor->cancelled(executor->context))
+        return pf_fail(err, SLUICE_CANCELLED, "the merge was cancelled; nothing has changed");
+    return SLUICE_OK;
+}
+
 static sluice_status on_change(void *context, const st_row_change *change, sluice_error *err)
 {
     comparing *with = context;
@@ -400,6 +410,7 @@ static sluice_status on_change(void *context, const st_row_change *change, sluic
     st_column storage;
     const st_column *key[1] = {&storage};
     sluice_status status = SLUICE_OK;
+    PF_TRY(poll_cancelled(with, err));
     if (with->type->key_count > 0) {
         status = mut_of_key(&with->job->mut, with->type, change->key, change->key_row, &object, err);
     } else {

@@ -128,6 +128,97 @@ static void verify_reports_damage_that_the_handle_has_cached_over(void **state)
     globfree(&files);
 }
 
+typedef struct deleter {
+    sluice_graph *graph;
+    unsigned polls_left;
+} deleter;
+
+static bool delete_branches_once(void *context)
+{
+    deleter *other = context;
+    if (other->polls_left > 0 && --other->polls_left == 0) {
+        ASSERT_OK(call(other->graph, "branch_delete", "{\"name\":\"child\"}", NULL));
+        ASSERT_OK(call(other->graph, "gc", "{\"keep\":1}", NULL));
+    }
+    return false;
+}
+
+static void add_file(sluice_graph *graph, const char *branch)
+{
+    char request[160];
+    FILE *file = fopen("note.csv", "w");
+    assert_non_null(file);
+    assert_true(fputs("text\nx\n", file) >= 0 && fclose(file) == 0);
+    (void)snprintf(request, sizeof request, "{\"inputs\":[\"Note=note.csv\"],\"branch\":\"%s\"}", branch);
+    ASSERT_OK(call(graph, "load", request, NULL));
+}
+
+/* At each file that verify reaches in turn, the last branch that needs a deleted parent is deleted and collected. */
+static void a_branch_deleted_during_verify_is_not_damage(void **state)
+{
+    sluice_graph *graph = filled(state);
+    deleter other = {0};
+    unsigned poll = 0;
+    ASSERT_OK(sluice_open(((lib_fixture *)*state)->path, SLUICE_WRITE, &other.graph, &err));
+    while (other.polls_left == 0) {
+        ASSERT_OK(call(graph, "branch_create", "{\"name\":\"parent\"}", NULL));
+        add_file(graph, "parent");
+        ASSERT_OK(call(graph, "branch_create", "{\"name\":\"child\",\"from\":\"parent\"}", NULL));
+        add_file(graph, "child");
+        ASSERT_OK(call(graph, "branch_delete", "{\"name\":\"parent\"}", NULL));
+        other.polls_left = ++poll;
+        if (call(graph, "verify", NULL, OPTIONS(.cancelled = delete_branches_once, .context = &other)) != SLUICE_OK)
+            fail_msg("poll %u: %s", poll, result);
+    }
+    assert_true(poll > 3);
+    sluice_close(other.graph);
+}
+
+static bool count_polls(void *context)
+{
+    ++*(unsigned *)context;
+    return false;
+}
+
+static bool is_last_poll(void *context)
+{
+    return --*(unsigned *)context == 0;
+}
+
+/* Commits `rows` new people to a new branch, and one to main. */
+static void diverge(sluice_graph *graph, const char *branch, unsigned first, unsigned rows)
+{
+    char request[160];
+    FILE *file = fopen("people.csv", "w");
+    assert_non_null(file);
+    assert_true(fputs("id\n", file) >= 0);
+    for (unsigned i = 0; i < rows; i++)
+        assert_true(fprintf(file, "%u\n", first + i) > 0);
+    assert_int_equal(fclose(file), 0);
+    (void)snprintf(request, sizeof request,
+                   "{\"inputs\":[\"Person=people.csv\"],\"branch\":\"%s\",\"create_branch\":true}", branch);
+    ASSERT_OK(call(graph, "load", request, NULL));
+    add_file(graph, "main");
+}
+
+static void a_merge_can_be_cancelled_while_it_compares_rows(void **state)
+{
+    sluice_graph *graph = filled(state);
+    unsigned few = 0, many = 0;
+    diverge(graph, "few", 10, 1);
+    diverge(graph, "many", 100, 4000);
+    ASSERT_OK(call(graph, "merge", "{\"source\":\"few\",\"dry_run\":true}",
+                   OPTIONS(.cancelled = count_polls, .context = &few)));
+    ASSERT_OK(call(graph, "merge", "{\"source\":\"many\",\"dry_run\":true}",
+                   OPTIONS(.cancelled = count_polls, .context = &many)));
+    assert_true(many >= few + 3);
+    unsigned middle = many / 2 + 1;
+    ASSERT_FAILS(SLUICE_CANCELLED,
+                 call(graph, "merge", "{\"source\":\"many\"}", OPTIONS(.cancelled = is_last_poll, .context = &middle)));
+    assert_int_equal(err.committed, SLUICE_FALSE);
+    assert_int_equal(lib_count(graph, "Person"), 2);
+}
+
 static bool always(void *context)
 {
     (void)context;
@@ -199,6 +290,8 @@ int main(void)
         IN_GRAPH(no_operation_writes_through_a_read_handle),
         IN_GRAPH(a_snapshot_is_exported_inferred_and_loaded),
         IN_GRAPH(verify_reports_damage_that_the_handle_has_cached_over),
+        IN_GRAPH(a_branch_deleted_during_verify_is_not_damage),
+        IN_GRAPH(a_merge_can_be_cancelled_while_it_compares_rows),
         IN_GRAPH(a_cancelled_call_says_whether_it_committed),
         cmocka_unit_test(fields_are_spelled_for_each_front_end),
     };
