@@ -481,6 +481,7 @@ class Package(unittest.TestCase):
         said = subprocess.run([sys.executable, "-c", script, target], check=True, stdout=subprocess.PIPE, text=True,
                               env=dict(os.environ, PYTHONPATH=target, SLUICE_LIBRARY="")).stdout
         self.assertEqual(said, "0.2.0\n")
+        self.assertTrue(os.path.isfile(os.path.join(target, "sluice/libduckdb.so")))
         self.assertIn(b"0.2.0", subprocess.check_output([os.path.join(target, "bin/sluice"), "version"], env={"PYTHONPATH": target}))
 
     def copy_of_package(self):
