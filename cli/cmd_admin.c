@@ -89,7 +89,7 @@ const cli_command cli_recover = {.name = "recover",
                                  .most = 1,
                                  .forms = {{&op_recover_def, .render = render_recovered}}};
 
-#define EXPIRED "{dry_run?would }let go of {generations} generations, and {segments} log segments\n"
+#define EXPIRED "{dry_run?would expire|expired} {generations} generations and {segments} log segments\n"
 static const char gc_text[] =
     "{path?{path} ({bytes:size})|"
     "{dry_run?would free|freed} {files} files, {bytes:size}, of {attempts} dead attempts}\n"
