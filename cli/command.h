@@ -65,7 +65,8 @@ extern const cli_command cli_init, cli_import, cli_load, cli_mutate, cli_scan, c
     cli_export, cli_log, cli_show, cli_diff, cli_checkpoint, cli_revert, cli_status, cli_verify, cli_recover, cli_gc,
     cli_branch, cli_merge, cli_schema, cli_serve, cli_jobs, cli_cancel, cli_top, cli_optimize, cli_index, cli_version,
     cli_help;
-extern const cli_command cli_backup, cli_salvage, cli_completion, cli_describe, cli_changes, cli_sql, cli_path;
+extern const cli_command cli_backup, cli_salvage, cli_completion, cli_describe, cli_changes, cli_sql, cli_path,
+    cli_token;
 /* All of them, in the order of the help; ends with NULL. */
 extern const cli_command *const cli_commands[];
 const cli_command *cli_find_command(const char *name);                  /* NULL when absent */

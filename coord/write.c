@@ -430,6 +430,13 @@ static void release_all(co_run *run)
     run->folder_count = 0;
 }
 
+static const char *default_actor;
+
+void co_set_default_actor(const char *actor)
+{
+    default_actor = actor;
+}
+
 sluice_status co_write_run(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
                            const co_adapter *adapter, void *context, co_receipt *ret_receipt, sluice_error *err)
 {
@@ -440,6 +447,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     run.write = (co_write){.graph = graph, .request = &run.request, .executor = executor, .attempt = attempt};
     if (!run.request.branch)
         run.request.branch = "main";
+    if (!run.request.actor)
+        run.request.actor = default_actor;
     if (executor->allowed)
         pf_volume_set_fence(run.volume, executor->allowed, executor->context);
     co_news_join(graph, executor->publisher);

@@ -123,4 +123,8 @@ void co_write_not_begun(st_graph *graph, const co_request *request, sluice_error
  * stands. */
 void co_write_stands(const co_receipt *receipt, sluice_error *err);
 
+/* Signs every write that names no actor, in a process that works for one user at a time and in the workers that it
+ * forks. Borrowed; NULL: "cli". */
+void co_set_default_actor(const char *actor);
+
 #endif

@@ -143,8 +143,7 @@ static sluice_status fail_lost(sluice_error *err)
     return SLUICE_IO;
 }
 
-/* More bytes of the supervisor. */
-static sluice_status read_more(co_call *call, sluice_error *err)
+sluice_status co_call_receive(co_call *call, sluice_error *err)
 {
     size_t got = 0;
     uint32_t count = 0;
@@ -165,8 +164,7 @@ static sluice_status read_more(co_call *call, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* The next whole line that has come, as a tree; NULL: none. */
-static sluice_status next_line(co_call *call, st_tree **ret_tree, sluice_error *err)
+sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err)
 {
     const char *problem = NULL;
     uint64_t number = 0;
@@ -182,7 +180,7 @@ static sluice_status next_line(co_call *call, st_tree **ret_tree, sluice_error *
     return pf_fail(err, SLUICE_IO, "the supervisor's reply is not JSON");
 }
 
-static sluice_status take_error(const st_node *error, sluice_error *err)
+sluice_status co_call_error(const st_node *error, sluice_error *err)
 {
     const st_node *data = op_member(error, "data");
     const char *message = op_member_text(error, "message");
@@ -195,42 +193,52 @@ static sluice_status take_error(const st_node *error, sluice_error *err)
 
 /* ---- one answer ---- */
 
-static sluice_status call_once(co_call *call, const pf_buffer *line, st_tree **ret_tree, sluice_error *err)
+int co_call_descriptor(const co_call *call)
 {
-    PF_TRY(send_line(call, line, NULL, 0, err));
-    *ret_tree = NULL;
+    return call->fd;
+}
+
+sluice_status co_call_send(co_call *call, const char *method, const char *params, const int *descriptors,
+                           uint32_t count, sluice_error *err)
+{
+    st_json json;
+    pf_buffer line = {0};
+    begin(&json, &line, method);
+    st_json_raw(&json, params, strlen(params));
+    st_json_object_end(&json);
+    sluice_status status = st_json_end(&json, true, err);
+    if (status == SLUICE_OK && line.length >= HOST_LINE_MAX)
+        status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request has at most %u bytes as JSON", HOST_LINE_MAX);
+    if (status == SLUICE_OK)
+        status = send_line(call, &line, descriptors, count, err);
+    pf_buffer_free(&line);
+    return status;
+}
+
+static sluice_status await_line(co_call *call, st_tree **ret_tree, sluice_error *err)
+{
     for (;;) {
-        PF_TRY(next_line(call, ret_tree, err));
+        PF_TRY(co_call_next(call, ret_tree, err));
         if (*ret_tree)
             return SLUICE_OK;
-        PF_TRY(read_more(call, err));
+        PF_TRY(co_call_receive(call, err));
     }
 }
 
 sluice_status co_call_ask(co_call *call, const char *method, const char *params, st_tree **ret_tree,
                           const st_node **ret_result, sluice_error *err)
 {
-    st_json json;
-    pf_buffer line = {0};
-    sluice_status status;
+    sluice_status status = SLUICE_OK;
     *ret_tree = NULL;
-    begin(&json, &line, method);
-    if (params)
-        st_json_raw(&json, params, strlen(params));
-    else
-        st_json_raw(&json, "{}", 2);
-    st_json_object_end(&json);
-    PF_GOTO(status, done, st_json_end(&json, true, err));
-    PF_GOTO(status, done, call_once(call, &line, ret_tree, err));
+    PF_TRY(co_call_send(call, method, params ? params : "{}", NULL, 0, err));
+    PF_TRY(await_line(call, ret_tree, err));
     const st_node *root = st_tree_root(*ret_tree);
     const st_node *error = root->kind == ST_NODE_OBJECT ? st_node_member(root, "error") : NULL;
     *ret_result = root->kind == ST_NODE_OBJECT ? st_node_member(root, "result") : NULL;
     if (error)
-        status = take_error(error, err);
+        status = co_call_error(error, err);
     else if (!*ret_result)
         status = pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
-done:
-    pf_buffer_free(&line);
     if (status != SLUICE_OK) {
         st_tree_free(*ret_tree);
         *ret_tree = NULL;
@@ -319,7 +327,7 @@ static sluice_status take_line(call_listener *to, const st_node *root, sluice_er
     }
     to->done = true;
     if (error) {
-        sluice_status status = take_error(error, err);
+        sluice_status status = co_call_error(error, err);
         to->refused = true;
         to->hosted = status != SLUICE_NOT_FOUND;
         return status;
@@ -345,7 +353,7 @@ static sluice_status take_lines(co_call *call, call_listener *to, sluice_error *
 {
     while (!to->done) {
         st_tree *tree = NULL;
-        PF_TRY(next_line(call, &tree, err));
+        PF_TRY(co_call_next(call, &tree, err));
         if (!tree)
             return SLUICE_OK;
         const st_node *root = st_tree_root(tree);
@@ -393,7 +401,7 @@ static sluice_status await_end(co_call *call, pf_watch *watch, call_listener *to
             PF_TRY(pf_pipe_read(to->confirm[0], ends, sizeof ends, &count, &again, err));
             unconfirmed += count;
         } else if (event.kind == PF_EVENT_DESCRIPTOR) {
-            PF_TRY(read_more(call, err));
+            PF_TRY(co_call_receive(call, err));
             PF_TRY(take_lines(call, to, err));
         }
     }

@@ -35,4 +35,13 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hoste
 sluice_status co_call_ask(co_call *call, const char *method, const char *params, st_tree **ret_tree,
                           const st_node **ret_result, sluice_error *err);
 
+/* For a caller that waits for other descriptors too. co_call_next gives the next message that co_call_receive has read,
+ * or NULL; the caller frees it. `params` is an object as JSON. */
+int co_call_descriptor(const co_call *call);
+sluice_status co_call_send(co_call *call, const char *method, const char *params, const int *descriptors,
+                           uint32_t count, sluice_error *err);
+sluice_status co_call_receive(co_call *call, sluice_error *err);
+sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err);
+sluice_status co_call_error(const st_node *error, sluice_error *err); /* of a reply's member "error" */
+
 #endif

@@ -212,6 +212,111 @@ static sluice_status read_name(const config_parser *parser, const st_node *objec
     return graph->name ? SLUICE_OK : pf_fail_memory(parser->err);
 }
 
+/* ---- tokens and the HTTP API ---- */
+
+const char *const host_role_names[HOST_OPERATOR + 1] = {"read", "write", "admin", "operator"};
+
+/* Without a colon, so that no token can sign commits as "uid:N". */
+bool host_token_name_is_valid(const char *name, size_t length)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.@ ";
+    return length < HOST_ACTOR_BYTES && name_is_valid(name, length) && strspn(name, allowed) == length;
+}
+
+static sluice_status require_text(const config_parser *parser, const st_node *object, const char *name,
+                                  const st_node **ret_node)
+{
+    *ret_node = st_node_member(object, name);
+    return *ret_node ? expect(parser, *ret_node, ST_NODE_STRING) : fault(parser, object, "\"%s\" is missing", name);
+}
+
+static sluice_status read_token(const config_parser *parser, const st_node *object, bool of_operator, host_token *token)
+{
+    static const char *const names[] = {"name", "role", "sha256", NULL};
+    const st_node *name, *role, *digest;
+    PF_TRY(expect_members(parser, object, names));
+    PF_TRY(require_text(parser, object, "name", &name));
+    PF_TRY(require_text(parser, object, "role", &role));
+    PF_TRY(require_text(parser, object, "sha256", &digest));
+    if (!host_token_name_is_valid(name->text, name->length))
+        return fault(parser, name, "a name has 1 to %u letters, digits, spaces and - _ . @", HOST_ACTOR_BYTES - 1);
+    memcpy(token->name, name->text, name->length + 1);
+    if (!pf_sha256_parse(digest->text, &token->digest))
+        return fault(parser, digest, "64 lower-case hex digits were expected; see `sluice help token`");
+    for (token->role = HOST_READER; token->role <= HOST_OPERATOR; token->role++)
+        if (strcmp(role->text, host_role_names[token->role]) == 0 && (token->role == HOST_OPERATOR) == of_operator)
+            return SLUICE_OK;
+    return fault(parser, role, "\"%s\" is not %s", role->text,
+                 of_operator ? "operator; other tokens belong to a graph" : "one of read, write, admin");
+}
+
+static sluice_status read_tokens(const config_parser *parser, const st_node *object, bool of_operators,
+                                 host_tokens *tokens)
+{
+    const st_node *list = st_node_member(object, "tokens");
+    if (!list)
+        return SLUICE_OK;
+    PF_TRY(expect(parser, list, ST_NODE_ARRAY));
+    if (list->count > HOST_TOKENS_MAX)
+        return fault(parser, list, "more than %u tokens", HOST_TOKENS_MAX);
+    tokens->items = calloc((size_t)list->count + 1, sizeof *tokens->items);
+    if (!tokens->items)
+        return pf_fail_memory(parser->err);
+    for (const st_node *item = list->first; item; item = item->next, tokens->count++) {
+        host_token *token = &tokens->items[tokens->count];
+        PF_TRY(read_token(parser, item, of_operators, token));
+        for (uint32_t i = 0; i < tokens->count; i++)
+            if (pf_sha256_equal(&tokens->items[i].digest, &token->digest))
+                return fault(parser, item, "this token is already listed as tokens[%u]", i);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_tls(const config_parser *parser, const st_node *object, host_api_config *api)
+{
+    static const char *const names[] = {"certificate", "key", NULL};
+    const st_node *certificate, *key;
+    if (!object)
+        return SLUICE_OK;
+    PF_TRY(expect_members(parser, object, names));
+    PF_TRY(require_text(parser, object, "certificate", &certificate));
+    PF_TRY(require_text(parser, object, "key", &key));
+    PF_TRY(read_path(parser, certificate, &api->certificate));
+    return read_path(parser, key, &api->key);
+}
+
+static sluice_status read_api(const config_parser *parser, const st_node *object, host_api_config *api)
+{
+    static const char *const names[] = {
+        "listen", "tls", "proxy", "tokens", "max_body", "requests_per_second", "connections", "idle_seconds", NULL};
+    const st_node *address;
+    bool loopback = false;
+    if (!object)
+        return SLUICE_OK;
+    *api = (host_api_config){
+        .max_body = UINT64_C(4) << 30, .connections = 256, .requests_per_second = 20000, .idle_seconds = 30};
+    PF_TRY(expect_members(parser, object, names));
+    PF_TRY(require_text(parser, object, "listen", &address));
+    if (!pf_address_is_valid(address->text, &loopback))
+        return fault(parser, address, "\"%s\" is not a numeric ADDRESS:PORT such as 127.0.0.1:8080 or [::]:8443",
+                     address->text);
+    PF_TRY(read_tls(parser, st_node_member(object, "tls"), api));
+    const st_node *proxy = st_node_member(object, "proxy");
+    if (proxy)
+        PF_TRY(expect(parser, proxy, ST_NODE_BOOL));
+    api->proxy = proxy && proxy->boolean;
+    if (!loopback && !api->key && !api->proxy)
+        return fault(parser, address,
+                     "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
+                     "that provides TLS");
+    PF_TRY(read_size(parser, object, "max_body", 1, &api->max_body));
+    PF_TRY(read_u32(parser, object, "connections", 2, HOST_CONNECTIONS_MAX, &api->connections));
+    PF_TRY(read_u32(parser, object, "requests_per_second", 1, 1000000, &api->requests_per_second));
+    PF_TRY(read_u32(parser, object, "idle_seconds", 1, 86400, &api->idle_seconds));
+    PF_TRY(read_tokens(parser, object, true, &api->operators));
+    return copy(parser, address->text, &api->listen);
+}
+
 /* ---- maintenance ---- */
 
 static sluice_status read_branches(const config_parser *parser, const st_node *object, host_maintenance_config *into)
@@ -289,7 +394,7 @@ static sluice_status read_maintenance(const config_parser *parser, const st_node
 static sluice_status read_graph(const config_parser *parser, const st_node *object, host_graph_config *graph)
 {
     static const char *const names[] = {"path", "name", "weight",  "max_jobs",         "queue",       "memory", "quota",
-                                        "mode", "uids", "readers", "deadline_seconds", "maintenance", NULL};
+                                        "mode", "uids", "readers", "deadline_seconds", "maintenance", "tokens", NULL};
     uint32_t mode = HOST_OPTIMISTIC;
     *graph = (host_graph_config){.weight = 1, .max_jobs = 4, .queue = 64};
     PF_TRY(expect_members(parser, object, names));
@@ -307,6 +412,7 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     PF_TRY(read_choice(parser, object, "mode", modes, sizeof modes / sizeof modes[0], &mode));
     graph->mode = (host_mode)mode;
     PF_TRY(read_maintenance(parser, object, &graph->maintenance));
+    PF_TRY(read_tokens(parser, object, false, &graph->tokens));
     PF_TRY(read_users(parser, object, "readers", &graph->readers));
     return read_users(parser, object, "uids", &graph->users);
 }
@@ -382,7 +488,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
 {
     static const char *const names[] = {
         "socket",          "socket_mode", "http",   "workers", "connections", "requests_per_second",
-        "stopped_seconds", "http_names",  "graphs", "log",     NULL};
+        "stopped_seconds", "http_names",  "graphs", "log",     "api",         NULL};
     host_config *config = parser->config;
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
@@ -393,6 +499,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
         return fault(parser, socket, "the path of a socket has at most %u bytes", PF_SOCKET_PATH_MAX);
     PF_TRY(read_mode(parser, root));
     PF_TRY(read_http(parser, root));
+    PF_TRY(read_api(parser, st_node_member(root, "api"), &config->api));
     const st_node *http_names = st_node_member(root, "http_names");
     if (http_names)
         PF_TRY(expect(parser, http_names, ST_NODE_BOOL));
@@ -457,7 +564,17 @@ void host_graph_config_free(host_graph_config *config)
         free(config->maintenance.branches[i]);
     free(config->path);
     free(config->name);
+    free(config->tokens.items);
     *config = (host_graph_config){0};
+}
+
+void host_api_config_free(host_api_config *config)
+{
+    free(config->listen);
+    free(config->certificate);
+    free(config->key);
+    free(config->operators.items);
+    *config = (host_api_config){0};
 }
 
 void host_config_free(host_config *config)
@@ -467,5 +584,6 @@ void host_config_free(host_config *config)
     free(config->graphs);
     free(config->socket);
     free(config->http);
+    host_api_config_free(&config->api);
     *config = (host_config){0};
 }

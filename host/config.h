@@ -28,12 +28,12 @@
  *     ]
  *   }
  *
- * An error names the file, the line, and the path of the member in it.
+ * "api" and the "tokens" of a graph are described in docs/http.md. An error names the file, the line, and the path of the member in it.
  */
 #ifndef HOST_CONFIG_H
 #define HOST_CONFIG_H
 
-#include "platform/fail.h"
+#include "platform/digest.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -65,6 +65,36 @@ typedef struct host_users {
     uint32_t count;
 } host_users;
 
+#define HOST_TOKENS_MAX  256u /* of one graph; of operators */
+#define HOST_ACTOR_BYTES 64u  /* of a token's name, terminated */
+
+/* Each of the first three includes those before it. An operator creates and removes graphs, and reads none. */
+typedef enum host_role { HOST_READER, HOST_WRITER, HOST_ADMIN, HOST_OPERATOR } host_role;
+extern const char *const host_role_names[HOST_OPERATOR + 1];
+
+typedef struct host_token {
+    char name[HOST_ACTOR_BYTES];
+    host_role role;
+    pf_sha256 digest;
+    int64_t spent_ns; /* state of its rate limit (access.c) */
+} host_token;
+
+typedef struct host_tokens {
+    host_token *items;
+    uint32_t count;
+} host_tokens;
+
+typedef struct host_api_config {
+    char *listen;            /* ADDRESS:PORT; NULL: no API */
+    char *certificate, *key; /* PEM files; NULL: no TLS */
+    bool proxy;
+    uint64_t max_body;
+    uint32_t connections, requests_per_second, idle_seconds;
+    host_tokens operators;
+} host_api_config;
+void host_api_config_free(host_api_config *config); /* safe on a zeroed one */
+bool host_token_name_is_valid(const char *name, size_t length);
+
 typedef struct host_graph_config {
     char *path; /* absolute */
     char *name;
@@ -74,6 +104,7 @@ typedef struct host_graph_config {
     host_mode mode;
     host_users users;   /* may do everything with it */
     host_users readers; /* may read it, and see its jobs */
+    host_tokens tokens;
     host_maintenance_config maintenance;
 } host_graph_config;
 void host_graph_config_free(host_graph_config *config); /* safe on a zeroed one */
@@ -88,6 +119,7 @@ typedef struct host_config {
     uint32_t connections;
     uint32_t requests_per_second;
     uint32_t stopped_seconds;
+    host_api_config api;
     host_graph_config *graphs;
     uint32_t graph_count;
 } host_config;

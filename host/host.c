@@ -33,6 +33,15 @@ static void drain(host_server *host)
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
         host_maintenance_stop(host, graph);
     host_runners_dismiss(host, NULL);
+    host_gateway_stop(host);
+}
+
+static void report_not_reloaded(const host_server *host, const char *event, const sluice_error *error)
+{
+    host_log("error", event, "code=%s message=\"%s\"", sluice_status_name(error->code), error->message);
+    if (!host->config.log_json) /* for whoever sent the signal; it is the operator's own file */
+        (void)fprintf(stderr, "sluice: %s (%s)\n", error->text[0] ? error->text : error->message,
+                      sluice_status_name(error->code));
 }
 
 static void reload(host_server *host)
@@ -44,11 +53,7 @@ static void reload(host_server *host)
                    (long long)(pf_monotonic_ns() / 1000));
     pf_notify_manager(reloading);
     if (host_config_read(host->config_file, &config, &error) != SLUICE_OK) {
-        host_log("error", "not-reloaded", "code=%s message=\"%s\"", sluice_status_name(error.code), error.message);
-        if (!host->config.log_json)
-            (void)fprintf(
-                stderr, "sluice: %s (%s)\n", error.text[0] ? error.text : error.message,
-                sluice_status_name(error.code)); /* for whoever sent the signal; it is the operator's own file */
+        report_not_reloaded(host, "not-reloaded", &error);
         return;
     }
     host->config.workers = config.workers;
@@ -60,6 +65,9 @@ static void reload(host_server *host)
     host->memory = pf_memory_available();
     host_status_forget(host);
     host_graphs_apply(host, &config);
+    host_access_revoke(host);
+    if (host_gateway_apply(host, &config.api, &error) != SLUICE_OK)
+        report_not_reloaded(host, "api-not-reloaded", &error);
     host_config_free(&config);
     host_log("info", "reloaded", "workers=%u", host->config.workers);
 }
@@ -90,7 +98,10 @@ static sluice_status take_event(host_server *host, const pf_event *event, sluice
     switch (event->kind) {
     case PF_EVENT_CHILD:
         host->changes++;
-        host_runner_ended(host, event->tag);
+        if (event->tag >> 16 == HOST_TAG_GATEWAY)
+            host_gateway_ended(host, number);
+        else
+            host_runner_ended(host, event->tag);
         break;
     case PF_EVENT_INTERRUPT:
         host->changes++;
@@ -115,6 +126,8 @@ static sluice_status take_event(host_server *host, const pf_event *event, sluice
         case HOST_TAG_HTTP:
             host_http_run(host);
             break;
+        case HOST_TAG_GATEWAY:
+            break;
         }
         break;
     case PF_EVENT_BELL:
@@ -138,6 +151,7 @@ static void tick(host_server *host)
     host_clients_tick(host, now);
     host_samples_tick(host, now);
     host_http_tick(host, now);
+    host_gateway_tick(host, now);
     if (host->watchdog_ms > 0 && now >= host->next_watchdog_ns) {
         pf_notify_manager("WATCHDOG=1");
         host->next_watchdog_ns = now + host->watchdog_ms * 1000000;
@@ -172,6 +186,15 @@ static sluice_status turn(host_server *host, sluice_error *err)
 
 /* ---- the whole ---- */
 
+static sluice_status open_api(host_server *host, sluice_error *err)
+{
+    host_api_config api = host->config.api;
+    host->config.api = (host_api_config){0};
+    sluice_status status = host_gateway_apply(host, &api, err);
+    host_api_config_free(&api);
+    return status;
+}
+
 static sluice_status open_host(host_server *host, sluice_error *err)
 {
     PF_TRY(host_config_read(host->config_file, &host->config, err));
@@ -184,6 +207,7 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     host->memory = pf_memory_available();
     PF_TRY(host_http_open(host, err));
     host_graphs_apply(host, &host->config);
+    PF_TRY(open_api(host, err));
     /* Last: who is let in finds every graph hosted, and said so in its folder. */
     PF_TRY(pf_socket_listen(host->config.socket, host->config.socket_mode, &host->listener, err));
     PF_TRY(pf_watch_descriptor(host->watch, host->listener, HOST_TAG(HOST_TAG_LISTENER, 0), true, false, err));
@@ -229,6 +253,7 @@ static void close_host(host_server *host)
             host_runner_ended(host, i);
         }
     }
+    host_gateway_close(host);
     host_graphs_close(host);
     while (host->oldest) {
         host_job *job = host->oldest;
@@ -253,7 +278,7 @@ sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, slu
         return pf_fail_memory(err);
     host->config_file = config_file;
     host->run_words = run_words;
-    host->listener = -1;
+    host->listener = host->gateway.listener = -1;
     host->began_ns = pf_monotonic_ns();
     host->began_us = pf_wall_us();
     sluice_status status = open_host(host, err);

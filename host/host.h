@@ -7,6 +7,8 @@
  *   graph.c    graphs come and go
  *   client.c   connections: bytes in and out, their bounds
  *   rpc.c      requests: what is asked, and whether this user may
+ *   access.c   bearer tokens: their roles and rates
+ *   gateway.c  the process of the HTTP API (api/)
  *   status.c   what it says of itself; kept.c, what it said a moment ago
  *   job.c      jobs: admission, queues, the fair choice, ends
  *   ledger.c   what the next supervisor learns of jobs that had not ended
@@ -81,7 +83,9 @@
 #define HOST_GATES_SHOWN     64u  /* of a graph */
 #define HOST_EXITS           131u /* exit statuses that are counted */
 #define HOST_SECONDS_BUCKETS 14u
-#define HOST_RUNNER_JOBS     10000u /* a runner that stays is replaced after so many */
+#define HOST_RUNNER_JOBS     10000u     /* a runner that stays is replaced after so many */
+#define HOST_TOKEN_USER      UINT32_MAX /* the user of a job that a token submitted */
+#define HOST_GATEWAYS        4u         /* the current one, and replaced ones that are finishing their requests */
 
 _Static_assert(PF_TALLY_PLACES == HOST_RUNNERS_MAX, "a runner's number is its place in the tallies");
 
@@ -125,8 +129,10 @@ struct host_job {
     host_lane lane;
     host_graph *graph; /* NULL once it is not hosted any more; then the job has ended */
     uint32_t user;
-    uint32_t workers; /* places that it takes in its lane */
-    uint64_t memory;  /* that it may have, while it runs */
+    char actor[HOST_ACTOR_BYTES]; /* a token's name, or "uid:N"; empty for the host's own user */
+    pf_sha256 token;              /* of HOST_TOKEN_USER */
+    uint32_t workers;             /* places that it takes in its lane */
+    uint64_t memory;              /* that it may have, while it runs */
     pf_sha256 request;
     char *line; /* the request's parameters */
     size_t length;
@@ -267,7 +273,13 @@ struct host_runner {
     int wait_status; /* of a dead one */
 };
 
+typedef struct host_grant {  /* the rights of a request that carries a token */
+    const host_token *token; /* NULL: it carries none */
+    const host_graph *graph; /* NULL for an operator */
+} host_grant;
+
 struct host_client {
+    host_grant grant; /* during one request */
     uint32_t slot;
     int fd;
     pf_peer peer;
@@ -302,6 +314,13 @@ typedef struct host_http_held { /* a request that waits for commits to be read *
     int64_t until_ns;
 } host_http_held;
 
+typedef struct host_gateway {
+    int listener;                     /* -1: no API */
+    pf_child children[HOST_GATEWAYS]; /* pid 0: none */
+    uint32_t current;
+    int64_t started_ns;
+} host_gateway;
+
 struct host_server {
     const char *config_file;
     uint32_t graphs_ever;
@@ -315,6 +334,7 @@ struct host_server {
     int http_epoll;
     int64_t http_due_ns; /* when the HTTP server must run even without an event */
     host_http_held http_held[HOST_HTTP_MAX];
+    host_gateway gateway;
     host_graph *graphs;
     host_job *oldest, *newest;
     uint32_t ended;
@@ -348,7 +368,8 @@ typedef enum host_tag {
     HOST_TAG_CHANNEL,
     HOST_TAG_OUTPUT,
     HOST_TAG_ERRORS,
-    HOST_TAG_HTTP
+    HOST_TAG_HTTP,
+    HOST_TAG_GATEWAY
 } host_tag;
 #define HOST_TAG(kind, number) ((uint32_t)(kind) << 16 | (uint32_t)(number))
 
@@ -391,6 +412,24 @@ void host_rpc_output(host_server *host, host_job *job, unsigned stream, const ui
 /* The hosted operation that the parameters of `submit` ask for, by "operation" or by `command` and "words"; or NULL. */
 const op_def *host_find_operation(const char *command, const st_node *params);
 bool host_may_use(const host_client *client, const host_graph *graph);
+
+/* ---- access.c ---- */
+
+/* The rights of a request with "token" (its SHA-256) and "graph". PERMISSION, or QUEUE_FULL beyond the token's rate. */
+sluice_status host_access_grant(host_server *host, const char *method, const st_node *params, host_grant *ret_grant,
+                                sluice_error *err);
+/* After a reload: cancels the reads of tokens that are gone. */
+void host_access_revoke(host_server *host);
+
+/* ---- gateway.c ---- */
+
+/* Starts, replaces or stops the gateway as `api` says, and swaps `api` with the host's. On failure only the tokens and
+ * their rate change. */
+sluice_status host_gateway_apply(host_server *host, host_api_config *api, sluice_error *err);
+void host_gateway_ended(host_server *host, uint32_t number);
+void host_gateway_tick(host_server *host, int64_t now); /* restarts one that died */
+void host_gateway_stop(host_server *host);              /* refuses new connections; requests in progress finish */
+void host_gateway_close(host_server *host);
 
 /* ---- status.c ---- */
 
@@ -565,8 +604,9 @@ typedef struct host_order {
     uint32_t stopped_seconds;
     uint32_t looks; /* for what became of the job, instead of running it */
     uint32_t spare;
+    char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 72, "no padding is sent");
+_Static_assert(sizeof(host_order) == 136, "no padding is sent");
 
 typedef struct host_place {
     co_host_words_fn *run_words;

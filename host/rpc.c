@@ -4,7 +4,9 @@
  * Which graphs a user may use is asked in one place (may_use), whether it may change them in another (may_write); a
  * graph or a job of a graph that a user may not use is not there for it, in every method. A job is cancelled by its own
  * user. Nothing of a request but its bytes is believed: who sent it comes from the kernel.
+ * A request with a token has that token's rights instead of its user's (access.c).
  */
+#include "host/access.h"
 #include "host/host.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
@@ -31,6 +33,8 @@ typedef struct rpc_request {
 
 static bool is_owner(const host_client *client)
 {
+    if (client->grant.token)
+        return client->grant.token->role == HOST_OPERATOR;
     return client->peer.user == 0 || client->peer.user == pf_user();
 }
 
@@ -50,6 +54,8 @@ static bool may_write(const host_client *client, const host_graph *graph)
 
 bool host_may_use(const host_client *client, const host_graph *graph)
 {
+    if (client->grant.token)
+        return client->grant.graph == graph;
     return may_write(client, graph) || is_among(&graph->config.readers, client->peer.user);
 }
 
@@ -169,8 +175,10 @@ static host_job *find_job(const rpc_request *request, sluice_error *err)
     const st_node *text = member(request, "job", ST_NODE_STRING);
     pf_id id;
     host_job *job = text && pf_id_parse(text->text, &id) ? host_job_find(request->host, &id) : NULL;
-    bool visible = job && (job->graph ? host_may_use(request->client, job->graph)
-                                      : job->user == request->client->peer.user || request->client->peer.user == 0);
+    const host_client *client = request->client;
+    bool visible =
+        job && (job->graph ? host_may_use(client, job->graph)
+                           : !client->grant.token && (job->user == client->peer.user || client->peer.user == 0));
     if (visible)
         return job;
     (void)pf_fail(err, SLUICE_NOT_FOUND, "no such job is known here");
@@ -220,7 +228,11 @@ static void put_job(st_json *json, const host_job *job)
     st_json_name(json, "operation_id");
     st_json_id(json, &job->operation);
     st_json_name(json, "user");
-    st_json_unsigned(json, job->user);
+    if (job->user == HOST_TOKEN_USER)
+        st_json_null(json);
+    else
+        st_json_unsigned(json, job->user);
+    st_json_named_text(json, "actor", job->actor);
     st_json_name(json, "attempts");
     st_json_unsigned(json, job->attempts);
     st_json_name(json, "workers");
@@ -320,6 +332,7 @@ static void put_notification(host_server *host, const host_waiter *waiter, host_
     st_json_id(&json, &job->id);
     st_json_name(&json, "stream");
     st_json_number(&json, (int64_t)stream + 1);
+    op_put_number(&json, "attempt", job->attempts);
     put_output(&json, "text", bytes, length, waiter->binary && stream == 0);
     st_json_object_end(&json);
     end(host, client, &json);
@@ -465,8 +478,8 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     const st_node *named = member(request, "operation_id", ST_NODE_STRING);
     const char *given = op_member_text(op_member(request->params, "request"), "op_id");
     given = !given && named ? named->text : given;
-    uint32_t wanted =
-        (inputs ? inputs->count : 0) + is_true(request, "folder", false) + is_true(request, "confirm", false);
+    uint32_t wanted = (inputs ? inputs->count : 0) + is_true(request, "folder", false) +
+                      is_true(request, "output", false) + is_true(request, "confirm", false);
     bool enough = wanted <= client->descriptor_count;
     order->descriptor_count = enough ? wanted : client->descriptor_count;
     memcpy(order->descriptors, client->descriptors, order->descriptor_count * sizeof(int));
@@ -476,6 +489,18 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     order->has_operation = given != NULL;
     return enough && order->command && (!inputs || words_are_good(inputs)) &&
            (!given || pf_id_parse(given, &order->operation));
+}
+
+static void set_submitter(host_job *job, const host_client *client)
+{
+    const host_token *token = client->grant.token;
+    job->user = token ? HOST_TOKEN_USER : client->peer.user;
+    if (token) {
+        memcpy(job->actor, token->name, sizeof job->actor);
+        job->token = token->digest;
+    } else if (job->user != pf_user()) {
+        (void)snprintf(job->actor, sizeof job->actor, "uid:%u", job->user);
+    }
 }
 
 /* Takes the order's descriptors over. */
@@ -500,11 +525,11 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->lane = order->command->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
     job->reads = !(order->command->traits & OP_WRITES);
     job->graph = graph;
-    job->user = request->client->peer.user;
+    set_submitter(job, request->client);
     job->inputs = order->descriptor_count > 0;
     host_ledger_describe(job, request->params);
     job->attached = request->id.length > 0 && is_true(request, "wait", true);
-    job->once = is_true(request, "once", false);
+    job->once = is_true(request, "once", false) || is_true(request, "output", false);
     uint64_t workers = number_of(request, "workers");
     workers = workers ? workers : op_member_number(op_member(request->params, "request"), "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
@@ -524,11 +549,16 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
     host_graph *graph = find_graph(request);
     if (!graph)
         return not_hosted(err);
-    if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
+    const host_token *token = request->client->grant.token;
+    if (token)
+        PF_TRY(host_check_role(token->role, host_role_of(order->command), err));
+    else if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
         return pf_fail(err, SLUICE_PERMISSION, "this user has read-only access to the graph");
-    if (order->has_operation)
+    /* A twin is found by its request alone. A token's retry runs, so that the log compares the uploaded data too. */
+    bool may_join = order->has_operation && !token && !is_true(request, "output", false);
+    if (may_join)
         PF_TRY(digest_of(request->params, &digest, err));
-    *ret_job = order->has_operation ? find_twin(request, graph, &order->operation, &digest) : NULL;
+    *ret_job = may_join ? find_twin(request, graph, &order->operation, &digest) : NULL;
     if (*ret_job)
         return SLUICE_OK;
     PF_TRY(make_job(request, graph, order, ret_job, err));
@@ -568,6 +598,9 @@ static void watch(const rpc_request *request)
 
 static bool may_cancel(const host_client *client, const host_job *job)
 {
+    const host_token *token = client->grant.token;
+    if (token)
+        return token->role == HOST_ADMIN || pf_sha256_equal(&job->token, &token->digest);
     return is_owner(client) || job->user == client->peer.user;
 }
 
@@ -660,6 +693,22 @@ static void status_of(const rpc_request *request)
     client->told = told;
 }
 
+/* Lets the gateway refuse a request before it reads the body. */
+static void authorize(const rpc_request *request)
+{
+    const host_token *token = request->client->grant.token;
+    st_json json;
+    if (!token || request->id.length == 0) {
+        answer_parameters(request, "authorize takes a graph and a token");
+        return;
+    }
+    begin(&json, request->client, &request->id);
+    op_put_object(&json, "result");
+    op_put_number(&json, "role", token->role);
+    st_json_object_end(&json);
+    end(request->host, request->client, &json);
+}
+
 /* ---- requests ---- */
 
 static void call(rpc_request *request, const char *method)
@@ -667,7 +716,8 @@ static void call(rpc_request *request, const char *method)
     static const struct {
         const char *name;
         void (*run)(const rpc_request *request);
-    } methods[] = {{"submit", submit}, {"list", list}, {"watch", watch}, {"cancel", cancel}, {"status", status_of}};
+    } methods[] = {{"submit", submit}, {"list", list},        {"watch", watch},
+                   {"cancel", cancel}, {"status", status_of}, {"authorize", authorize}};
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (strcmp(methods[i].name, method) == 0) {
             methods[i].run(request);
@@ -677,6 +727,21 @@ static void call(rpc_request *request, const char *method)
     if (request->id.length > 0)
         answer_protocol(request->host, request->client, &request->id, CODE_METHOD,
                         "the methods are submit, list, watch, cancel and status");
+}
+
+/* Only the gateway, which runs as the host's user, may name a token by its digest. */
+static void call_with_token(rpc_request *request, const char *method)
+{
+    host_client *client = request->client;
+    sluice_error error = {0};
+    sluice_status status = is_owner(client)
+                               ? host_access_grant(request->host, method, request->params, &client->grant, &error)
+                               : pf_fail(&error, SLUICE_PERMISSION, "tokens are for the HTTP API");
+    if (status == SLUICE_OK)
+        call(request, method);
+    else
+        answer_error(request, &error);
+    client->grant = (host_grant){0};
 }
 
 static sluice_status read_id(const st_node *id, pf_buffer *ret_id, sluice_error *err)
@@ -727,7 +792,7 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
                         "a request must be a JSON-RPC 2.0 object with named parameters");
     } else {
         request.params = params;
-        call(&request, method->text);
+        (op_member(params, "token") ? call_with_token : call)(&request, method->text);
     }
     pf_buffer_free(&request.id);
     st_tree_free(tree);

@@ -207,17 +207,18 @@ static void send_orders(host_server *host, host_runner *runner)
 sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err)
 {
     bool stays = job->lane == HOST_SMALL && job->fates == 0;
-    const host_order order = {.length = job->length,
-                              .memory = job->memory,
-                              .quota = job->graph->config.quota,
-                              .operation = job->operation,
-                              .command = op_position(job->command),
-                              .descriptors = job->fates > 0 ? 0 : job->descriptor_count,
-                              .attempt = job->attempts,
-                              .workers = job->workers,
-                              .foreign = job->user != pf_user(),
-                              .stopped_seconds = host->config.stopped_seconds,
-                              .looks = job->fates > 0};
+    host_order order = {.length = job->length,
+                        .memory = job->memory,
+                        .quota = job->graph->config.quota,
+                        .operation = job->operation,
+                        .command = op_position(job->command),
+                        .descriptors = job->fates > 0 ? 0 : job->descriptor_count,
+                        .attempt = job->attempts,
+                        .workers = job->workers,
+                        .foreign = job->user != pf_user(),
+                        .stopped_seconds = host->config.stopped_seconds,
+                        .looks = job->fates > 0};
+    memcpy(order.actor, job->actor, sizeof order.actor);
     host_runner *runner = stays ? find_idle(host, job->graph) : NULL;
     if (!runner) {
         if (stays)

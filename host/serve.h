@@ -23,6 +23,7 @@ typedef struct co_host_task {
     const st_node *params;    /* of the submit request */
     bool terminal;            /* the client's standard error is one */
     bool foreign;             /* the client is another user than the supervisor: no path is opened for it */
+    const char *actor;        /* for its commits; NULL: the default */
     pf_id operation;          /* for a job that brought none: the same one at each attempt */
     unsigned attempt;         /* from 1 */
     unsigned workers;         /* that a pool may have */

@@ -26,6 +26,7 @@ static void apply_task(const co_host_task *task, op_call *call)
     const st_node *text = op_member(task->params, "text");
     call->path = task->graph_path;
     call->graph = task->graph;
+    co_set_default_actor(task->actor);
     call->executor = task->executor;
     call->stopped_seconds = task->stopped_seconds;
     call->owns_process = call->hosted = true;

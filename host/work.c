@@ -179,6 +179,7 @@ static int run(work_state *worker, const st_node *params)
                          .looks = worker->order.looks != 0,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
+                         .actor = worker->order.actor[0] ? worker->order.actor : NULL,
                          .operation = worker->order.operation,
                          .attempt = worker->order.attempt,
                          .workers = worker->order.workers,
@@ -245,6 +246,21 @@ static bool confine(work_state *worker)
     return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;
 }
 
+/* With "output", standard output is a descriptor of the client, and the result bypasses the supervisor. */
+static int run_redirected(work_state *worker, const st_node *params)
+{
+    int own = -1;
+    if (!is_true(params, "output") || worker->order.looks)
+        return run(worker, params);
+    int given = worker->descriptors[worker->descriptor_count - 1 - is_true(params, "confirm")];
+    if (pf_descriptor_copy(1, &own, NULL) != SLUICE_OK)
+        return 1;
+    int exit = pf_descriptor_become(given, 1, NULL) == SLUICE_OK ? run(worker, params) : 1;
+    PF_ALWAYS(pf_descriptor_become(own, 1, NULL) == SLUICE_OK); /* or the next result would go to this client */
+    pf_descriptor_close(&own);
+    return exit;
+}
+
 static int run_order(work_state *worker)
 {
     st_tree *tree = NULL;
@@ -252,7 +268,7 @@ static int run_order(work_state *worker)
     uint64_t line = 0;
     int exit = 1;
     if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) == SLUICE_OK)
-        exit = run(worker, st_node_member(st_tree_root(tree), "params"));
+        exit = run_redirected(worker, st_node_member(st_tree_root(tree), "params"));
     st_tree_free(tree);
     return exit;
 }

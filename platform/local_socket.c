@@ -4,10 +4,13 @@
 #include "platform/local_socket.h"
 #include "platform/check.h"
 #include "platform/kernel.h"
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <netinet/in.h>
+#include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -94,25 +97,54 @@ sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listene
     return status;
 }
 
-sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err)
+typedef union inet_address {
+    struct sockaddr any;
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+} inet_address;
+
+static bool parse_address(const char *place, inet_address *ret_address)
 {
     const char *colon = strrchr(place, ':');
-    struct sockaddr_in four = {.sin_family = AF_INET};
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    char text[INET6_ADDRSTRLEN + 2];
+    char *end = NULL;
+    if (!colon || colon == place || (size_t)(colon - place) >= sizeof text || colon[1] < '0' || colon[1] > '9')
+        return false;
+    unsigned long port = strtoul(colon + 1, &end, 10);
+    if (*end || port > UINT16_MAX)
+        return false;
+    bool six = place[0] == '[' && colon[-1] == ']';
+    (void)snprintf(text, sizeof text, "%.*s", (int)(colon - place) - 2 * six, place + six);
+    if (six) {
+        ret_address->six = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = htons((uint16_t)port)};
+        return inet_pton(AF_INET6, text, &ret_address->six.sin6_addr) == 1;
+    }
+    ret_address->four = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+    return inet_pton(AF_INET, text, &ret_address->four.sin_addr) == 1;
+}
+
+bool pf_address_is_valid(const char *place, bool *ret_loopback)
+{
+    inet_address address;
+    if (!parse_address(place, &address))
+        return false;
+    *ret_loopback = address.any.sa_family == AF_INET6 ? IN6_IS_ADDR_LOOPBACK(&address.six.sin6_addr)
+                                                      : ntohl(address.four.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    return true;
+}
+
+sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err)
+{
+    inet_address address;
     const int on = 1;
     sluice_status status = SLUICE_OK;
-    if (!colon)
+    if (!parse_address(place, &address))
         return pf_fail(err, SLUICE_USAGE, "invalid HTTP address");
-    bool is_six = place[0] == '[';
-    uint16_t port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
-    four.sin_port = six.sin6_port = port;
-    four.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    int fd = socket(is_six ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = socket(address.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return pf_fail_errno(err, errno, "opening a socket");
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    int bound = is_six ? bind(fd, (const struct sockaddr *)&six, sizeof six)
-                       : bind(fd, (const struct sockaddr *)&four, sizeof four);
+    int bound = bind(fd, &address.any, address.any.sa_family == AF_INET6 ? sizeof address.six : sizeof address.four);
     if (bound != 0)
         status = pf_fail(err, errno == EADDRINUSE ? SLUICE_ALREADY_EXISTS : SLUICE_USAGE,
                          "the HTTP server cannot listen: %s", pf_errno_text(errno));
@@ -319,6 +351,34 @@ sluice_status pf_pipe_read(int fd, void *bytes, size_t room, size_t *ret_got, bo
 void pf_socket_finish(int fd)
 {
     (void)shutdown(fd, SHUT_WR);
+}
+
+void pf_socket_break(int fd)
+{
+    (void)shutdown(fd, SHUT_RDWR);
+}
+
+void pf_pipe_widen(int fd, size_t bytes)
+{
+    (void)fcntl(fd, F_SETPIPE_SZ, (int)bytes);
+}
+
+bool pf_await_input(const int descriptors[2], int socket, int timeout_ms, bool ret_ready[2])
+{
+    struct pollfd waits[] = {{descriptors[0], POLLIN, 0}, {descriptors[1], POLLIN, 0}, {socket, POLLRDHUP, 0}};
+    int count;
+    do {
+        count = poll(waits, 3, timeout_ms);
+    } while (count < 0 && errno == EINTR);
+    ret_ready[0] = waits[0].revents != 0;
+    ret_ready[1] = waits[1].revents != 0;
+    return count >= 0 && waits[2].revents == 0;
+}
+
+sluice_status pf_descriptor_copy(int fd, int *ret_copy, sluice_error *err)
+{
+    *ret_copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    return *ret_copy >= 0 ? SLUICE_OK : pf_fail_errno(err, errno, "copying a descriptor");
 }
 
 sluice_status pf_descriptor_become(int fd, int target, sluice_error *err)

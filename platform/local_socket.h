@@ -26,8 +26,9 @@ typedef struct pf_peer {
 /* Listens at the path, whose permission bits are `mode`. A socket that nobody listens at any more is replaced;
  * ALREADY_EXISTS when somebody does, or when the path is something else. */
 sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listener, sluice_error *err);
-/* Listens at ADDRESS:PORT of this machine's loopback ("127.0.0.1:9187", "[::1]:9187"; port 0: any). ALREADY_EXISTS when
- * somebody listens there. */
+/* Is this a numeric ADDRESS:PORT ("127.0.0.1:9187", "[::]:443")? */
+bool pf_address_is_valid(const char *place, bool *ret_loopback);
+/* Listens at such an address of this machine (port 0: any). ALREADY_EXISTS when somebody listens there. */
 sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err);
 /* Removes the path when it is a socket. */
 void pf_socket_remove(const char *path);
@@ -55,8 +56,16 @@ sluice_status pf_socket_receive(int fd, void *bytes, size_t room, int *ret_descr
 sluice_status pf_pipe_read(int fd, void *bytes, size_t room, size_t *ret_got, bool *ret_again, sluice_error *err);
 /* No more will be sent. */
 void pf_socket_finish(int fd);
+/* Ends both directions, which wakes threads that wait for it. The descriptor stays open. */
+void pf_socket_break(int fd);
+/* Lets a pipe hold more, if the kernel allows. */
+void pf_pipe_widen(int fd, size_t bytes);
+/* Waits until one of two descriptors (-1: none) can be read or has ended, or the peer of `socket` has hung up. Returns
+ * false in the last case. A negative timeout is none. */
+bool pf_await_input(const int descriptors[2], int socket, int timeout_ms, bool ret_ready[2]);
 
 void pf_descriptor_close(int *fd); /* -1 allowed, and left behind */
+sluice_status pf_descriptor_copy(int fd, int *ret_copy, sluice_error *err);
 /* `fd` under the number `target`, which is not closed on exec; `fd` stays. */
 sluice_status pf_descriptor_become(int fd, int target, sluice_error *err);
 

@@ -1,0 +1,150 @@
+/*
+ * The inside of the gateway (host/api/server.h).
+ *
+ *   server.c   connections, their limits, and the stages of a request
+ *   routes.c   the route table; openapi.c describes it
+ *   request.c  the query and headers
+ *   body.c     the body, in memory or in temporary files
+ *   relay.c    the call to the supervisor, and its output
+ *   reply.c    responses
+ *
+ * A request belongs to its connection's thread. What threads share is private to server.c.
+ */
+#ifndef HOST_API_API_H
+#define HOST_API_API_H
+
+#include "host/access.h"
+#include "host/call.h"
+#include "host/mhd.h"
+#include "ops/document.h"
+#include "ops/remote/protocol.h"
+
+#define API_GRAPHS     "/v1/graphs/"
+#define API_OPENAPI    "/v1/openapi.json"
+#define API_JSON       "application/json"
+#define API_JSON_LINES "application/x-ndjson"
+#define API_NAME_BYTES 256u
+#define API_INLINE_MAX (UINT32_C(128) << 10) /* of content that travels in the request to the supervisor */
+#define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request */
+
+/* ---- routes.c ---- */
+
+typedef enum api_body_kind {
+    API_BODY_REQUEST, /* optional: the fields as a JSON object, or the text of a query */
+    API_BODY_CONTENT, /* the field "text" */
+    API_BODY_INPUTS   /* one file, or several as multipart/form-data */
+} api_body_kind;
+
+typedef struct api_route {
+    const op_def *op;
+    const char *method; /* of the control socket */
+    const char *verb;   /* of HTTP; a GET may also be a POST */
+    host_role role;
+    api_body_kind body;
+    bool one_document; /* else a sequence */
+} api_route;
+
+bool api_route_at(uint32_t position, api_route *ret_route); /* false beyond the last */
+bool api_is_parameter(const op_field *field);               /* may a request set it? */
+const op_field *api_format_field(const op_def *op);         /* that chooses the format of its output; or NULL */
+
+typedef struct api_format {
+    const char *name, *type; /* the first of several rows with one name is used in responses */
+    bool loads;
+} api_format;
+extern const api_format api_formats[]; /* ends with a NULL name */
+/* Is `format` among the choices of the field? */
+bool api_offers(const op_field *field, const api_format *format);
+/* Does this Content-Type, or item of Accept, name `type`? */
+bool api_type_is(const char *header, const char *type);
+
+/* ---- openapi.c ---- */
+
+sluice_status api_put_openapi(pf_buffer *out, sluice_error *err);
+
+/* ---- a request ---- */
+
+typedef struct api_part {
+    char *word;       /* TYPE=NAME */
+    const char *name; /* in `word`: it labels the descriptor, and is never opened */
+    pf_scratch *file;
+} api_part;
+
+typedef struct api_request {
+    struct api_connection *connection;
+    struct MHD_Connection *http;
+    co_call **link; /* the connection's, to the supervisor; *link may be NULL */
+    int socket;
+    api_route route;
+    char graph[API_NAME_BYTES], token[PF_SHA256_TEXT];
+    op_call call;        /* only its fields, `detail` and `progress` */
+    const char *type;    /* of a single input */
+    const char *media;   /* of the response */
+    const char *allow;   /* for a 405 */
+    bool framed, chunks; /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
+    bool closes;         /* the connection ends with this request */
+    sluice_error error;  /* code OK: none yet */
+    unsigned status;     /* 0: by the error's code */
+    int64_t refused_ns;
+
+    /* body.c */
+    uint64_t received;
+    pf_buffer text;
+    st_tree *tree; /* of `text` */
+    struct MHD_PostProcessor *multipart;
+    api_part parts[OP_UPLOADS_MAX];
+    uint32_t part_count;
+    pf_sha256 part_head; /* tells a repeated announcement of the last part from a new part */
+
+    /* relay.c */
+    bool running, explained;
+    int pipe;          /* with the output of a read; -1: none */
+    uint64_t attempt;  /* that `held` came from */
+    pf_buffer held;    /* output that is sent only when the job has ended */
+    pf_buffer line;    /* an unfinished event */
+    pf_buffer pending; /* for the client */
+    size_t sent;       /* of `pending` */
+} api_request;
+
+/* Sets request->error and the HTTP status, and returns `code`. */
+sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
+    PF_PRINTF(4, 5);
+
+/* These leave their error in request->error. */
+
+/* ---- request.c ---- */
+
+const char *api_header(const api_request *request, const char *name); /* NULL: absent */
+sluice_status api_find_route(api_request *request, const char *verb, const char *path);
+sluice_status api_read_token(api_request *request);
+sluice_status api_read_query(api_request *request);
+sluice_status api_read_fields(api_request *request, const st_node *object); /* of a JSON body */
+sluice_status api_negotiate(api_request *request);                          /* once all fields are known */
+
+/* ---- body.c ---- */
+
+sluice_status api_body_begin(api_request *request);
+sluice_status api_body_add(api_request *request, const char *bytes, size_t length);
+sluice_status api_body_end(api_request *request);
+void api_body_free(api_request *request);
+
+/* ---- relay.c ---- */
+
+sluice_status api_authorize(api_request *request, host_role *ret_role);
+sluice_status api_submit(api_request *request);
+/* Waits for more of the result and adds it to `pending`, or ends `running`. A negative timeout is none. */
+void api_relay(api_request *request, int timeout_ms);
+void api_put_end(api_request *request); /* the last event of a framed response */
+void api_relay_free(api_request *request);
+
+/* ---- reply.c ---- */
+
+/* Responds with the error or the result of a request, streaming it if the job is still running. */
+enum MHD_Result api_reply(api_request *request);
+
+/* ---- server.c ---- */
+
+/* The idle timeout is off while the client waits for us. */
+void api_count_idle(const api_request *request, bool counts);
+
+#endif

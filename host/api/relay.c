@@ -1,0 +1,298 @@
+/*
+ * A request's call to the supervisor. A read writes its output to a pipe of ours; everything else comes through the
+ * control socket. The job's reply follows its last output, and only that reply makes a response complete.
+ */
+#include "host/api/api.h"
+#include "platform/local_socket.h"
+#include "store/schema/scalar.h"
+#include <string.h>
+
+#define READ_STEP (UINT32_C(128) << 10)
+
+/* Every request to the supervisor begins here, so none lacks the token. */
+static void begin_params(const api_request *request, st_json *json, pf_buffer *params)
+{
+    st_json_begin(json, params);
+    st_json_object(json);
+    op_put_text(json, "graph", request->graph);
+    op_put_text(json, "token", request->token);
+}
+
+static sluice_status end_params(st_json *json, sluice_error *err)
+{
+    st_json_object_end(json);
+    PF_TRY(st_json_end(json, false, err));
+    return pf_buffer_append(json->buffer, "", 1, err);
+}
+
+/* The supervisor then cancels a read, and lets a write finish. */
+static void drop_link(api_request *request)
+{
+    co_call_close(*request->link);
+    *request->link = NULL;
+}
+
+sluice_status api_authorize(api_request *request, host_role *ret_role)
+{
+    pf_buffer params = {0};
+    st_json json;
+    st_tree *tree = NULL;
+    const st_node *result = NULL;
+    begin_params(request, &json, &params);
+    sluice_status status = end_params(&json, &request->error);
+    if (status == SLUICE_OK)
+        status = co_call_ask(*request->link, "authorize", (const char *)params.data, &tree, &result, &request->error);
+    if (status == SLUICE_OK)
+        *ret_role = (host_role)op_member_number(result, "role");
+    else
+        drop_link(request);
+    st_tree_free(tree);
+    pf_buffer_free(&params);
+    return status;
+}
+
+/* ---- submitting ---- */
+
+static sluice_status put_new_graph(api_request *request, st_json *json)
+{
+    const st_node *body = request->tree ? st_tree_root(request->tree) : NULL, *schema = op_member(body, "schema");
+    if (!body || !schema || schema->kind != ST_NODE_OBJECT)
+        return pf_fail(&request->error, SLUICE_USAGE, "the body must be a JSON object with a \"schema\" object");
+    if (op_member(body, "path") || op_member(body, "name"))
+        return pf_fail(&request->error, SLUICE_USAGE, "the host chooses a graph's path, and the route gives its name");
+    st_json_name(json, "schema");
+    op_put_node(json, schema);
+    op_put_object(json, "settings");
+    for (const st_node *member = body->first; member; member = member->next) {
+        if (member == schema)
+            continue;
+        if (strlen(member->name) != member->name_length)
+            return pf_fail(&request->error, SLUICE_USAGE, "the name of a setting contains U+0000");
+        st_json_name(json, member->name);
+        op_put_node(json, member);
+    }
+    st_json_object_end(json);
+    if (json->status == SLUICE_CONSTRAINT_TYPE)
+        return pf_fail(&request->error, SLUICE_USAGE, "the body is nested too deeply");
+    return SLUICE_OK;
+}
+
+static bool is_read(const api_request *request)
+{
+    return request->call.op->run && !(request->call.op->traits & OP_WRITES);
+}
+
+static void put_job(const api_request *request, st_json *json)
+{
+    const op_call *call = &request->call;
+    char name[OP_NAME_BYTES];
+    op_put_text(json, "operation", op_name(call->op, name));
+    st_json_name(json, "request");
+    op_request_encode(call, json);
+    if (request->part_count > 0) {
+        op_put_array(json, "inputs");
+        for (uint32_t i = 0; i < request->part_count; i++)
+            st_json_text(json, request->parts[i].name);
+        st_json_array_end(json);
+    }
+    op_put_bool(json, "output", is_read(request));
+    op_put_bool(json, "stream", is_read(request) || !(call->op->traits & OP_SHORT));
+    op_put_bool(json, "detail", call->detail);
+    op_put_bool(json, "progress", call->progress);
+}
+
+sluice_status api_submit(api_request *request)
+{
+    int descriptors[OP_UPLOADS_MAX + 1], ends[2] = {-1, -1};
+    uint32_t count = 0;
+    pf_buffer params = {0};
+    st_json json;
+    sluice_status status;
+    begin_params(request, &json, &params);
+    if (request->call.op->run)
+        put_job(request, &json);
+    else if (request->call.op == &op_cancel_def)
+        op_put_id(&json, "job", &op_arg(&request->call, "job")->id);
+    else if (strcmp(request->route.verb, "PUT") == 0)
+        PF_GOTO(status, done, put_new_graph(request, &json));
+    PF_GOTO(status, done, end_params(&json, &request->error));
+    for (; count < request->part_count; count++)
+        descriptors[count] = pf_scratch_descriptor(request->parts[count].file);
+    if (is_read(request)) {
+        PF_GOTO(status, done, pf_pipe_make(ends, &request->error));
+        request->pipe = ends[0];
+        descriptors[count++] = ends[1];
+    }
+    status = co_call_send(*request->link, request->route.method, (const char *)params.data, descriptors, count,
+                          &request->error);
+    request->running = status == SLUICE_OK;
+    if (!request->running)
+        drop_link(request);
+done:
+    pf_descriptor_close(&ends[1]);
+    pf_buffer_free(&params);
+    return status;
+}
+
+/* ---- the result ---- */
+
+static sluice_status put_output(api_request *request, const void *bytes, size_t length, sluice_error *err)
+{
+    if (request->framed && length > 0)
+        PF_TRY(pf_buffer_append_format(&request->pending, err, "%zu\n", length));
+    return pf_buffer_append(&request->pending, bytes, length, err);
+}
+
+static sluice_status read_pipe(api_request *request, bool *ret_empty, sluice_error *err)
+{
+    static _Thread_local char bytes[READ_STEP];
+    size_t got = 0;
+    bool again = false;
+    PF_TRY(pf_pipe_read(request->pipe, bytes, sizeof bytes, &got, &again, err));
+    *ret_empty = got == 0;
+    if (got == 0 && !again)
+        pf_descriptor_close(&request->pipe);
+    return put_output(request, bytes, got, err);
+}
+
+static sluice_status take_failure(void *context, const st_node *event, sluice_error *err)
+{
+    api_request *request = context;
+    (void)err;
+    (void)op_read_error(event, &request->error);
+    request->explained = op_member_bool(event, "explained");
+    return SLUICE_OK;
+}
+
+/* Standard error has events, and at times a library's own complaints, which are not the client's business. */
+static sluice_status take_event(api_request *request, sluice_error *err)
+{
+    static const char event[] = "{\"event\":", failure[] = OP_EVENT_ERROR;
+    const pf_buffer *line = &request->line;
+    if (line->length > sizeof failure && memcmp(line->data, failure, sizeof failure - 1) == 0)
+        return op_with_document(line->data, line->length, take_failure, request, err);
+    bool passes = request->framed && line->length > sizeof event && memcmp(line->data, event, sizeof event - 1) == 0;
+    return passes ? pf_buffer_append(&request->pending, line->data, line->length, err) : SLUICE_OK;
+}
+
+static sluice_status take_text(api_request *request, uint64_t stream, const st_node *text, sluice_error *err)
+{
+    if (!text || text->kind != ST_NODE_STRING)
+        return SLUICE_OK;
+    if (stream == 1)
+        return pf_buffer_append(&request->held, text->text, text->length, err);
+    for (const char *at = text->text, *end = at + text->length; at < end;) {
+        const char *newline = memchr(at, '\n', (size_t)(end - at)), *next = newline ? newline + 1 : end;
+        PF_TRY(pf_buffer_append(&request->line, at, (size_t)(next - at), err));
+        if (newline) {
+            PF_TRY(take_event(request, err));
+            request->line.length = 0;
+        }
+        at = next;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status take_notification(api_request *request, const st_node *params, sluice_error *err)
+{
+    uint64_t attempt = op_member_number(params, "attempt");
+    if (attempt != request->attempt) { /* a runner died, and the next one says everything again */
+        request->attempt = attempt;
+        request->held.length = request->line.length = 0;
+        pf_error_clear(&request->error);
+    }
+    return take_text(request, op_member_number(params, "stream"), op_member(params, "text"), err);
+}
+
+static sluice_status take_result(api_request *request, const st_node *result, sluice_error *err)
+{
+    if (!request->call.op->run) {
+        PF_TRY(st_node_write(result, ST_JSON_DEPTH, &request->held, err));
+        PF_TRY(pf_buffer_append(&request->held, "\n", 1, err));
+    } else {
+        if (op_member_number(result, "attempts") != request->attempt)
+            request->held.length = request->line.length = 0;
+        PF_TRY(take_text(request, 1, op_member(result, "stdout"), err));
+        PF_TRY(take_text(request, 2, op_member(result, "stderr"), err));
+    }
+    for (bool empty = request->pipe < 0; !empty;)
+        PF_TRY(read_pipe(request, &empty, err));
+    PF_TRY(put_output(request, request->held.data, request->held.length, err));
+    if (op_member_number(result, "exit") == 0)
+        pf_error_clear(&request->error);
+    else if (request->error.code == SLUICE_OK)
+        return pf_fail(err, SLUICE_INTERNAL, "the job failed, and its error was lost");
+    return SLUICE_OK;
+}
+
+static sluice_status take_message(api_request *request, const st_node *message, sluice_error *err)
+{
+    if (op_member(message, "params"))
+        return take_notification(request, op_member(message, "params"), err);
+    request->running = false;
+    if (op_member(message, "result"))
+        return take_result(request, op_member(message, "result"), err);
+    (void)co_call_error(op_member(message, "error"), &request->error);
+    request->explained = false;
+    return SLUICE_OK;
+}
+
+static sluice_status relay(api_request *request, int timeout_ms, sluice_error *err)
+{
+    const int descriptors[] = {co_call_descriptor(*request->link), request->pipe};
+    bool ready[2], empty = false;
+    if (!pf_await_input(descriptors, request->socket, timeout_ms, ready))
+        return pf_fail(err, SLUICE_CANCELLED, "the client closed the connection");
+    if (ready[1])
+        PF_TRY(read_pipe(request, &empty, err));
+    if (ready[0])
+        PF_TRY(co_call_receive(*request->link, err));
+    while (ready[0] && request->running) {
+        st_tree *tree = NULL;
+        PF_TRY(co_call_next(*request->link, &tree, err));
+        if (!tree)
+            break;
+        sluice_status status = take_message(request, st_tree_root(tree), err);
+        st_tree_free(tree);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+void api_relay(api_request *request, int timeout_ms)
+{
+    sluice_error error;
+    if (relay(request, timeout_ms, &error) == SLUICE_OK)
+        return;
+    drop_link(request);
+    request->running = request->explained = false;
+    request->error = error;
+    request->error.committed = request->error.acknowledged = is_read(request) ? SLUICE_FALSE : SLUICE_UNKNOWN;
+}
+
+void api_put_end(api_request *request)
+{
+    st_json json;
+    pf_buffer line = {0};
+    st_json_begin(&json, &line);
+    st_json_object(&json);
+    op_put_text(&json, "event", request->error.code == SLUICE_OK ? "end" : "error");
+    if (request->error.code != SLUICE_OK) {
+        op_put_error(&json, &request->error);
+        op_put_bool(&json, "explained", request->explained);
+    }
+    st_json_object_end(&json);
+    if (st_json_end(&json, true, NULL) == SLUICE_OK) /* without it the client sees a truncated response */
+        (void)pf_buffer_append(&request->pending, line.data, line.length, NULL);
+    pf_buffer_free(&line);
+}
+
+void api_relay_free(api_request *request)
+{
+    if (request->running)
+        drop_link(request);
+    pf_descriptor_close(&request->pipe);
+    pf_buffer_free(&request->held);
+    pf_buffer_free(&request->line);
+    pf_buffer_free(&request->pending);
+}

@@ -1,0 +1,158 @@
+/*
+ * Responses. A result is held back until its job ends or it grows large, so that most errors get their status. A later
+ * error drops the connection before the last chunk, which every HTTP/1.1 client reports.
+ */
+#include "host/api/api.h"
+#include "platform/local_socket.h"
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HELD_BYTES  (UINT32_C(64) << 10)
+#define BLOCK_BYTES (UINT32_C(128) << 10)
+#define PIPE_BYTES  (UINT32_C(512) << 10)
+#define HELD_MS     250 /* for a client that waits for events or changes */
+
+sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
+{
+    char text[256];
+    va_list args;
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    request->status = status;
+    return pf_fail(&request->error, code, "%s", text);
+}
+
+static unsigned status_of(const api_request *request)
+{
+    static const struct {
+        sluice_status code;
+        unsigned status;
+    } by_code[] = {{SLUICE_PERMISSION, 403},        {SLUICE_NOT_FOUND, 404},   {SLUICE_INPUT_SYNTAX, 400},
+                   {SLUICE_KEY_CONFLICT, 409},      {SLUICE_CANCELLED, 409},   {SLUICE_RESOURCE_LIMIT, 413},
+                   {SLUICE_QUEUE_FULL, 429},        {SLUICE_WRITER_BUSY, 503}, {SLUICE_TIMEOUT, 504},
+                   {SLUICE_UNSUPPORTED_FORMAT, 422}};
+    static const unsigned by_exit[] = {200, 500, 400, 409, 422, 500, 500, 500, 409, 409, 507};
+    if (request->status)
+        return request->status;
+    if (request->error.code == SLUICE_OK && request->route.verb && strcmp(request->route.verb, "PUT") == 0)
+        return MHD_HTTP_CREATED;
+    if (host_is_unauthenticated(&request->error))
+        return MHD_HTTP_UNAUTHORIZED;
+    for (size_t i = 0; i < sizeof by_code / sizeof *by_code; i++)
+        if (by_code[i].code == request->error.code)
+            return by_code[i].status;
+    size_t exit = (size_t)sluice_status_exit(request->error.code);
+    return exit < sizeof by_exit / sizeof *by_exit ? by_exit[exit] : MHD_HTTP_INTERNAL_SERVER_ERROR;
+}
+
+static enum MHD_Result queue(api_request *request, struct MHD_Response *response)
+{
+    unsigned status = status_of(request);
+    char media[96];
+    if (!response)
+        return MHD_NO;
+    (void)snprintf(media, sizeof media, "%s%s", request->media,
+                   strncmp(request->media, "text/", 5) == 0 ? "; charset=utf-8" : "");
+    const char *const headers[][2] = {
+        {"Content-Type", media},
+        {"Cache-Control", "no-store"},
+        {"X-Content-Type-Options", "nosniff"},
+        {"WWW-Authenticate", status == MHD_HTTP_UNAUTHORIZED ? "Bearer" : NULL},
+        {"Allow", status == MHD_HTTP_METHOD_NOT_ALLOWED ? request->allow : NULL},
+        {"Retry-After", status == MHD_HTTP_TOO_MANY_REQUESTS || status == MHD_HTTP_SERVICE_UNAVAILABLE ? "1" : NULL},
+        {"Connection", request->closes || status == MHD_HTTP_UNAUTHORIZED ? "close" : NULL}};
+    enum MHD_Result result = MHD_YES;
+    for (size_t i = 0; i < sizeof headers / sizeof *headers && result == MHD_YES; i++)
+        if (headers[i][1])
+            result = mhd.add_response_header(response, headers[i][0], headers[i][1]);
+    if (result == MHD_YES)
+        result = mhd.queue_response(request->http, status, response);
+    mhd.destroy_response(response);
+    return result;
+}
+
+/* Replaces the output with the error, and keeps a document that explains it as "result". */
+static sluice_status put_envelope(api_request *request)
+{
+    pf_buffer result = request->pending;
+    st_json json;
+    request->pending = (pf_buffer){0};
+    request->media = API_JSON;
+    if (!api_type_is(api_header(request, "Accept"), OP_EVENTS_TYPE))
+        op_spell_error(&request->error, SLUICE_SPELL_JSON);
+    st_json_begin(&json, &request->pending);
+    st_json_object(&json);
+    op_put_object(&json, "error");
+    op_put_error(&json, &request->error);
+    st_json_object_end(&json);
+    bool explained = request->explained || request->error.code == SLUICE_MERGE_CONFLICT;
+    if (explained && request->route.one_document && result.length > 0) {
+        st_json_name(&json, "result");
+        st_json_raw(&json, (const char *)result.data, result.length - 1); /* without its newline */
+    }
+    st_json_object_end(&json);
+    pf_buffer_free(&result);
+    return st_json_end(&json, true, NULL);
+}
+
+static ssize_t produce(void *context, uint64_t position, char *bytes, size_t room)
+{
+    api_request *request = context;
+    (void)position;
+    if (request->sent == request->pending.length && request->running) {
+        request->sent = request->pending.length = 0;
+        api_count_idle(request, false);
+        while (request->running && request->pending.length == 0)
+            api_relay(request, -1);
+        api_count_idle(request, true);
+        if (!request->running && request->framed)
+            api_put_end(request);
+    }
+    size_t left = request->pending.length - request->sent, length = left < room ? left : room;
+    if (length == 0)
+        return request->error.code == SLUICE_OK ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
+    memcpy(bytes, request->pending.data + request->sent, length);
+    request->sent += length;
+    return (ssize_t)length;
+}
+
+static void hold_back(api_request *request)
+{
+    bool follows = op_field_index(request->call.op, "follow") >= 0 && op_given(&request->call, "follow");
+    bool live = follows || (request->framed && request->chunks);
+    bool whole = request->route.one_document && !request->framed;
+    int64_t until_ns = pf_deadline_in_ms(HELD_MS).monotonic_ns;
+    api_count_idle(request, false);
+    while (request->running && (whole || request->pending.length < HELD_BYTES || request->error.code != SLUICE_OK)) {
+        int64_t left_ms = (until_ns - pf_monotonic_ns()) / 1000000;
+        bool failing = request->error.code != SLUICE_OK; /* its end is near */
+        if (live && left_ms <= 0 && !failing)
+            break;
+        api_relay(request, live && !failing ? (int)left_ms : -1);
+    }
+    api_count_idle(request, true);
+}
+
+enum MHD_Result api_reply(api_request *request)
+{
+    if (request->running)
+        hold_back(request);
+    if (request->running && request->chunks) {
+        if (request->pipe >= 0 && request->pending.length >= HELD_BYTES)
+            pf_pipe_widen(request->pipe, PIPE_BYTES);
+        return queue(request, mhd.create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, produce, request, NULL));
+    }
+    if (request->running) {
+        api_refuse(request, MHD_HTTP_HTTP_VERSION_NOT_SUPPORTED, SLUICE_USAGE,
+                   "a streamed result needs HTTP/1.1: in HTTP/1.0 a truncated one would look complete");
+        pf_hint(&request->error, "configure the proxy for HTTP/1.1 (nginx: proxy_http_version 1.1)");
+    }
+    if (request->framed && !request->running)
+        api_put_end(request);
+    else if (request->error.code != SLUICE_OK && put_envelope(request) != SLUICE_OK)
+        return MHD_NO;
+    return queue(request, mhd.create_response_from_buffer(request->pending.length, request->pending.data,
+                                                          MHD_RESPMEM_PERSISTENT));
+}

@@ -1,0 +1,254 @@
+/*
+ * The path, query and headers of a request. Texts are borrowed from libmicrohttpd, which keeps them until it has ended.
+ */
+#include "host/api/api.h"
+#include "store/format/utf8.h"
+#include "store/schema/nearest.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define KEY_MAX 255u
+
+const char *api_header(const api_request *request, const char *name)
+{
+    return mhd.lookup_connection_value(request->http, MHD_HEADER_KIND, name);
+}
+
+/* ---- the path ---- */
+
+static sluice_status refuse_path(api_request *request)
+{
+    api_refuse(request, MHD_HTTP_NOT_FOUND, SLUICE_NOT_FOUND, "there is no such route");
+    pf_hint(&request->error, "routes are " API_GRAPHS "NAME/OPERATION; GET " API_OPENAPI " lists them");
+    return SLUICE_NOT_FOUND;
+}
+
+sluice_status api_find_route(api_request *request, const char *verb, const char *path)
+{
+    char own[OP_NAME_BYTES];
+    api_route route;
+    if (strncmp(path, API_GRAPHS, strlen(API_GRAPHS)) != 0)
+        return refuse_path(request);
+    const char *graph = path + strlen(API_GRAPHS);
+    size_t length = strcspn(graph, "/");
+    if (length == 0 || length >= API_NAME_BYTES || !st_utf8_is_valid(graph, length))
+        return refuse_path(request);
+    memcpy(request->graph, graph, length);
+    const char *name = graph + length + (graph[length] == '/');
+    for (uint32_t i = 0; api_route_at(i, &route); i++) {
+        if (strcmp(name, route.role == HOST_OPERATOR ? "" : op_name(route.op, own)) != 0)
+            continue;
+        bool reads = strcmp(route.verb, "GET") == 0;
+        if (strcmp(verb, route.verb) == 0 || (reads && strcmp(verb, "POST") == 0)) {
+            request->route = route;
+            request->call.op = route.op;
+            return SLUICE_OK;
+        }
+        request->allow = route.role == HOST_OPERATOR ? "PUT, DELETE" : reads ? "GET, POST" : "POST";
+    }
+    if (!request->allow)
+        return refuse_path(request);
+    return api_refuse(request, MHD_HTTP_METHOD_NOT_ALLOWED, SLUICE_USAGE, "this route takes %s", request->allow);
+}
+
+sluice_status api_read_token(api_request *request)
+{
+    static const char scheme[] = "Bearer ";
+    const char *header = api_header(request, "Authorization");
+    if (!header || strncasecmp(header, scheme, strlen(scheme)) != 0)
+        return host_fail_unauthenticated("the request has no bearer token", &request->error);
+    const char *secret = header + strlen(scheme);
+    secret += strspn(secret, " ");
+    if (!*secret) /* even if the digest of nothing is configured, as after hashing an unset variable */
+        return host_fail_unauthenticated("the request has no bearer token", &request->error);
+    pf_sha256 digest = pf_sha256_of(secret, strlen(secret));
+    pf_sha256_text(&digest, request->token);
+    return SLUICE_OK;
+}
+
+/* ---- fields ---- */
+
+/* A field is named as in JSON or as a flag, and a list also in the singular. */
+static bool is_named(const op_field *field, const char *name)
+{
+    const char *own = field->name;
+    for (; *own && (*own == *name || (*own == '-' && *name == '_')); own++)
+        name++;
+    return !*name && (!*own || (field->kind == OP_LIST && strcmp(own, "s") == 0));
+}
+
+static sluice_status find_field(api_request *request, const char *name, uint32_t *ret_index)
+{
+    const op_field *fields = request->route.op->fields;
+    char names[OP_FIELDS_MAX][OP_NAME_BYTES];
+    st_nearest nearest;
+    st_nearest_begin(&nearest, name);
+    for (uint32_t i = 0; fields[i].name; i++) {
+        *ret_index = i;
+        if (is_named(&fields[i], name) && api_is_parameter(&fields[i]))
+            return SLUICE_OK;
+        if (is_named(&fields[i], name))
+            return pf_fail(&request->error, SLUICE_USAGE,
+                           "--%s is not available over HTTP: a request names no files, and sends its data as the body",
+                           fields[i].name);
+        if (api_is_parameter(&fields[i]))
+            st_nearest_offer(&nearest, op_member_name(&fields[i], names[i]));
+    }
+    pf_fail_private(&request->error, SLUICE_USAGE, "unknown parameter", "unknown parameter \"%s\"", name);
+    if (nearest.best)
+        pf_hint(&request->error, "did you mean \"%s\"?", nearest.best);
+    return SLUICE_USAGE;
+}
+
+static sluice_status read_parameter(api_request *request, const char *name, const char *text)
+{
+    uint32_t index = 0;
+    if (request->route.body == API_BODY_INPUTS && strcmp(name, "type") == 0) {
+        if (request->type)
+            return pf_fail(&request->error, SLUICE_USAGE, "several types need a multipart/form-data body");
+        request->type = text;
+        return SLUICE_OK;
+    }
+    PF_TRY(find_field(request, name, &index));
+    const op_field *field = &request->route.op->fields[index];
+    op_value *value = &request->call.values[index];
+    if (field->kind == OP_LIST)
+        return op_append(value, text, &request->error);
+    if (value->given)
+        return pf_fail(&request->error, SLUICE_USAGE, "--%s is given twice", field->name);
+    if (field->kind != OP_FLAG)
+        return op_parse_value(field, text, value, &request->error);
+    value->given = !*text || strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0;
+    if (value->given || strcasecmp(text, "false") == 0 || strcmp(text, "0") == 0)
+        return SLUICE_OK;
+    return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" must be true or false", name);
+}
+
+static bool is_text(const char *text, size_t length)
+{
+    return strlen(text) == length && st_utf8_is_valid(text, length);
+}
+
+static enum MHD_Result take_parameter(void *context, enum MHD_ValueKind kind, const char *name, size_t name_length,
+                                      const char *text, size_t length)
+{
+    api_request *request = context;
+    (void)kind;
+    text = text ? text : "";
+    if (!is_text(name, name_length) || !is_text(text, length))
+        pf_fail(&request->error, SLUICE_USAGE, "a parameter is not UTF-8 text");
+    else if (name_length + length > 0)
+        (void)read_parameter(request, name, text);
+    return request->error.code == SLUICE_OK ? MHD_YES : MHD_NO;
+}
+
+sluice_status api_read_query(api_request *request)
+{
+    (void)mhd.get_connection_values_n(request->http, MHD_GET_ARGUMENT_KIND, take_parameter, request);
+    return request->error.code;
+}
+
+sluice_status api_read_fields(api_request *request, const st_node *object)
+{
+    for (const st_node *member = object->first; member; member = member->next) {
+        uint32_t index = 0;
+        PF_TRY(find_field(request, member->name, &index));
+        if (request->call.values[index].given)
+            return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" is in both the query and the body", member->name);
+    }
+    return op_request_decode(&request->call, object, &request->error);
+}
+
+/* ---- headers ---- */
+
+/* A key that is no UUID stands for the version 8 UUID of its digest. */
+static sluice_status read_idempotency_key(api_request *request)
+{
+    const char *header = api_header(request, "Idempotency-Key");
+    char key[KEY_MAX + 1];
+    pf_id id;
+    if (!header || op_field_index(request->call.op, "op-id") < 0)
+        return SLUICE_OK;
+    size_t length = strlen(header);
+    bool quoted = length >= 2 && header[0] == '"' && header[length - 1] == '"';
+    length -= quoted ? 2 : 0;
+    if (length == 0 || length > KEY_MAX)
+        return pf_fail(&request->error, SLUICE_USAGE, "an Idempotency-Key has 1 to %u bytes", KEY_MAX);
+    (void)snprintf(key, sizeof key, "%.*s", (int)length, header + quoted);
+    if (!pf_id_parse(key, &id) || pf_id_is_nil(&id)) {
+        memcpy(id.bytes, pf_sha256_of(key, length).bytes, sizeof id.bytes);
+        id.bytes[6] = (uint8_t)(0x80 | (id.bytes[6] & 0x0f));
+        id.bytes[8] = (uint8_t)(0x80 | (id.bytes[8] & 0x3f));
+    }
+    if (op_given(&request->call, "op-id") && !pf_id_equal(&op_arg(&request->call, "op-id")->id, &id))
+        return pf_fail(&request->error, SLUICE_USAGE, "Idempotency-Key and --op-id differ");
+    op_set(&request->call, "op-id")->id = id;
+    return SLUICE_OK;
+}
+
+/* The weight of a type in Accept. The most specific item counts, and wins a tie. */
+static double weight_of(const char *accept, const char *type)
+{
+    char family[32];
+    double weight = 0;
+    int best = 0;
+    (void)snprintf(family, sizeof family, "%.*s/*", (int)strcspn(type, "/"), type);
+    for (const char *item = accept; *(item += strspn(item, ", \t")); item += strcspn(item, ",")) {
+        int match = api_type_is(item, type) ? 3 : api_type_is(item, family) ? 2 : api_type_is(item, "*/*");
+        if (match <= best)
+            continue;
+        const char *given = memmem(item, strcspn(item, ","), "q=", 2);
+        weight = (given ? strtod(given + 2, NULL) : 1) * (1 + match * 1e-6);
+        best = match;
+    }
+    return weight;
+}
+
+static sluice_status choose_format(api_request *request, const op_field *field, const char *accept)
+{
+    op_value *value = &request->call.values[field - request->call.op->fields];
+    const api_format *chosen = NULL;
+    double best = 0;
+    for (const api_format *format = api_formats; format->name; format++) {
+        double weight = value->given ? strcmp(format->name, value->text) == 0 : weight_of(accept, format->type);
+        if (weight > best && api_offers(field, format)) {
+            best = weight;
+            chosen = format;
+        }
+    }
+    if (!chosen && value->given) {
+        request->media = "application/octet-stream";
+        return SLUICE_OK;
+    }
+    if (!chosen) {
+        api_refuse(request, MHD_HTTP_NOT_ACCEPTABLE, SLUICE_USAGE, "Accept names none of the formats %s", field->value);
+        pf_hint(&request->error, "send Accept: " API_JSON_LINES ", or the parameter format");
+        return SLUICE_USAGE;
+    }
+    request->media = strcmp(chosen->type, API_JSON) == 0 ? API_JSON_LINES : chosen->type;
+    return op_parse_value(field, chosen->name, value, &request->error);
+}
+
+sluice_status api_negotiate(api_request *request)
+{
+    const char *accept = api_header(request, "Accept");
+    const op_field *format = api_format_field(request->call.op);
+    for (uint32_t i = 0; request->call.op->fields[i].name; i++) {
+        const op_field *field = &request->call.op->fields[i];
+        if (field->traits & OP_REQUIRED && !request->call.values[i].given)
+            return pf_fail(&request->error, SLUICE_USAGE, "the parameter --%s is missing: %s", field->name,
+                           field->help);
+    }
+    PF_TRY(read_idempotency_key(request));
+    request->framed = api_type_is(accept, OP_EVENTS_TYPE);
+    if (request->framed) {
+        request->media = OP_EVENTS_TYPE;
+        request->call.detail = strstr(accept, "detail=true") != NULL;
+        request->call.progress = strstr(accept, "progress=true") != NULL;
+        return SLUICE_OK;
+    }
+    request->media = request->route.one_document ? API_JSON : API_JSON_LINES;
+    return format ? choose_format(request, format, accept && *accept ? accept : "*/*") : SLUICE_OK;
+}

@@ -1,0 +1,98 @@
+/*
+ * The route table: every hosted operation, and the requests to the host itself.
+ */
+#include "host/api/api.h"
+#include "ops/operation.h"
+#include "ops/table.h"
+#include <string.h>
+#include <strings.h>
+
+static const op_def create_def = {.name = "create_graph", .fields = op_no_fields};
+static const op_def remove_def = {.name = "remove_graph", .fields = op_no_fields};
+
+static const api_route of_host[] = {
+    {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true},
+    {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true},
+    {&create_def, "create_graph", "PUT", HOST_OPERATOR, API_BODY_REQUEST, true},
+    {&remove_def, "remove_graph", "DELETE", HOST_OPERATOR, API_BODY_REQUEST, true},
+};
+
+static bool has_one_document(const op_def *op)
+{
+    static const op_def *const reads[] = {&op_count_def,  &op_infer_def,       &op_show_def,       &op_status_def,
+                                          &op_verify_def, &op_schema_show_def, &op_schema_plan_def};
+    for (size_t i = 0; i < sizeof reads / sizeof(const op_def *); i++)
+        if (op == reads[i])
+            return true;
+    return op->traits & OP_WRITES && op != &op_recover_def;
+}
+
+static api_body_kind body_of(const op_def *op)
+{
+    if (op_field_index(op, "inputs") >= 0)
+        return API_BODY_INPUTS;
+    return op_field_index(op, "text") >= 0 ? API_BODY_CONTENT : API_BODY_REQUEST;
+}
+
+/* An operation that cannot do without a path has no route. */
+static bool has_route(const op_def *op)
+{
+    for (const op_field *field = op->fields; field->name; field++)
+        if (field->traits & OP_REQUIRED && !api_is_parameter(field))
+            return false;
+    return !(op->traits & OP_LOCAL) && op != &op_operations_def;
+}
+
+bool api_route_at(uint32_t position, api_route *ret_route)
+{
+    for (const op_def *const *op = op_all; *op; op++) {
+        if (!has_route(*op) || position-- > 0)
+            continue;
+        bool posts = (*op)->traits & OP_WRITES || body_of(*op) != API_BODY_REQUEST;
+        *ret_route =
+            (api_route){*op, "submit", posts ? "POST" : "GET", host_role_of(*op), body_of(*op), has_one_document(*op)};
+        return true;
+    }
+    if (position >= sizeof of_host / sizeof *of_host)
+        return false;
+    *ret_route = of_host[position];
+    return true;
+}
+
+bool api_is_parameter(const op_field *field)
+{
+    return !(field->traits & (OP_INPUT | OP_OUTPUT)) && field->kind != OP_CONTENT;
+}
+
+/* ---- formats ---- */
+
+const api_format api_formats[] = {
+    {"jsonl", API_JSON_LINES, true},
+    {"jsonl", "application/jsonl", true},
+    {"jsonl", API_JSON, true},
+    {"csv", "text/csv", true},
+    {"tsv", "text/tab-separated-values", true},
+    {"arrow", "application/vnd.apache.arrow.stream", true},
+    {"feather", "application/vnd.apache.arrow.file", true},
+    {"parquet", "application/vnd.apache.parquet", true},
+    {"table", "text/plain", false},
+    {"dot", "text/vnd.graphviz", false},
+    {0},
+};
+
+const op_field *api_format_field(const op_def *op)
+{
+    int index = op_field_index(op, "format");
+    return index >= 0 && op->fields[index].kind == OP_CHOICE ? &op->fields[index] : NULL;
+}
+
+bool api_offers(const op_field *field, const api_format *format)
+{
+    return op_parse_value(field, format->name, &(op_value){0}, NULL) == SLUICE_OK;
+}
+
+bool api_type_is(const char *header, const char *type)
+{
+    size_t length = strlen(type);
+    return header && strncasecmp(header, type, length) == 0 && strchr(";, \t", header[length]);
+}

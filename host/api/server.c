@@ -1,0 +1,358 @@
+/*
+ * Connections and their limits, and the stages of a request.
+ *
+ * `server.lock` guards the list of connections, the count of requests, and each connection's `graph`, `received` and
+ * `anonymous_until_ns`, which only its own thread writes. It is never held across a wait.
+ */
+#include "host/api/server.h"
+#include "host/api/api.h"
+#include "platform/check.h"
+#include "platform/local_socket.h"
+#include "platform/watch.h"
+#include "store/schema/scalar.h"
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CONNECTION_BYTES ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
+#define SPARE            32u                 /* connections beyond the limit, which are told so */
+#define ANONYMOUS_MS     10000               /* until a connection has shown a valid token */
+#define EXCESS_MS        1000                /* the same for one beyond the limit */
+#define DISCARD_BYTES    (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
+#define DISCARD_NS       INT64_C(2000000000) /* or one of unknown size, for so long */
+#define CONNECT_MS       2000                /* the control socket opens just after the gateway has started */
+#define TICK_MS          200
+#define PEM_MAX          (UINT32_C(1) << 20)
+
+typedef struct api_connection {
+    struct api_connection *next, **place;
+    int socket;
+    bool excess;
+    int64_t anonymous_until_ns;                        /* INT64_MAX: it has shown a token */
+    char graph[API_NAME_BYTES], token[PF_SHA256_TEXT]; /* of its last authorized request */
+    host_role role;
+    uint64_t received; /* of the body in progress */
+    co_call *link;
+} api_connection;
+
+static struct {
+    const host_api_config *config;
+    const char *socket;
+    struct MHD_Daemon *daemon;
+    pf_watch *watch;
+    pf_buffer certificate, key, openapi;
+    pthread_mutex_t lock;
+    api_connection *connections;
+    uint32_t connection_count, request_count;
+    bool stopping;
+} server = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void lock(void)
+{
+    PF_ALWAYS(pthread_mutex_lock(&server.lock) == 0);
+}
+
+static void unlock(void)
+{
+    PF_ALWAYS(pthread_mutex_unlock(&server.lock) == 0);
+}
+
+/* ---- connections ---- */
+
+static api_connection *add_connection(struct MHD_Connection *http)
+{
+    api_connection *connection = calloc(1, sizeof *connection);
+    if (!connection)
+        return NULL;
+    connection->socket = mhd.get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    lock();
+    connection->excess = server.connection_count >= server.config->connections;
+    connection->anonymous_until_ns = pf_deadline_in_ms(connection->excess ? EXCESS_MS : ANONYMOUS_MS).monotonic_ns;
+    server.connection_count += !connection->excess;
+    connection->next = server.connections;
+    connection->place = &server.connections;
+    if (connection->next)
+        connection->next->place = &connection->next;
+    server.connections = connection;
+    unlock();
+    return connection;
+}
+
+static void remove_connection(api_connection *connection)
+{
+    lock();
+    server.connection_count -= !connection->excess;
+    *connection->place = connection->next;
+    if (connection->next)
+        connection->next->place = connection->place;
+    unlock();
+    co_call_close(connection->link);
+    free(connection);
+}
+
+static void on_connection(void *context, struct MHD_Connection *http, void **own,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    (void)context;
+    if (code == MHD_CONNECTION_NOTIFY_STARTED)
+        *own = add_connection(http);
+    else if (*own)
+        remove_connection(*own);
+}
+
+void api_count_idle(const api_request *request, bool counts)
+{
+    /* Turning the timeout on restarts it. */
+    (void)mhd.set_connection_option(request->http, MHD_CONNECTION_OPTION_TIMEOUT,
+                                    counts ? server.config->idle_seconds : 0u);
+}
+
+static sluice_status open_link(api_request *request)
+{
+    pf_deadline deadline = pf_deadline_in_ms(CONNECT_MS);
+    for (unsigned attempt = 0; !*request->link; attempt++) {
+        if (co_call_open(server.socket, false, request->link, NULL) == SLUICE_OK)
+            break;
+        if (pf_deadline_passed(deadline))
+            return pf_fail(&request->error, SLUICE_WRITER_BUSY, "the supervisor accepts no connection");
+        pf_backoff(attempt, deadline);
+    }
+    return SLUICE_OK;
+}
+
+/* A graph gets at most half of the connections that other graphs leave, so the next one always finds some. */
+static sluice_status take_share(api_request *request, host_role role)
+{
+    api_connection *connection = request->connection;
+    uint32_t own = 0, others = 0, limit = server.config->connections;
+    lock();
+    for (const api_connection *each = server.connections; each; each = each->next)
+        if (each != connection && each->graph[0])
+            ++*(strcmp(each->graph, request->graph) == 0 ? &own : &others);
+    bool fits = own == 0 || own < (limit - others) / 2 || strcmp(connection->graph, request->graph) == 0;
+    if (fits) {
+        memcpy(connection->graph, request->graph, sizeof connection->graph);
+        memcpy(connection->token, request->token, sizeof connection->token);
+        connection->role = role;
+        connection->anonymous_until_ns = INT64_MAX;
+    }
+    unlock();
+    request->closes |= !fits;
+    return fits ? SLUICE_OK : pf_fail(&request->error, SLUICE_QUEUE_FULL, "the graph has %u connections already", own);
+}
+
+/* The supervisor checks the token again with the job, so a small request may rely on its connection's last one. */
+static sluice_status authorize(api_request *request, bool small)
+{
+    const api_connection *connection = request->connection;
+    host_role role = HOST_READER;
+    PF_TRY(api_read_token(request));
+    PF_TRY(open_link(request));
+    if (small && strcmp(connection->token, request->token) == 0 && strcmp(connection->graph, request->graph) == 0 &&
+        host_check_role(connection->role, request->route.role, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    PF_TRY(api_authorize(request, &role));
+    PF_TRY(host_check_role(role, request->route.role, &request->error));
+    return take_share(request, role);
+}
+
+/* ---- requests ---- */
+
+static sluice_status refuse_size(api_request *request)
+{
+    pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "a body has at most %llu bytes",
+            (unsigned long long)server.config->max_body);
+    pf_hint(&request->error, "compress or split the input, or ask the host's operator to raise \"max_body\"");
+    return SLUICE_RESOURCE_LIMIT;
+}
+
+/* The bodies of one graph share `max_body`, which bounds its temporary files. */
+static sluice_status count_body(api_request *request, size_t length)
+{
+    uint64_t total = 0;
+    request->received += length;
+    if (request->received > server.config->max_body)
+        return refuse_size(request);
+    if (request->part_count == 0)
+        return SLUICE_OK;
+    lock();
+    request->connection->received = request->received;
+    for (const api_connection *each = server.connections; each; each = each->next)
+        total += each->received > 0 && strcmp(each->graph, request->graph) == 0 ? each->received : 0;
+    unlock();
+    if (total <= server.config->max_body)
+        return SLUICE_OK;
+    return pf_fail(&request->error, SLUICE_QUEUE_FULL, "the uploads to this graph together exceed %llu bytes",
+                   (unsigned long long)server.config->max_body);
+}
+
+static sluice_status begin_request(api_request *request, const char *verb, const char *path, uint64_t announced)
+{
+    if (request->connection->excess)
+        return api_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, SLUICE_QUEUE_FULL, "the host has %u connections",
+                          server.config->connections);
+    if (strcmp(path, API_OPENAPI) == 0 && strcmp(verb, "GET") == 0)
+        return pf_buffer_append(&request->pending, server.openapi.data, server.openapi.length, &request->error);
+    PF_TRY(api_find_route(request, verb, path));
+    PF_TRY(authorize(request, announced <= API_INLINE_MAX));
+    if (announced != UINT64_MAX && announced > server.config->max_body)
+        return refuse_size(request);
+    PF_TRY(api_read_query(request));
+    return api_body_begin(request);
+}
+
+static enum MHD_Result reply(api_request *request)
+{
+    request->closes |= !request->connection->graph[0];
+    return api_reply(request);
+}
+
+static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, const char *verb, const char *version,
+                               void **own)
+{
+    api_connection *connection = mhd.get_connection_info(http, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    api_request *request = connection ? calloc(1, sizeof *request) : NULL;
+    uint64_t announced = 0;
+    if (!request)
+        return MHD_NO;
+    *own = request;
+    request->connection = connection;
+    request->http = http;
+    request->link = &connection->link;
+    request->socket = connection->socket;
+    request->pipe = -1;
+    request->media = API_JSON;
+    request->chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0;
+    lock();
+    server.request_count++;
+    request->closes = server.stopping;
+    unlock();
+    const char *length = api_header(request, "Content-Length");
+    if (api_header(request, "Transfer-Encoding") ||
+        (length && st_parse_u64(length, strlen(length), &announced) != ST_PARSE_OK))
+        announced = UINT64_MAX;
+    if (begin_request(request, verb, path, announced) == SLUICE_OK)
+        return MHD_YES;
+    request->refused_ns = pf_monotonic_ns();
+    bool at_once = api_header(request, "Expect") || (announced > DISCARD_BYTES && announced != UINT64_MAX) ||
+                   announced - 1 >= server.config->max_body;
+    return at_once && announced > 0 ? reply(request) : MHD_YES;
+}
+
+/* libmicrohttpd cannot respond in the middle of a body. */
+static enum MHD_Result on_data(api_request *request, const char *bytes, size_t length)
+{
+    if (request->error.code != SLUICE_OK)
+        return pf_monotonic_ns() - request->refused_ns < DISCARD_NS ? MHD_YES : MHD_NO;
+    if (!request->route.op)
+        return MHD_NO;
+    if (count_body(request, length) != SLUICE_OK || api_body_add(request, bytes, length) != SLUICE_OK)
+        request->refused_ns = pf_monotonic_ns();
+    return MHD_YES;
+}
+
+static enum MHD_Result on_request(void *context, struct MHD_Connection *http, const char *path, const char *verb,
+                                  const char *version, const char *bytes, size_t *length, void **own)
+{
+    api_request *request = *own;
+    size_t taken = *length;
+    (void)context;
+    *length = 0;
+    if (!request)
+        return on_head(http, path, verb, version, own);
+    if (taken > 0)
+        return on_data(request, bytes, taken);
+    if (request->route.op && request->error.code == SLUICE_OK && api_body_end(request) == SLUICE_OK &&
+        api_negotiate(request) == SLUICE_OK)
+        (void)api_submit(request);
+    return reply(request);
+}
+
+static void on_completed(void *context, struct MHD_Connection *http, void **own, enum MHD_RequestTerminationCode code)
+{
+    api_request *request = *own;
+    (void)context;
+    (void)http;
+    (void)code;
+    if (!request)
+        return;
+    api_relay_free(request);
+    api_body_free(request);
+    op_request_free(&request->call);
+    lock();
+    request->connection->received = 0;
+    server.request_count--;
+    unlock();
+    free(request);
+    *own = NULL;
+}
+
+/* ---- the process ---- */
+
+static sluice_status read_pem(const char *path, pf_buffer *text, sluice_error *err)
+{
+    PF_TRY(pf_input_read_all(path, PEM_MAX, text, err));
+    return pf_buffer_append(text, "", 1, err);
+}
+
+sluice_status api_start(const host_api_config *config, const char *socket, int listener, sluice_error *err)
+{
+    unsigned flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+    server.config = config;
+    server.socket = socket;
+    PF_TRY(host_load_mhd(err));
+    PF_TRY(pf_watch_open(&server.watch, err)); /* before there are threads, which inherit the signal mask */
+    PF_TRY(api_put_openapi(&server.openapi, err));
+    if (config->key) {
+        PF_TRY(read_pem(config->certificate, &server.certificate, err));
+        PF_TRY(read_pem(config->key, &server.key, err));
+    }
+    static char priorities[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
+    struct MHD_OptionItem tls[] = {{MHD_OPTION_HTTPS_MEM_CERT, 0, server.certificate.data},
+                                   {MHD_OPTION_HTTPS_MEM_KEY, 0, server.key.data},
+                                   {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
+                                   {MHD_OPTION_END, 0, NULL}};
+    server.daemon = mhd.start_daemon(
+        config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_LISTEN_SOCKET, listener,
+        MHD_OPTION_CONNECTION_LIMIT, config->connections + SPARE, MHD_OPTION_CONNECTION_TIMEOUT, config->idle_seconds,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
+        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_ARRAY, config->key ? tls : tls + 3, MHD_OPTION_END);
+    if (server.daemon)
+        return SLUICE_OK;
+    if (!config->key)
+        return pf_fail(err, SLUICE_IO, "the HTTP API could not be started");
+    pf_fail(err, SLUICE_USAGE, "the HTTP API could not be started with this certificate and key");
+    pf_hint(err, "both must be PEM files that belong together, and the key must have no passphrase");
+    return SLUICE_USAGE;
+}
+
+/* Drops connections that have shown no token in time, however slowly they send. Returns false when the work is done. */
+static bool tick(bool interrupted)
+{
+    int64_t now = pf_monotonic_ns();
+    bool fresh = false;
+    lock();
+    for (const api_connection *each = server.connections; each; each = each->next) {
+        if (now > each->anonymous_until_ns)
+            pf_socket_break(each->socket);
+        fresh |= now <= each->anonymous_until_ns && each->anonymous_until_ns != INT64_MAX;
+    }
+    bool goes_on = !server.stopping || server.request_count > 0 || fresh;
+    server.stopping |= interrupted;
+    unlock();
+    return goes_on;
+}
+
+void api_serve(void)
+{
+    pf_event event = {0};
+    int listener = -1;
+    do {
+        PF_ALWAYS(pf_watch_next(server.watch, pf_deadline_in_ms(server.stopping ? 10 : TICK_MS), &event, NULL) ==
+                  SLUICE_OK);
+        if (event.kind == PF_EVENT_INTERRUPT && !server.stopping)
+            listener = mhd.quiesce_daemon(server.daemon);
+        else /* a tick later the library has let go of it */
+            pf_descriptor_close(&listener);
+    } while (tick(event.kind == PF_EVENT_INTERRUPT));
+}
