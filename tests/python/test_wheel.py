@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 SOURCE = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"])
-MANYLINUX = re.compile(r"lib(c|m|dl|rt|pthread|z|expat|gcc_s|stdc\+\+)\.so")  # what every such system has
+MANYLINUX = re.compile(r"lib(c|m|dl|rt|pthread|z|gcc_s|stdc\+\+)\.so")  # what every such system has
 USE = """
 import pyarrow, pyarrow.parquet, sluice
 pyarrow.parquet.write_table(pyarrow.table({"id": [3]}), "p.parquet")
