@@ -120,6 +120,8 @@ sluice_status(pf_fail_errno)(sluice_error *err, int error_number, const char *wh
     sluice_status status = pf_fail(err, code_of_errno(error_number), "%s: %s", what, pf_errno_text(error_number));
     if (error_number == EMFILE)
         pf_hint(err, "raise the limit of open files (ulimit -n)");
+    if (error_number == EROFS)
+        pf_hint(err, "choose a directory on a writable filesystem");
     return status;
 }
 
