@@ -106,8 +106,19 @@ void lib_copy_id(const st_node *id, char ret_id[SLUICE_ID_TEXT])
 
 typedef struct call_result {
     const sluice_call_options *options;
-    pf_buffer *kept; /* NULL: the result is not wanted */
+    pf_buffer *kept;  /* NULL: the result is not wanted */
+    lib_guard *guard; /* of a traversal's graph handle */
 } call_result;
+
+/* As in sluice_neighbors, shared streams may run during the callback. */
+static bool poll_traversal(void *context)
+{
+    const call_result *result = context;
+    lib_guard_unlock(result->guard);
+    bool cancelled = result->options->cancelled(result->options->context);
+    lib_guard_lock(result->guard);
+    return cancelled;
+}
 
 static int take_output(void *context, const void *bytes, size_t length)
 {
@@ -161,6 +172,13 @@ static sluice_status run_request(sluice_graph *graph, const char *operation, con
     if (options->snapshot && options->snapshot->graph != graph)
         return pf_fail(err, SLUICE_USAGE, "the snapshot belongs to another graph handle");
     PF_GOTO(status, done, decode_request(&call, operation, request, &tree, err));
+    if (graph && options->cancelled && (call.op == &op_path_def || call.op == &op_neighbors_def)) {
+        result->guard = &graph->guard;
+        call.context = result;
+        call.cancelled = poll_traversal;
+        call.event = NULL; /* they send none */
+        call.progress = false;
+    }
     PF_GOTO(status, done, pf_output_open_sink(take_output, result, &call.out, err));
     PF_GOTO(status, done, lib_run_with(graph, &call, options->inputs, options->input_count, err));
     status = pf_output_flush(call.out, err);
@@ -178,7 +196,7 @@ sluice_status sluice_call(sluice_graph *graph, const char *operation, const char
 {
     static const sluice_call_options defaults = {.size = sizeof defaults};
     pf_buffer kept = {0};
-    call_result result = {options ? options : &defaults, ret_result ? &kept : NULL};
+    call_result result = {options ? options : &defaults, .kept = ret_result ? &kept : NULL};
     sluice_error failure = {0};
     sluice_status status;
     if (result.options->size == sizeof defaults) {

@@ -66,7 +66,7 @@ sluice_status pf_duck_load(sluice_error *err)
 
 sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error *err)
 {
-    char line[512];
+    char line[sizeof err->text + 4]; /* longer, so that it is truncated at a character below */
     message = message ? message : "unknown error";
     if (strstr(message, "Out of Memory Error") || strstr(message, "bad_alloc")) {
         pf_fail(err, SLUICE_RESOURCE_LIMIT, "DuckDB reached its memory limit");
@@ -76,11 +76,11 @@ sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error
     if (strstr(message, "IO Error") && strstr(message, "No space left"))
         code = SLUICE_NO_SPACE;
     /* On one line, and without the marker under the quoted query. */
-    (void)snprintf(line, sizeof line, "%s", message);
     size_t length = 0;
-    for (const char *at = line; *at && (*at != '\n' || at[strspn(at, "\n ^")]); at++)
-        if (*at != '\n' || at[1] != '\n')
-            line[length++] = *at == '\n' ? ' ' : *at;
+    for (const char *at = message; at[strspn(at, "\n\t ^")] && length < sizeof line; length++) {
+        line[length] = *at == '\n' ? ' ' : *at;
+        at += *at == '\n' ? strspn(at, "\n\t ") : 1;
+    }
     return pf_fail_private(err, code, "DuckDB reported an error", "%.*s", (int)length, line);
 }
 

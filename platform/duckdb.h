@@ -17,6 +17,11 @@ typedef struct duck_result {
 } duck_result;
 
 /* clang-format off */
+typedef struct duck_date { int32_t days; } duck_date;
+typedef struct duck_timestamp { int64_t microseconds; } duck_timestamp;
+typedef struct duck_hugeint { uint64_t lower; int64_t upper; } duck_hugeint;
+typedef struct duck_decimal { uint8_t width, scale; duck_hugeint value; } duck_decimal;
+
 /* X(result, name, parameters). An int result is 0 on success, unless it is one of DuckDB's enumerations. */
 #define DUCK_FUNCTIONS(X) \
     X(int, create_config, (void **)) \
@@ -34,11 +39,19 @@ typedef struct duck_result {
     X(int, prepared_statement_type, (void *)) \
     X(void, destroy_prepare, (void **)) \
     X(int, bind_parameter_index, (void *, uint64_t *, const char *)) \
-    X(int, bind_null, (void *, uint64_t)) \
-    X(int, bind_boolean, (void *, uint64_t, bool)) \
-    X(int, bind_int64, (void *, uint64_t, int64_t)) \
-    X(int, bind_double, (void *, uint64_t, double)) \
-    X(int, bind_varchar_length, (void *, uint64_t, const char *, uint64_t)) \
+    X(int, bind_value, (void *, uint64_t, void *)) \
+    X(void *, create_null_value, (void)) \
+    X(void *, create_bool, (bool)) \
+    X(void *, create_int64, (int64_t)) \
+    X(void *, create_uint64, (uint64_t)) \
+    X(void *, create_double, (double)) \
+    X(void *, create_date, (duck_date)) \
+    X(void *, create_timestamp_tz, (duck_timestamp)) \
+    X(void *, create_decimal, (duck_decimal)) \
+    X(void *, create_blob, (const void *, uint64_t)) \
+    X(void *, create_varchar_length, (const char *, uint64_t)) \
+    X(void *, create_list_value, (void *, void **, uint64_t)) \
+    X(void *, create_array_value, (void *, void **, uint64_t)) \
     X(int, execute_prepared_streaming, (void *, duck_result *)) \
     X(const char *, result_error, (duck_result *)) \
     X(void, destroy_result, (duck_result *)) \
@@ -81,6 +94,9 @@ typedef struct duck_result {
     X(uint64_t, array_type_array_size, (void *)) \
     X(void, destroy_logical_type, (void **)) \
     X(bool, is_null_value, (void *)) \
+    X(void *, get_value_type, (void *)) \
+    X(uint64_t, get_list_size, (void *)) \
+    X(void *, get_list_child, (void *, uint64_t)) \
     X(char *, get_varchar, (void *)) \
     X(void, destroy_value, (void **)) \
     X(void *, create_table_function, (void)) \
@@ -115,7 +131,8 @@ typedef struct duck_result {
 enum {
     DUCK_BOOLEAN = 1, DUCK_TINYINT, DUCK_SMALLINT, DUCK_INTEGER, DUCK_BIGINT, DUCK_UTINYINT, DUCK_USMALLINT,
     DUCK_UINTEGER, DUCK_UBIGINT, DUCK_FLOAT, DUCK_DOUBLE, DUCK_TIMESTAMP, DUCK_DATE, DUCK_HUGEINT = 16, DUCK_VARCHAR,
-    DUCK_BLOB, DUCK_DECIMAL, DUCK_LIST = 24, DUCK_STRUCT, DUCK_MAP, DUCK_TIMESTAMP_TZ = 31, DUCK_ARRAY = 33, DUCK_ANY
+    DUCK_BLOB, DUCK_DECIMAL, DUCK_LIST = 24, DUCK_STRUCT, DUCK_MAP, DUCK_TIMESTAMP_TZ = 31, DUCK_ARRAY = 33, DUCK_ANY,
+    DUCK_SQLNULL = 36
 };
 /* clang-format on */
 enum { DUCK_SELECT = 1, DUCK_EXPLAIN = 4 };

@@ -1,7 +1,8 @@
 /*
  * One query's DuckDB database, whose tables read one pinned snapshot.
  *
- *   sql.c        the operation: confinement, parameters, results
+ *   sql.c        the operation: confinement, cancelling, results
+ *   parameters.c bound values
  *   tables.c     each type as a table
  *   traversal.c  neighbors and path as table functions
  *

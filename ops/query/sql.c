@@ -7,18 +7,20 @@
  */
 #include "ops/query/sql.h"
 #include "ops/output/rows.h"
+#include "ops/output/table.h"
+#include "ops/query/parameters.h"
 #include "ops/query/session.h"
 #include "platform/memory.h"
 #include "platform/thread.h"
 #include "platform/watch.h"
-#include "store/schema/scalar.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 static const op_field fields[] = {
     {"query", 0, OP_TEXT, "QUERY", "one SELECT statement", OP_OPERAND | OP_REQUIRED},
     {"param", 0, OP_LIST, "NAME=VALUE",
-     "binds $NAME to a JSON number, string, true, false or null, or else to the text", 0},
+     "binds $NAME to a JSON scalar or array, or else to the text; NAME:TYPE=VALUE sets the type", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow|parquet", "output format (default: table; with --json: jsonl)", 0},
     {"timeout", 0, OP_NUMBER, "SECONDS", "fail if the query takes longer (on a host at most 60)", OP_POSITIVE},
     OP_MEMORY_FIELD,
@@ -46,7 +48,7 @@ typedef struct query {
     pf_buffer sql;
     void *statement;
     duck_result result;
-    bool at_end;
+    bool is_plan, at_end;
     uint32_t count; /* of the result's columns, below */
     sql_layout layouts[COLUMNS_MAX];
     st_column_spec specs[COLUMNS_MAX];
@@ -80,51 +82,26 @@ static sluice_status open_database(void *context, sluice_error *err)
     return pf_duck_execute(q->session.db.connection, settings, err);
 }
 
-static bool bind_value(void *statement, uint64_t index, const char *text, const st_node *json)
+/* Whether a syntax error, which quotes its line, is about from or to used as a column. Both are keywords. */
+static bool has_bare_endpoint(const char *problem)
 {
-    st_node_kind kind = json ? json->kind : ST_NODE_OBJECT;
-    int64_t integer;
-    double real;
-    if (kind == ST_NODE_NULL)
-        return !duck.bind_null(statement, index);
-    if (kind == ST_NODE_BOOL)
-        return !duck.bind_boolean(statement, index, json->boolean);
-    if (kind == ST_NODE_STRING)
-        return !duck.bind_varchar_length(statement, index, json->text, json->length);
-    if (kind == ST_NODE_NUMBER && strpbrk(text, ".eE") && st_parse_f64(json->text, json->length, &real) == ST_PARSE_OK)
-        return !duck.bind_double(statement, index, real);
-    if (kind == ST_NODE_NUMBER && st_parse_i64(json->text, json->length, &integer) == ST_PARSE_OK)
-        return !duck.bind_int64(statement, index, integer);
-    return !duck.bind_varchar_length(statement, index, text, strlen(text));
-}
-
-static sluice_status bind_parameter(void *statement, const char *given, sluice_error *err)
-{
-    const char *value = strchr(given, '='), *problem = NULL;
-    char name[256];
-    st_tree *tree = NULL;
-    uint64_t index = 0, line = 0;
-    if (!value++)
-        return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE");
-    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(given, "="), given);
-    if (duck.bind_parameter_index(statement, &index, name))
-        return pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
-    if (!strchr("[{", value[strspn(value, " \t\r\n")]) &&
-        st_tree_parse(value, strlen(value), 2, &tree, &problem, &line, NULL) == SLUICE_RESOURCE_LIMIT)
-        return pf_fail_memory(err);
-    bool bound = bind_value(statement, index, value, tree ? st_tree_root(tree) : NULL);
-    st_tree_free(tree);
-    return bound ? SLUICE_OK : pf_fail(err, SLUICE_USAGE, "a parameter is not valid UTF-8");
+    return strstr(problem, "Parser Error") && (strcasestr(problem, "near \"from\"") ||
+                                               strcasestr(problem, "near \"to\"") || strcasestr(problem, " from,"));
 }
 
 static sluice_status prepare(query *q, const char *text, sluice_error *err)
 {
     duck.destroy_result(&q->result);
     duck.destroy_prepare(&q->statement);
-    if (duck.prepare(q->session.db.connection, text, &q->statement))
-        return pf_duck_fail(duck.prepare_error(q->statement), SLUICE_USAGE, err);
+    if (duck.prepare(q->session.db.connection, text, &q->statement)) {
+        const char *problem = duck.prepare_error(q->statement);
+        sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
+        if (problem && has_bare_endpoint(problem))
+            pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
+        return status;
+    }
     for (uint64_t i = 0; i < q->parameters.number; i++)
-        PF_TRY(bind_parameter(q->statement, q->parameters.items[i], err));
+        PF_TRY(sql_bind(q->statement, q->parameters.items[i], err));
     return SLUICE_OK;
 }
 
@@ -186,17 +163,33 @@ static sluice_status name_column(query *q, uint32_t column, sluice_error *err)
     return SLUICE_OK;
 }
 
+static bool begins_with(const char *text, const char *keyword)
+{
+    return strncasecmp(text + strspn(text, " \t\r\n"), keyword, strlen(keyword)) == 0;
+}
+
+static sluice_status refuse_statement(const query *q, sluice_error *err)
+{
+    pf_fail(err, SLUICE_USAGE, "SQL is read-only: the query must be one SELECT");
+    if (strcasestr(q->text, "PIVOT")) /* DuckDB would create a type from the values that it finds */
+        pf_hint(err, "PIVOT needs a list of its values: ON COLUMN IN (VALUE, ...)");
+    else
+        pf_hint(err, "`sluice mutate` changes rows, and `sluice load` takes a query's result as Arrow");
+    return SLUICE_USAGE;
+}
+
 static sluice_status start(void *context, sluice_error *err)
 {
     query *q = context;
     char target[128];
+    /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
+    if (begins_with(q->text, "INSERT") || begins_with(q->text, "UPDATE") || begins_with(q->text, "DELETE"))
+        return refuse_statement(q, err);
     PF_TRY(prepare(q, q->text, err));
     int kind = duck.prepared_statement_type(q->statement);
-    if (kind != DUCK_SELECT && kind != DUCK_EXPLAIN) {
-        pf_fail(err, SLUICE_USAGE, "SQL is read-only: the query must be one SELECT");
-        pf_hint(err, "change rows with mutate, or give a query's result to load as Arrow");
-        return SLUICE_USAGE;
-    }
+    q->is_plan = kind == DUCK_EXPLAIN;
+    if (kind != DUCK_SELECT && !q->is_plan)
+        return refuse_statement(q, err);
     if (q->parquet) {
         (void)snprintf(target, sizeof target, " TO %s (FORMAT parquet, USE_TMP_FILE false)", q->parquet_path);
         PF_TRY(pf_buffer_append_text(&q->sql, "COPY", err));
@@ -243,8 +236,11 @@ static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_erro
         pf_hint(err, "narrow the query, or increase --timeout");
         return SLUICE_TIMEOUT;
     }
-    if (q->session.stopped)
-        return pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
+    if (q->session.stopped) {
+        pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
+        pf_hint(err, "any rows that it printed are incomplete");
+        return SLUICE_CANCELLED;
+    }
     sql_lock(&q->session);
     if (status != SLUICE_OK && q->session.failure.code != SLUICE_OK) {
         status = q->session.failure.code;
@@ -291,7 +287,7 @@ static sluice_status fetch(void *context, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
+static sluice_status make_builders(query *q, sluice_error *err)
 {
     for (uint32_t i = 0; i < q->count; i++) {
         q->specs[i] = (st_column_spec){q->specs[i].name, q->layouts[i].type, .nullable = true};
@@ -299,6 +295,33 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
         q->view_list[i] = &q->views[i];
         PF_TRY(st_column_builder_new(&q->specs[i], &q->builders[i], err));
     }
+    return SLUICE_OK;
+}
+
+/* EXPLAIN draws each plan in one value of its last column. In a table, each line of it becomes a row. */
+static sluice_status print_plan(query *q, op_table *table, sluice_error *err)
+{
+    st_column plans;
+    PF_TRY(make_builders(q, err));
+    while (!q->at_end)
+        PF_TRY(watched(q, fetch, err));
+    st_builder_view(q->builders[q->count - 1], &plans);
+    PF_TRY(op_table_begin(q->session.call->out, 1, table, err));
+    PF_TRY(op_table_text(table, "plan", err));
+    for (uint64_t row = 0; row < plans.length; row++) {
+        st_datum plan = st_column_datum(&plans, row);
+        for (size_t at = 0, length; at < plan.length; at += length + 1) {
+            const char *line = (const char *)plan.bytes + at, *end = memchr(line, '\n', plan.length - at);
+            length = end ? (size_t)(end - line) : plan.length - at;
+            PF_TRY(op_table_cell(table, line, length, err));
+        }
+    }
+    return op_table_end(table, err);
+}
+
+static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
+{
+    PF_TRY(make_builders(q, err));
     while (!q->at_end) {
         PF_TRY(watched(q, fetch, err));
         if (!rows->out) /* after the first rows, so that most failures print no header */
@@ -328,13 +351,19 @@ static sluice_status copy_parquet(query *q, pf_output *out, sluice_error *err)
 static sluice_status run_query(query *q, uint64_t format, op_csv *csv, pf_output *out, sluice_error *err)
 {
     op_rows rows = {0};
+    op_table plan = {0};
     sluice_status status;
     q->session.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     if (format == PARQUET)
         PF_GOTO(status, done, pf_scratch_open(&q->parquet, err));
     PF_GOTO(status, done, watched(q, open_database, err));
     PF_GOTO(status, done, watched(q, start, err));
-    status = q->parquet ? copy_parquet(q, out, err) : print_rows(q, (op_format)format, &rows, csv, err);
+    if (q->parquet)
+        status = copy_parquet(q, out, err);
+    else if (q->is_plan && format == OP_FORMAT_TABLE)
+        status = print_plan(q, &plan, err);
+    else
+        status = print_rows(q, (op_format)format, &rows, csv, err);
 done:
     if (q->statement) {
         duck.interrupt(q->session.db.connection);
@@ -343,6 +372,7 @@ done:
     }
     pf_duck_close(&q->session.db);
     op_rows_free(&rows);
+    op_table_free(&plan);
     for (uint32_t i = 0; i < q->count; i++) {
         st_column_spec_free(&q->specs[i]);
         st_column_builder_free(q->builders[i]);

@@ -18,8 +18,8 @@ static const struct {
 typedef struct traversal {
     sql_session *session;
     const op_def *op;
-    uint32_t count;                 /* of columns */
-    char *arguments[OP_FIELDS_MAX]; /* DuckDB's */
+    uint32_t count;                     /* of columns */
+    pf_buffer arguments[OP_FIELDS_MAX]; /* zero-terminated; empty if absent or NULL */
 } traversal;
 
 typedef struct traversal_rows {
@@ -42,8 +42,41 @@ static void free_traversal(void *data)
 {
     traversal *bound = data;
     for (uint32_t i = 0; i < OP_FIELDS_MAX; i++)
-        duck.free(bound->arguments[i]);
+        pf_buffer_free(&bound->arguments[i]);
     free(bound);
+}
+
+static sluice_status list_to_json(void *list, pf_buffer *text, sluice_error *err)
+{
+    st_json json;
+    st_json_begin(&json, text);
+    st_json_array(&json);
+    for (uint64_t i = 0; i < duck.get_list_size(list); i++) {
+        char *item = sql_take_text(duck.get_list_child(list, i));
+        if (item)
+            st_json_text(&json, item);
+        else
+            st_json_null(&json);
+        duck.free(item);
+    }
+    st_json_array_end(&json);
+    PF_TRY(st_json_end(&json, false, err));
+    return pf_buffer_append(text, "", 1, err);
+}
+
+/* Destroys `value`. A list is a composite key, and DuckDB's text for it is not JSON. */
+static sluice_status take_argument(void *value, pf_buffer *text, sluice_error *err)
+{
+    sluice_status status;
+    if (value && !duck.is_null_value(value) && duck.get_type_id(duck.get_value_type(value)) == DUCK_LIST) {
+        status = list_to_json(value, text, err);
+        duck.destroy_value(&value);
+        return status;
+    }
+    char *given = sql_take_text(value);
+    status = given ? pf_buffer_append(text, given, strlen(given) + 1, err) : SLUICE_OK;
+    duck.free(given);
+    return status;
 }
 
 static void bind_traversal(void *info, const op_def *op, uint32_t count)
@@ -55,11 +88,14 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
         return;
     }
     *bound = (traversal){duck.bind_get_extra_info(info), op, .count = count};
-    for (uint32_t i = 0, position = 0; op->fields[i].name; i++)
-        bound->arguments[i] =
-            sql_take_text(op->fields[i].traits & OP_OPERAND
-                              ? duck.bind_get_parameter(info, position++)
-                              : duck.bind_get_named_parameter(info, op_member_name(&op->fields[i], name)));
+    for (uint32_t i = 0, position = 0; op->fields[i].name; i++) {
+        void *value = op->fields[i].traits & OP_OPERAND
+                          ? duck.bind_get_parameter(info, position++)
+                          : duck.bind_get_named_parameter(info, op_member_name(&op->fields[i], name));
+        sluice_error error;
+        if (take_argument(value, &bound->arguments[i], &error) != SLUICE_OK)
+            duck.bind_set_error(info, sql_note_failure(bound->session, &error));
+    }
     for (uint32_t i = 0; i < count; i++)
         sql_add_column(info, columns[i].name, &(st_column_spec){.type = columns[i].type});
     duck.bind_set_bind_data(info, bound, free_traversal);
@@ -124,8 +160,8 @@ static sluice_status traverse(void *info, const traversal *bound, sluice_error *
         PF_TRY(st_column_builder_new(&(st_column_spec){.type = columns[i].type, .nullable = true}, &rows->builders[i],
                                      err));
     for (uint32_t i = 0; bound->op->fields[i].name; i++)
-        if (bound->arguments[i])
-            PF_TRY(op_parse_value(&bound->op->fields[i], bound->arguments[i], &call.values[i], err));
+        if (bound->arguments[i].length > 0)
+            PF_TRY(op_parse_value(&bound->op->fields[i], (const char *)bound->arguments[i].data, &call.values[i], err));
     sluice_status status = op_run(&call, err);
     return status == SLUICE_NOT_FOUND && strcmp(err->message, OP_NO_PATH) == 0 ? SLUICE_OK : status;
 }

@@ -26,7 +26,7 @@ static uint8_t width_in_vector(st_type type)
 
 /* ---- to DuckDB ---- */
 
-static void *logical_type(const st_column_spec *spec)
+void *sql_logical_type(const st_column_spec *spec)
 {
     static const int ids[ST_KINDS] = {
         [ST_BOOL] = DUCK_BOOLEAN,           [ST_INT32] = DUCK_INTEGER,  [ST_INT64] = DUCK_BIGINT,
@@ -38,12 +38,12 @@ static void *logical_type(const st_column_spec *spec)
     st_type type = spec->type;
     if (type == ST_STRUCT) {
         for (uint32_t i = 0; i < spec->child_count; i++) {
-            members[i] = logical_type(&spec->children[i]);
+            members[i] = sql_logical_type(&spec->children[i]);
             names[i] = spec->children[i].name;
         }
         made = duck.create_struct_type(members, names, spec->child_count);
     } else if (st_type_has_items(type)) {
-        members[0] = logical_type(&(st_column_spec){.type = st_type_item(type)});
+        members[0] = sql_logical_type(&(st_column_spec){.type = st_type_item(type)});
         made = st_vector_length(type) ? duck.create_array_type(members[0], st_vector_length(type))
                                       : duck.create_list_type(members[0]);
     } else if (st_type_kind(type) == ST_DECIMAL) {
@@ -60,7 +60,7 @@ static void *logical_type(const st_column_spec *spec)
 
 void sql_add_column(void *bind, const char *name, const st_column_spec *spec)
 {
-    void *type = logical_type(spec);
+    void *type = sql_logical_type(spec);
     duck.bind_add_result_column(bind, name, type);
     duck.destroy_logical_type(&type);
 }

@@ -7,6 +7,7 @@
 #include "platform/duckdb.h"
 #include "store/arrow/column.h"
 
+void *sql_logical_type(const st_column_spec *spec);                            /* for duck.destroy_logical_type */
 void sql_add_column(void *bind, const char *name, const st_column_spec *spec); /* to a table function's result */
 /* Copies `count` rows from row `first`, a multiple of 8, to the start of the vector. */
 sluice_status sql_write(void *vector, const st_column *column, uint64_t first, uint64_t count, sluice_error *err);

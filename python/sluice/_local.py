@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
 _SHORT_READS = ("branch_list", "checkpoint_list", "log")
 _LONG_READS = ("describe", "export", "status", "verify")
+_TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
     RuntimeWarning, stacklevel=2))
@@ -148,7 +149,8 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
         "size": ffi.sizeof("sluice_call_options"), "path": call.text(path), "snapshot": snapshot,
         "actor": call.text(operation.actor or "python"), "inputs": inputs, "input_count": len(inputs)})
     # No callbacks on the reader's handle: a scan may be waiting for it while holding the interpreter's lock.
-    if operation.name not in _SHORT_READS and not snapshot:
+    # Traversals release it while they poll.
+    if operation.name in _TRAVERSALS or (operation.name not in _SHORT_READS and not snapshot):
         options.event = call.callback("void(void *, char *)",
                                       lambda text: operation.on_event(json.loads(string(text))), None)
         options.cancelled = call.callback("bool(void *)", bool, True)  # false, until a callback has raised

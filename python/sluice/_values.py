@@ -6,6 +6,7 @@ import base64
 import datetime
 import decimal
 import json
+import math
 import os
 import sys
 import uuid
@@ -54,6 +55,34 @@ def to_json(value: Any) -> str:
             raise
         raise ValueError('NaN and infinity are ambiguous here: use None for a missing value, or the strings "NaN", '
                          '"Infinity" and "-Infinity" for floats') from None
+
+
+def _parameter_type(values: list[Any]) -> str | None:
+    """The type that values share, if JSON cannot express it."""
+    def all_are(*kinds: type) -> bool:
+        return bool(values) and all(isinstance(value, kinds) for value in values)
+
+    if all_are(bytes, bytearray, memoryview):
+        return "bytes"
+    if all_are(datetime.date):
+        return "timestamp" if any(isinstance(value, datetime.datetime) for value in values) else "date"
+    if all_are(decimal.Decimal):
+        return f"decimal(38,{max(len(format(value, 'f').partition('.')[2]) for value in values)})"
+    return None
+
+
+def sql_parameter(name: str | int, value: Any) -> str:
+    """A value as `sluice sql --param` takes it."""
+    if isinstance(value, str):
+        return f"{name}:string={value}"
+    if isinstance(value, float) and not math.isfinite(value):
+        return f"{name}:float64={json.dumps(value)}"
+    text = to_json(value)
+    if isinstance(value, (list, tuple)):
+        item = _parameter_type([each for each in value if each is not None])
+        return f"{name}:list<{item}>={text}" if item else f"{name}={text}"
+    kind = None if text == "null" else _parameter_type([value])  # pandas.NaT is a datetime
+    return f"{name}:{kind}={json.loads(text)}" if kind else f"{name}={text}"
 
 
 def from_microseconds(microseconds: int) -> datetime.datetime:

@@ -12,7 +12,7 @@ from ._call import Call, Handle, c_text, collect
 from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
-from ._values import Document, Place, choice, from_json, from_microseconds, place, to_json
+from ._values import Document, Place, choice, from_json, from_microseconds, place, sql_parameter, to_json
 from .errors import SluiceError
 from .feed import change_from_c
 from .results import Change, Hop, Neighbor
@@ -32,6 +32,10 @@ _DIRECTIONS = {"out": lib.SLUICE_OUT, "in": lib.SLUICE_IN, "both": lib.SLUICE_BO
 def _key_text(key: Any) -> str:
     text = to_json(key)
     return str(json.loads(text)) if text.startswith('"') else text
+
+
+def _names(columns: Sequence[str]) -> Sequence[str]:
+    return [columns] if columns and isinstance(columns, str) else columns
 
 
 class Snapshot:
@@ -99,7 +103,7 @@ class Snapshot:
         if where is not None or columns:
             found = []
             for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
-                                  depth=depth, where=where, columns=",".join(columns) or None).lines:
+                                  depth=depth, where=where, columns=",".join(_names(columns)) or None).lines:
                 found.append(Neighbor(line["type"], line["key"], line["depth"]))
                 found[-1].properties = line.get("properties")
             return found
@@ -114,7 +118,7 @@ class Snapshot:
         """The nodes of a path with the fewest edges, both ends included; empty if there is none."""
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
-                             edge=edge, direction=direction, max_depth=max_depth, columns=",".join(columns) or None)
+                             edge=edge, direction=direction, max_depth=max_depth, columns=",".join(_names(columns)) or None)
         except SluiceError as error:
             if error.message == "there is no path":
                 return []
@@ -126,9 +130,11 @@ class Snapshot:
         """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
         import pyarrow.ipc
 
+        if isinstance(parameters, (str, bytes)):
+            raise TypeError("parameters must be a list or a dict; put a single value in a list")
         pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
         request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout,
-                   "param": [f"{name}={to_json(value)}" for name, value in pairs]}
+                   "param": [sql_parameter(name, value) for name, value in pairs]}
         self._handle.pointer()
         local = self._local()
         done = local and local.run_apart(Operation("sql", {**request, "branch": self._branch, "at": self.commit}))
@@ -152,6 +158,7 @@ class Snapshot:
         call, stream = Call(), ffi.new("struct ArrowArrayStream *")
         options = ffi.new("sluice_scan_options *", {"where": call.text(where), "limit": limit or 0})
         if columns is not None:
+            columns = _names(columns)
             options.columns = call.keep(ffi.new("char *[]", [*map(call.text, columns), ffi.NULL]))
             options.column_count = len(columns)
         try:

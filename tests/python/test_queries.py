@@ -5,6 +5,8 @@ The graphs are seeded, with nulls, deletions, unfolded commits and a schema chan
 
 import concurrent.futures
 import copy
+import datetime
+import decimal
 import os
 import random
 import signal
@@ -140,6 +142,48 @@ class Differential(ProgramTest):
             self.assertEqual(duckdb.sql("SELECT count(*) FROM people a, people b").fetchone(), (4,))
             self.assertEqual(polars.DataFrame(people).height, 2)
         self.assertEqual(snapshot.sql("FROM P").num_rows, 2)
+
+    def test_parameters_keep_their_python_types(self):
+        values = [b"\0\xff", '"quoted"', "[1]", 2**64 - 1, float("inf"), decimal.Decimal("-1.50"), None, ["a", None],
+                  datetime.date(2024, 2, 29), datetime.datetime(2024, 2, 29, 1, tzinfo=datetime.timezone.utc),
+                  [b"a"], [datetime.date(1969, 1, 1), None], [decimal.Decimal("1.5"), decimal.Decimal("0.25")]]
+        with sluice.Graph.create(self.path("g"), SCHEMA) as graph:
+            result = graph.sql("SELECT " + ", ".join("?" * len(values)), values)
+            self.assertEqual([column[0].as_py() for column in result], values)
+            self.assertRaises(sluice.SluiceError, graph.sql, "SELECT ?", ["a\0b"])
+            self.assertRaises(TypeError, graph.sql, "SELECT ?, ?", "ab")
+
+    def test_one_column_may_be_given_by_its_name(self):
+        with sluice.Graph.create(self.path("g"), SCHEMA) as graph:
+            graph.load({"P": [{"id": 1}, {"id": 2, "age": 3}], "PP": [{"from": 1, "to": 2}]})
+            self.assertEqual(graph.neighbors("P", 1, columns="age")[0].properties, {"age": 3})
+            self.assertEqual(graph.shortest_path("P", 1, "P", 2, columns="age")[1].properties, {"age": 3})
+            self.assertEqual(graph.to_arrow("P", columns="age").column_names, ["age"])
+
+    def test_a_signal_stops_a_traversal_between_its_levels(self):
+        """Python runs a handler only in a callback or after the call, and the frame shows which."""
+        class Interrupted(Exception):
+            pass
+
+        def interrupt(_number, frame):
+            while frame and frame.f_code.co_name != "forward":
+                frame = frame.f_back
+            if frame:
+                signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+                raise Interrupted
+
+        nodes = 20000
+        with sluice.Graph.create(self.path("g"), SCHEMA) as graph:
+            graph.load({"P": {"id": range(nodes)}, "PP": {"from": range(nodes - 1), "to": range(1, nodes)}}, index=True)
+            self.addCleanup(signal.signal, signal.SIGVTALRM, signal.signal(signal.SIGVTALRM, interrupt))
+            self.addCleanup(signal.setitimer, signal.ITIMER_VIRTUAL, 0)
+            for search in (lambda: graph.shortest_path("P", 0, "P", nodes - 1),
+                           lambda: graph.neighbors("P", 0, depth=nodes, where="age = 1")):
+                signal.setitimer(signal.ITIMER_VIRTUAL, 0.001, 0.001)
+                with self.assertRaises(Interrupted):
+                    for _ in range(20):
+                        search()
+            self.assertEqual(len(graph.shortest_path("P", 0, "P", 5)), 6)
 
     def test_ctrl_c_stops_a_query(self):
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))

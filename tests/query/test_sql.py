@@ -68,6 +68,42 @@ class Queries(ProgramTest):
             said = self.done("sql", "G", "--json", "--at", "1", *(f"--param={each}" for each in given), stdin=file)
         self.assertEqual(said.lines, [{"a": "'; DROP VIEW P", "b": "7", "c": 7, "d": None, "n": 0}])
 
+    def test_parameters_have_the_type_of_their_json_or_the_given_one(self):
+        self.linked()
+        given = {f"c{i}:{name}": json.dumps(value).strip('"') if name != "string" else value
+                 for i, (name, value) in enumerate(VALUES.items()) if name != "json"}
+        query = "SELECT " + ", ".join("${0} {0}".format(name.split(":")[0]) for name in given)
+        self.assertEqual(self.sql(query, *(f"--param={name}={text}" for name, text in given.items())),
+                         [{f"c{i}": value for i, (name, value) in enumerate(VALUES.items()) if name != "json"}])
+        types = {"=[1, null]": "BIGINT[]", "=[1, 0.5]": "DOUBLE[]", f"={2**63}": "UBIGINT", '=[1, "a"]': "VARCHAR",
+                 f"={-2**64}": "DECIMAL(38,0)", ":bytes=": "BLOB", ":date=2024-02-29": "DATE",
+                 ":vector<1>=[1]": "FLOAT[1]"}
+        query = "SELECT [" + ", ".join(f"typeof($p{i})" for i in range(len(types))) + "] t"
+        self.assertEqual(self.sql(query, *(f"--param=p{i}{each}" for i, each in enumerate(types))),
+                         [{"t": list(types.values())}])
+        self.assertEqual(self.sql("SELECT id FROM P WHERE id IN $1 OR id IN $2 OR n IN $2",  # no substring, "a"
+                                  "--param", '1=["alone", "b"]', "--param", "2=[]"), [{"id": "b"}, {"id": "alone"}])
+        for wrong in ("p:date=2023-02-29", "p:day=1", "p=1e400"):
+            self.assertIn("parameter $p", self.refused(2, "sql", "G", "SELECT $p", "--param", wrong).err)
+
+    def test_a_list_is_a_composite_key(self):
+        self.init({"nodes": {"C": {"key": ["a", "b"], "properties": {"a": "string", "b": "int32"}}},
+                   "edges": {"E": {"from": "C", "to": "C"}}})
+        self.load("C=" + self.write("c.csv", 'a,b\n"x, y",1\nz,2\n'),
+                  "E=" + self.write("e.jsonl", '{"from": ["x, y", 1], "to": ["z", 2]}'))
+        self.assertEqual(self.sql("SELECT key FROM path('C', $1, 'C', ['z', '2'])", "--param", '1=["x, y", "1"]'),
+                         self.sql("SELECT key FROM path('C', $1, 'C', 'z,2')", "--param", '1=["x, y", 1]'))
+        self.assertEqual(self.sql("SELECT key FROM neighbors('C', ['x, y', '1'])"), [{"key": "z,2"}])
+
+    def test_plans_and_common_mistakes_are_readable(self):
+        self.linked()
+        plan = self.done("sql", "G", "EXPLAIN SELECT count(*) FROM K").out
+        self.assertGreater(plan.count("\n"), 4)
+        self.assertNotIn("\\n", plan)
+        for query, advice in (("SELECT from, to FROM K", "double quotes"), (" delete from K", "sluice mutate"),
+                              ("PIVOT P ON n", "IN (VALUE"), ("SELECT lower(1, 2)", "functions: lower(")):
+            self.assertIn(advice, self.refused(2, "sql", "G", query).err)
+
     def test_a_query_reaches_no_file_and_changes_nothing(self):
         self.linked()
         for query, reason in (("FROM 'p.csv'", "Permission"), ("COPY P TO 'out.csv'", ""),

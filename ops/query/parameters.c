@@ -1,0 +1,162 @@
+#include "ops/query/parameters.h"
+#include "ops/query/vectors.h"
+#include "store/arrow/list.h"
+#include "store/schema/scalar.h"
+#include "store/schema/value.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- types of JSON values ---- */
+
+/* Of a number, or of all numbers from `first` on: the first type that holds them exactly. */
+static st_type number_type(const st_node *first)
+{
+    bool is_signed = true, is_unsigned = true;
+    for (const st_node *node = first; node; node = node->next) {
+        int64_t signed_value;
+        uint64_t unsigned_value;
+        if (node->kind != ST_NODE_NUMBER)
+            continue;
+        if (strpbrk(node->text, ".eE"))
+            return ST_FLOAT64;
+        is_signed &= st_parse_i64(node->text, node->length, &signed_value) == ST_PARSE_OK;
+        is_unsigned &= st_parse_u64(node->text, node->length, &unsigned_value) == ST_PARSE_OK;
+    }
+    return is_signed ? ST_INT64 : is_unsigned ? ST_UINT64 : ST_DECIMAL_OF(38, 0);
+}
+
+/* False for objects and for nested or mixed arrays, which stay text. */
+static bool infer_type(const st_node *root, st_type *ret_type)
+{
+    const st_node *first = root->kind == ST_NODE_ARRAY ? root->first : root;
+    st_node_kind kind = ST_NODE_NULL;
+    for (const st_node *node = first; node; node = node->next) {
+        if (node->kind == ST_NODE_NULL)
+            continue;
+        if (node->kind == ST_NODE_OBJECT || node->kind == ST_NODE_ARRAY || (kind != ST_NODE_NULL && kind != node->kind))
+            return false;
+        kind = node->kind;
+    }
+    st_type type = kind == ST_NODE_NUMBER ? number_type(first) : kind == ST_NODE_BOOL ? ST_BOOL : ST_STRING;
+    *ret_type = root->kind == ST_NODE_ARRAY ? ST_LIST_OF(type) : type;
+    return true;
+}
+
+/* ---- DuckDB's values; NULL without memory ---- */
+
+static void *scalar_value(st_type type, st_datum datum)
+{
+    union {
+        bool boolean;
+        int32_t i32;
+        int64_t i64;
+        uint64_t u64;
+        float f32;
+        double f64;
+        duck_hugeint huge;
+    } as = {0};
+    if (!datum.bytes)
+        return duck.create_null_value();
+    memcpy(&as, datum.bytes, datum.length < sizeof as ? datum.length : sizeof as);
+    switch (st_type_kind(type)) {
+    case ST_BOOL:
+        return duck.create_bool(as.boolean);
+    case ST_INT32:
+    case ST_INT64:
+        return duck.create_int64(type == ST_INT32 ? as.i32 : as.i64);
+    case ST_UINT64:
+        return duck.create_uint64(as.u64);
+    case ST_FLOAT32:
+    case ST_FLOAT64:
+        return duck.create_double(type == ST_FLOAT32 ? (double)as.f32 : as.f64);
+    case ST_DATE:
+        return duck.create_date((duck_date){as.i32});
+    case ST_TIMESTAMP:
+        return duck.create_timestamp_tz((duck_timestamp){as.i64});
+    case ST_DECIMAL:
+        return duck.create_decimal(
+            (duck_decimal){(uint8_t)st_decimal_precision(type), (uint8_t)st_decimal_scale(type), as.huge});
+    case ST_BYTES:
+        return duck.create_blob(datum.bytes, datum.length);
+    default:
+        return duck.create_varchar_length(datum.bytes, datum.length);
+    }
+}
+
+static void *items_value(st_type type, st_datum packed)
+{
+    st_datum item;
+    uint64_t count = 0, made = 0;
+    bool has_values = false;
+    for (st_datum rest = packed; st_items_next(type, &rest, &item); count++)
+        has_values |= item.bytes != NULL;
+    void **items = calloc(count + 1, sizeof *items), *list = NULL;
+    if (!items)
+        return NULL;
+    while (st_items_next(type, &packed, &item) && (items[made] = scalar_value(st_type_item(type), item)))
+        made++;
+    /* A list without values compares with a column of any type. */
+    void *item_type = has_values ? sql_logical_type(&(st_column_spec){.type = st_type_item(type)})
+                                 : duck.create_logical_type(DUCK_SQLNULL);
+    if (made == count)
+        list = (st_vector_length(type) ? duck.create_array_value : duck.create_list_value)(item_type, items, count);
+    duck.destroy_logical_type(&item_type);
+    while (made > 0)
+        duck.destroy_value(&items[--made]);
+    free(items);
+    return list;
+}
+
+/* ---- binding ---- */
+
+/* `type_name` NULL: inferred. */
+static sluice_status parse_value(const char *type_name, const char *text, void **ret_value, sluice_error *err)
+{
+    st_type type = ST_STRING;
+    st_tree *tree = NULL;
+    st_datum_room room = {0};
+    st_datum datum = {0};
+    const char *problem = NULL;
+    uint64_t line = 0;
+    sluice_status status = SLUICE_OK;
+    if (type_name && !st_type_parse(type_name, &type))
+        return pf_fail_private(err, SLUICE_USAGE, "unknown type", "unknown type \"%s\"", type_name);
+    if (!type_name &&
+        st_tree_parse(text, strlen(text), ST_LIST_ITEMS_MAX + 1, &tree, &problem, &line, NULL) == SLUICE_RESOURCE_LIMIT)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "it has too many items");
+    const st_node *json = tree ? st_tree_root(tree) : NULL;
+    if (!json || !infer_type(json, &type))
+        status = st_datum_parse(type, (st_text_style){0}, text, strlen(text), &room, &datum, err);
+    else if (json->kind != ST_NODE_NULL)
+        status = st_datum_from_node(type, json, &room, &datum, err);
+    if (status == SLUICE_OK) {
+        *ret_value = st_type_has_items(type) ? items_value(type, datum) : scalar_value(type, datum);
+        status = *ret_value ? SLUICE_OK : pf_fail_memory(err);
+    }
+    pf_buffer_free(&room.buffer);
+    st_tree_free(tree);
+    return status;
+}
+
+sluice_status sql_bind(void *statement, const char *parameter, sluice_error *err)
+{
+    const char *text = strchr(parameter, '=');
+    char head[320], *type_name = head;
+    uint64_t index = 0;
+    void *value = NULL;
+    sluice_error cause;
+    if (!text)
+        return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE");
+    (void)snprintf(head, sizeof head, "%.*s", (int)(text - parameter), parameter);
+    const char *name = strsep(&type_name, ":");
+    if (duck.bind_parameter_index(statement, &index, name))
+        return pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
+    sluice_status status = parse_value(type_name, text + 1, &value, &cause);
+    if (status != SLUICE_OK)
+        return pf_fail_private(err, status == SLUICE_RESOURCE_LIMIT ? status : SLUICE_USAGE, "invalid parameter",
+                               "parameter $%s: %s", name, cause.text);
+    bool failed = duck.bind_value(statement, index, value);
+    duck.destroy_value(&value);
+    return failed ? pf_duck_fail(duck.prepare_error(statement), SLUICE_USAGE, err) : SLUICE_OK;
+}
