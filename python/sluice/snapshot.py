@@ -38,6 +38,10 @@ def _names(columns: Sequence[str]) -> Sequence[str]:
     return [columns] if columns and isinstance(columns, str) else columns
 
 
+def _joined(columns: Sequence[str]) -> str | None:
+    return ",".join(_names(columns)) or None
+
+
 class Snapshot:
     """One state of one branch, pinned until it is closed. A context manager."""
 
@@ -103,7 +107,7 @@ class Snapshot:
         if where is not None or columns:
             found = []
             for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
-                                  depth=depth, where=where, columns=",".join(_names(columns)) or None).lines:
+                                  depth=depth, where=where, columns=_joined(columns)).lines:
                 found.append(Neighbor(line["type"], line["key"], line["depth"]))
                 found[-1].properties = line.get("properties")
             return found
@@ -118,7 +122,7 @@ class Snapshot:
         """The nodes of a path with the fewest edges, both ends included; empty if there is none."""
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
-                             edge=edge, direction=direction, max_depth=max_depth, columns=",".join(_names(columns)) or None)
+                             edge=edge, direction=direction, max_depth=max_depth, columns=_joined(columns))
         except SluiceError as error:
             if error.message == "there is no path":
                 return []
