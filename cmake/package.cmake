@@ -11,6 +11,7 @@ library for C programs with its headers, and a service that hosts several graphs
 set(CPACK_PACKAGE_INSTALL_DIRECTORY sluice)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
+set(CPACK_DEBIAN_COMPRESSION_TYPE zstd) # gzip takes several times as long over DuckDB
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)

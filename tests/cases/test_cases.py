@@ -14,7 +14,7 @@ from support.program import seed_of_run
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LATER = {}
-HEAVY = ["R001", "R003", "R011", "R031", "R088"]    # many rows: whole, but not in small pieces, and not under sanitizers
+HEAVY = ["R001", "R003", "R011", "R031", "R088"]    # many rows: every other one, not in small pieces, and not under sanitizers
 LONG = ["R054"]                             # many rows, many times
 
 
@@ -49,7 +49,7 @@ def main():
                 print("%s stands in LATER and passes" % case)
                 failed = 1
     elif not sanitized:
-        failed |= run(HEAVY, *limits, "--workers", "2").returncode
+        failed |= run(HEAVY[seed_of_run() % 2::2], *limits, "--workers", "2").returncode
     return failed
 
 

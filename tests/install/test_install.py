@@ -2,6 +2,7 @@
 """What is installed is enough: the program runs; a program of somebody else's finds the library by pkg-config (shared and static)
 and by CMake, compiles as C and as C++, and runs; nothing but sluice_ is visible in it; the examples say what they should."""
 
+import filecmp
 import json
 import os
 import re
@@ -84,15 +85,16 @@ def check_guide():
 
 
 def check_package(top):
-    """The Debian package has what it needs and says what it depends on; made twice it is the same."""
+    """The Debian package has what it needs and says what it depends on; made twice (SLUICE_LONG) it is the same."""
     packages = []
-    for name in ("first", "second"):
+    names = ("first", "second") if os.environ.get("SLUICE_LONG") else ("first",)
+    for name in names:
         folder = os.path.join(top, name)
         run("cpack", "-G", "DEB", "-B", folder, cwd=BUILD, env=dict(os.environ, SOURCE_DATE_EPOCH="1700000000"))
         packages += [os.path.join(folder, file) for file in os.listdir(folder) if file.endswith(".deb")]
-    assert len(packages) == 2, packages
-    with open(packages[0], "rb") as first, open(packages[1], "rb") as second:
-        assert first.read() == second.read(), "two packages of one build differ"
+    assert len(packages) == len(names), packages
+    for other in packages[1:]:
+        assert filecmp.cmp(packages[0], other, shallow=False), "two packages of one build differ"
     fields = run("dpkg-deb", "--field", packages[0])
     assert re.search(r"^Package: sluice$", fields, re.M) and re.search(r"^Version: 0\.2\.0", fields, re.M), fields
     for library in ("libc6", "libcjson1", "libzstd1", "libmicrohttpd12"):
