@@ -3,7 +3,10 @@
  *
  * All signals are blocked from before fork until the child has set itself up, so no handler of the parent ever runs in
  * a child. The parent-death signal is set first and the parent looked at again after, which closes the race with a
- * parent that died in between. The shared memory is sealed in this order: size, our mapping, then all further change.
+ * parent that died in between. A child waits until its parent has a pidfd for it, so after a failed pf_fork no child has
+ * touched shared state that would need cleaning up.
+ *
+ * The shared memory is sealed in this order: size, our mapping, then all further change.
  */
 #include "platform/process.h"
 #include "platform/cgroup.h"
@@ -16,6 +19,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -39,41 +43,58 @@ static void become_child(pid_t parent)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+static void await_release(int release)
+{
+    eventfd_t count;
+    while (eventfd_read(release, &count) != 0)
+        PF_ALWAYS(errno == EINTR);
+    (void)close(release);
+}
+
+/* Lets the child run once it can be watched; otherwise kills and reaps it. */
+static sluice_status release_child(pid_t pid, int release, pf_child *ret_child, sluice_error *err)
+{
+    int pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, pid, 0);
+    if (pidfd >= 0 && eventfd_write(release, 1) == 0) {
+        *ret_child = (pf_child){.pid = pid, .pidfd = pidfd};
+        return SLUICE_OK;
+    }
+    int error = errno;
+    (void)kill(pid, SIGKILL);
+    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
+        continue;
+    if (pidfd < 0)
+        return pf_fail_call(err, error, "pidfd_open", "watching a process");
+    (void)close(pidfd);
+    return pf_fail_errno(err, error, "starting a process");
+}
+
 sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err)
 {
     sigset_t all;
     sigset_t before;
     pid_t parent = getpid();
-    /* A child that could not be watched might finish its job before it is killed, so none is started. */
-    int pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, parent, 0);
-    if (pidfd < 0)
-        return pf_fail_call(err, errno, "pidfd_open", "watching a process");
-    (void)close(pidfd);
+    int release = eventfd(0, EFD_CLOEXEC);
+    if (release < 0)
+        return pf_fail_errno(err, errno, "starting a process");
     (void)fflush(NULL);
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, &before);
     pid_t pid = fork();
+    *ret_in_child = pid == 0;
     if (pid == 0) {
         become_child(parent);
+        await_release(release);
         *ret_child = (pf_child){.pid = getpid(), .pidfd = -1};
-        *ret_in_child = true;
         return SLUICE_OK;
     }
     int fork_error = errno;
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    if (pid < 0)
-        return pf_fail_errno(err, fork_error == EAGAIN ? ENOMEM : fork_error, "starting a process");
-    pidfd = (int)syscall(PF_SYS_PIDFD_OPEN, pid, 0);
-    if (pidfd < 0) {
-        int open_error = errno;
-        (void)kill(pid, SIGKILL);
-        while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-            continue;
-        return pf_fail_call(err, open_error, "pidfd_open", "watching a process");
-    }
-    *ret_child = (pf_child){.pid = pid, .pidfd = pidfd};
-    *ret_in_child = false;
-    return SLUICE_OK;
+    sluice_status status = pid < 0
+                               ? pf_fail_errno(err, fork_error == EAGAIN ? ENOMEM : fork_error, "starting a process")
+                               : release_child(pid, release, ret_child, err);
+    (void)close(release);
+    return status;
 }
 
 /* The time left as poll's argument: rounded up, so that a wait never ends before its deadline. */

@@ -106,6 +106,12 @@ class Outcome(ProgramTest):
     def test_a_worker_that_cannot_be_reaped_leaves_the_outcome_unknown(self):
         self.assertIsNone(self.run_traced(LOAD, AFTER_COMMIT, "wait4:error=EIO"))
 
+    def test_a_worker_that_cannot_be_watched_does_no_work(self):
+        for number in (1, 2):  # the first leader, then its successor; the delay would let either take over the job
+            fault = f"pidfd_open:error=EIO:delay_enter=200ms:when={number}"
+            self.assertEqual(self.run_traced(LOAD, AFTER_COMMIT, fault), "ok")
+        self.assertEqual(self.done("count", "G", "--json").document["E"], 3)
+
     def test_children_that_the_embedding_program_reaps(self):
         self.assertEqual(self.run_traced(LOAD, AFTER_COMMIT, "wait4:error=ECHILD"), "ok")
         self.assertEqual(self.done("count", "G", "--json").document["E"], 2)
