@@ -102,7 +102,9 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
             return SLUICE_OK;
         if (!queue->token)
             PF_TRY(post(run, combiner, err));
-        pf_deadline until = is_leased(queue) ? (pf_deadline){queue->board.lease_ns} : pf_deadline_in_ms(POLL_MS);
+        pf_deadline until = pf_deadline_in_ms(POLL_MS);
+        if (is_leased(queue))
+            until.monotonic_ns = queue->board.lease_ns;
         until.monotonic_ns += queue->slot * STAGGER_NS;
         pf_file_futex_wait(&queue->futex, queue->board.round, until);
     }

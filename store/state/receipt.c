@@ -2,12 +2,14 @@
  * Receipts (R-01): the commits themselves. A look-up goes through the records of the active segment, newest first, then
  * the table that its opening record carries of the segments before: so it costs the same however long the history is.
  * Nearly every operation is a new one, and a filter that the handle keeps up with the log says so without reading.
+ * Receipts that have left the table are sought in the receipt window (receipt_window.h).
  */
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/state/commit_edit.h"
 #include "store/state/manifest.h"
 #include "store/state/news.h"
+#include "store/state/receipt_window.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -151,6 +153,7 @@ typedef struct operation_filter {
     int64_t floor_us;              /* of the table */
     int64_t base_us;               /* the time of `base` */
     uint64_t added;                /* operations since */
+    st_untimed_ids untimed;        /* of the window, up to `base` or an earlier one */
     uint8_t bits[FILTER_BITS / 8];
 } operation_filter;
 
@@ -183,6 +186,8 @@ static sluice_status filter_begin(operation_filter *filter, st_log *log, sluice_
 
     PF_TRY(st_opening_read(log, &opening, &table, err));
     memset(filter->bits, 0, sizeof(filter->bits));
+    if (filter->incarnation != st_log_incarnation(log))
+        st_untimed_ids_free(&filter->untimed);
     filter->incarnation = st_log_incarnation(log);
     filter->segment = st_log_end(log).segment;
     filter->base = filter->number = opening.number;
@@ -196,29 +201,12 @@ static sluice_status filter_begin(operation_filter *filter, st_log *log, sluice_
     return SLUICE_OK;
 }
 
-/* A manifest is canonical, so its operations are found without decoding it. */
-static void filter_add_manifest(operation_filter *filter, const st_record *record)
-{
-    static const char name[] = "\"operation\":\"";
-    const char *at = record->manifest, *end = at + record->manifest_length;
-    char text[PF_ID_TEXT] = "";
-    pf_id operation;
-
-    while ((at = memmem(at, (size_t)(end - at), name, sizeof(name) - 1)) != NULL) {
-        at += sizeof(name) - 1;
-        if ((size_t)(end - at) < sizeof(text))
-            return;
-        memcpy(text, at, sizeof(text) - 1);
-        if (pf_id_parse(text, &operation))
-            filter_add(filter, &operation);
-    }
-}
-
 static sluice_status filter_add_next(operation_filter *filter, st_graph *graph, st_log *log, sluice_error *err)
 {
     uint64_t number = filter->number + 1;
     const noted_receipts *noted = find_noted(graph, log, number);
     st_record record = {0};
+    pf_id operation;
 
     if (!noted && st_news_take(graph, log, number))
         noted = find_noted(graph, log, number);
@@ -228,7 +216,8 @@ static sluice_status filter_add_next(operation_filter *filter, st_graph *graph, 
         filter->digest = noted->digest;
     } else {
         PF_TRY(st_log_read(log, number, &record, err));
-        filter_add_manifest(filter, &record);
+        for (size_t offset = 0; st_manifest_next_operation(&record, &offset, &operation);)
+            filter_add(filter, &operation);
         filter->digest = record.own;
         st_record_free(&record);
     }
@@ -265,14 +254,17 @@ static bool filter_knows_floor(const operation_filter *filter, const st_log *log
 static void release_filters(void *data)
 {
     operation_filter **all = data;
-    for (uint32_t i = 0; i < FILTERS; i++)
+    for (uint32_t i = 0; i < FILTERS; i++) {
+        if (all[i])
+            st_untimed_ids_free(&all[i]->untimed);
         free(all[i]);
+    }
     free(all);
 }
 
 /* The handle's filter of this log, up to its end. */
-static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operation,
-                               const operation_filter **ret_filter, sluice_error *err)
+static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operation, operation_filter **ret_filter,
+                               sluice_error *err)
 {
     operation_filter **all =
         st_graph_keep(graph, ST_KEPT_OPERATIONS, FILTERS * sizeof(operation_filter *), release_filters);
@@ -304,7 +296,7 @@ static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *o
     char text[PF_ID_TEXT];
     st_record record = {0};
     st_generation generation = {0};
-    sluice_status status = st_log_read(log, number, &record, err);
+    sluice_status status = st_log_read_lineage(log, number, &record, err);
     pf_id_text(operation, text);
     if (status == SLUICE_OK && memmem(record.manifest, record.manifest_length, text, PF_ID_TEXT - 1)) {
         status = st_generation_decode(&record, &generation, err);
@@ -349,44 +341,11 @@ static sluice_status look_up(st_log *log, const pf_id *operation, bool *ret_foun
     return status;
 }
 
-/* ---- beyond the newest table ---- */
-
-/* On a busy branch one table spans a second. A UUIDv7 says how far back its commit can be, so for one this recent the
- * tables of earlier segments are searched too. */
-#define SEARCH_BACK_MS INT64_C(3600000)
-
-typedef struct search {
-    const pf_id *operation;
-    bool *found;
-    st_receipt *receipt;
-} search;
-
-static sluice_status search_opening(void *context, const st_record *record, uint64_t *number, sluice_error *err)
-{
-    const search *sought = context;
-    st_opening opening = {0};
-    st_attachments attachments = {0};
-    st_receipt_table table = {0};
-    const void *bytes = NULL;
-    size_t length = 0;
-    sluice_status status;
-    PF_GOTO(status, done, st_opening_decode(record, &opening, &attachments, err));
-    PF_GOTO(status, done, st_attachment_get(record, &attachments, opening.receipts, &bytes, &length, err));
-    PF_GOTO(status, done, st_receipts_decode(bytes, length, &table, err));
-    sought->receipt->expired = pf_id_time_ms(sought->operation) <= table.floor_us / 1000;
-    look_in_table(&table, sought->operation, sought->found, sought->receipt);
-    *number = sought->receipt->expired && table.count > 0 ? table.items[0].generation : 0;
-done:
-    st_receipts_free(&table);
-    st_attachments_free(&attachments);
-    st_opening_free(&opening);
-    return status;
-}
-
 sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operation, bool *ret_found,
                               st_receipt *ret_receipt, sluice_error *err)
 {
-    const operation_filter *filter = NULL;
+    operation_filter *filter = NULL;
+    uint64_t generation = 0;
 
     *ret_found = false;
     *ret_receipt = (st_receipt){0};
@@ -396,9 +355,13 @@ sluice_status st_receipt_find(st_graph *graph, st_log *log, const pf_id *operati
     PF_ALWAYS(filter);
     if (filter_may_have(filter, operation))
         PF_TRY(look_up(log, operation, ret_found, ret_receipt, err));
-    if (!*ret_found && filter->floor_us != INT64_MIN && pf_id_has_time(operation))
-        ret_receipt->expired = pf_id_time_ms(operation) <= filter->floor_us / 1000;
-    if (ret_receipt->expired && pf_id_time_ms(operation) >= pf_wall_us() / 1000 - SEARCH_BACK_MS)
-        return st_log_walk_openings(log, search_opening, &(search){operation, ret_found, ret_receipt}, err);
-    return SLUICE_OK;
+    bool timed = pf_id_has_time(operation);
+    if (*ret_found || filter->floor_us == INT64_MIN || (timed && pf_id_time_ms(operation) > filter->floor_us / 1000))
+        return SLUICE_OK;
+    if ((timed ? pf_id_time_ms(operation) * 1000 : filter->floor_us) < pf_wall_us() - ST_RECEIPT_WINDOW_US) {
+        ret_receipt->expired = timed;
+        return SLUICE_OK;
+    }
+    PF_TRY(st_receipt_window_find(log, &filter->untimed, filter->base, operation, &generation, err));
+    return generation ? look_in_record(log, generation, operation, ret_found, ret_receipt, err) : SLUICE_OK;
 }

@@ -1,0 +1,119 @@
+/* The receipt window (store/state/receipt_window.h): every id is found for an hour, also after gc, and new ids stay cheap. */
+#include "platform/clock.h"
+#include "tests/simdisk/sim.h"
+#include "tests/support/graph_fixture.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define GROUP  100u
+#define GROUPS 260u /* more than two tables, and a segment */
+
+typedef struct scene {
+    graph_fixture fixture;
+    pf_id operations[2 * GROUPS * GROUP]; /* odd ones have no time */
+    unsigned count;
+} scene;
+
+static pf_id untimed(uint32_t number)
+{
+    pf_id id = {{0x44, [6] = 0x40, [8] = 0x80}};
+    memcpy(id.bytes + 12, &number, sizeof number);
+    return id;
+}
+
+static void advance_minutes(int64_t minutes)
+{
+    pf_sim_world_advance(pf_deadline_in_ms(minutes * 60000).monotonic_ns);
+}
+
+static void commit_groups(scene *at, unsigned groups)
+{
+    static st_delta members[GROUP];
+    st_delta *deltas[GROUP];
+    sluice_error err = {0};
+    for (unsigned i = 0; i < groups; i++) {
+        pf_sim_world_advance(pf_deadline_in_ms(5).monotonic_ns);
+        for (unsigned k = 0; k < GROUP; k++, at->count++) {
+            deltas[k] = &members[k];
+            fixture_delta(&at->fixture, &members[k]);
+            if (at->count % 2)
+                members[k].commit.operation = untimed(at->count);
+            at->operations[at->count] = members[k].commit.operation;
+        }
+        ASSERT_OK(fixture_publish(&at->fixture, deltas, GROUP, &err));
+        for (unsigned k = 0; k < GROUP; k++)
+            st_delta_free(&members[k]);
+    }
+}
+
+static bool find(scene *at, pf_id operation, st_receipt *ret_receipt)
+{
+    sluice_error err = {0};
+    bool found = false;
+    ASSERT_OK(st_receipt_find(at->fixture.graph, at->fixture.log, &operation, &found, ret_receipt, &err));
+    return found;
+}
+
+/* Samples both kinds of id, from commit `first` on. */
+static void expect_receipts(scene *at, unsigned first)
+{
+    st_receipt receipt;
+    for (unsigned i = first; i < at->count; i += 1301) {
+        assert_true(find(at, at->operations[i], &receipt));
+        assert_int_equal(receipt.generation, 2 + i / GROUP);
+        assert_int_equal(receipt.index, i % GROUP);
+    }
+    assert_false(find(at, untimed(UINT32_MAX), &receipt) || receipt.expired);
+}
+
+static void remove_closed_segments(scene *at)
+{
+    sluice_error err = {0};
+    st_log_segment *segments = NULL;
+    size_t count = 0;
+    char path[128];
+    ASSERT_OK(st_log_segments(at->fixture.log, &segments, &count, &err));
+    for (size_t i = 0; i + 1 < count; i++) {
+        ASSERT_OK(st_log_keep_lineage(at->fixture.log, segments[i].number, st_generation_compact, NULL, &err));
+        st_log_segment_path(at->fixture.log, segments[i].number, path);
+        ASSERT_OK(pf_remove(st_graph_volume(at->fixture.graph), path, &err));
+    }
+    free(segments);
+}
+
+static void every_id_is_found_for_an_hour(void **state)
+{
+    (void)state;
+    static scene at;
+    st_receipt receipt;
+    graph_fixture_make(&at.fixture, 19);
+    commit_groups(&at, GROUPS);
+    expect_receipts(&at, 0);
+
+    pf_volume *volume = st_graph_volume(at.fixture.graph);
+    pf_volume_counters_reset(volume);
+    for (uint32_t i = 0; i < 200; i++)
+        assert_false(find(&at, untimed(2 * i), &receipt));
+    assert_int_equal(pf_volume_counters(volume)->bytes_read, 0);
+
+    advance_minutes(59);
+    commit_groups(&at, GROUPS / 2); /* the handle's set follows the log */
+    expect_receipts(&at, 0);
+
+    remove_closed_segments(&at);
+    graph_fixture_reopen(&at.fixture);
+    expect_receipts(&at, 0);
+
+    advance_minutes(3);
+    commit_groups(&at, GROUPS / 2); /* the set drops what has left the window, and nothing else */
+    expect_receipts(&at, GROUPS * GROUP);
+    assert_true(!find(&at, at.operations[0], &receipt) && receipt.expired);
+    assert_false(find(&at, at.operations[1], &receipt) || receipt.expired);
+    graph_fixture_free(&at.fixture);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_id_is_found_for_an_hour)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
