@@ -14,6 +14,7 @@
  *   3. Both sides search the log after the offer's `since` for its operation, so it commits at most once, whichever
  *      leaders die and however many receipts expire.
  *   4. An offer is planned on a base no older than `since`, so it sees all that was acknowledged before it began.
+ *   5. Stage G checks each offer's epoch as it does the leader's. An owner token is checked when its member posts.
  *
  * Lock rule: a leader never waits on behalf of a member. It only tries their gates.
  */
@@ -27,13 +28,14 @@ typedef struct co_guest { /* a member's write, in the leader */
     co_run run;
     uint32_t slot;
     uint64_t token;
+    bool voidable; /* its epoch */
 } co_guest;
 
 typedef struct co_combiner { /* kept with the graph handle */
     co_queue queue;
-    uint64_t incarnation;  /* of the branch on which the handle last met contention; 0: none */
-    uint32_t lone_rounds;  /* led in a row without a member */
-    uint32_t slow_returns; /* writes in a row that began long after the one before */
+    uint64_t incarnation; /* of the branch on which the handle last met contention; 0: none */
+    uint32_t lone_rounds; /* led in a row without a member */
+    uint32_t doubts;      /* signs in a row that the handle will not write again soon */
     int64_t returned_ns;
     bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;

@@ -2,6 +2,7 @@
  * Stages B, C and G for the members of a commit queue, run by its leader (coord/queue/combine.h). A guest that meets
  * anything unusual is declined and its error dropped: its owner runs the write again and reports what it finds.
  */
+#include "coord/epoch.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
 #include "platform/failpoint.h"
@@ -52,6 +53,7 @@ static co_guest *plan_guest(const co_run *run, uint32_t slot, const co_queue_off
         return NULL;
     *guest = (co_guest){.slot = slot,
                         .token = offer->token,
+                        .voidable = offer->voidable != 0,
                         .run = {.write = {.graph = run->write.graph,
                                           .request = &guest->run.request,
                                           .executor = run->write.executor,
@@ -163,14 +165,29 @@ static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer 
                                         .deleted = commit->deleted});
 }
 
+/* `checked`: the last epoch found valid under this hold of the publish lock. Guests mostly share one. */
+static bool has_valid_epoch(const co_guest *guest, pf_id *checked)
+{
+    const pf_id *epoch = &guest->run.write.delta.commit.epoch;
+    if (!guest->voidable || pf_id_equal(epoch, checked))
+        return true;
+    if (co_epoch_check(guest->run.write.graph, epoch, NULL) != SLUICE_OK)
+        return false;
+    *checked = *epoch;
+    return true;
+}
+
 /* members[0] is the leader's own write. Requires LK_BYTE_GUESTS. */
 static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_block, sluice_error *err)
 {
     co_combiner *combiner = run->leading;
+    pf_id checked = {0};
     for (uint32_t i = 0; i < combiner->guest_count; i++) {
         co_run *guest = &combiner->guests[i]->run;
-        members[i + 1] = (co_member){.claim = guest->claim, .delta = &guest->write.delta, .digest = guest->digest};
-        if (!co_queue_is_offered(&combiner->queue, combiner->guests[i]->token))
+        members[i + 1] =
+            (co_member){.claim = guest->claim, .delta = &guest->write.delta, .digest = guest->digest, .is_guest = true};
+        if (!co_queue_is_offered(&combiner->queue, combiner->guests[i]->token) ||
+            !has_valid_epoch(combiner->guests[i], &checked))
             members[i + 1].answer.status = SLUICE_CANCELLED;
     }
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_TAKE, err));

@@ -5,6 +5,7 @@
 #include "coord/queue/combine.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "platform/tally.h"
 #include "store/state/commit_edit.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +14,8 @@
 #define LEASE_NS         INT64_C(4000000) /* outlasts the leader's preemption by the members that it wakes */
 #define STAGGER_NS       INT64_C(250000)  /* per slot, so that few members wake to check on the leader */
 #define QUICK_RETURN_NS  INT64_C(500000)
-#define LEASE_MISSES_MAX 4u   /* slow returns, or rounds without a member, after which a leader takes no lease */
+#define LEASE_MISSES_MAX 4u   /* doubts, or rounds without a member, after which a leader takes no lease */
+#define CROWD            2u   /* members in a round that make a lease worthwhile for a host's runner */
 #define LONE_ROUNDS_MAX  64u  /* then a handle leaves the queue */
 #define POLL_MS          10   /* a leader that dies wakes nobody */
 #define PATIENCE_MS      2000 /* with a stopped leader; long, since members that leave slow a live one further */
@@ -30,17 +32,16 @@ static void detach(co_combiner *combiner)
     co_queue_close(&combiner->queue);
     combiner->incarnation = 0;
     combiner->lone_rounds = 0;
+    combiner->doubts = LEASE_MISSES_MAX; /* a command that writes once must not leave a lease behind */
     combiner->stalled = false;
 }
 
-/* Writers that a supervisor can fence use their pool's queue, which knows their owner tokens. */
 static bool is_eligible(const co_run *run)
 {
     const co_request *request = &run->request;
-    const wk_executor *executor = run->write.executor;
     return request->text && request->text_length <= CO_QUEUE_TEXT_MAX && !request->dry_run &&
-           pf_id_is_nil(&request->if_head) && executor->own_epoch && !executor->allowed &&
-           st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC && co_run_check_limits(run, NULL) == SLUICE_OK;
+           pf_id_is_nil(&request->if_head) && st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC &&
+           co_run_check_limits(run, NULL) == SLUICE_OK;
 }
 
 static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
@@ -53,6 +54,7 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     offer->operation = request->operation;
     offer->operation_given = request->operation_given;
     offer->epoch = run->write.executor->epoch;
+    offer->voidable = !run->write.executor->own_epoch;
     offer->request = request->request;
     offer->has_message = request->message != NULL;
     offer->length = (uint32_t)request->text_length;
@@ -123,6 +125,7 @@ static void accept_reply(co_run *run, const co_queue_reply *reply)
                                 .inserted = reply->inserted,
                                 .updated = reply->updated,
                                 .deleted = reply->deleted};
+    pf_tally_add(PF_TALLY_COMMITS, 1);
     run->done = true;
 }
 
@@ -160,8 +163,11 @@ static sluice_status find_outcome(co_run *run, co_combiner *combiner, sluice_err
     PF_TRY(co_run_repair_log(run, err)); /* may restore a record whose flush failed */
     PF_TRY(st_log_refresh(run->log, err));
     PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
-    if (finding == CO_REPEATED && !PF_SABOTAGE(queue_outcome_ignored)) /* another epoch: a concurrent retry */
-        return co_run_answer_found(run, &found, !pf_id_equal(&found.epoch, &run->write.executor->epoch), err);
+    if (finding == CO_REPEATED && !PF_SABOTAGE(queue_outcome_ignored)) {
+        bool own = pf_id_equal(&found.epoch, &run->write.executor->epoch); /* else a concurrent retry's */
+        pf_tally_add(PF_TALLY_COMMITS, own);
+        return co_run_answer_found(run, &found, !own, err);
+    }
     run->committed = run->acknowledged = SLUICE_FALSE;
     return SLUICE_OK;
 }
@@ -182,12 +188,20 @@ static bool attach(const co_run *run)
     return true;
 }
 
-/* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. */
+/* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. A host's runner
+ * can wait for that, since it shares flushes in its region meanwhile. */
 static bool starts_among_writers(co_run *run)
 {
     bool alone = true;
-    return st_records_witnessed(run->write.graph) == 0 &&
+    return !run->write.executor->publisher && st_records_witnessed(run->write.graph) == 0 &&
            lk_is_free(run->locks, LK_BYTE_ADMISSION, 1, &alone, NULL) == SLUICE_OK && !alone;
+}
+
+/* Will the handle write again soon? A program that has just returned quickly probably will. A runner's next job comes
+ * through its supervisor, never quickly, but soon while the branch is crowded. */
+static void note_prospect(co_combiner *combiner, bool soon)
+{
+    combiner->doubts = soon ? 0 : combiner->doubts + (combiner->doubts < LEASE_MISSES_MAX);
 }
 
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
@@ -197,8 +211,8 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;
     PF_TRY(co_run_check(run, err));
-    combiner->slow_returns =
-        pf_monotonic_ns() - combiner->returned_ns > QUICK_RETURN_NS ? combiner->slow_returns + 1 : 0;
+    if (!run->write.executor->publisher)
+        note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
     bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
@@ -221,7 +235,9 @@ void co_combine_resign(co_run *run)
         return;
     run->leading = NULL;
     combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
-    bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->slow_returns < LEASE_MISSES_MAX;
+    if (run->write.executor->publisher)
+        note_prospect(combiner, combiner->guest_count >= CROWD);
+    bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX;
     if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||
         combiner->lone_rounds > LONE_ROUNDS_MAX)
         detach(combiner);

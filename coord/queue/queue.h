@@ -27,7 +27,8 @@ typedef struct co_queue_offer {
     pf_id operation, epoch;
     pf_sha256 request;
     uint32_t version, length;
-    uint32_t operation_given, has_message;
+    uint16_t operation_given, has_message;
+    uint32_t voidable; /* the epoch is a region's */
     char kind[16], actor[ST_ACTOR_MAX], message[ST_MESSAGE_MAX + 8];
     char text[CO_QUEUE_TEXT_MAX];
 } co_queue_offer;

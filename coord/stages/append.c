@@ -228,7 +228,7 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     PF_GOTO(status, done, st_view_load(append->graph, append->log, false, &head, err));
     status = append_under_reclaim(append, head, err);
     if (status == SLUICE_OK && append->tried) {
-        pf_tally_add(PF_TALLY_COMMITS, append->count);
+        pf_tally_add(PF_TALLY_COMMITS, append->count - append->guests);
         pf_tally_value(PF_SERIES_GROUP, append->count);
     }
 done:

@@ -24,6 +24,7 @@ typedef struct co_append {
     lk_lockfile *graph_locks;    /* locks/graph, for the reclaim lock */
     const co_append_part *parts; /* in order; each was arbitrated against the ones before it, too */
     uint32_t count;
+    uint32_t guests;    /* parts that their owners count in their own metrics */
     const pf_id *epoch; /* must not be void; NULL: recovery, which publishes for somebody else */
     bool settled;       /* what st_log_append_settled asks of its caller was done */
     uint64_t row_block; /* a spare one, or 0 */

@@ -116,6 +116,8 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
                             .settled = true,
                             .row_block = run->row_block,
                             .deadline = co_run_deadline(run)};
+        for (uint32_t i = 0; i < group->count; i++)
+            append.guests += group->members[i]->is_guest;
         sluice_status status = co_append_deltas(&append, &error);
         if (append.tried) {
             answer_group(group, &append, status, &error);
@@ -260,7 +262,7 @@ sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err
             return pf_fail(err, SLUICE_FENCED, "this process was fenced");
         if (run->armed && PF_SABOTAGE(retired_before_publish))
             PF_TRY(co_slot_retire(&run->slot, err));
-        if (executor->publisher)
+        if (executor->publisher && !run->leading)
             PF_TRY(co_publish_in_line(run, executor->publisher, &in_line, ret_next, err));
         if (!in_line)
             PF_TRY(co_publish_alone(run, ret_next, err));

@@ -28,7 +28,8 @@ typedef struct co_member {
     co_claim claim;
     st_delta *delta;
     pf_sha256 digest;
-    bool again; /* not answered: it is to be asked about once more, in another generation */
+    bool is_guest; /* came through the commit queue */
+    bool again;    /* not answered: it is to be asked about once more, in another generation */
     co_answer answer;
     /* of one that came through the region: */
     co_read_set reads;

@@ -6,6 +6,7 @@
  */
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
+#include "coord/epoch.h"
 #include "coord/queue/queue.h"
 #include "fiber.h"
 #include "platform/failpoint.h"
@@ -22,6 +23,8 @@
 #define KEYS    6u
 #define QUEUE   "branches/1/queue"
 #define MS      INT64_C(1000000)
+
+static const pf_id void_epoch = {{0xEE}}; /* of a region that was given up */
 
 typedef enum fault { NONE, DEATH, STOP, LONG_STOP, WRITE_ERROR, READ_ERROR, FULL, POWER, DAMAGE, MIXED, FAULTS } fault;
 
@@ -183,7 +186,8 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
 {
     outcome *write = &run->outcomes[number];
     char message[16], text[128] = "{\"op\":\"insert\",\"node\":\"Q\",\"set\":{\"n\":1}}\n";
-    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    bool fenced = number % 14 == 7;
+    wk_executor executor = {.workers = 1, .epoch = fenced ? void_epoch : pf_id_new(), .own_epoch = number % 2 == 0};
     co_mutate_options options = {.operation = operation, .message = message};
     co_mutate_result result;
     sluice_error err = {0};
@@ -200,7 +204,8 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
         return;
     }
     if (run->fault == NONE || run->fault == DEATH || run->fault == STOP || run->fault == DAMAGE)
-        REQUIRE(status == SLUICE_OK || (status == SLUICE_CONSTRAINT_UNIQUE && err.committed == SLUICE_FALSE));
+        REQUIRE(status == (fenced ? SLUICE_FENCED : SLUICE_OK) ||
+                (status == SLUICE_CONSTRAINT_UNIQUE && err.committed == SLUICE_FALSE));
     if (run->fault == NONE) /* the gate holds up the writes to P, and no others */
         REQUIRE(write->key < 0 ? pf_sim_world_now() - began < 500 * MS
                                : !(gated && run->gate_held && status == SLUICE_OK));
@@ -261,7 +266,7 @@ static void check_generation(history *run, const st_generation *generation)
         const co_receipt *receipt = &write->receipt;
         write->in_log++;
         run->grouped += i > 0;
-        REQUIRE(write->in_log == 1);
+        REQUIRE(write->in_log == 1 && !pf_id_equal(&commit->epoch, &void_epoch));
         REQUIRE(write->committed != SLUICE_FALSE);
         if (write->committed == SLUICE_TRUE)
             REQUIRE(pf_id_equal(&receipt->commit, &commit->id) &&
@@ -311,7 +316,10 @@ static pf_sim_disk *make_disk(void)
     ASSERT_OK(pf_sim_actor(disk, "g", &volume, &err));
     ASSERT_OK(st_schema_parse(text, sizeof text - 1, "schema", &schema, &err));
     ASSERT_OK(st_graph_init_on(volume, schema, ST_MODE_OPTIMISTIC, &id, &err));
-    pf_volume_close(volume);
+    st_graph *graph = NULL;
+    ASSERT_OK(co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, &err));
+    ASSERT_OK(co_epochs_void(graph, &(wk_executor){.given_up = &void_epoch, .given_up_count = 1}, PF_FOREVER, &err));
+    st_graph_close(graph);
     st_schema_free(schema);
     return disk;
 }
