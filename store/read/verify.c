@@ -319,7 +319,7 @@ static sluice_status check_opening(branch_walk *walk, const st_record *record, s
     for (uint32_t i = 0; i < opening.page_count; i++)
         PF_GOTO(status, done,
                 check_attached_page(walk, record, &attachments, opening.places[i], &opening.pages[i],
-                                    walk->boundary != NULL, err));
+                                    walk->boundary != NULL || opening.fork.incarnation != 0, err));
 done:
     st_opening_free(&opening);
     st_attachments_free(&attachments);

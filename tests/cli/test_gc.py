@@ -41,6 +41,16 @@ class Gc(ProgramTest):
         self.assertEqual(self.done("gc", "G", "--json").document["generations"], 0)
         self.assertEqual(self.name("--at", "2"), ["n0"])
 
+    def test_a_branch_that_starts_at_an_optimize_verifies_once_the_old_fragments_are_collected(self):
+        self.write("p.csv", "id\n" + "".join("%d\n" % i for i in range(200)))
+        self.load("P=p.csv")
+        for i in range(33):  # the loaded fragment moves into a list page, which outlives it
+            self.change("n%d" % i)
+        self.done("optimize", "G")
+        self.done("branch", "create", "G", "s")  # verified before main
+        self.done("gc", "G", "--keep", "1")
+        self.clean()
+
     def test_limits_that_are_none_are_refused(self):
         for words in (["--keep", "0"], ["--keep", "x"], ["--older-than", "30"], ["--older-than", "d"], ["--older-than", "-1d"],
                       ["--older-than", "1.5h"], ["--older-than", ""], ["--older-than", "9999999999d"], ["--older-than", "3 d"]):
