@@ -73,6 +73,7 @@ const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES]);
     {"workers", 0, OP_NUMBER, "N", "worker processes (default: SLUICE_WORKERS, else one per processor)", OP_POSITIVE}
 #define OP_MEMORY_FIELD \
     {"memory", 0, OP_SIZE, "SIZE", "memory limit for all processes, such as 512M (default: half of RAM)", OP_POSITIVE}
+#define OP_OPTIONAL_MEMORY_FIELD {"memory", 0, OP_SIZE, "SIZE", "memory limit, such as 512M (default: none)", OP_POSITIVE}
 /* clang-format on */
 
 #endif

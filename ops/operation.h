@@ -9,6 +9,7 @@
 
 #include "ops/document.h"
 #include "ops/op.h"
+#include "store/read/watch.h"
 
 extern const op_field op_no_fields[];
 
@@ -18,9 +19,12 @@ sluice_status op_open(op_call *call, pf_access access, sluice_error *err); /* se
 sluice_status op_pin(op_call *call, sluice_error *err); /* sets call->snapshot, by the fields "branch" and "at" */
 /* op_pin, and the type that the field "type" names (NULL if it is not given). */
 sluice_status op_pin_type(op_call *call, const st_type_def **ret_type, sluice_error *err);
-pf_id op_operation_id(const op_call *call);   /* the field "op-id", or a new id */
-wk_executor op_executor(const op_call *call); /* for a write in this process */
-void op_limit_memory(const op_call *call);    /* to the field "memory", if the call owns its process */
+pf_id op_operation_id(const op_call *call);         /* the field "op-id", or a new id */
+wk_executor op_executor(const op_call *call);       /* for a write in this process */
+void op_limit_memory(const op_call *call);          /* to the field "memory", if the call owns its process */
+void op_limit_memory_if_given(const op_call *call); /* the same without a default */
+/* Returns `status`; if that is a lack of memory without a hint, adds this one. */
+sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_error *err);
 /* Makes the field "text" hold the content of `file`, read into `storage`, unless it was given. */
 sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err);
 /* Hints at the branch whose name is nearest; false if none is near. */
@@ -54,6 +58,8 @@ typedef struct op_work {
 } op_work;
 /* Reports progress, at most every SLUICE_PROGRESS_MS, and checks for cancellation. */
 sluice_status op_progress(op_call *call, const op_work *work, sluice_error *err);
+/* Reports the rows that a pass reads as progress, and checks for cancellation. */
+st_watch op_watch_rows(op_call *call);
 /* Callbacks for the engine, whose context is the op_call. */
 void op_on_info(void *context, const char *line);
 void op_on_reject(void *context, const char *input, uint64_t line, const char *code, const char *text);

@@ -236,6 +236,18 @@ sluice_status op_progress(op_call *call, const op_work *work, sluice_error *err)
     return op_check_cancelled(call, err);
 }
 
+static sluice_status on_rows(void *context, uint64_t rows, sluice_error *err)
+{
+    op_call *call = context;
+    call->rows_read += rows;
+    return op_progress(call, &(op_work){.unit = "rows", .done = call->rows_read}, err);
+}
+
+st_watch op_watch_rows(op_call *call)
+{
+    return (st_watch){on_rows, call};
+}
+
 void op_send_error(op_call *call, const sluice_error *error)
 {
     op_event event;

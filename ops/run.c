@@ -69,6 +69,12 @@ void op_limit_memory(const op_call *call)
         pf_memory_bound(bytes > 0 ? bytes : pf_memory_available() / 2);
 }
 
+void op_limit_memory_if_given(const op_call *call)
+{
+    if (op_given(call, "memory"))
+        op_limit_memory(call);
+}
+
 sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err)
 {
     if (op_given(call, "text"))
@@ -83,6 +89,13 @@ sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_
 /* ---- errors ---- */
 
 #define NAME_MAX_BYTES 255u
+
+sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_error *err)
+{
+    if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
+        pf_hint(err, "%s", hint);
+    return status;
+}
 
 typedef struct near_branch {
     st_nearest nearest;

@@ -128,6 +128,8 @@ static sluice_status meet(void *context, uint32_t fragment, uint64_t position, b
     tuples *all = context;
     mut_object wanted = {0};
     const mut_object *sought = &wanted, **found = NULL;
+    if (mut_is_detached(all->type, fragment, position))
+        return SLUICE_OK;
     PF_TRY(st_reader_row_id(all->type->reader, fragment, position, &wanted.row_id, err));
     if (all->by_row_count > 0)
         found = bsearch(&sought, all->by_row, all->by_row_count, sizeof(*all->by_row), by_row);
@@ -264,5 +266,5 @@ sluice_status mut_check(mut_job *job, sluice_error *err)
         for (uint32_t u = 0; u < type->def->unique_count && type->object_count > 0; u++)
             PF_TRY(check_unique(job, type, &type->def->uniques[u], err));
     }
-    return SLUICE_OK;
+    return mut_settle_detached(job, err);
 }

@@ -4,11 +4,18 @@
  * The edges of a node are those of the base, found by the ends, and those that the file has inserted, which hang on the
  * node's object. All checks are on the net effect; an edge's fault belongs to the record that inserted it, a node's to
  * the one that deleted it.
+ *
+ * Beyond the first OBJECT_EDGES, detached edges get no objects: they are a set of places, which one scan can find for
+ * many nodes. An edge that a later record names gets its object then, already deleted.
  */
+#include "adapters/common/deletes.h"
 #include "adapters/common/mutate_job.h"
 #include "platform/check.h"
+#include <stdlib.h>
 
-#define KEY_ROOM 160
+#define KEY_ROOM     160
+#define OBJECT_EDGES 4096u
+#define LOOKUP_ROWS  16u /* scanning so many costs about as much as a lookup in one fragment */
 
 static mut_type *end_type(mut_job *job, const mut_type *edge, uint32_t end)
 {
@@ -45,15 +52,60 @@ typedef sluice_status base_edge_fn(mut_job *job, mut_object *edge, void *context
 typedef struct walking {
     mut_job *job;
     mut_type *type;
-    base_edge_fn *each;
+    base_edge_fn *each; /* NULL: the edges are detached */
     void *context;
+    st_key_set *nodes; /* of a scan */
 } walking;
+
+static void take_away(mut_job *job, mut_object *edge)
+{
+    if (!edge->exists)
+        return;
+    edge->exists = false;
+    edge->replaced = edge->existed;
+    edge->detached = true;
+    edge->record = job->record;
+}
+
+/* SLUICE_TEST_BULK=1 in builds with failpoints: none. */
+static uint64_t object_edges(void)
+{
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_BULK"))
+        return 0;
+#endif
+    return OBJECT_EDGES;
+}
+
+bool mut_is_detached(const mut_type *type, uint32_t fragment, uint64_t position)
+{
+    uint64_t place = ST_PLACE(fragment, position);
+    return st_row_set_contains(type->detached, place) && !st_row_set_contains(type->loaded, place);
+}
+
+static sluice_status detach_row(mut_job *job, mut_type *type, uint32_t fragment, uint64_t position, sluice_error *err)
+{
+    mut_object *edge = NULL;
+    if (job->detached++ >= object_edges() && !st_row_set_contains(type->loaded, ST_PLACE(fragment, position))) {
+        if (!type->detached)
+            PF_TRY(st_row_set_new(&type->detached, err));
+        return st_row_set_add(type->detached, ST_PLACE(fragment, position), err);
+    }
+    PF_TRY(mut_of_row(job, type, fragment, position, &edge, err));
+    edge->reads_row = true; /* whoever deletes it as well must not be met */
+    take_away(job, edge);
+    return SLUICE_OK;
+}
 
 static sluice_status meet(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
 {
     walking *walk = context;
     mut_object *edge = NULL;
     (void)stop;
+    if (!walk->each)
+        return detach_row(walk->job, walk->type, fragment, position, err);
+    if (mut_is_detached(walk->type, fragment, position))
+        return SLUICE_OK;
     PF_TRY(mut_of_row(walk->job, walk->type, fragment, position, &edge, err));
     return walk->each(walk->job, edge, walk->context, err);
 }
@@ -65,7 +117,7 @@ static sluice_status walk_end(mut_job *job, mut_object *node, mut_type *type, ui
     st_table_reader *reader = NULL;
     st_column members[ST_KEY_MEMBERS_MAX], view;
     const st_column *columns[1] = {&view};
-    walking walk = {job, type, each, context};
+    walking walk = {.job = job, .type = type, .each = each, .context = context};
     PF_TRY(mut_reader(job, type, &reader, err));
     mut_end_view(node->type, members, &view);
     return st_table_each_match(reader, end == 0 ? ST_RUN_FROM : ST_RUN_TO, 0, columns, 1, node->key, meet, &walk, err);
@@ -84,25 +136,6 @@ static sluice_status walk_edges(mut_job *job, mut_object *node, base_edge_fn *ea
 
 /* ---- detach ---- */
 
-static void take_away(mut_job *job, mut_object *edge)
-{
-    if (!edge->exists)
-        return;
-    edge->exists = false;
-    edge->replaced = edge->existed;
-    edge->detached = true;
-    edge->record = job->record;
-}
-
-static sluice_status take_base_edge(mut_job *job, mut_object *edge, void *context, sluice_error *err)
-{
-    (void)context;
-    (void)err;
-    edge->reads_row = true; /* whoever deletes it as well must not be met */
-    take_away(job, edge);
-    return SLUICE_OK;
-}
-
 sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err)
 {
     for (mut_object *edge = node->edges; edge; edge = next_edge(node, edge))
@@ -110,7 +143,90 @@ sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err)
     if (!node->existed)
         return SLUICE_OK;
     node->reads_edges = true; /* also when the node comes back: an edge that came meanwhile would have gone */
-    return walk_edges(job, node, take_base_edge, NULL, err);
+    if (job->detached < object_edges())
+        return walk_edges(job, node, NULL, NULL, err);
+    return pf_buffer_append(&node->type->detaching, &node, sizeof(mut_object *), err);
+}
+
+static sluice_status detach_batch(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
+                                  sluice_error *err)
+{
+    const walking *walk = context;
+    PF_TRY(st_key_set_filter(walk->nodes, batch, true, err));
+    for (uint32_t i = 0; i < batch->count; i++)
+        PF_TRY(detach_row(walk->job, walk->type, fragment, first + batch->rows[i], err));
+    return SLUICE_OK;
+}
+
+static sluice_status add_keys(mut_object *const *nodes, uint32_t count, st_key_set *keys, sluice_error *err)
+{
+    const mut_type *type = nodes[0]->type;
+    st_column storage[ST_RUN_COLUMNS_MAX];
+    const st_column *columns[ST_RUN_COLUMNS_MAX];
+    uint64_t *hashes = malloc(st_builder_length(type->keys[0]) * sizeof *hashes);
+    uint32_t *rows = malloc(count * sizeof *rows);
+    sluice_status status = hashes && rows ? SLUICE_OK : pf_fail_memory(err);
+    mut_key_views(type, storage, columns);
+    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
+        rows[i] = (uint32_t)nodes[i]->key;
+        hashes[rows[i]] = nodes[i]->hash;
+    }
+    if (status == SLUICE_OK)
+        status = st_key_set_add(keys, &(st_key_batch){columns, type->key_members, hashes, rows, count}, err);
+    free(hashes);
+    free(rows);
+    return status;
+}
+
+/* `keys`: those of the nodes, once a scan has needed them. */
+static sluice_status detach_end(mut_job *job, mut_type *type, uint32_t end, st_key_set *keys, sluice_error *err)
+{
+    const pf_buffer *detaching = &end_type(job, type, end)->detaching;
+    mut_object *const *nodes = (void *)detaching->data;
+    uint32_t count = (uint32_t)(detaching->length / sizeof(mut_object *));
+    walking walk = {.job = job, .type = type, .nodes = keys};
+    st_hash_walk scan = {
+        .columns = &end, .column_count = 1, .parts = 1, .batch = detach_batch, .context = &walk, .watch = job->watch};
+    PF_TRY(mut_reader(job, type, &scan.reader, err));
+    const st_table_entry *entry = st_view_table(st_snapshot_view(job->write->base), type->def->table);
+    if (entry && (uint64_t)count * st_table_reader_fragments(scan.reader) * LOOKUP_ROWS >= entry->rows) {
+        if (keys->count == 0)
+            PF_TRY(add_keys(nodes, count, keys, err));
+        return st_hash_rows(&scan, err);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        PF_TRY(walk_end(job, nodes[i], type, end, NULL, NULL, err));
+    return SLUICE_OK;
+}
+
+sluice_status mut_detach_now(mut_job *job, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    for (mut_type *node = job->types; node < job->types + job->type_count; node++) {
+        st_key_set keys = {0};
+        for (uint32_t i = 0; i < job->type_count && node->detaching.length > 0; i++)
+            for (uint32_t end = 0; end < job->types[i].ends && status == SLUICE_OK; end++)
+                if (end_type(job, &job->types[i], end) == node)
+                    status = detach_end(job, &job->types[i], end, &keys, err);
+        st_key_set_free(&keys);
+        node->detaching.length = 0;
+    }
+    return status;
+}
+
+sluice_status mut_settle_detached(mut_job *job, sluice_error *err)
+{
+    for (mut_type *type = job->types; type < job->types + job->type_count; type++) {
+        if (!type->detached)
+            continue;
+        if (type->loaded)
+            PF_TRY(st_row_set_remove_set(type->detached, type->loaded, err));
+        job->deleted += st_row_set_count(type->detached);
+        job->stages = true;
+        PF_TRY(st_row_set_new(&type->deleted_ids, err));
+        PF_TRY(ad_row_ids(type->reader, type->detached, type->deleted_ids, err));
+    }
+    return SLUICE_OK;
 }
 
 /* ---- restrict ---- */
@@ -129,12 +245,22 @@ static sluice_status refuse_edge(mut_job *job, mut_object *edge, void *context, 
     return SLUICE_OK;
 }
 
-static sluice_status check_deleted(mut_job *job, mut_type *type, sluice_error *err)
+static bool has_returned_edges(const mut_job *job)
+{
+    for (const mut_type *type = job->types; type < job->types + job->type_count; type++)
+        for (uint32_t i = 0; type->def->edge && i < type->object_count; i++)
+            if (type->objects[i]->replaced && type->objects[i]->exists)
+                return true;
+    return false;
+}
+
+/* A detached node has no edge of the base left, unless one was inserted again (`returned`). */
+static sluice_status check_deleted(mut_job *job, mut_type *type, bool returned, sluice_error *err)
 {
     uint32_t count = type->object_count; /* edges that are met are of other types */
     for (uint32_t i = 0; i < count; i++) {
         mut_object *node = type->objects[i];
-        if (node->existed && !node->exists)
+        if (node->existed && !node->exists && (returned || !node->reads_edges))
             PF_TRY(walk_edges(job, node, refuse_edge, node, err));
     }
     return SLUICE_OK;
@@ -203,10 +329,12 @@ static sluice_status check_counts(mut_job *job, mut_type *type, uint32_t end, ui
 
 sluice_status mut_check_ends(mut_job *job, sluice_error *err)
 {
+    PF_TRY(mut_detach_now(job, err));
+    bool returned = has_returned_edges(job);
     for (uint32_t i = 0; i < job->type_count; i++) {
         mut_type *type = &job->types[i];
         if (!type->def->edge) {
-            PF_TRY(check_deleted(job, type, err));
+            PF_TRY(check_deleted(job, type, returned, err));
             continue;
         }
         for (uint32_t k = 0; k < type->object_count; k++)

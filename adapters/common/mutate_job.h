@@ -19,6 +19,7 @@
 #include "coord/write.h"
 #include "store/format/tree.h"
 #include "store/fragment/key.h"
+#include "store/read/watch.h"
 #include "store/state/layout.h"
 #include "worker/ingest/check.h"
 
@@ -76,13 +77,20 @@ struct mut_type {
     mut_object **objects; /* all, in the order in which they were met */
     uint32_t object_count, object_room;
     st_table_reader *reader;
-    bool probed; /* the base was asked about it */
+    bool probed;         /* the base was asked about it */
+    pf_buffer detaching; /* of a node type: objects whose edges in the base are still to be deleted */
+    st_row_set *loaded;  /* of an edge type: places of the base that have objects */
+    /* Changes that have no objects: */
+    st_row_set *detached;    /* places of edges that were deleted with a node, unless `loaded`; NULL: none */
+    st_row_set *deleted_ids; /* NULL: none */
+    st_table_list adopted;   /* borrowed: fragments of another branch to list (merge) */
 };
 
 typedef struct mut_job {
     /* the same for all plans */
     st_graph *graph;
     uint32_t records;
+    st_watch watch;
     /* of one plan */
     co_write *write;
     st_snapshot
@@ -96,8 +104,9 @@ typedef struct mut_job {
     uint32_t stamp;
     wk_fault fault; /* the least so far */
     uint64_t inserted, updated, deleted, skipped;
-    uint64_t staged; /* numbers of staged names used */
-    bool stages;     /* nothing is attached, because the write arms (merge) */
+    uint64_t detached; /* edges of the base that were met for that */
+    uint64_t staged;   /* numbers of staged names used */
+    bool stages;       /* nothing is attached, because the write arms (merge) */
     /* Set: faults are told here, all of them, and none ends the plan (merge). */
     void (*on_fault)(void *context, uint32_t record, sluice_status code, const char *text);
     void *fault_context;
@@ -160,6 +169,12 @@ void mut_key_views(const mut_type *type, st_column *storage, const st_column **r
 sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err);
 /* Deletes the edges of a node. */
 sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err);
+/* Completes the deletions that mut_detach has put off. Call it before an edge of the base is looked at. */
+sluice_status mut_detach_now(mut_job *job, sluice_error *err);
+/* Is it an edge of the base that was deleted without an object? */
+bool mut_is_detached(const mut_type *type, uint32_t fragment, uint64_t position);
+/* Counts those, and enters their row ids, once no more objects are made. */
+sluice_status mut_settle_detached(mut_job *job, sluice_error *err);
 sluice_status mut_check_ends(mut_job *job, sluice_error *err);
 sluice_status mut_check(mut_job *job, sluice_error *err);
 /* Without the rules: what has changed, and how much. */

@@ -8,6 +8,7 @@
 #include "adapters/common/mutate_job.h"
 #include "platform/check.h"
 #include "store/fragment/fragment_format.h"
+#include "store/read/key_pass.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -83,6 +84,10 @@ static void free_type(mut_type *type)
     for (uint32_t i = 0; i < type->object_count; i++)
         free_object(type->objects[i]);
     free(type->objects);
+    pf_buffer_free(&type->detaching);
+    st_row_set_free(type->loaded);
+    st_row_set_free(type->detached);
+    st_row_set_free(type->deleted_ids);
     free(type->slots);
     for (uint32_t i = 0; type->pool && i < type->count; i++)
         st_column_builder_free(type->pool[i]);
@@ -107,7 +112,7 @@ void mut_model_free(mut_job *job)
     job->lines = NULL;
     job->line_room = job->record = 0;
     job->fault = (wk_fault){0};
-    job->inserted = job->updated = job->deleted = job->skipped = 0;
+    job->inserted = job->updated = job->deleted = job->skipped = job->detached = 0;
 }
 
 mut_type *mut_type_find(mut_job *job, const char *name)
@@ -208,8 +213,10 @@ static sluice_status enter(mut_type *type, mut_object *object, sluice_error *err
     return SLUICE_OK;
 }
 
-static sluice_status make_object(mut_type *type, mut_object **ret_object, sluice_error *err)
+static sluice_status make_object(mut_job *job, mut_type *type, mut_object **ret_object, sluice_error *err)
 {
+    if ((type->object_count + 1) % ST_WATCH_ROWS == 0)
+        PF_TRY(st_watch_step(job->watch, ST_WATCH_ROWS, err));
     if (type->object_count == type->object_room) {
         uint32_t room = type->object_room ? type->object_room * 2 : 16;
         mut_object **objects = realloc(type->objects, room * sizeof(mut_object *));
@@ -247,7 +254,15 @@ static sluice_status load_row(mut_job *job, mut_object *object, uint32_t fragmen
         object->base[i] = object->values[i] = st_builder_length(type->pool[i]);
     PF_TRY(st_table_row(mut_rows(job), type->def, type->reader, fragment, position, type->pool, &object->row_id, err));
     object->existed = object->exists = true;
-    return SLUICE_OK;
+    if (!type->def->edge)
+        return SLUICE_OK;
+    if (mut_is_detached(type, fragment, position)) {
+        object->exists = false;
+        object->replaced = object->detached = object->reads_row = true;
+    }
+    if (!type->loaded)
+        PF_TRY(st_row_set_new(&type->loaded, err));
+    return st_row_set_add(type->loaded, ST_PLACE(fragment, position), err);
 }
 
 /* The object of the newest key, which stands in the last row of the keys: known, in the base, or nowhere. */
@@ -266,7 +281,7 @@ static sluice_status find_key(mut_job *job, mut_type *type, mut_object **ret_obj
         drop_key(type, key);
         return SLUICE_OK;
     }
-    PF_TRY(make_object(type, ret_object, err));
+    PF_TRY(make_object(job, type, ret_object, err));
     mut_object *object = *ret_object;
     object->key = key;
     object->hash = hash;
@@ -286,7 +301,7 @@ static sluice_status find_key(mut_job *job, mut_type *type, mut_object **ret_obj
 sluice_status mut_new(mut_job *job, mut_type *type, mut_object **ret_object, sluice_error *err)
 {
     PF_TRY(mut_type_need(job, type, err));
-    return make_object(type, ret_object, err);
+    return make_object(job, type, ret_object, err);
 }
 
 /* ---- by name ---- */
@@ -333,6 +348,8 @@ static sluice_status add_properties(mut_job *job, const mut_record *record, slui
 sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_object, sluice_error *err)
 {
     mut_type *type = record->type;
+    if (type->def->edge)
+        PF_TRY(mut_detach_now(job, err));
     uint64_t before = st_builder_length(type->keys[0]);
     pf_buffer bytes = {0};
     sluice_error error; /* filled by whoever fails */

@@ -13,6 +13,7 @@
  * What ends the write comes first, so that it is what a conflict is called. A list beyond its bound counts as
  * everything.
  */
+#include "adapters/common/deletes.h"
 #include "adapters/common/mutate_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
@@ -258,9 +259,12 @@ sluice_status mut_add_sets(mut_job *job, sluice_error *err)
         for (uint32_t c = type->ends; c < type->count && type->object_count > 0; c++)
             PF_TRY(read_picked(job, type, ends_by_property, CO_READ_PROPERTY, ST_SPACE_ROW_UPDATED, c, err));
     }
-    for (uint32_t i = 0; i < job->type_count; i++)
-        if (job->types[i].object_count > 0)
-            PF_TRY(add_type(job, &job->types[i], err));
+    for (mut_type *type = job->types; type < job->types + job->type_count; type++) {
+        if (type->object_count > 0)
+            PF_TRY(add_type(job, type, err));
+        if (type->detached)
+            PF_TRY(ad_declare_deletes(job->write, type->reader, type->detached, LISTED_MAX, err));
+    }
     return SLUICE_OK;
 }
 

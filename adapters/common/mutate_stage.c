@@ -5,6 +5,7 @@
  * Small edits are attached to the record, rows and all, so that the commit is one flush and stages nothing. When one of
  * them is too large for that, all are staged like those of a load, and the write arms.
  */
+#include "adapters/common/deletes.h"
 #include "adapters/common/mutate_job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -279,31 +280,41 @@ done:
 
 static sluice_status stage_gone(table_edit *table, sluice_error *err)
 {
-    st_row_set *set = NULL;
+    mut_type *type = table->type;
     char stem[64], name[72];
-    if (table->gone_count <= ST_LISTED_ROWS_MAX)
-        return list_gone(table, err);
     stem_of(table, stem);
     (void)snprintf(name, sizeof(name), "%s.dead", stem);
-    PF_TRY(st_row_set_new(&set, err));
-    sluice_status status = st_row_set_add_many(set, table->gone, table->gone_count, err);
-    if (status == SLUICE_OK)
-        status = st_deletion_write(st_graph_volume(table->job->graph), table->type->def->table, name, set,
-                                   &table->edit.deletes, err);
-    st_row_set_free(set);
-    PF_TRY(status);
-    return sync_folder(table, "deletions", err);
+    if (!type->deleted_ids)
+        PF_TRY(st_row_set_new(&type->deleted_ids, err));
+    PF_TRY(st_row_set_add_many(type->deleted_ids, table->gone, table->gone_count, err));
+    return ad_edit_delete(st_graph_volume(table->job->graph), name, type->deleted_ids, &table->edit, err);
+}
+
+/* Starts the edit with the adopted fragments, and room for two more. */
+static sluice_status begin_edit(table_edit *table, sluice_error *err)
+{
+    const mut_type *type = table->type;
+    char stem[64];
+    st_edit_free(&table->edit);
+    table->edit = (st_edit){.table = type->def->table};
+    stem_of(table, stem);
+    if (type->adopted.count > 0)
+        PF_TRY(st_edit_adopt(table->job->graph, type->def->table, &type->adopted, stem, &table->edit, err));
+    table->edit.replace = false;
+    st_edit_add *adds = reallocarray(table->edit.adds, table->edit.add_count + 2, sizeof(*adds));
+    if (!adds)
+        return pf_fail_memory(err);
+    memset(adds + table->edit.add_count, 0, 2 * sizeof(*adds));
+    table->edit.adds = adds;
+    return SLUICE_OK;
 }
 
 static sluice_status stage_all(table_edit *table, sluice_error *err)
 {
-    st_edit_free(&table->edit);
-    table->edit = (st_edit){.table = table->type->def->table, .adds = calloc(2, sizeof(st_edit_add))};
-    if (!table->edit.adds)
-        return pf_fail_memory(err);
+    PF_TRY(begin_edit(table, err));
     PF_TRY(stage(table, table->inserted, table->inserted_count, false, err));
     PF_TRY(stage(table, table->changed, table->changed_count, true, err));
-    if (table->edit.add_count > 0) {
+    if (table->inserted_count + table->changed_count > 0) {
         PF_TRY(sync_folder(table, "fragments", err));
         PF_TRY(sync_folder(table, "keys", err));
     }
@@ -347,7 +358,7 @@ static bool has_effect(const mut_type *type)
     for (uint32_t i = 0; i < type->object_count; i++)
         if (type->objects[i]->exists != type->objects[i]->existed || type->objects[i]->changed)
             return true;
-    return false;
+    return type->adopted.count > 0 || st_row_set_count(type->deleted_ids) > 0;
 }
 
 sluice_status mut_add_edits(mut_job *job, sluice_error *err)

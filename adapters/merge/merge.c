@@ -83,7 +83,7 @@ static void drop_model(mrg_job *job)
 {
     mut_model_free(&job->mut);
     mrg_drop_schema(job);
-    mrg_drop_whole(job);
+    mrg_drop_bulk(job);
     free(job->by_record);
     job->by_record = NULL;
     job->record_count = job->record_room = 0;
@@ -113,7 +113,7 @@ static sluice_status take_all(mrg_job *job, sluice_error *err)
     for (uint32_t i = 0; i < job->mut.type_count; i++) {
         PF_TRY(mrg_is_adopted(job, i, &job->adopted[i], err));
         if (!job->adopted[i])
-            PF_TRY(mrg_compare_table(job, i, err));
+            PF_TRY(mrg_compare_table(job, i, NULL, NULL, err));
     }
     mut_settle(&job->mut);
     for (uint32_t i = 0; i < job->mut.type_count; i++)
@@ -126,17 +126,11 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
 {
     if (job->result->outcome == CO_MERGE_FAST_FORWARD)
         return take_all(job, err);
-    PF_TRY(mrg_choose_whole(job, err));
-    for (uint32_t i = 0; i < job->mut.type_count; i++)
-        if (!job->adopted[i])
-            PF_TRY(mrg_compare_table(job, i, err));
+    PF_TRY(mrg_merge_rows(job, err));
     if (job->result->conflicts_found > 0) /* the rules are judged on a result, and there is none */
         return SLUICE_OK;
     PF_TRY(mut_check(&job->mut, err));
     PF_TRY(mrg_check_schema(job, err));
-    for (uint32_t i = 0; i < job->mut.type_count && job->result->conflicts_found == 0; i++)
-        if (job->adopted[i])
-            PF_TRY(mrg_adopt_whole(job, i, err));
     return job->failed == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
 }
 
@@ -317,7 +311,7 @@ static sluice_status check_options(const co_merge_options *options, sluice_error
 sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_executor *executor,
                        co_merge_result *ret_result, sluice_error *err)
 {
-    mrg_job job = {.options = options, .result = ret_result, .mut = {.graph = graph}};
+    mrg_job job = {.options = options, .result = ret_result, .mut = {.graph = graph, .watch = options->watch}};
     co_request request = {.branch = options->into,
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),

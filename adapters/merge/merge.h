@@ -9,6 +9,7 @@
 #define ADAPTERS_MERGE_MERGE_H
 
 #include "coord/write.h"
+#include "store/read/watch.h"
 
 typedef enum co_merge_outcome { CO_MERGE_UP_TO_DATE, CO_MERGE_FAST_FORWARD, CO_MERGE_MERGED } co_merge_outcome;
 const char *co_merge_outcome_name(co_merge_outcome outcome); /* static storage */
@@ -47,6 +48,7 @@ typedef struct co_merge_options {
     pf_id operation; /* nil: none given */
     pf_id if_head;
     const char *message;
+    st_watch watch;
 } co_merge_options;
 
 typedef struct co_merge_result {

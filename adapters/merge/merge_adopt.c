@@ -1,9 +1,9 @@
 /*
  * Tables that are taken over as they are: the source's list becomes the target's, by one edit that replaces the list
- * (or what the source has added goes behind it) and names the same fragments, under the same row ids and commits.
+ * and names the same fragments, under the same row ids and commits.
  * Nothing is copied but rows that lie in the source's records (they are few: folds stage them) and the positions of
  * deleted rows. In a fast-forward that goes for tables of which many rows changed, or which are large, so that
- * comparing would cost more than naming; beside a target that went on, merge_whole.c says which.
+ * comparing would cost more than naming.
  *
  * The edit names all that it needs, so the source's own log may go.
  */
@@ -81,8 +81,7 @@ static void count_rows(mrg_job *job, uint64_t table)
     job->mut.deleted += here > there ? here - there : 0;
 }
 
-/* The list as the target's, or (`behind`) behind it. */
-static sluice_status adopt_list(mrg_job *job, uint64_t table, const st_table_list *list, bool behind, sluice_error *err)
+static sluice_status adopt_list(mrg_job *job, uint64_t table, const st_table_list *list, sluice_error *err)
 {
     co_write *write = job->mut.write;
     char id[PF_ID_TEXT], stem[48];
@@ -92,7 +91,6 @@ static sluice_status adopt_list(mrg_job *job, uint64_t table, const st_table_lis
     pf_id_text(&write->attempt->id, id);
     (void)snprintf(stem, sizeof stem, "%s-g%x", id, (unsigned)write->plan_number);
     PF_TRY(st_edit_adopt(job->mut.graph, table, list, stem, &edit, err));
-    edit.replace = !behind;
     PF_TRY(st_delta_add_edit(st_graph_volume(job->mut.graph), &write->delta, &edit, stem, err));
     return st_changes_add_whole(&write->delta.changes, table, err);
 }
@@ -101,7 +99,7 @@ static sluice_status adopt(mrg_job *job, uint64_t table, sluice_error *err)
 {
     st_table_reader *source = NULL;
     PF_TRY(st_table_reader_get(job->source.snapshot, table, &source, err));
-    PF_TRY(adopt_list(job, table, st_table_reader_list(source), false, err));
+    PF_TRY(adopt_list(job, table, st_table_reader_list(source), err));
     count_rows(job, table);
     return SLUICE_OK;
 }
@@ -109,32 +107,6 @@ static sluice_status adopt(mrg_job *job, uint64_t table, sluice_error *err)
 sluice_status mrg_adopt_table(mrg_job *job, uint32_t number, sluice_error *err)
 {
     return adopt(job, job->mut.types[number].def->table, err);
-}
-
-sluice_status mrg_adopt_behind(mrg_job *job, uint32_t number, const uint32_t *fragments, uint32_t count,
-                               sluice_error *err)
-{
-    uint64_t table = job->mut.types[number].def->table;
-    st_table_reader *source = NULL;
-    PF_TRY(st_table_reader_get(job->source.snapshot, table, &source, err));
-    const st_table_list *all = st_table_reader_list(source);
-    st_table_list some = {.fragments = calloc((size_t)count + 1, sizeof *some.fragments),
-                          .dead = calloc((size_t)count + 1, sizeof *some.dead),
-                          .dead_count = calloc((size_t)count + 1, sizeof *some.dead_count)};
-    sluice_status status = some.fragments && some.dead && some.dead_count ? SLUICE_OK : pf_fail_memory(err);
-    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) { /* lent */
-        some.fragments[i] = all->fragments[fragments[i]];
-        some.dead[i] = all->dead[fragments[i]];
-        some.dead_count[i] = all->dead_count[fragments[i]];
-        job->mut.inserted += some.fragments[i].fragment.rows - some.dead_count[i];
-        some.count++;
-    }
-    if (status == SLUICE_OK)
-        status = adopt_list(job, table, &some, true, err);
-    free(some.fragments);
-    free(some.dead);
-    free(some.dead_count);
-    return status;
 }
 
 /* Does the target list the same? */
@@ -167,6 +139,17 @@ sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* False if the write has no gate of the table yet. */
+static bool make_exclusive(co_write *write, uint64_t table)
+{
+    for (uint32_t i = 0; i < write->gate_count; i++)
+        if (write->gates[i].kind == LK_GATE_TABLE && write->gates[i].table == table) {
+            write->gates[i].exclusive = true;
+            return true;
+        }
+    return false;
+}
+
 sluice_status mrg_adopt_gates(mrg_job *job, sluice_error *err)
 {
     co_write *write = job->mut.write;
@@ -179,7 +162,7 @@ sluice_status mrg_adopt_gates(mrg_job *job, sluice_error *err)
     for (uint32_t i = 0; st_delta_changes_schema(&write->delta) && i < write->gate_count; i++)
         gates[i].exclusive = gates[i].kind == LK_GATE_SCHEMA;
     for (uint32_t i = 0; job->adopted && i < job->mut.type_count; i++)
-        if (job->adopted[i])
+        if (job->adopted[i] && !make_exclusive(write, job->mut.types[i].def->table))
             gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_TABLE,
                                                        .incarnation = incarnation,
                                                        .table = job->mut.types[i].def->table,

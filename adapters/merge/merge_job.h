@@ -4,13 +4,13 @@
  *   merge.c           the job: source, histories, what kind of merge it is; the plan as a whole
  *   merge_base.c      the common ancestors, and the virtual base where there are several
  *   merge_dropped.c   data written to a type or property that the other side dropped
- *   merge_adopt.c     tables that are taken over as they are, nothing copied
- *   merge_whole.c     which these are where both sides went on
+ *   merge_adopt.c     tables that a fast-forward takes over as they are
+ *   merge_bulk.c      where both sides went on: changes that cannot conflict, applied as sets of rows
  *   merge_schema.c    schemas that went apart
  *   merge_rows.c      objects that the source changed, compared with the target's; what comes of them
  *   merge_conflict.c  the list of conflicts
  *
- * What the source did goes into the model of mutations (mutate_job.h), on top of the target's head, which then checks
+ * Whatever else the source did goes into the model of mutations (mutate_job.h), on top of the target's head, which then checks
  * the rules on the net effect and makes the edits.
  */
 #ifndef ADAPTERS_MERGE_MERGE_JOB_H
@@ -53,13 +53,13 @@ typedef struct mrg_job {
     mrg_operand base;
     mut_object **by_record; /* which object a record of the model is: from 1 */
     uint32_t record_count, record_room;
-    sluice_status failed;    /* in a callback that cannot say so */
-    bool *adopted;           /* per type: its list is the source's, or goes behind the target's */
-    struct mrg_whole *whole; /* per type (merge_whole.c); NULL: nothing to choose from */
-    bool takes_schema;       /* the source's, with all tables */
-    st_schema *schema;       /* of the merge, where it is not the target's */
-    st_snapshot *cast;       /* the target under it */
-    st_evolution changes;    /* of the target's schema */
+    sluice_status failed;  /* in a callback that cannot say so */
+    bool *adopted;         /* per type: it changes outside the model */
+    struct mrg_bulk *bulk; /* per type (merge_bulk.c) */
+    bool takes_schema;     /* the source's, with all tables */
+    st_schema *schema;     /* of the merge, where it is not the target's */
+    st_snapshot *cast;     /* the target under it, with the bulk applied; NULL: neither */
+    st_evolution changes;  /* of the target's schema */
 } mrg_job;
 
 static inline st_snapshot *mrg_rows(const mrg_side *side)
@@ -74,7 +74,9 @@ sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error
 sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
 /* merge_rows.c */
-sluice_status mrg_compare_table(mrg_job *job, uint32_t type, sluice_error *err);
+/* `old_rows`, `new_rows`: places in the only base and in the source of the changes to compare; NULL: all. */
+sluice_status mrg_compare_table(mrg_job *job, uint32_t type, const st_row_set *old_rows, const st_row_set *new_rows,
+                                sluice_error *err);
 /* The commit that last wrote the row. */
 sluice_status mrg_row_commit(st_table_reader *reader, uint32_t fragment, uint64_t position, pf_id *ret_commit,
                              sluice_error *err);
@@ -85,18 +87,14 @@ sluice_status mrg_is_adopted(mrg_job *job, uint32_t type, bool *ret_adopted, slu
 sluice_status mrg_adopt_table(mrg_job *job, uint32_t type, sluice_error *err);
 /* Of a fast-forward over a change of the schema: the source's schema, and every table as it is there. */
 sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err);
-/* Fragments of the source's list go behind the target's. */
-sluice_status mrg_adopt_behind(mrg_job *job, uint32_t type, const uint32_t *fragments, uint32_t count,
-                               sluice_error *err);
 /* Adopted tables are written as a whole: their gates are taken alone. After the model has declared its own. */
 sluice_status mrg_adopt_gates(mrg_job *job, sluice_error *err);
 
-/* merge_whole.c */
-#define MRG_ADOPT_ROWS 4096u /* changed rows from which lists are taken over; fewer are written one by one */
-/* Where both sides went on and the source has changed many rows: which tables need no comparing. Fills job->adopted. */
-sluice_status mrg_choose_whole(mrg_job *job, sluice_error *err);
-sluice_status mrg_adopt_whole(mrg_job *job, uint32_t type, sluice_error *err);
-void mrg_drop_whole(mrg_job *job);
+/* merge_bulk.c */
+#define MRG_ADOPT_ROWS 4096u /* changed rows from which fragments are adopted; fewer are written one by one */
+/* Where both sides went on: brings the source's changes into the model, the bulk of many as sets. Fills job->adopted. */
+sluice_status mrg_merge_rows(mrg_job *job, sluice_error *err);
+void mrg_drop_bulk(mrg_job *job);
 
 /* merge_schema.c */
 /* The schema of a merge of two that both went on, before its model is made: where it is another than the target's it

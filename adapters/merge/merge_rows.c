@@ -23,7 +23,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define POLL_ROWS 1024u      /* between checks for cancellation */
 #define AMBIGUOUS UINT64_MAX /* a value of a virtual base on which its ancestors conflict: it equals nothing */
 
 typedef struct row { /* of one side: rows of the type's pool */
@@ -37,8 +36,7 @@ typedef struct row { /* of one side: rows of the type's pool */
 typedef struct comparing {
     mrg_job *job;
     mut_type *type;
-    uint64_t changes; /* compared so far */
-    uint32_t from;    /* which of the bases the differences are from */
+    uint32_t from; /* which of the bases the differences are from */
     row source, base, target;
 } comparing;
 
@@ -394,14 +392,6 @@ static sluice_status compare_object(comparing *with, mut_object *object, const s
     return decide(with, object, err);
 }
 
-static sluice_status poll_cancelled(comparing *with, sluice_error *err)
-{
-    const wk_executor *executor = with->job->mut.write->executor;
-    if (++with->changes % POLL_ROWS == 0 && executor->cancelled && executor->cancelled(executor->context))
-        return pf_fail(err, SLUICE_CANCELLED, "the merge was cancelled; nothing has changed");
-    return SLUICE_OK;
-}
-
 static sluice_status on_change(void *context, const st_row_change *change, sluice_error *err)
 {
     comparing *with = context;
@@ -410,7 +400,6 @@ static sluice_status on_change(void *context, const st_row_change *change, sluic
     st_column storage;
     const st_column *key[1] = {&storage};
     sluice_status status = SLUICE_OK;
-    PF_TRY(poll_cancelled(with, err));
     if (with->type->key_count > 0) {
         status = mut_of_key(&with->job->mut, with->type, change->key, change->key_row, &object, err);
     } else {
@@ -429,8 +418,10 @@ done:
     return status;
 }
 
-sluice_status mrg_compare_table(mrg_job *job, uint32_t number, sluice_error *err)
+sluice_status mrg_compare_table(mrg_job *job, uint32_t number, const st_row_set *old_rows, const st_row_set *new_rows,
+                                sluice_error *err)
 {
+    const st_diff_options options = {.from_rows = old_rows, .to_rows = new_rows, .watch = job->mut.watch};
     mut_type *type = &job->mut.types[number];
     comparing with = {.job = job, .type = type};
     PF_TRY(mut_type_need(&job->mut, type, err));
@@ -438,7 +429,7 @@ sluice_status mrg_compare_table(mrg_job *job, uint32_t number, sluice_error *err
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         job->bases[i].reader = NULL;
     for (with.from = 0; with.from < job->base_count; with.from++)
-        PF_TRY(st_diff_table(mrg_rows(&job->bases[with.from]), mrg_rows(&job->source), type->def->table, on_change,
-                             &with, err));
+        PF_TRY(st_diff_table_with(mrg_rows(&job->bases[with.from]), mrg_rows(&job->source), type->def->table, &options,
+                                  on_change, &with, err));
     return SLUICE_OK;
 }

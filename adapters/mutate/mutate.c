@@ -79,10 +79,22 @@ sluice_status mut_plan_text(co_write *write, sluice_error *err)
     return status;
 }
 
+static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error *err)
+{
+    const wk_executor *executor = context;
+    (void)rows;
+    if (executor->cancelled && executor->cancelled(executor->context))
+        return pf_fail(err, SLUICE_CANCELLED, "the operation was cancelled");
+    return SLUICE_OK;
+}
+
 sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, wk_executor *executor, const char *text,
                              size_t length, co_mutate_result *ret_result, sluice_error *err)
 {
-    mut_input input = {.job.graph = graph, .options = options, .text = text, .length = length};
+    mut_input input = {.job = {.graph = graph, .watch = {check_cancelled, executor}},
+                       .options = options,
+                       .text = text,
+                       .length = length};
     co_request request = {.branch = options->branch ? options->branch : "main",
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),

@@ -7,6 +7,7 @@
 
 static const op_field fields[] = {
     {"destination", 0, OP_TEXT, "DEST", "the directory of the copy", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
+    OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };
 
@@ -55,6 +56,7 @@ static sluice_status open_source(op_call *call, sluice_error *err)
 static sluice_status run_backup(op_call *call, sluice_error *err)
 {
     co_backup_report report = {0};
+    op_limit_memory_if_given(call);
     PF_TRY(open_source(call, err));
     PF_TRY(op_backup(call->graph, call->path, op_text(call, "destination"), show, call, &report, err));
     st_json *json = op_begin(call);

@@ -9,6 +9,7 @@
 
 static const op_field fields[] = {
     {"quick", 0, OP_FLAG, NULL, "check the structure and header checksums only, not every byte", 0},
+    OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };
 
@@ -82,6 +83,7 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
     verifying state = {.call = call};
     st_graph *graph = NULL;
     uint64_t checked = 0;
+    op_limit_memory_if_given(call);
     /* A handle of its own: the caches of a long-lived one would hide damage on disk. */
     PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
     op_list_begin(call, "problems");

@@ -107,7 +107,8 @@ static sluice_status compare_type(comparison *state, st_snapshot *from, st_snaps
 {
     state->type = type;
     memset(state->counts, 0, sizeof state->counts);
-    PF_TRY(st_diff_table(from, to, type->table, take_change, state, err));
+    PF_TRY(st_diff_table_with(from, to, type->table, &(st_diff_options){.watch = op_watch_rows(state->call)},
+                              take_change, state, err));
     bool changed = schema || state->counts[0] + state->counts[1] + state->counts[2] > 0;
     return changed && !state->keys ? report_counts(state, schema, err) : SLUICE_OK;
 }

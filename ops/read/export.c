@@ -13,6 +13,7 @@ static const op_field fields[] = {
     {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
+    OP_OPTIONAL_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
 };
@@ -135,6 +136,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     bool one_file = strcmp(extensions[op_number(call, "format")], "graphml") == 0;
     if (job.csv.spreadsheet && op_number(call, "format") != 0)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
+    op_limit_memory_if_given(call);
     PF_TRY(op_pin(call, err));
     if (pf_path_is_inside(op_text(call, "directory"), call->path)) {
         pf_fail(err, SLUICE_USAGE, "the export would be inside the graph");

@@ -197,7 +197,9 @@ static sluice_status walk(op_call *call, scan_plan *scan, bool limited, row_fn *
         PF_GOTO(status, done, st_scan_next(source, &batch, err));
         if (!batch)
             break;
-        PF_GOTO(status, done, op_check_cancelled(call, err));
+        /* Only a sort reads for long without output. */
+        PF_GOTO(status, done,
+                limited ? op_check_cancelled(call, err) : st_watch_step(op_watch_rows(call), batch->rows, err));
         bind_columns(scan, batch);
         if (limited && !scan->filter) {
             PF_GOTO(status, done, print_batch(scan, batch, err));

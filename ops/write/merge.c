@@ -42,14 +42,6 @@ static void put_conflict(op_call *call, const co_conflict *conflict)
     st_json_object_end(json);
 }
 
-static sluice_status blame_memory(sluice_status status, sluice_error *err)
-{
-    if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
-        pf_hint(err,
-                "rows that both sides may have changed are compared in memory: increase --memory, or merge more often");
-    return status;
-}
-
 static sluice_status report_conflicts(op_call *call, const co_merge_result *result, sluice_error *err)
 {
     st_json *json = op_begin(call);
@@ -93,12 +85,15 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
                                 .operation = op_arg(call, "op-id")->id,
                                 .if_head = op_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),
+                                .watch = op_watch_rows(call),
                                 .dry_run = op_given(call, "dry-run")};
     co_merge_result result = {0};
     wk_executor executor = op_executor(call);
     op_limit_memory(call);
     PF_TRY(op_open(call, PF_WRITE, err));
-    sluice_status status = blame_memory(co_merge(call->graph, &options, &executor, &result, err), err);
+    sluice_status status = op_hint_at_memory(
+        co_merge(call->graph, &options, &executor, &result, err),
+        "rows that both sides changed are compared in memory: increase --memory, or merge more often", err);
     if (status == SLUICE_MERGE_CONFLICT)
         status = report_conflicts(call, &result, err);
     else if (status == SLUICE_OK)

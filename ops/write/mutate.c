@@ -9,6 +9,7 @@ static const op_field fields[] = {
     {"text", 0, OP_CONTENT, "TEXT", "the records themselves, instead of a file", 0},
     OP_WRITE_BRANCH_FIELD,
     OP_DRY_RUN_FIELD,
+    OP_OPTIONAL_MEMORY_FIELD,
     OP_COMMIT_FIELDS,
     {0},
 };
@@ -21,6 +22,8 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     co_mutate_result result = {0};
     if (!file && !text->given)
         return pf_fail(err, SLUICE_USAGE, "mutate needs \"file\" or \"text\"");
+    if (call->owns_process && !call->hosted) /* a host's runner outlives the call */
+        op_limit_memory_if_given(call);
     if (!call->owns_process) /* co_mutate handles signals when it opens the graph itself */
         PF_TRY(op_open(call, PF_WRITE, err));
     co_mutate_options options = {.graph_path = call->path,
@@ -35,7 +38,10 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
                                  .operation = op_arg(call, "op-id")->id,
                                  .if_head = op_arg(call, "if-head")->id,
                                  .message = op_text(call, "message")};
-    PF_TRY(co_mutate(&options, &result, err));
+    PF_TRY(op_hint_at_memory(co_mutate(&options, &result, err),
+                             "a mutation holds the rows that it names in memory: increase --memory, or load them with "
+                             "--mode upsert or delete",
+                             err));
     call->receipt = result.receipt;
     call->receipt.inserted = result.inserted;
     call->receipt.updated = result.updated;

@@ -12,7 +12,7 @@ typedef struct st_key_batch {
     const st_column *const *columns;
     uint32_t column_count;
     const uint64_t *hashes; /* of every row of the columns */
-    uint32_t *rows, count;  /* the selected rows, ascending */
+    uint32_t *rows, count;  /* the selected rows */
 } st_key_batch;
 
 typedef struct st_key_set { /* zeroed: empty */

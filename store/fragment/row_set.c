@@ -140,17 +140,55 @@ sluice_status st_row_set_add_many(st_row_set *set, const uint64_t *rows, uint64_
     return SLUICE_OK;
 }
 
-sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice_error *err)
+sluice_status st_row_set_add_range(st_row_set *set, uint64_t first, uint64_t count, sluice_error *err)
 {
-    for (uint32_t i = 0; i < more->count; i++) {
+    while (count > 0) {
+        uint64_t from = (uint32_t)first, room = (UINT64_C(1) << 32) - from, rows = count < room ? count : room;
         roaring_bitmap_t *low = NULL;
-        const roaring_bitmap_t *added = more->parts[i].low;
-        PF_TRY(part_for(set, more->parts[i].high, containers_of(added), roaring_bitmap_portable_size_in_bytes(added),
-                        &low, err));
-        if (low != added)
-            roaring_bitmap_or_inplace(low, added);
+        PF_TRY(part_for(set, (uint32_t)(first >> 32), (size_t)(rows >> 16) + 1, 0, &low, err));
+        roaring_bitmap_add_range(low, from, from + rows);
+        first += rows;
+        count -= rows;
     }
     return SLUICE_OK;
+}
+
+sluice_status st_row_set_add_part(st_row_set *set, uint32_t high, const st_row_set *from, uint32_t from_high,
+                                  sluice_error *err)
+{
+    uint32_t at = find(from, from_high);
+    roaring_bitmap_t *low = NULL;
+    if (at == from->count || from->parts[at].high != from_high)
+        return SLUICE_OK;
+    const roaring_bitmap_t *added = from->parts[at].low;
+    PF_TRY(part_for(set, high, containers_of(added), roaring_bitmap_portable_size_in_bytes(added), &low, err));
+    if (low != added)
+        roaring_bitmap_or_inplace(low, added);
+    return SLUICE_OK;
+}
+
+sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice_error *err)
+{
+    for (uint32_t i = 0; i < more->count; i++)
+        PF_TRY(st_row_set_add_part(set, more->parts[i].high, more, more->parts[i].high, err));
+    return SLUICE_OK;
+}
+
+sluice_status st_row_set_add_common(st_row_set *set, const st_row_set *a, const st_row_set *b, sluice_error *err)
+{
+    st_row_set *only_a = NULL, *common = NULL;
+    sluice_status status;
+    PF_GOTO(status, done, st_row_set_new(&only_a, err));
+    PF_GOTO(status, done, st_row_set_new(&common, err));
+    PF_GOTO(status, done, st_row_set_add_set(only_a, a, err));
+    PF_GOTO(status, done, st_row_set_remove_set(only_a, b, err));
+    PF_GOTO(status, done, st_row_set_add_set(common, a, err));
+    PF_GOTO(status, done, st_row_set_remove_set(common, only_a, err));
+    status = st_row_set_add_set(set, common, err);
+done:
+    st_row_set_free(only_a);
+    st_row_set_free(common);
+    return status;
 }
 
 sluice_status st_row_set_remove_set(st_row_set *set, const st_row_set *less, sluice_error *err)

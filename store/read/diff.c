@@ -2,7 +2,8 @@
  * Differences between two snapshots (diff.h): candidates of each side, joined by key.
  *
  * A candidate is a live row that the other side may lack or have differently: all live rows of a fragment that only one
- * side lists; of a fragment that both list, the rows that only one side has deleted. As many candidates of `to` as fit
+ * side lists, or those of them that a commit in between touched; of a fragment that both list, the rows that only one
+ * side has deleted. As many candidates of `to` as fit
  * into a block are kept by the hash of their key, all of `from` pass by and meet theirs, and the block is told; then
  * the next block. Which of `from` has met one is kept in a bit each: the others are told at the end. So memory is
  * bounded whatever the sides hold, the order is theirs, and nothing is written. Equal hashes are confirmed on the key
@@ -11,14 +12,17 @@
 #include "store/read/diff.h"
 #include "platform/check.h"
 #include "platform/memory.h"
-#include "store/read/reader.h"
+#include "store/read/key_pass.h"
+#include "store/read/touched.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* A block's part of the memory, and its rows in any case. */
-#define BLOCK_PART  4u
-#define BLOCK_LEAST UINT64_C(4096)
-#define BLOCK_MOST  (UINT64_C(4) << 20)
+#define BLOCK_PART      4u
+#define BLOCK_LEAST     UINT64_C(4096)
+#define BLOCK_MOST      (UINT64_C(4) << 20)
+#define UNPACKED_PART   8u
+#define GENERATION_ROWS 512u /* comparing so many costs about as much as reading a generation */
 
 typedef struct side {
     st_snapshot *snapshot;
@@ -27,6 +31,9 @@ typedef struct side {
     uint32_t *by_name;     /* its fragments, sorted by file name */
     uint32_t *counterpart; /* per fragment: the other side's of the same name, or NO_FRAGMENT */
     uint32_t columns[ST_RUN_COLUMNS_MAX], column_count; /* of the key; 0: row ids */
+    const st_row_set *rows;                             /* places of its candidates */
+    st_row_set *own_rows;
+    uint64_t row_bytes; /* decompressed for the first row since all was freed */
 } side;
 
 #define NO_FRAGMENT UINT32_MAX
@@ -38,12 +45,11 @@ typedef struct pair { /* rows of one key: fragment NO_FRAGMENT where a side has 
 /* The candidates of one side, in its order. */
 typedef struct walk {
     side *here;
-    const side *there;
-    uint32_t fragment;
-    uint64_t next;  /* position */
-    bool placeless; /* hashes are not asked for */
+    uint64_t window[ST_ROW_WINDOW], next; /* places; the least one beyond the window */
+    uint32_t at, count;
     uint64_t *hashes;
-    uint64_t room, first, end; /* `hashes` is of the rows from `first` on to `end` of this fragment */
+    uint64_t room, first, end; /* the places of the batch at hand */
+    bool dense;                /* `hashes` has all of them */
 } walk;
 
 typedef struct candidate {
@@ -63,6 +69,12 @@ typedef struct diff {
     st_column_builder **absent; /* per property of `to`'s type: what older rows have, as a column */
     uint32_t absent_count;
     uint32_t *changed;
+    st_watch watch;
+    uint64_t steps, unpacked_max;
+    st_row_change_fn *each; /* or: */
+    void *context;
+    st_diff_sets *sets;
+    bool by_id;
 } diff;
 
 /* ---- the two lists ---- */
@@ -114,46 +126,100 @@ static void match_fragments(side *a, side *b)
 
 /* ---- candidates ---- */
 
-static void begin_walk(walk *walk_, side *here, const side *there)
+static uint64_t count_unshared(const side *here)
+{
+    uint64_t rows = 0;
+    for (uint32_t i = 0; here->type && i < here->reader->list.count; i++)
+        if (here->counterpart[i] == NO_FRAGMENT)
+            rows += here->reader->list.fragments[i].fragment.rows;
+    return rows;
+}
+
+static sluice_status add_candidates(side *here, const side *there, uint32_t fragment, const st_row_set *touched,
+                                    sluice_error *err)
+{
+    const st_table_list *list = &here->reader->list;
+    uint32_t twin = here->counterpart[fragment];
+    st_row_set *positions = NULL;
+    sluice_status status;
+    if (twin != NO_FRAGMENT && there->reader->list.dead_count[twin] == 0)
+        return SLUICE_OK;
+    PF_TRY(st_row_set_new(&positions, err));
+    if (twin != NO_FRAGMENT)
+        status = st_row_set_add_set(positions, there->reader->list.dead[twin], err);
+    else if (touched)
+        status = st_reader_positions(here->reader, fragment, touched, positions, err);
+    else
+        status = st_row_set_add_range(positions, 0, list->fragments[fragment].fragment.rows, err);
+    if (status == SLUICE_OK && list->dead[fragment])
+        status = st_row_set_remove_set(positions, list->dead[fragment], err);
+    if (status == SLUICE_OK)
+        status = st_row_set_add_part(here->own_rows, fragment, positions, 0, err);
+    st_row_set_free(positions);
+    return status;
+}
+
+static sluice_status find_side(side *here, const side *there, const st_row_set *touched, sluice_error *err)
+{
+    PF_TRY(st_row_set_new(&here->own_rows, err));
+    here->rows = here->own_rows;
+    for (uint32_t i = 0; here->type && i < here->reader->list.count; i++)
+        PF_TRY(add_candidates(here, there, i, touched, err));
+    return SLUICE_OK;
+}
+
+static uint64_t generations_worth_reading(const diff *diff_)
+{
+    uint64_t from = count_unshared(&diff_->from), to = count_unshared(&diff_->to);
+#if SLUICE_FAILPOINTS
+    if (from > 0 && to > 0 && getenv("SLUICE_TEST_BULK"))
+        return UINT64_MAX;
+#endif
+    return (from < to ? from : to) / GENERATION_ROWS;
+}
+
+static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *err)
+{
+    uint64_t generations = generations_worth_reading(diff_);
+    st_row_set *touched =
+        generations > 0 ? st_touched_rows(diff_->from.snapshot, diff_->to.snapshot, table, generations) : NULL;
+    sluice_status status = find_side(&diff_->from, &diff_->to, touched, err);
+    if (status == SLUICE_OK)
+        status = find_side(&diff_->to, &diff_->from, touched, err);
+    st_row_set_free(touched);
+    return status;
+}
+
+static void begin_walk(walk *walk_, side *here)
 {
     walk_->here = here;
-    walk_->there = there;
-    walk_->fragment = 0;
+    walk_->at = walk_->count = 0;
     walk_->next = walk_->first = walk_->end = 0;
 }
 
-/* No fewer than there are. */
-static uint64_t count_candidates(const side *here, const side *there)
+/* Frees decompressed columns beyond the budget, which is on top of what a single row needs. */
+static void limit_unpacked(side *side_, uint32_t fragment, uint64_t budget)
 {
-    uint64_t count = 0;
-    for (uint32_t i = 0; here->type && i < st_table_reader_fragments(here->reader); i++) {
-        if (here->counterpart[i] == NO_FRAGMENT)
-            count += st_table_reader_list(here->reader)->fragments[i].fragment.rows;
-        else
-            count += st_table_reader_list(there->reader)->dead_count[here->counterpart[i]];
-    }
-    return count;
+    st_table_reader *reader = side_->reader;
+    uint64_t bytes = fragment == NO_FRAGMENT ? 0 : st_table_reader_unpacked(reader, fragment);
+    if (side_->row_bytes == 0)
+        side_->row_bytes = bytes;
+    if (bytes <= budget + side_->row_bytes)
+        return;
+    side_->row_bytes = 0;
+    for (uint32_t i = 0; i < reader->list.count; i++)
+        if (reader->opened[i].fragment) {
+            st_fragment_drop_unpacked(reader->opened[i].fragment);
+            (void)st_table_reader_unpacked(reader, i);
+        }
 }
 
-/* The next position of the walk's fragment that may be a candidate; false: there is none. */
-static bool next_position(walk *walk_, uint64_t *ret_position)
+/* After reading rows of these fragments. No column may be held across it. */
+static sluice_status step(diff *diff_, uint32_t from, uint32_t to, sluice_error *err)
 {
-    const side *here = walk_->here;
-    uint32_t twin = here->counterpart[walk_->fragment];
-    while (true) {
-        if (twin == NO_FRAGMENT) {
-            if (walk_->next == st_table_reader_list(here->reader)->fragments[walk_->fragment].fragment.rows)
-                return false;
-            *ret_position = walk_->next++;
-        } else {
-            const st_table_list *list = st_table_reader_list(walk_->there->reader);
-            if (st_row_set_read(list->dead[twin], walk_->next, ret_position, 1) == 0)
-                return false;
-            walk_->next = *ret_position + 1;
-        }
-        if (!st_table_reader_row_is_dead(here->reader, walk_->fragment, *ret_position))
-            return true;
-    }
+    limit_unpacked(&diff_->from, from, diff_->unpacked_max);
+    limit_unpacked(&diff_->to, to, diff_->unpacked_max);
+    return ++diff_->steps % ST_WATCH_ROWS == 0 ? st_watch_step(diff_->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
 }
 
 static sluice_status key_at(side *side_, uint32_t fragment, uint64_t position, st_column *storage,
@@ -166,8 +232,8 @@ static sluice_status key_at(side *side_, uint32_t fragment, uint64_t position, s
     return st_run_key(side_->reader, opened, batch, side_->columns, side_->column_count, storage, ret_key, err);
 }
 
-/* Hashes the whole batch that a row lies in. */
-static sluice_status hash_batch(walk *walk_, uint64_t position, sluice_error *err)
+/* Moves to the batch that a row lies in, and hashes all of it if many are candidates. */
+static sluice_status enter_batch(walk *walk_, const st_row_place *place, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *key[ST_RUN_COLUMNS_MAX];
@@ -175,10 +241,15 @@ static sluice_status hash_batch(walk *walk_, uint64_t position, sluice_error *er
     st_fragment *opened = NULL;
     uint32_t batch = 0;
     uint64_t row = 0;
-    PF_TRY(st_table_reader_fragment(here->reader, walk_->fragment, &opened, err));
-    st_fragment_locate(opened, position, &batch, &row);
+    PF_TRY(st_table_reader_fragment(here->reader, place->fragment, &opened, err));
+    st_fragment_locate(opened, place->position, &batch, &row);
     PF_TRY(st_run_key(here->reader, opened, batch, here->columns, here->column_count, storage, key, err));
     uint64_t rows = st_fragment_batch_rows(opened, batch);
+    walk_->first = ST_PLACE(place->fragment, place->position - row);
+    walk_->end = walk_->first + rows;
+    walk_->dense = st_row_set_count_range(here->rows, walk_->first, rows) > rows / 8;
+    if (!walk_->dense)
+        return SLUICE_OK;
     if (rows > walk_->room) {
         uint64_t *grown = realloc(walk_->hashes, rows * sizeof *grown);
         if (!grown)
@@ -187,47 +258,40 @@ static sluice_status hash_batch(walk *walk_, uint64_t position, sluice_error *er
         walk_->room = rows;
     }
     st_key_hash_rows(key, here->column_count, rows, walk_->hashes);
-    walk_->first = position - row;
-    walk_->end = walk_->first + rows;
     return SLUICE_OK;
 }
 
-static sluice_status hash_of(walk *walk_, uint64_t position, uint64_t *ret_hash, sluice_error *err)
+static sluice_status hash_of(walk *walk_, const st_row_place *place, uint64_t *ret_hash, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *key[ST_RUN_COLUMNS_MAX];
     side *here = walk_->here;
-    uint64_t row = 0;
+    uint64_t row = 0, at = ST_PLACE(place->fragment, place->position);
     if (here->column_count == 0)
-        return st_reader_row_id(here->reader, walk_->fragment, position, ret_hash, err);
-    if (here->counterpart[walk_->fragment] != NO_FRAGMENT) { /* single ones */
-        PF_TRY(key_at(here, walk_->fragment, position, storage, key, &row, err));
-        *ret_hash = st_key_hash_row(key, here->column_count, row);
+        return st_reader_row_id(here->reader, place->fragment, place->position, ret_hash, err);
+    if (at >= walk_->end)
+        PF_TRY(enter_batch(walk_, place, err));
+    if (walk_->dense) {
+        *ret_hash = walk_->hashes[at - walk_->first];
         return SLUICE_OK;
     }
-    if (position < walk_->first || position >= walk_->end)
-        PF_TRY(hash_batch(walk_, position, err));
-    *ret_hash = walk_->hashes[position - walk_->first];
+    PF_TRY(key_at(here, place->fragment, place->position, storage, key, &row, err));
+    *ret_hash = st_key_hash_row(key, here->column_count, row);
     return SLUICE_OK;
 }
 
-/* Its place and, unless the walk is without, its hash. */
-static sluice_status next_candidate(walk *walk_, bool *ret_found, st_row_place *ret_place, uint64_t *ret_hash,
-                                    sluice_error *err)
+static bool next_candidate(walk *walk_, st_row_place *ret_place)
 {
-    const side *here = walk_->here;
-    *ret_found = false;
-    while (here->type && walk_->fragment < st_table_reader_fragments(here->reader)) {
-        uint64_t position = 0;
-        if (next_position(walk_, &position)) {
-            *ret_found = true;
-            *ret_place = (st_row_place){walk_->fragment, position};
-            return walk_->placeless ? SLUICE_OK : hash_of(walk_, position, ret_hash, err);
-        }
-        walk_->fragment++;
-        walk_->next = walk_->first = walk_->end = 0;
+    if (walk_->at == walk_->count) {
+        walk_->at = 0;
+        walk_->count = st_row_set_read(walk_->here->rows, walk_->next, walk_->window, ST_ROW_WINDOW);
+        if (walk_->count == 0)
+            return false;
+        walk_->next = walk_->window[walk_->count - 1] + 1;
     }
-    return SLUICE_OK;
+    uint64_t place = walk_->window[walk_->at++];
+    *ret_place = (st_row_place){(uint32_t)(place >> 32), (uint32_t)place};
+    return true;
 }
 
 /* ---- joining ---- */
@@ -247,8 +311,8 @@ static uint64_t block_rows(void)
 
 static sluice_status make_block(diff *diff_, sluice_error *err)
 {
-    uint64_t from = count_candidates(&diff_->from, &diff_->to), to = count_candidates(&diff_->to, &diff_->from);
-    uint64_t most = block_rows(), places = 2;
+    uint64_t from = st_row_set_count(diff_->from.rows), to = st_row_set_count(diff_->to.rows);
+    uint64_t most = from > 0 ? block_rows() : BLOCK_LEAST, places = 2;
     diff_->most = to < most ? to : most;
     while (places < diff_->most * 2)
         places *= 2;
@@ -267,19 +331,23 @@ static uint64_t place_of(const diff *diff_, uint64_t hash)
 
 static sluice_status fill_block(diff *diff_, sluice_error *err)
 {
-    bool found = true;
+    bool joins = st_row_set_count(diff_->from.rows) > 0;
     memset(diff_->table, 0, (diff_->mask + 1) * sizeof *diff_->table);
     diff_->count = 0;
     while (diff_->count < diff_->most) {
         candidate *one = &diff_->block[diff_->count];
         *one = (candidate){.rows.from.fragment = NO_FRAGMENT};
-        PF_TRY(next_candidate(&diff_->new_rows, &found, &one->rows.to, &one->hash, err));
-        if (!found)
+        if (!next_candidate(&diff_->new_rows, &one->rows.to))
             break;
+        diff_->count++;
+        if (!joins)
+            continue;
+        PF_TRY(hash_of(&diff_->new_rows, &one->rows.to, &one->hash, err));
+        PF_TRY(step(diff_, NO_FRAGMENT, one->rows.to.fragment, err));
         uint64_t place = place_of(diff_, one->hash);
         while (diff_->table[place] != 0)
             place = (place + 1) & diff_->mask;
-        diff_->table[place] = (uint32_t)++diff_->count;
+        diff_->table[place] = (uint32_t)diff_->count;
     }
     return SLUICE_OK;
 }
@@ -300,17 +368,19 @@ static sluice_status same_key(diff *diff_, const st_row_place *from, const st_ro
 }
 
 /* A key is live once on each side: whoever has met its row meets no other. */
-static sluice_status meet(diff *diff_, const st_row_place *from, uint64_t hash, bool *ret_met, sluice_error *err)
+static sluice_status meet(diff *diff_, const st_row_place *from, uint64_t hash, const candidate **ret_met,
+                          sluice_error *err)
 {
-    *ret_met = false;
-    for (uint64_t place = place_of(diff_, hash); diff_->table[place] != 0 && !*ret_met;
-         place = (place + 1) & diff_->mask) {
+    bool same = false;
+    for (uint64_t place = place_of(diff_, hash); diff_->table[place] != 0 && !same; place = (place + 1) & diff_->mask) {
         candidate *one = &diff_->block[diff_->table[place] - 1];
         if (one->hash != hash || one->rows.from.fragment != NO_FRAGMENT)
             continue;
-        PF_TRY(same_key(diff_, from, &one->rows.to, ret_met, err));
-        if (*ret_met)
+        PF_TRY(same_key(diff_, from, &one->rows.to, &same, err));
+        if (same) {
             one->rows.from = *from;
+            *ret_met = one;
+        }
     }
     return SLUICE_OK;
 }
@@ -318,19 +388,19 @@ static sluice_status meet(diff *diff_, const st_row_place *from, uint64_t hash, 
 /* All of `from` that has met nobody yet passes by the block. */
 static sluice_status join_block(diff *diff_, sluice_error *err)
 {
-    bool found = true, met = false;
-    begin_walk(&diff_->old_rows, &diff_->from, &diff_->to);
-    for (uint64_t i = 0;; i++) {
-        st_row_place place;
+    st_row_place place;
+    begin_walk(&diff_->old_rows, &diff_->from);
+    for (uint64_t i = 0; next_candidate(&diff_->old_rows, &place); i++) {
         uint64_t hash = 0;
-        PF_TRY(next_candidate(&diff_->old_rows, &found, &place, &hash, err));
-        if (!found)
-            return SLUICE_OK;
+        const candidate *met = NULL;
         if (diff_->met[i / 8] >> i % 8 & 1)
             continue;
+        PF_TRY(hash_of(&diff_->old_rows, &place, &hash, err));
         PF_TRY(meet(diff_, &place, hash, &met, err));
-        diff_->met[i / 8] |= (uint8_t)(met << i % 8);
+        PF_TRY(step(diff_, place.fragment, met ? met->rows.to.fragment : NO_FRAGMENT, err));
+        diff_->met[i / 8] |= (uint8_t)((met != NULL) << i % 8);
     }
+    return SLUICE_OK;
 }
 
 /* ---- comparing values ---- */
@@ -409,7 +479,26 @@ static sluice_status name_row(side *side_, const st_row_place *place, st_column 
     return st_run_key(side_->reader, opened, batch, parallel ? both_ends : side_->columns, count, storage, key, err);
 }
 
-static sluice_status tell(diff *diff_, const pair *rows, st_row_change_fn *each, void *context, sluice_error *err)
+static sluice_status add_to_sets(diff *diff_, const st_row_change *change, sluice_error *err)
+{
+    const st_row_place *from = &change->from, *to = &change->to;
+    st_diff_sets *sets = diff_->sets;
+    uint64_t ids[2] = {0};
+    if (change->kind == ST_INSERTED)
+        return st_row_set_add(sets->inserted, ST_PLACE(to->fragment, to->position), err);
+    if (change->kind == ST_DELETED)
+        return st_row_set_add(sets->deleted, ST_PLACE(from->fragment, from->position), err);
+    if (change->property_count == 0 && diff_->by_id) {
+        PF_TRY(st_reader_row_id(diff_->from.reader, from->fragment, from->position, &ids[0], err));
+        PF_TRY(st_reader_row_id(diff_->to.reader, to->fragment, to->position, &ids[1], err));
+    }
+    if (change->property_count == 0 && ids[0] == ids[1])
+        return SLUICE_OK;
+    PF_TRY(st_row_set_add(sets->old_rows, ST_PLACE(from->fragment, from->position), err));
+    return st_row_set_add(sets->new_rows, ST_PLACE(to->fragment, to->position), err);
+}
+
+static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *key[ST_RUN_COLUMNS_MAX];
@@ -420,70 +509,118 @@ static sluice_status tell(diff *diff_, const pair *rows, st_row_change_fn *each,
         change.kind = ST_DELETED;
     else
         PF_TRY(compare_rows(diff_, rows, &change.property_count, err));
+    if (diff_->sets)
+        return add_to_sets(diff_, &change, err);
     if (change.kind == ST_UPDATED && change.property_count == 0)
         return SLUICE_OK;
     if (change.kind == ST_DELETED)
         PF_TRY(name_row(&diff_->from, &rows->from, storage, key, &change, err));
     else
         PF_TRY(name_row(&diff_->to, &rows->to, storage, key, &change, err));
-    return each(context, &change, err);
+    return diff_->each(diff_->context, &change, err);
 }
 
-static sluice_status tell_deleted(diff *diff_, st_row_change_fn *each, void *context, sluice_error *err)
+static sluice_status tell(diff *diff_, const pair *rows, sluice_error *err)
 {
-    bool found = true;
-    uint64_t none = 0;
+    PF_TRY(tell_change(diff_, rows, err));
+    return step(diff_, rows->from.fragment, rows->to.fragment, err);
+}
+
+static sluice_status compare_candidates(diff *diff_, sluice_error *err)
+{
     pair rows = {.to.fragment = NO_FRAGMENT};
-    begin_walk(&diff_->old_rows, &diff_->from, &diff_->to);
-    diff_->old_rows.placeless = true;
-    for (uint64_t i = 0;; i++) {
-        PF_TRY(next_candidate(&diff_->old_rows, &found, &rows.from, &none, err));
-        if (!found)
-            return SLUICE_OK;
-        if (!(diff_->met[i / 8] >> i % 8 & 1))
-            PF_TRY(tell(diff_, &rows, each, context, err));
+    if (diff_->sets && (st_row_set_count(diff_->from.rows) == 0 || st_row_set_count(diff_->to.rows) == 0)) {
+        PF_TRY(st_row_set_add_set(diff_->sets->deleted, diff_->from.rows, err));
+        return st_row_set_add_set(diff_->sets->inserted, diff_->to.rows, err);
     }
+    if (diff_->from.type && diff_->to.type)
+        PF_TRY(prepare_properties(diff_, err));
+    PF_TRY(make_block(diff_, err));
+    diff_->unpacked_max = pf_memory_part(UNPACKED_PART, 0, UINT64_MAX / 2);
+    begin_walk(&diff_->new_rows, &diff_->to);
+    do {
+        PF_TRY(fill_block(diff_, err));
+        if (diff_->count > 0)
+            PF_TRY(join_block(diff_, err));
+        for (uint64_t i = 0; i < diff_->count; i++)
+            PF_TRY(tell(diff_, &diff_->block[i].rows, err));
+    } while (diff_->count == diff_->most && diff_->most > 0);
+    begin_walk(&diff_->old_rows, &diff_->from);
+    for (uint64_t i = 0; next_candidate(&diff_->old_rows, &rows.from); i++)
+        if (!(diff_->met[i / 8] >> i % 8 & 1))
+            PF_TRY(tell(diff_, &rows, err));
+    return SLUICE_OK;
 }
 
 static void free_side(side *side_)
 {
     free(side_->by_name);
     free(side_->counterpart);
+    st_row_set_free(side_->own_rows);
+}
+
+static sluice_status run(diff *diff_, st_snapshot *from, st_snapshot *to, uint64_t table, sluice_error *err)
+{
+    sluice_status status;
+    PF_GOTO(status, done, open_side(&diff_->from, from, table, err));
+    PF_GOTO(status, done, open_side(&diff_->to, to, table, err));
+    if (diff_->from.type && diff_->to.type)
+        match_fragments(&diff_->from, &diff_->to);
+    if (!diff_->from.rows)
+        PF_GOTO(status, done, find_candidates(diff_, table, err));
+    status = compare_candidates(diff_, err);
+done:
+    for (uint32_t i = 0; i < diff_->absent_count; i++)
+        st_column_builder_free(diff_->absent[i]);
+    free(diff_->absent);
+    free(diff_->older);
+    free(diff_->changed);
+    free(diff_->block);
+    free(diff_->table);
+    free(diff_->met);
+    free(diff_->old_rows.hashes);
+    free(diff_->new_rows.hashes);
+    free_side(&diff_->from);
+    free_side(&diff_->to);
+    return status;
+}
+
+sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
+                                 st_row_change_fn *each, void *context, sluice_error *err)
+{
+    diff diff_ = {.from.rows = options->from_rows,
+                  .to.rows = options->to_rows,
+                  .watch = options->watch,
+                  .each = each,
+                  .context = context};
+    return run(&diff_, from, to, table, err);
 }
 
 sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, st_row_change_fn *each, void *context,
                             sluice_error *err)
 {
-    diff diff_ = {0};
-    sluice_status status;
-    PF_GOTO(status, done, open_side(&diff_.from, from, table, err));
-    PF_GOTO(status, done, open_side(&diff_.to, to, table, err));
-    if (diff_.from.type && diff_.to.type) {
-        match_fragments(&diff_.from, &diff_.to);
-        PF_GOTO(status, done, prepare_properties(&diff_, err));
-    }
-    PF_GOTO(status, done, make_block(&diff_, err));
-    begin_walk(&diff_.new_rows, &diff_.to, &diff_.from);
-    do {
-        PF_GOTO(status, done, fill_block(&diff_, err));
-        if (diff_.count > 0)
-            PF_GOTO(status, done, join_block(&diff_, err));
-        for (uint64_t i = 0; i < diff_.count; i++)
-            PF_GOTO(status, done, tell(&diff_, &diff_.block[i].rows, each, context, err));
-    } while (diff_.count == diff_.most && diff_.most > 0);
-    status = tell_deleted(&diff_, each, context, err);
-done:
-    for (uint32_t i = 0; i < diff_.absent_count; i++)
-        st_column_builder_free(diff_.absent[i]);
-    free(diff_.absent);
-    free(diff_.older);
-    free(diff_.changed);
-    free(diff_.block);
-    free(diff_.table);
-    free(diff_.met);
-    free(diff_.old_rows.hashes);
-    free(diff_.new_rows.hashes);
-    free_side(&diff_.from);
-    free_side(&diff_.to);
-    return status;
+    return st_diff_table_with(from, to, table, &(st_diff_options){0}, each, context, err);
+}
+
+sluice_status st_diff_sets_make(st_snapshot *from, st_snapshot *to, uint64_t table, bool by_id, st_watch watch,
+                                st_diff_sets *ret_sets, sluice_error *err)
+{
+    diff diff_ = {.watch = watch, .sets = ret_sets, .by_id = by_id};
+    *ret_sets = (st_diff_sets){0};
+    PF_TRY(st_row_set_new(&ret_sets->old_rows, err));
+    PF_TRY(st_row_set_new(&ret_sets->deleted, err));
+    PF_TRY(st_row_set_new(&ret_sets->new_rows, err));
+    PF_TRY(st_row_set_new(&ret_sets->inserted, err));
+    PF_TRY(run(&diff_, from, to, table, err));
+    PF_TRY(st_row_set_add_set(ret_sets->old_rows, ret_sets->deleted, err));
+    return st_row_set_add_set(ret_sets->new_rows, ret_sets->inserted, err);
+}
+
+void st_diff_sets_free(st_diff_sets *sets)
+{
+    st_row_set_free(sets->old_rows);
+    st_row_set_free(sets->deleted);
+    st_row_set_free(sets->new_rows);
+    st_row_set_free(sets->inserted);
+    *sets = (st_diff_sets){0};
 }

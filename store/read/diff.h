@@ -5,16 +5,17 @@
  * What is compared is values: a row that was rewritten and says the same has not changed. A property that only one side
  * knows counts as null on the other (or as what it was added with), so that adding or dropping one changes no row.
  *
- * Cost: fragments that both sides list, with the same deletions, are not opened. Of the others only keys are read, and
- * the values of rows that both have. Memory: about 56 bytes for each row of a fragment that only `to` lists, up to a
- * quarter of the process's share (platform/memory.h) and 224 MiB; where that is not enough for all, the keys of `from`
- * are read once for each part of `to` that is; and a bit for each row of a fragment that only `from` lists. What is
- * compressed stays unpacked for as long as the snapshot's reader has it.
+ * Cost: fragments that both sides list, with the same deletions, are not opened. Where fragments were rewritten, the log
+ * tells which of their rows to compare (touched.h). Of these only keys are read, and the values of rows that both have.
+ * Memory: about 56 bytes for each such row of `to`, up to a quarter of the process's share (platform/memory.h) and
+ * 224 MiB; where that is not enough for all, the keys of `from` are read once for each part of `to` that is; a few bits
+ * for each row of either side; and decompressed columns up to an eighth of the share on each side.
  */
 #ifndef STORE_READ_DIFF_H
 #define STORE_READ_DIFF_H
 
 #include "store/read/snapshot.h"
+#include "store/read/watch.h"
 
 typedef enum st_difference { ST_INSERTED, ST_UPDATED, ST_DELETED } st_difference;
 
@@ -42,5 +43,21 @@ typedef sluice_status st_row_change_fn(void *context, const st_row_change *chang
  * order of `from`. A table that one of them lacks has no rows there. */
 sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, st_row_change_fn *each, void *context,
                             sluice_error *err);
+
+typedef struct st_diff_options {
+    const st_row_set *from_rows, *to_rows; /* places (key_pass.h) of the only rows to compare; both or neither */
+    st_watch watch;
+} st_diff_options;
+sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
+                                 st_row_change_fn *each, void *context, sluice_error *err);
+
+typedef struct st_diff_sets {        /* a difference as sets of places */
+    st_row_set *old_rows, *deleted;  /* in `from`: updated or deleted; the latter */
+    st_row_set *new_rows, *inserted; /* in `to`: updated or inserted; the latter */
+} st_diff_sets;
+/* With `by_id`, a row that only got another row id counts as updated. The caller frees the sets, also on failure. */
+sluice_status st_diff_sets_make(st_snapshot *from, st_snapshot *to, uint64_t table, bool by_id, st_watch watch,
+                                st_diff_sets *ret_sets, sluice_error *err);
+void st_diff_sets_free(st_diff_sets *sets); /* safe on a zeroed one */
 
 #endif

@@ -3,15 +3,20 @@
  */
 #include "store/read/key_pass.h"
 #include "platform/check.h"
+#include "platform/memory.h"
 #include "store/fragment/fragment_format.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define ROWS_PER_PASS (UINT64_C(4) << 20)
+#define KEPT_FRAGMENTS 256u /* that a walk leaves mapped for the next one */
+#define PASS_PART      2u   /* of the process's memory */
+#define ROW_BYTES      64u  /* an entry in a buffer that doubles, room to sort it, and its row */
+#define PASS_LEAST     (UINT64_C(4) << 20)
+#define PASS_MOST      (UINT64_C(256) << 20)
 
 uint32_t st_key_parts(uint64_t live_rows)
 {
-    return (uint32_t)(live_rows / ROWS_PER_PASS + 1);
+    return (uint32_t)(live_rows / (pf_memory_part(PASS_PART, PASS_LEAST, PASS_MOST) / ROW_BYTES) + 1);
 }
 
 void st_key_pass_free(st_key_pass *pass)
@@ -79,7 +84,7 @@ static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragmen
         status = walk->row(walk->context, i, first + selected.rows[k], hashes[selected.rows[k]], err);
 done:
     free(hashes);
-    return status;
+    return status == SLUICE_OK ? st_watch_step(walk->watch, rows, err) : status;
 }
 
 static bool is_wanted(const st_hash_walk *walk, uint32_t fragment, uint64_t first, uint64_t rows)
@@ -94,12 +99,15 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
         uint64_t first = 0;
         if (!is_wanted(walk, i, 0, walk->reader->list.fragments[i].fragment.rows))
             continue;
+        bool passing = walk->batch && i >= KEPT_FRAGMENTS && !walk->reader->opened[i].fragment;
         PF_TRY(st_table_reader_fragment(walk->reader, i, &fragment, err));
         for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
             if (is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
                 PF_TRY(hash_batch(walk, i, fragment, batch, first, err));
             first += st_fragment_batch_rows(fragment, batch);
         }
+        if (passing)
+            st_table_reader_replace(walk->reader, i, NULL);
     }
     return SLUICE_OK;
 }
@@ -161,7 +169,8 @@ sluice_status st_key_pass_fill(st_key_pass *pass, sluice_error *err)
                          .parts = pass->parts,
                          .skips_nulls = pass->skips_nulls,
                          .batch = gather,
-                         .context = &entries};
+                         .context = &entries,
+                         .watch = pass->watch};
     st_key_pass_free(pass);
     sluice_status status = st_hash_rows(&walk, err);
     if (status == SLUICE_OK)

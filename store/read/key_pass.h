@@ -10,6 +10,7 @@
 
 #include "store/fragment/key_set.h"
 #include "store/read/reader.h"
+#include "store/read/watch.h"
 
 /* A row's place in a table reader as one number, for row sets. */
 #define ST_PLACE(fragment, position) ((uint64_t)(fragment) << 32 | (position))
@@ -30,6 +31,7 @@ typedef struct st_hash_walk {
     /* Instead of `row`. Decompressed columns are freed after each call: hold none of this reader's. */
     st_hashed_batch_fn *batch;
     void *context;
+    st_watch watch;
 } st_hash_walk;
 sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err);
 /* Adds, for each selected row, values[row]; or first + row if `values` is NULL. */
@@ -53,6 +55,7 @@ typedef struct st_key_pass { /* the caller sets reader, columns, skips_nulls, pa
     uint32_t columns[ST_RUN_COLUMNS_MAX], column_count;
     bool skips_nulls;
     uint32_t part, parts;
+    st_watch watch;
     /* of the part: */
     bool exact;       /* equal hashes prove equal keys */
     st_key_row *rows; /* by hash, then place */

@@ -57,6 +57,17 @@ sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_
 void st_table_reader_free(st_table_reader *reader);
 void st_table_reader_free_initials(st_table_reader *reader);
 
+/* ---- row.c ---- */
+
+/* Adds the positions at which fragment i has these row ids, dead or alive. */
+sluice_status st_reader_positions(st_table_reader *reader, uint32_t i, const st_row_set *ids, st_row_set *positions,
+                                  sluice_error *err);
+/* These make a reader show a state that is not committed yet: without the rows of these ids, or with a copy of one more
+ * fragment. Only for a recast snapshot, whose readers are never kept. No column that was read stays valid. */
+sluice_status st_reader_hide(st_table_reader *reader, const st_row_set *ids, sluice_error *err);
+sluice_status st_reader_append(st_table_reader *reader, const st_edit_add *add, const st_row_set *dead,
+                               sluice_error *err);
+
 /* ---- kept_readers.c ---- */
 
 /* A snapshot's reader at its end: kept with the handle, or freed. */

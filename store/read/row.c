@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "store/read/reader.h"
 #include "store/state/list.h"
+#include <stdlib.h>
 
 static sluice_status id_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, st_column *ret_column,
                                sluice_error *err)
@@ -82,6 +83,54 @@ sluice_status st_reader_find_row(st_table_reader *reader, uint64_t row, bool *re
     *ret_fragment = dead_fragment;
     *ret_position = dead_position;
     return SLUICE_OK;
+}
+
+sluice_status st_reader_positions(st_table_reader *reader, uint32_t i, const st_row_set *ids, st_row_set *positions,
+                                  sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(reader->graph);
+    const st_edit_add *add = &reader->list.fragments[i];
+    st_item item = {.add = *add, .low = add->low, .high = add->high};
+    if (item.high == 0)
+        PF_TRY(st_row_ids_bounds(volume, reader->table, add, &item.low, &item.high, err));
+    return st_row_ids_positions(volume, NULL, reader->table, &item, ids, positions, err);
+}
+
+sluice_status st_reader_hide(st_table_reader *reader, const st_row_set *ids, sluice_error *err)
+{
+    st_table_list *list = &reader->list;
+    for (uint32_t i = 0; i < list->count && st_row_set_count(ids) > 0; i++) {
+        if (!list->dead[i])
+            PF_TRY(st_row_set_new(&list->dead[i], err));
+        PF_TRY(st_reader_positions(reader, i, ids, list->dead[i], err));
+        list->dead_count[i] = st_row_set_count(list->dead[i]);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_reader_append(st_table_reader *reader, const st_edit_add *add, const st_row_set *dead,
+                               sluice_error *err)
+{
+    st_table_list *list = &reader->list;
+    uint32_t at = list->count;
+    st_edit_add *fragments = reallocarray(list->fragments, at + 1, sizeof *fragments);
+    list->fragments = fragments ? fragments : list->fragments;
+    st_row_set **sets = reallocarray(list->dead, at + 1, sizeof(st_row_set *));
+    list->dead = sets ? sets : list->dead;
+    uint64_t *counts = reallocarray(list->dead_count, at + 1, sizeof *counts);
+    list->dead_count = counts ? counts : list->dead_count;
+    st_opened *opened = reallocarray(reader->opened, at + 1, sizeof *opened);
+    reader->opened = opened ? opened : reader->opened;
+    if (!fragments || !sets || !counts || !opened)
+        return pf_fail_memory(err);
+    st_table_reader_free_initials(reader); /* they are as long as the largest fragment */
+    PF_TRY(st_add_copy(add, &fragments[at], err));
+    opened[at] = (st_opened){0};
+    sets[at] = NULL;
+    counts[at] = st_row_set_count(dead);
+    list->count++;
+    PF_TRY(st_row_set_new(&sets[at], err));
+    return st_row_set_add_set(sets[at], dead, err);
 }
 
 sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_table_reader *reader, uint32_t fragment,

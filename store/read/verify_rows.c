@@ -3,15 +3,14 @@
  * no unique tuple occurs twice and that every edge has its ends.
  */
 #include "platform/check.h"
-#include "store/read/key_pass.h"
+#include "store/read/semi_join.h"
 #include "store/read/verify.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define KEY_SET_BYTES (UINT64_C(128) << 20)
-#define NAMED_MAX     5u /* problems of one kind that are named one by one */
+#define NAMED_MAX 5u /* problems of one kind that are named one by one */
 
 static void fragment_path(const st_table_reader *reader, uint32_t fragment, char ret_path[160])
 {
@@ -47,8 +46,9 @@ static sluice_status report_group(void *context, const st_key_row *rows, uint64_
 
 typedef struct node_keys { /* one hash range of a node table */
     st_hash_walk walk;
-    st_key_set set;
-    uint64_t cost;
+    st_key_set *set;
+    struct rows_check *check;
+    uint64_t *problems;
 } node_keys;
 
 typedef struct end_check {
@@ -72,21 +72,10 @@ static sluice_status report_end(end_check *check, uint32_t fragment, uint64_t po
 static sluice_status check_end(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
 {
     end_check *check = context;
-    PF_TRY(st_key_set_filter(&check->nodes->set, batch, false, err));
+    PF_TRY(st_key_set_filter(check->nodes->set, batch, false, err));
     for (uint32_t i = 0; i < batch->count; i++)
         PF_TRY(report_end(check, fragment, first + batch->rows[i], err));
     return SLUICE_OK;
-}
-
-/* Keys beyond the budget are only measured, while the table is read as one range. */
-static sluice_status add_nodes(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
-{
-    node_keys *nodes = context;
-    (void)fragment;
-    (void)first;
-    if (nodes->walk.parts == 1 && (nodes->cost += st_key_set_cost(batch)) >= KEY_SET_BYTES)
-        return SLUICE_OK;
-    return st_key_set_add(&nodes->set, batch, err);
 }
 
 /* Ends that are row ids: each is looked up by itself. */
@@ -125,9 +114,13 @@ typedef struct rows_check {
     st_snapshot *snapshot;
 } rows_check;
 
-/* All edges whose end `column` is a node of this table, in the part of `nodes`. */
-static sluice_status check_ends_of(rows_check *check, node_keys *nodes, uint64_t *problems, sluice_error *err)
+/* All edges whose end `column` is a node of this table, in one hash range. */
+static sluice_status check_ends_of(void *context, st_key_set *set, uint32_t part, uint32_t parts, sluice_error *err)
 {
+    node_keys *nodes = context;
+    const rows_check *check = nodes->check;
+    uint64_t *problems = nodes->problems;
+    nodes->set = set;
     const st_schema *schema = check->snapshot->view->schema;
     bool by_row_id = nodes->walk.column_count == 0;
     uint32_t slot = 0;
@@ -141,11 +134,12 @@ static sluice_status check_ends_of(rows_check *check, node_keys *nodes, uint64_t
             st_hash_walk walk = {.reader = ends.edges,
                                  .columns = &ends.column,
                                  .column_count = 1,
-                                 .part = nodes->walk.part,
-                                 .parts = nodes->walk.parts,
+                                 .part = part,
+                                 .parts = parts,
                                  .row = by_row_id ? check_row_id_end : NULL,
                                  .batch = by_row_id ? NULL : check_end,
-                                 .context = &ends};
+                                 .context = &ends,
+                                 .watch = nodes->walk.watch};
             PF_TRY(st_hash_rows(&walk, err));
             problems[slot] = ends.problems;
         }
@@ -168,31 +162,31 @@ static sluice_status check_ends(rows_check *check, const st_key_pass *key, uint6
     node_keys nodes = {.walk = {.reader = key->reader,
                                 .columns = key->columns,
                                 .column_count = key->column_count,
-                                .parts = 1,
-                                .batch = add_nodes,
-                                .context = &nodes}};
-    sluice_status status = key->column_count > 0 ? st_hash_rows(&nodes.walk, err) : SLUICE_OK;
-    nodes.walk.parts += (uint32_t)(nodes.cost / KEY_SET_BYTES);
-    for (; nodes.walk.part < nodes.walk.parts && status == SLUICE_OK; nodes.walk.part++) {
-        if (nodes.walk.parts > 1) {
-            st_key_set_free(&nodes.set);
-            status = st_hash_rows(&nodes.walk, err);
-        }
-        if (status == SLUICE_OK)
-            status = check_ends_of(check, &nodes, problems, err);
-    }
-    st_key_set_free(&nodes.set);
-    return status;
+                                .watch = key->watch},
+                       .check = check,
+                       .problems = problems};
+    return key->column_count > 0 ? st_key_ranges(nodes.walk, check_ends_of, &nodes, err)
+                                 : check_ends_of(&nodes, NULL, 0, 1, err);
+}
+
+/* Keeps progress and cancellation going while no object is added to the count. */
+static sluice_status keep_watching(void *context, uint64_t rows, sluice_error *err)
+{
+    const st_verify *verify = context;
+    (void)rows;
+    return verify->watch ? verify->watch(verify->context, verify->seen.count, err) : SLUICE_OK;
 }
 
 /* One set of columns of a table: no value twice; with `ends`, also the edges that end in it. */
 static sluice_status check_columns(rows_check *check, st_table_reader *reader, st_run_use use, uint32_t unique,
                                    uint64_t live_rows, bool ends, sluice_error *err)
 {
-    column_check columns = {
-        .verify = check->verify,
-        .what = use == ST_RUN_UNIQUE ? "its unique tuple" : "its key",
-        .pass = {.reader = reader, .skips_nulls = use == ST_RUN_UNIQUE, .parts = st_key_parts(live_rows)}};
+    column_check columns = {.verify = check->verify,
+                            .what = use == ST_RUN_UNIQUE ? "its unique tuple" : "its key",
+                            .pass = {.reader = reader,
+                                     .skips_nulls = use == ST_RUN_UNIQUE,
+                                     .parts = st_key_parts(live_rows),
+                                     .watch = {keep_watching, check->verify}}};
     st_key_pass *pass = &columns.pass;
     uint32_t slots = 2 * check->snapshot->view->schema->type_count;
     sluice_status status = SLUICE_OK;

@@ -114,20 +114,30 @@ class Merging(ProgramTest):
         self.done("load", "G", "P=many.csv", "--branch", "b")
         self.rename("b", 0, "x")
         self.done("branch", "create", "G", "same", "--from", "main")
-        self.rename("same", 1, "y")                 # nodes changed on both sides: row by row
+        self.done("load", "G", "P=many.csv", "--branch", "same")  # the same keys on both sides: row by row
         before = self.done("log", "G", "--json", "--branch", "same").out
         said = self.refused(10, "merge", "G", "b", "--into", "same", "--memory", "24M", "--json")
         self.assertEqual((said.error["code"], said.error["committed"]), ("RESOURCE_LIMIT", False))
         self.assertIn("--memory", said.err)
         self.assertEqual(self.done("log", "G", "--json", "--branch", "same").out, before)
         self.refused(2, "merge", "G", "b", "--memory", "0")
-        self.mutate("main", '{"op":"insert","node":"P","set":{"id":5}}')
-        self.done("branch", "create", "G", "more", "--from", "main")
-        self.write("more.csv", "id,name\n" + "".join("%d,%s\n" % (-i, "m" * 40) for i in range(1, 120_001)))
-        self.done("load", "G", "P=more.csv", "--branch", "more")
-        self.mutate("main", '{"op":"insert","node":"P","set":{"id":6}}')
-        self.assertEqual(self.done("merge", "G", "more", "--memory", "24M", "--json").document["outcome"], "merged")
-        self.assertEqual(self.done("count", "G", "--json").document, {"P": 120_005})
+        self.rename("main", 1, "y")
+        self.assertEqual(self.done("merge", "G", "b", "--memory", "24M", "--json").document["inserted"], 120_000)
+        self.write("half.csv", "id,name\n" + "".join("%d,m\n" % i for i in range(10, 120_010, 2)))
+        self.write("gone.csv", "id\n" + "".join("%d\n" % i for i in range(11, 120_010, 10)))
+        self.done("load", "G", "P=half.csv", "--branch", "b", "--mode", "upsert")
+        self.done("load", "G", "P=gone.csv", "--branch", "b", "--mode", "delete")
+        self.rename("main", 12, "z")
+        self.done("optimize", "G")
+        self.done("optimize", "G", "--branch", "b", "--compress")
+        words = ("merge", "G", "b", "--memory", "24M", "--json")
+        refusal = self.run_program(*words, env={"SLUICE_PROGRESS_MS": "0"})
+        self.assertIn('"event":"progress","unit":"rows"', refusal.err)
+        self.assertEqual([(one["key"], one["values"]) for one in refusal.lines[0]["conflicts"]],
+                         [(12, {"base": "n" * 40, "ours": "z", "theirs": "m"})])
+        merged = self.done(*words, "--on-conflict", "ours").document
+        self.assertEqual((merged["inserted"], merged["updated"], merged["deleted"]), (0, 59_999, 12_000))
+        self.assertEqual([one["key"] for one in self.done("diff", "G", "b", "main", "--keys", "--json").lines], [1, 12])
         self.clean()
 
     def test_the_source_goes_by_recovery_and_its_failure_is_no_failure_of_the_merge(self):

@@ -444,32 +444,29 @@ static void insert_edges(st_graph *graph, const char *branch, unsigned from, uns
 typedef struct whole_case {
     const char *name, *ours, *theirs;
     int conflict; /* -1: none */
-    bool copies;  /* rows are compared, and written one by one */
 } whole_case;
 
-/* 4,200 nodes and edges on the source, beside what the target did: taken over as they are, or compared, with the same
- * result. */
+/* 4,200 nodes and edges on the source, beside what the target did: their fragments are adopted, never copied. */
 static void a_large_merge_compares_only_what_both_sides_did(void **state)
 {
     (void)state;
     static const whole_case cases[] = {
-        {"the target did something elsewhere", "{\"op\":\"insert\",\"node\":\"F\",\"set\":{\"x\":1}}\n", "", -1, false},
-        {"both have added nodes", NODE_E(",\"age\":1"), "", -1, false},
-        {"both have added nodes and edges", NODE_E("") EDGE("K", "E", "A", "1"), "", -1, false},
-        {"the source changed an old node, too", EDGE("L", "A", "B", "1"), SET_A("\"age\":44"), -1, true},
+        {"the target did something elsewhere", "{\"op\":\"insert\",\"node\":\"F\",\"set\":{\"x\":1}}\n", "", -1},
+        {"both have added nodes", NODE_E(",\"age\":1"), "", -1},
+        {"both have added nodes and edges", NODE_E("") EDGE("K", "E", "A", "1"), "", -1},
+        {"the source changed an old node, too", EDGE("L", "A", "B", "1"), SET_A("\"age\":44"), -1},
         {"both changed nodes", SET_A("\"age\":33"),
-         "{\"op\":\"update\",\"node\":\"N\",\"key\":\"B\",\"set\":{\"age\":1}}\n", -1, true},
+         "{\"op\":\"update\",\"node\":\"N\",\"key\":\"B\",\"set\":{\"age\":1}}\n", -1},
         {"a key of both", "{\"op\":\"insert\",\"node\":\"N\",\"set\":{\"id\":\"n9\",\"age\":1}}\n", "",
-         CO_CONFLICT_INSERT, true},
-        {"the same row of both", "{\"op\":\"insert\",\"node\":\"N\",\"set\":{\"id\":\"n9\"}}\n", "", -1, true},
+         CO_CONFLICT_INSERT},
+        {"the same row of both", "{\"op\":\"insert\",\"node\":\"N\",\"set\":{\"id\":\"n9\"}}\n", "", -1},
         {"a unique value of both", NODE_E(",\"name\":\"x\""),
-         "{\"op\":\"update\",\"node\":\"N\",\"key\":\"n5\",\"set\":{\"name\":\"x\"}}\n", CO_CONFLICT_UNIQUE, true},
-        {"an end that the target deleted", DELETE("A"), EDGE("K", "n1", "A", "1"), CO_CONFLICT_EDGE, true},
-        {"a node that the source deleted has got an edge", EDGE("L", "A", "D", "1"), DELETE("D"), CO_CONFLICT_EDGE,
-         true},
+         "{\"op\":\"update\",\"node\":\"N\",\"key\":\"n5\",\"set\":{\"name\":\"x\"}}\n", CO_CONFLICT_UNIQUE},
+        {"an end that the target deleted", DELETE("A"), EDGE("K", "n1", "A", "1"), CO_CONFLICT_EDGE},
+        {"a node that the source deleted has got an edge", EDGE("L", "A", "D", "1"), DELETE("D"), CO_CONFLICT_EDGE},
         {"a node that the source deleted, and edges elsewhere",
-         "{\"op\":\"insert\",\"node\":\"F\",\"set\":{\"x\":1}}\n", DELETE("D"), -1, false},
-        {"edges that both have added", EDGE("K", "A", "D", "1"), EDGE("K", "A", "D", "2"), CO_CONFLICT_INSERT, true},
+         "{\"op\":\"insert\",\"node\":\"F\",\"set\":{\"x\":1}}\n", DELETE("D"), -1},
+        {"edges that both have added", EDGE("K", "A", "D", "1"), EDGE("K", "A", "D", "2"), CO_CONFLICT_INSERT},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const whole_case *one = &cases[i];
@@ -495,7 +492,7 @@ static void a_large_merge_compares_only_what_both_sides_did(void **state)
         }
         assert_int_equal(status, SLUICE_OK);
         co_merge_result_free(&result);
-        assert_int_equal(wrote > 100000, one->copies);
+        assert_true(wrote < 100000);
         if (strcmp(one->name, "the same row of both") != 0) {
             insert_many(graph, "both", 0, 2200);
             insert_edges(graph, "both", 0, 2000);

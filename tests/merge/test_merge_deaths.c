@@ -164,6 +164,14 @@ static void a_merge_leaves_all_of_it_or_nothing(void **state)
     die_everywhere(false);
 }
 
+static void a_merge_that_adopts_fragments_leaves_all_of_it_or_nothing(void **state)
+{
+    (void)state;
+    assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1), 0);
+    die_everywhere(false);
+    assert_int_equal(unsetenv("SLUICE_TEST_BULK"), 0);
+}
+
 static void a_merge_of_schemas_leaves_schema_and_rows_or_neither(void **state)
 {
     (void)state;
@@ -396,6 +404,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_look_that_fails_never_makes_a_merged_branch_unreachable),
         cmocka_unit_test(a_merge_leaves_all_of_it_or_nothing),
+        cmocka_unit_test(a_merge_that_adopts_fragments_leaves_all_of_it_or_nothing),
         cmocka_unit_test(a_merge_of_schemas_leaves_schema_and_rows_or_neither),
         cmocka_unit_test(a_merge_that_deletes_its_source_leaves_both_or_neither),
         cmocka_unit_test(a_merge_on_a_full_disk_stands_with_its_source_gone_or_said_to_be_there),

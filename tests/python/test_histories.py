@@ -10,6 +10,7 @@ import os
 import random
 import sys
 import unittest
+from unittest import mock
 
 from support.program import SANITIZED, ProgramTest, main
 
@@ -181,7 +182,8 @@ class Histories(ProgramTest):
         replay = os.environ.get("SLUICE_HISTORY")
         for seed in [int(replay)] if replay else range(100 if os.environ.get("SLUICE_LONG") else 2):
             with self.subTest(seed=seed), sluice.Graph.create(self.path(f"G-{seed}"), SCHEMA) as graph:
-                History(self, graph, seed, seen).run(100, with_gc=seed % 2)
+                with mock.patch.dict(os.environ, {"SLUICE_TEST_BULK": "1"} if seed % 4 in (1, 2) else {}):
+                    History(self, graph, seed, seen).run(100, with_gc=seed % 2)
                 self.clean(f"G-{seed}")
                 self.clean(f"copy-{seed}")
         if not replay:  # three outcomes; one base, several, and several after gc, each with and without conflicts
