@@ -84,9 +84,9 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
                                    pf_input_name(input->file));
     PF_TRY(pf_input_identify(input->file, &input->identity, err));
     wk_source source = load_file_source(input);
-    if (pf_input_is_regular(input->file) && !given->dialect)
-        PF_TRY(wk_detect(&source, input->path, input->packing, input->format, &input->dialect, err));
-    input->has_header &= !input->dialect.no_header;
+    if (pf_input_is_regular(input->file))
+        PF_TRY(wk_detect(&source, input->path, given->dialect, &input->packing, &input->format, &input->dialect, err));
+    find_header(spec, number); /* again, for what was detected */
     input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file) ||
                      wk_needs_tidying(input->format, &input->dialect);
     spec->spooled_count += input->spooled;

@@ -150,8 +150,9 @@ static sluice_status add_file(void *context, const char *path, bool listed, slui
     const listing *list = context;
     co_load_input input = {.type = list->type, .path = imp_format(list->job, "%s", path)};
 
-    if (listed && memchr(path, '=', (size_t)(imp_base_name(path) - path)))
-        op_note(list->job->call, "warning: %s: directories named COLUMN=VALUE do not become columns", path);
+    if (listed && memchr(path, '=', (size_t)(imp_base_name(path) - path)) &&
+        !strcasestr(imp_base_name(path), ".parquet"))
+        op_note(list->job->call, "warning: %s: directories named COLUMN=VALUE become columns only for Parquet", path);
     if (!listed || !is_auxiliary(list->job, path))
         return pf_buffer_append(&list->job->inputs, &input, sizeof input, err);
     op_on_info(list->job->call, imp_format(list->job, "%s: skipped, not a data file", path));
@@ -245,6 +246,13 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
         pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
         PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
     }
+    for (const imp_table *table = job->tables + 1; table < job->tables + count; table++)
+        if (table->format != table[-1].format &&
+            strncmp(table->given.path, table[-1].given.path,
+                    (size_t)(imp_base_name(table->given.path) - table->given.path) +
+                        strcspn(imp_base_name(table->given.path), ".") + 1) == 0)
+            op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
+                    table->given.path);
     return job->entries ? SLUICE_OK : imp_find_headers(job, err);
 }
 

@@ -216,7 +216,8 @@ sluice_status imp_json_open(imp_table *table, sluice_error *err)
 
     PF_TRY(pf_buffer_reserve(&table->text, head + 1, err));
     PF_TRY(wk_source_read(source, 0, table->text.data, head, err));
-    bool whole = is_document((const char *)table->text.data, head, table->given.format != NULL);
+    bool whole = is_document((const char *)table->text.data, head,
+                             table->given.format || strcmp(table->dialect.format, "json") == 0);
     pf_buffer_free(&table->text);
     if (!whole)
         return SLUICE_OK;

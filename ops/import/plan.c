@@ -28,6 +28,7 @@ static const struct option {
     {"whitespace", OPTION_FLAG, offsetof(wk_dialect, whitespace)},
     {"skip_blank_rows", OPTION_FLAG, offsetof(wk_dialect, skip_blank_rows)},
     {"short_rows", OPTION_FLAG, offsetof(wk_dialect, short_rows)},
+    {"skip_initial_space", OPTION_FLAG, offsetof(wk_dialect, skip_initial_space)},
     {0},
 };
 

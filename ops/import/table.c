@@ -102,13 +102,12 @@ static sluice_status unpack(imp_job *job, imp_table *table, const load_input *fi
     wk_flow flow = {.context = &u, .name = pf_input_name(file->file), .take = take, .give = give};
 
     PF_TRY(imp_stream_new(job, &u.to, err));
-    if (!pf_input_is_regular(file->file) && !job->entries &&
-        table->format == WK_FORMAT_CSV) { /* detection needs a copy */
+    if (!pf_input_is_regular(file->file) && table->format != WK_FORMAT_ARROW) { /* detection needs a copy */
         PF_TRY(wk_unpack(packing, &flow, err));
         PF_TRY(imp_streams_flush(job, err));
         u = (unpacking){.from = file->file, .source = u.to->source};
         packing = WK_PACKING_NONE;
-        PF_TRY(wk_detect(&u.source, flow.name, packing, table->format, &table->dialect, err));
+        PF_TRY(wk_detect(&u.source, flow.name, job->entries, &packing, &table->format, &table->dialect, err));
         PF_TRY(imp_stream_new(job, &u.to, err));
     }
     PF_TRY(wk_tidy(packing, table->format, &table->dialect, &flow, err));
@@ -125,12 +124,12 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
 
     table->stem = imp_file_stem(job, file->path);
     table->format = file->format;
-    table->json = file->format == WK_FORMAT_JSONL;
     table->dialect = file->dialect;
     table->dialect.header_first_only = false; /* headers.c gives later files their columns */
     table->input = (wk_input){.dialect = &table->dialect, .state = &table->state, .source = load_file_source(file)};
     if (file->spooled)
         PF_TRY(unpack(job, table, file, err));
+    table->json = table->format == WK_FORMAT_JSONL;
     if (strcmp(table->dialect.format, "graphml") == 0)
         PF_TRY(imp_graphml_open(job, table, err));
     wk_input_prepare(&table->input, table->format);

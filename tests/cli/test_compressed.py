@@ -28,9 +28,7 @@ class Compressed(Sources):
         self.write("a.csv", head + "".join(rows[:100]))
         self.write("b.csv.gz", gzip.compress((head + "".join(rows[100:200])).encode()))
         self.write("c.data", self.zstd(head.replace(",", "\t") + "".join(rows[200:]).replace(",", "\t")))
-        self.refused(4, "load", "G", "P=c.data")
-        os.rename(self.path("c.data"), self.path("c.tsv.zst"))
-        self.load("P=a.csv", "P=b.csv.gz", "P=c.tsv.zst", "--workers", "3")
+        self.load("P=a.csv", "P=b.csv.gz", "P=c.data", "--workers", "3")  # the last is detected by its content
         self.check_whole()
         self.assertEqual(len(self.done("log", "G", "--json").lines), 2)
 

@@ -484,7 +484,9 @@ class ArrowInput(ProgramTest):
             self.write(name, content)
             self.refuse(None, text, 7, name)
         self.write("c.arrow", b"PAR1" + bytes(60))  # Parquet is recognized by content, and this one is truncated
-        self.assertIn("damaged or not complete", self.refused(4, "load", self.fresh(), "T=c.arrow").err)
+        said = self.refused(4, "load", self.fresh(), "T=c.arrow").err
+        self.assertRegex(said, "c.arrow:1: not a valid Parquet file: No magic bytes.*\n.*damaged or not complete")
+        self.assertNotRegex(said, "/proc|read_parquet")
 
     def test_cut_files_are_refused_behind_their_last_whole_row(self):
         data = table(100)

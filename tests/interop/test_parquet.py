@@ -36,6 +36,17 @@ class Parquet(ProgramTest):
         self.done("import", "H", "P=P")
         self.assertEqual(self.rows("P", "H"), ROWS[:20])
 
+    def test_partitions_become_columns_of_the_directory_type(self):
+        rows = [{"id": 1, "name": "it's a/b", "age": 7}, {"id": 2, "name": None, "age": 7}]
+        pyarrow.parquet.write_to_dataset(pyarrow.Table.from_pylist(rows), self.path("P"), ["age", "name"])
+        self.load("P=P")
+        self.assertCountEqual(self.rows("P"), rows)
+        self.done("import", "H", "P")
+        self.assertCountEqual(self.rows("P", "H"), [{**row, "age": "7"} for row in rows])
+        os.mkdir(self.path("age=9"))
+        self.load("P=" + self.file(ROWS[3:4], "age=9/no-extension"))
+        self.assertIn(ROWS[3], self.rows("P"))
+
     def test_a_column_cannot_stand_in_for_the_row_number(self):
         self.load("P=" + self.file([{**row, "file_row_number": 0} for row in ROWS]), "--ignore-unknown")
         self.assertTrue(self.rows("P") == ROWS)
@@ -53,7 +64,7 @@ class Parquet(ProgramTest):
             file.write(b"\xff" * 64)
         for size in (os.path.getsize(path), 5000):
             os.truncate(path, size)
-            self.assertIn("p.parquet", self.refused(4, "load", "G", "P=p.parquet", "--on-error", "skip").err)
+            self.assertIn("not a valid Parquet file", self.refused(4, "load", "G", "P=p.parquet", "--on-error", "skip").err)
         self.assertEqual(self.rows("P"), [])
 
 

@@ -1,5 +1,6 @@
 /*
- * Detects the encoding, line ends, delimiter and preamble of a text file (tidy.h) from its first 64 KiB.
+ * Detects the compression and format of a file, and the encoding, line ends, delimiter and preamble of text (tidy.h),
+ * from its first 64 KiB.
  */
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
@@ -54,6 +55,7 @@ static sluice_status read_head(sample *s, const char *name, wk_packing packing, 
 typedef struct row {
     const char *next;
     uint32_t fields, filled, numbers; /* numbers: fields that start like one */
+    uint32_t tight;                   /* values that follow their delimiter without a space */
 } row;
 
 /* The delimiter ' ' stands for any run of spaces and tabs. */
@@ -61,6 +63,7 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
 {
     row r = {.fields = *at != '\n' && *at != '\r'};
     bool quoted = false, opened = false, empty = true;
+    const char *start = at;
 
     for (; *at && (quoted || *at != '\n'); at++) {
         bool blank = *at == ' ' || *at == '\t' || *at == '\r';
@@ -71,6 +74,10 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
             opened = empty ? *at == d->quote && !d->no_quote : opened;
             quoted ^= opened && *at == d->quote;
             r.filled += empty;
+            r.tight += empty && at > start && at[-1] == delimiter;
+            if (empty && delimiter == ' ' && *at == '{' && at > start) /* one value, as in tidy.c */
+                for (int depth = 1; depth > 0 && at[1] && at[1] != '\n'; at++)
+                    depth += (at[1] == '{') - (at[1] == '}');
             r.numbers += empty && (*at == '-' || (*at >= '0' && *at <= '9'));
             empty = false;
             at += *at == d->escape && at[1];
@@ -132,6 +139,15 @@ static uint32_t count_lines(const char *from, const char *to)
     return lines;
 }
 
+static sluice_status refuse_bipartite(const char *name, uint32_t line, uint32_t preamble, const char *cause,
+                                      sluice_error *err)
+{
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an edge list joins two kinds of nodes",
+                          "%s:%u: %s, so the same number in its two columns means different nodes", name, line, cause);
+    pf_hint(err, "add: --skip-lines %u --endpoints TYPE=Row,Column", preamble);
+    return SLUICE_INPUT_SYNTAX;
+}
+
 /* Its first line after the comments is the matrix's size. */
 static sluice_status matrix_market(const char *text, const char *size, const char *name, wk_dialect *d,
                                    sluice_error *err)
@@ -140,18 +156,14 @@ static sluice_status matrix_market(const char *text, const char *size, const cha
     const char *coordinate = strcasestr(text, " coordinate ");
     uint32_t lines = count_lines(text, size) + 1, fields = read_row(next_line(size), d, ' ').fields;
     char *end;
-    unsigned long long rows = strtoull(size, &end, 10);
+    unsigned long long rows = strtoull(size, &end, 10), width = strtoull(end, &end, 10);
 
     if (!coordinate || coordinate > next_line(text))
         return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a matrix is not in coordinate format",
                                "%s:1: only the coordinate format of Matrix Market lists edges", name);
-    if (d->infers && !d->skip_lines && rows != strtoull(end, NULL, 10)) {
-        (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "a matrix is not square",
-                              "%s:%u: the matrix is not square, so its rows and columns are different nodes", name,
-                              lines);
-        pf_hint(err, "add: --skip-lines %u --endpoints TYPE=Row,Column", lines);
-        return SLUICE_INPUT_SYNTAX;
-    }
+    if (d->infers && !d->skip_lines && rows != width)
+        return refuse_bipartite(name, lines, lines, "the matrix is not square", err);
+    d->stated_rows = strtoull(end, NULL, 10);
     d->skip_lines = lines;
     d->whitespace = d->no_header = true;
     d->delimiter = ' ';
@@ -170,6 +182,13 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
     if (d->delimiter_given ||
         (first.fields > 1 && !d->any_extension && (!d->infers || !first.numbers) && best->agreeing))
         return SLUICE_OK;
+    const char *data = strstr(text, " {");
+    if (d->infers && data && data < text + strcspn(text, "\t;|,\n") && read_row(text, d, ' ').fields == 3) {
+        d->delimiter = ' '; /* NetworkX: the commas are inside its braces */
+        d->whitespace = true;
+        *best = try_delimiter(text, d, ' ');
+        return SLUICE_OK;
+    }
     for (const char *c = "\t;|,"; *c; c++) {
         reading other = try_delimiter(text, d, *c);
         if (*c == usual || !other.agreeing || other.agreeing < best->agreeing ||
@@ -208,6 +227,18 @@ static bool has_blank_row(const char *text, const wk_dialect *d)
     return false;
 }
 
+/* "id, name": a space follows every delimiter. */
+static bool has_initial_spaces(const char *text, const wk_dialect *d)
+{
+    row r = read_row(text, d, d->delimiter);
+
+    if (d->delimiter_given || d->whitespace || r.filled < 2)
+        return false;
+    while (*r.next && !r.tight)
+        r = read_row(r.next, d, d->delimiter);
+    return !r.tight;
+}
+
 static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_dialect *d, sluice_error *err)
 {
     char *text = s->text + (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
@@ -238,6 +269,8 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         body = next_line(body);
     if (matrix)
         return matrix_market(text, body, name, d, err);
+    if (d->infers && !d->skip_lines && strncmp(top, "% bip ", 6) == 0) /* KONECT */
+        return refuse_bipartite(name, 1, count_lines(text, body), "the graph is bipartite", err);
     PF_TRY(choose_delimiter(*body ? body : top, name, d, &best, err));
     if (!best.agreeing)
         return SLUICE_OK;
@@ -247,6 +280,7 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         (body == top || prose || read_row(top, d, d->delimiter).fields != best.first.fields) && best.start > top)
         d->skip_lines = count_lines(text, best.start);
     d->skip_blank_rows |= has_blank_row(best.start, d);
+    d->skip_initial_space = has_initial_spaces(best.start, d);
     if (!seekable || s->length < HEAD || s->source->size < HEAD)
         return SLUICE_OK;
     PF_TRY(wk_source_read(s->source, s->source->size - 4096, s->text + HEAD - 4096, 4096, err));
@@ -254,10 +288,10 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     return SLUICE_OK;
 }
 
-static sluice_status detect(sample *s, const char *name, wk_packing packing, wk_format format, wk_dialect *d,
-                            sluice_error *err)
+/* The sample holds the undecoded head. */
+static sluice_status detect_text(sample *s, const char *name, wk_packing packing, wk_format format, wk_dialect *d,
+                                 sluice_error *err)
 {
-    PF_TRY(read_head(s, name, packing, NULL, err));
     if (s->length >= 4 && (memcmp(s->text, "\xFF\xFE\0\0", 4) == 0 || memcmp(s->text, "\0\0\xFE\xFF", 4) == 0))
         d->encoding = "UTF-32";
     else if (strncmp(s->text, "\xFF\xFE", 2) == 0 || strncmp(s->text, "\xFE\xFF", 2) == 0)
@@ -270,16 +304,70 @@ static sluice_status detect(sample *s, const char *name, wk_packing packing, wk_
                                    : SLUICE_OK;
 }
 
-sluice_status wk_detect(const wk_source *packed, const char *name, wk_packing packing, wk_format format,
+/* ---- content that is not what its name suggests ---- */
+
+#define HAS_MAGIC(s, offset, magic)                                                                                    \
+    ((s)->length >= (offset) + sizeof magic - 1 && memcmp((s)->text + (offset), magic, sizeof magic - 1) == 0)
+
+/* An object with a member, or an array of objects. No CSV header starts like that. */
+static bool starts_like_json(const char *text)
+{
+    text += strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+    text += strspn(text, "[ \t\r\n");
+    if (*text != '{')
+        return false;
+    text += 1 + strspn(text + 1, " \t\r\n");
+    const char *close = *text == '"' ? strchr(text + 1, '"') : NULL;
+    return close && close[1 + strspn(close + 1, " ")] == ':';
+}
+
+/* Each signature has a byte that text lacks. */
+static sluice_status identify(sample *s, const char *name, wk_packing *packing, wk_format *format, wk_dialect *d,
+                              sluice_error *err)
+{
+    PF_TRY(read_head(s, name, *packing, NULL, err));
+    if (*packing == WK_PACKING_NONE && (HAS_MAGIC(s, 0, "\x1F\x8B\x08") || HAS_MAGIC(s, 0, "\x28\xB5\x2F\xFD"))) {
+        *packing = s->text[0] == 0x1F ? WK_PACKING_GZIP : WK_PACKING_ZSTD;
+        PF_TRY(read_head(s, name, *packing, NULL, err));
+    }
+    const char *archive = HAS_MAGIC(s, 0, "PK\3\4")                    ? "a zip archive or a spreadsheet"
+                          : HAS_MAGIC(s, 257, "ustar") && !s->text[99] ? "a tar archive"
+                          : HAS_MAGIC(s, 0,
+                                      "\xFD"
+                                      "7zXZ")
+                              ? "compressed with xz"
+                          : HAS_MAGIC(s, 0, "BZh") && HAS_MAGIC(s, 4, "1AY&SY") ? "compressed with bzip2"
+                                                                                : NULL;
+    if (archive) {
+        (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is an archive", "%s:1: this file is %s", name,
+                              archive);
+        pf_hint(err, "unpack it first, or save the sheet as CSV; only gzip and zstd are read directly");
+        return SLUICE_INPUT_SYNTAX;
+    }
+    if (!d->format_assumed)
+        return SLUICE_OK;
+    if (HAS_MAGIC(s, 0, "PAR1\x15") || HAS_MAGIC(s, 0, "ARROW1\0") || HAS_MAGIC(s, 0, "\xFF\xFF\xFF\xFF")) {
+        *format = WK_FORMAT_ARROW;
+        d->format = s->text[0] == 'P' ? "parquet" : "arrow";
+    } else if (!d->no_header && !d->delimiter_given && starts_like_json(s->text)) {
+        *format = WK_FORMAT_JSONL;
+        d->format = "json";
+    }
+    if (*format != WK_FORMAT_CSV)
+        d->spelling = (wk_spelling){0};
+    return SLUICE_OK;
+}
+
+sluice_status wk_detect(const wk_source *packed, const char *name, bool planned, wk_packing *packing, wk_format *format,
                         wk_dialect *dialect, sluice_error *err)
 {
-    if (format != WK_FORMAT_CSV && format != WK_FORMAT_JSONL)
-        return SLUICE_OK;
     sample *s = calloc(1, sizeof *s);
     if (!s)
         return pf_fail_memory(err);
     s->source = packed;
-    sluice_status status = detect(s, name, packing, format, dialect, err);
+    sluice_status status = identify(s, name, packing, format, dialect, err);
+    if (status == SLUICE_OK && !planned && *format != WK_FORMAT_ARROW)
+        status = detect_text(s, name, *packing, *format, dialect, err);
     free(s);
     return status;
 }

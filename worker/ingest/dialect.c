@@ -18,6 +18,8 @@ static const extension extensions[] = {
     {"graphml", WK_FORMAT_JSONL, 0}, /* import converts it */
 };
 
+static const extension no_extension = {"csv", WK_FORMAT_CSV, ','};
+
 static const extension *find_extension(const char *name, size_t length)
 {
     for (size_t i = 0; i < sizeof extensions / sizeof *extensions; i++)
@@ -69,7 +71,7 @@ static sluice_status find_format(const char *format, const char *path, const ext
     size_t dot = length;
     while (dot > 0 && name[dot - 1] != '.')
         dot--;
-    *ret_extension = dot <= 1 ? &extensions[0] : find_extension(name + dot, length - dot);
+    *ret_extension = dot <= 1 ? &no_extension : find_extension(name + dot, length - dot);
     return SLUICE_OK;
 }
 
@@ -123,6 +125,7 @@ sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_d
     *ret_dialect = *given;
     ret_dialect->delimiter_given = given->delimiter != 0;
     ret_dialect->any_extension = !found;
+    ret_dialect->format_assumed = !found || found == &no_extension;
     found = found ? found : extensions;
     *ret_format = found->format;
     if (found->format != WK_FORMAT_CSV)

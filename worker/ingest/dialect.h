@@ -24,10 +24,12 @@ typedef struct wk_dialect {
     const char *encoding; /* NULL: UTF-8 */
     uint32_t skip_lines;
     char comment;
-    bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows;
+    bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows, skip_initial_space;
+    uint64_t stated_rows; /* by the file itself; 0: not stated */
     /* For detection: */
     bool infers;                         /* there is no schema to go by */
     bool delimiter_given, any_extension; /* set by wk_dialect_resolve */
+    bool format_assumed;                 /* likewise: CSV only because nothing names a format */
 } wk_dialect;
 
 typedef enum wk_format { WK_FORMAT_CSV, WK_FORMAT_JSONL, WK_FORMAT_ARROW } wk_format;

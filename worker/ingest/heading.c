@@ -31,6 +31,7 @@ wk_heading wk_heading_split(const char *text, size_t length)
     (void)take_enclosed(&rest, "{}", &heading.options); /* they may come first or last */
     heading.array = take_enclosed(&rest, "[]", &inside);
     (void)take_enclosed(&rest, "()", &heading.space);
+    heading.array = heading.array || take_enclosed(&rest, "[]", &inside); /* Neptune: String(set)[] */
     if (!heading.options.text)
         (void)take_enclosed(&rest, "{}", &heading.options);
     while (rest.length && rest.text[rest.length - 1] == ' ')
@@ -60,7 +61,10 @@ bool wk_heading_type(const wk_heading *heading, st_type *ret_type)
 
     if (heading->word.length == 0 || heading->word.length >= sizeof copy)
         return false;
-    memcpy(copy, heading->word.text, heading->word.length);
+    for (size_t i = 0; i < heading->word.length; i++) { /* Kuzu writes INT64 */
+        char c = heading->word.text[i];
+        copy[i] = (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
+    }
     bool known = st_type_parse(copy, ret_type);
     for (size_t i = 0; i < sizeof words / sizeof *words && !known; i++) {
         known = has_word(heading, words[i].word);

@@ -3,19 +3,21 @@
 #include "platform/memory.h"
 #include "platform/user_file.h"
 #include "store/arrow/c_stream.h"
+#include "store/format/utf8.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
 /* pandas stores the index of a filtered frame as a column. */
-#define ROWS "SELECT COLUMNS(lambda name: name NOT SIMILAR TO '__index_level_[0-9]+__') FROM read_parquet"
+#define ROWS "SELECT COLUMNS(lambda name: name NOT SIMILAR TO '__index_level_[0-9]+__')"
 
 struct wk_parquet {
     st_arrow_input input;
     const char *path;
     pf_scratch *copy;        /* of a source that DuckDB cannot open: a pipe, a compressed file, another user's file */
     wk_parquet_rows *schema; /* owns the leaves' names and fields */
+    pf_buffer partition;     /* the rest of the select list */
     pf_buffer groups;        /* st_arrow_batch_place */
     bool hides_row_number;   /* it has a column called like DuckDB's virtual one */
 };
@@ -37,21 +39,51 @@ void wk_parquet_rows_close(wk_parquet_rows *rows)
     free(rows);
 }
 
+/* DuckDB's message, without its class, our query and the descriptor's name. */
+static sluice_status explain(const sluice_error *cause, sluice_error *err)
+{
+    char text[sizeof cause->text];
+    const char *class_end = strstr(cause->text, "Error: ");
+
+    if (cause->code != SLUICE_INPUT_SYNTAX) {
+        if (err)
+            *err = *cause;
+        return cause->code;
+    }
+    (void)snprintf(text, sizeof text, "%s", class_end ? class_end + strlen("Error: ") : cause->text);
+    char *query = strstr(text, " LINE 1:");
+    if (query)
+        *query = '\0';
+    for (char *path; (path = strstr(text, "/proc/self/fd/"));) {
+        const char *end = path + strcspn(path, " ");
+        while (path > text && strchr(" '\"", path[-1]))
+            path--;
+        memmove(path, end, strlen(end) + 1);
+    }
+    return pf_fail_private(err, cause->code, "an input is not a valid Parquet file", "not a valid Parquet file: %s",
+                           text);
+}
+
 /* DuckDB gets the name of a descriptor: it would take a path for a pattern or a URL. */
-static sluice_status select_from(const wk_parquet *file, const char *head, const char *tail, wk_parquet_rows **ret_rows,
+static sluice_status select_from(const wk_parquet *file, bool metadata, const char *tail, wk_parquet_rows **ret_rows,
                                  sluice_error *err)
 {
     wk_parquet_rows *rows = *ret_rows = calloc(1, sizeof *rows);
     struct ArrowArrayStream stream;
-    char sql[512];
+    pf_buffer sql = {0};
+    sluice_error cause;
     if (!rows)
         return pf_fail_memory(err);
     if (!file->copy)
         PF_TRY(pf_input_open(file->path, &rows->file, err));
-    (void)snprintf(sql, sizeof sql, "%s('" PF_DESCRIPTOR_PATH "') %s", head,
-                   file->copy ? pf_scratch_descriptor(file->copy) : pf_input_descriptor(rows->file), tail);
-    PF_TRY(pf_duck_stream(&database, sql, &stream, err));
-    return st_c_input_open(&stream, &rows->batches, err);
+    PF_TRY(pf_buffer_append_format(
+        &sql, err, "%s%.*s FROM %s('" PF_DESCRIPTOR_PATH "') %s%c", metadata ? "SELECT row_group_num_rows" : ROWS,
+        metadata ? 0 : (int)file->partition.length, file->partition.length ? (const char *)file->partition.data : "",
+        metadata ? "parquet_metadata" : "read_parquet",
+        file->copy ? pf_scratch_descriptor(file->copy) : pf_input_descriptor(rows->file), tail, '\0'));
+    sluice_status status = pf_duck_stream(&database, (const char *)sql.data, &stream, &cause);
+    pf_buffer_free(&sql);
+    return status == SLUICE_OK ? st_c_input_open(&stream, &rows->batches, err) : explain(&cause, err);
 }
 
 static sluice_status next_batch(wk_parquet_rows *rows, const st_arrow_array **ret_arrays, uint64_t *ret_count,
@@ -61,8 +93,10 @@ static sluice_status next_batch(wk_parquet_rows *rows, const st_arrow_array **re
     if (st_c_input_next(rows->batches, ret_arrays, ret_count, &cause) == SLUICE_OK)
         return SLUICE_OK;
     const char *message = strstr(cause.text, ": "); /* the producer's own part */
-    return pf_duck_fail(message ? message + 2 : cause.text, cause.code == SLUICE_IO ? SLUICE_INPUT_SYNTAX : cause.code,
-                        err);
+    sluice_error failure;
+    (void)pf_duck_fail(message ? message + 2 : cause.text, cause.code == SLUICE_IO ? SLUICE_INPUT_SYNTAX : cause.code,
+                       &failure);
+    return explain(&failure, err);
 }
 
 static bool can_reopen(const char *path)
@@ -93,7 +127,10 @@ static sluice_status copy_source(const wk_source *source, pf_scratch **ret_copy,
 static sluice_status read_leaves(wk_parquet *file, sluice_error *err)
 {
     st_arrow_input *input = &file->input;
-    PF_TRY(select_from(file, ROWS, "LIMIT 0", &file->schema, err));
+    wk_parquet_rows_close(file->schema);
+    free(input->leaves);
+    input->leaves = NULL;
+    PF_TRY(select_from(file, false, "LIMIT 0", &file->schema, err));
     pf_input_close(file->schema->file); /* a load may have more inputs than descriptors */
     file->schema->file = NULL;
     input->leaf_count = st_c_input_columns(file->schema->batches);
@@ -109,11 +146,45 @@ static sluice_status read_leaves(wk_parquet *file, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status put_quoted(pf_buffer *sql, char quote, const char *text, const char *end, sluice_error *err)
+{
+    PF_TRY(pf_buffer_append(sql, &quote, 1, err));
+    for (; text < end; text++)
+        PF_TRY(pf_buffer_append(sql, (char[]){*text, quote}, 1 + (*text == quote), err));
+    return pf_buffer_append(sql, &quote, 1, err);
+}
+
+static bool has_column(const wk_parquet *file, const char *name, size_t length)
+{
+    for (uint32_t i = 0; i < file->input.leaf_count; i++)
+        if (st_ascii_is(name, length, file->input.leaves[i].name))
+            return true;
+    return false;
+}
+
+/* The columns of the directory that ends at `end` in the file's path, after those of its parents. */
+static sluice_status add_partition(wk_parquet *file, const char *end, sluice_error *err)
+{
+    const char *slash = memrchr(file->path, '/', (size_t)(end - file->path)), *name = slash ? slash + 1 : file->path;
+    const char *equals = memchr(name, '=', (size_t)(end - name));
+
+    if (!equals || equals == name)
+        return SLUICE_OK;
+    if (slash)
+        PF_TRY(add_partition(file, slash, err));
+    if (has_column(file, name, (size_t)(equals - name)))
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append_format(&file->partition, err, ", nullif(url_decode("));
+    PF_TRY(put_quoted(&file->partition, '\'', equals + 1, end, err));
+    PF_TRY(pf_buffer_append_format(&file->partition, err, "), '__HIVE_DEFAULT_PARTITION__') AS "));
+    return put_quoted(&file->partition, '"', name, equals, err);
+}
+
 static sluice_status read_groups(wk_parquet *file, wk_parquet_rows **rows, sluice_error *err)
 {
     const st_arrow_array *arrays = NULL;
     uint64_t count = 0;
-    PF_TRY(select_from(file, "SELECT row_group_num_rows FROM parquet_metadata", "WHERE column_id = 0", rows, err));
+    PF_TRY(select_from(file, true, "WHERE column_id = 0", rows, err));
     do {
         PF_TRY(next_batch(*rows, &arrays, &count, err));
         for (uint64_t i = 0; arrays && i < count; i++) {
@@ -147,6 +218,10 @@ sluice_status wk_parquet_open(const wk_source *source, wk_parquet **ret_file, st
     if (!can_reopen(file->path))
         PF_TRY(copy_source(source, &file->copy, err));
     PF_TRY(read_leaves(file, err));
+    if (file->path && strchr(file->path, '/'))
+        PF_TRY(add_partition(file, strrchr(file->path, '/'), err));
+    if (file->partition.length)
+        PF_TRY(read_leaves(file, err));
     sluice_status status = read_groups(file, &groups, err);
     wk_parquet_rows_close(groups);
     PF_TRY(status);
@@ -164,6 +239,7 @@ void wk_parquet_close(wk_parquet *file)
         return;
     wk_parquet_rows_close(file->schema);
     pf_scratch_close(file->copy);
+    pf_buffer_free(&file->partition);
     pf_buffer_free(&file->groups);
     free(file->input.leaves);
     free(file);
@@ -181,7 +257,7 @@ sluice_status wk_parquet_read(const wk_parquet *file, wk_parquet_rows **rows, ui
         else
             (void)snprintf(range, sizeof range, "WHERE file_row_number BETWEEN %" PRIu64 " AND %" PRIu64, first,
                            end - 1);
-        PF_TRY(select_from(file, ROWS, range, rows, err));
+        PF_TRY(select_from(file, false, range, rows, err));
     }
     if (!(*rows)->batches || st_c_input_columns((*rows)->batches) != file->input.leaf_count)
         return pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");

@@ -2,6 +2,8 @@
  * A Parquet input, decoded by DuckDB and presented as Arrow: its row groups are batches that can only be read whole, so
  * each belongs to the chunk in which it starts, and workers read different groups at once.
  *
+ * The directories named COLUMN=VALUE directly above the file (Hive partitioning) are text columns, unless it has them.
+ *
  * All Parquet inputs of a thread share one database, which starts no threads. Content that cannot be read is
  * INPUT_SYNTAX.
  */

@@ -115,13 +115,35 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
     return length;
 }
 
+/* For a date whose order is beyond doubt. */
+static const char *format_hint(const char *text)
+{
+#define FORMAT(format)                                                                                                 \
+    {                                                                                                                  \
+        format, "if it is a date, add --date-format '" format "'"                                                      \
+    }
+    static const char *const formats[][2] = {FORMAT("%Y/%m/%d"),  FORMAT("%Y.%m.%d"), FORMAT("%Y/%m/%d %H:%M:%S"),
+                                             FORMAT("%d %b %Y"),  FORMAT("%d-%b-%Y"), FORMAT("%d-%b-%y"),
+                                             FORMAT("%b %d, %Y"), FORMAT("%b %d %Y")};
+#undef FORMAT
+    char copy[WK_SPELLED_MAX];
+
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
+        (void)snprintf(copy, sizeof copy, "%s", text);
+        if (by_format(formats[i][0], ST_TIMESTAMP, copy))
+            return formats[i][1];
+    }
+    return NULL;
+}
+
 const char *wk_spelling_hint(const char *text, size_t length)
 {
     char copy[32];
     (void)snprintf(copy, sizeof copy, "%.*s", (int)(length < sizeof copy ? length : sizeof copy), length ? text : "");
     const char *start = copy + (*copy == '-'), *first = start + strspn(start, DIGITS);
-    if (first == start || !*first)
-        return NULL;
+    const char *hint = format_hint(copy);
+    if (hint || first == start || !*first)
+        return hint;
     const char *second = first + 1 + strspn(first + 1, DIGITS);
     if (*first == ',' && second > first + 1 && !*second)
         return "if the comma is a decimal mark, add --decimal-comma";

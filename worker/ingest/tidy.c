@@ -16,15 +16,16 @@ typedef struct tidier {
     pf_buffer undecoded, out;
     wk_lexer lexer;
     wk_lex_state state;
-    uint64_t offset, lines, decoded_lines, delimiters, wanted; /* wanted: fields per row; 0 before the first */
-    size_t row;                                                /* where the current one starts in `out` */
+    uint64_t offset, lines, decoded_lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
+    size_t row;                                                      /* where the current one starts in `out` */
     bool started, filled, dropping, gap, after_cr;
+    uint32_t braces; /* open in a value among spaces, which is being quoted */
 } tidier;
 
 static bool rewrites_rows(wk_format format, const wk_dialect *d)
 {
-    return format == WK_FORMAT_CSV &&
-           (d->skip_lines || d->comment || d->cr_lines || d->whitespace || d->skip_blank_rows || d->short_rows);
+    return format == WK_FORMAT_CSV && (d->skip_lines || d->comment || d->cr_lines || d->whitespace ||
+                                       d->skip_blank_rows || d->short_rows || d->skip_initial_space);
 }
 
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
@@ -55,6 +56,10 @@ static sluice_status put(tidier *t, uint8_t byte, sluice_error *err)
 
 static sluice_status end_row(tidier *t, sluice_error *err)
 {
+    if (t->braces)
+        PF_TRY(put(t, (uint8_t)t->dialect->quote, err));
+    t->braces = 0;
+    t->rows += t->filled;
     if (!t->filled && t->dialect->skip_blank_rows) {
         t->out.length = t->row;
     } else if (t->started) {
@@ -75,7 +80,12 @@ static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
     const wk_dialect *d = t->dialect;
     bool blank = byte == ' ' || byte == '\t', after_cr = t->after_cr;
 
-    if (wk_lex_is_open(t->state) || t->state == WK_LEX_ESCAPE_PLAIN)
+    if (t->braces && byte != '\r' && byte != '\n') {
+        t->braces += (uint32_t)((byte == '{') - (byte == '}'));
+        PF_TRY(put(t, byte, err));
+        return byte == (uint8_t)d->quote || !t->braces ? put(t, (uint8_t)d->quote, err) : SLUICE_OK;
+    }
+    if (!t->braces && (wk_lex_is_open(t->state) || t->state == WK_LEX_ESCAPE_PLAIN))
         return put(t, byte, err);
     t->after_cr = byte == '\r';
     if (after_cr && byte != '\n' && !d->cr_lines && !t->dropping) /* the reader reports it */
@@ -87,8 +97,12 @@ static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
         t->gap = t->started;
         return SLUICE_OK;
     }
+    if (byte == ' ' && d->skip_initial_space && t->state == WK_LEX_FIELD_START)
+        return SLUICE_OK;
     if (t->gap)
         PF_TRY(put(t, t->lexer.delimiter, err));
+    if ((t->braces = t->gap && byte == '{' && !d->no_quote && !d->escape)) /* NetworkX: 1 2 {'weight': 4} */
+        PF_TRY(put(t, (uint8_t)d->quote, err));
     t->gap = false;
     t->started = true;
     t->filled |= !blank && byte != t->lexer.delimiter;
@@ -162,9 +176,16 @@ static sluice_status run(tidier *t, wk_packing packing, sluice_error *err)
     PF_TRY(wk_unpack(packing, &(wk_flow){.context = t, .name = t->flow->name, .take = take, .give = give}, err));
     if (t->dialect->encoding)
         PF_TRY(t->undecoded.length ? refuse_encoding(t, err) : decode(t, NULL, NULL, err));
-    if (t->started && !wk_lex_is_open(t->state) && t->state != WK_LEX_ESCAPE_PLAIN)
+    if (t->braces || (t->started && !wk_lex_is_open(t->state) && t->state != WK_LEX_ESCAPE_PLAIN))
         PF_TRY(end_row(t, err));
-    return flush(t, err);
+    if (!t->dialect->stated_rows || t->rows == t->dialect->stated_rows)
+        return flush(t, err);
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input has another number of rows than it states",
+                          "%s:%u: this line states %llu entries, but %llu follow", t->flow->name,
+                          t->dialect->skip_lines, (unsigned long long)t->dialect->stated_rows,
+                          (unsigned long long)t->rows);
+    pf_hint(err, "the file may be truncated; if it is complete, correct that line");
+    return SLUICE_INPUT_SYNTAX;
 }
 
 sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *dialect, const wk_flow *flow,

@@ -8,8 +8,9 @@
 #include "worker/ingest/source.h"
 #include "worker/ingest/unpack.h"
 
-/* Completes a resolved dialect. What the user gave stays, and so does any reading under which the first row fits. */
-sluice_status wk_detect(const wk_source *packed, const char *name, wk_packing packing, wk_format format,
+/* Corrects the packing, and a format that was only assumed, by the content. Unless the dialect is `planned`, completes it:
+ * what the user gave stays, and so does any reading under which the first row fits. */
+sluice_status wk_detect(const wk_source *packed, const char *name, bool planned, wk_packing *packing, wk_format *format,
                         wk_dialect *dialect, sluice_error *err);
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect);
 /* wk_unpack, followed by whatever the dialect asks for. */
