@@ -138,9 +138,10 @@ static sluice_status find_envelope(void *context, imp_table *table, sluice_error
         if (table->cells[i].kind == WK_CELL_OBJECT && imp_is_one_of(name, strlen(name), IMP_ENVELOPES " start"))
             wrapped = !known || st_type_find_property(known, name) < 0;
         else if (imp_has_value(table, i) && !strchr("~@", name[0]))
-            structural = imp_is_one_of(
-                name, strcspn(name, "."),
-                "id key type label labels edge from to end source target group position selected classes undirected");
+            structural = imp_is_one_of(name, strcspn(name, "."),
+                                       "id key type label labels edge from to start end source target group position "
+                                       "selected classes undirected "
+                                       "src dst start_id end_id startId endId startNode endNode");
     }
     table->envelope = wrapped && structural && !(job->schema_only && job->options.ignore_unknown);
     table->stop = wrapped || (!structural && !table->fault);

@@ -4,7 +4,8 @@
 #include "ops/import/infer.h"
 #include <inttypes.h>
 
-#define SAMPLE_ROWS 10000
+#define SAMPLE_ROWS     10000
+#define SELF_REFERENCES "parent parentId parent_id manager managerId manager_id reportsTo reports_to"
 
 static bool is_stored(const imp_property *property)
 {
@@ -266,6 +267,8 @@ static void report_source(imp_inference *in, const imp_source *source)
         REPORT(in, "%s: the table starts on line %" PRIu64, table->given.path, (uint64_t)table->dialect.skip_lines + 1);
     if (table->dialect.skip_blank_rows)
         REPORT(in, "%s: blank rows are skipped", table->given.path);
+    if (table->dialect.skip_initial_space)
+        REPORT(in, "%s: spaces after delimiters are skipped", table->given.path);
     for (uint32_t g = 0; g < source->group_count; g++) {
         const imp_group *group = source->groups[g];
         if (group->type->first != group && (by_type || (!group->edge && group->type->first->source == source)))
@@ -273,7 +276,8 @@ static void report_source(imp_inference *in, const imp_source *source)
         report_group(in, group, by_type ? "" : "  ");
         for (uint32_t i = 0; i < table->count; i++) {
             const imp_property *p = group->fields[i].property;
-            if (p && is_stored(p) && !imp_equals(imp_heading_of(table, i).name, p->name) && strcmp(p->name, "id") != 0)
+            if (p && is_stored(p) && !imp_equals(imp_heading_of(table, i).name, p->name) &&
+                strcmp(p->name, "id") != 0 && !(table->graphml && table->columns[i].heading[0] == '~'))
                 REPORT(in, "    column \"%s\" becomes %s", table->columns[i].heading, p->name);
         }
     }
@@ -286,9 +290,9 @@ static void report_property(imp_inference *in, const imp_type *type, const imp_p
     char word[PF_WORD_BYTES];
 
     const char *shown = p->type == ST_STRING && !p->declared ? values->untyped.shown : NULL;
-    const char *hint = shown && shown[0] && values->kinds < 1u << WK_CELL_STORED
-                           ? wk_spelling_hint(shown + 1, strlen(shown) - 2)
-                           : NULL;
+    const char *hint = shown && shown[0] ? wk_spelling_hint(shown + 1, strlen(shown) - 2) : NULL;
+    if (hint && values->kinds >= 1u << WK_CELL_STORED) /* the flags are for CSV */
+        hint = "a plan (--plan-out) can give it another type and say how it is written";
     if (shown && (hint || odd * (odd <= 3 ? 1 : 10) <= values->typed))
         op_note(in->job->call,
                 "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
@@ -303,9 +307,36 @@ static void report_property(imp_inference *in, const imp_type *type, const imp_p
         REPORT(in, "%s_%s: edges from %s to %s", type->name, p->name, type->name, link_target(in, type, p));
     else if (type->key_count == 1 && p != type->key[0] && type->first->source->group_count == 1)
         IMP_EACH (const imp_type, node, in->types)
-            if (node != type && imp_names_type(p, node) && p->type == node->key[0]->type)
+            if ((node == type ? imp_is_one_of(p->name, strlen(p->name), SELF_REFERENCES) : imp_names_type(p, node)) &&
+                p->type == node->key[0]->type)
                 op_note(in->job->call, "%s.%s looks like a foreign key; for edges, add --link %s", type->name, p->name,
                         pf_word(word, imp_format(in->job, "%s.%s=%s", type->name, p->name, node->name)));
+}
+
+/* A join table with a key of its own, like id, follower_id, followee_id. */
+static void report_join_table(imp_inference *in, const imp_type *type)
+{
+    const imp_property *ends[2];
+    uint32_t count = 0;
+    char word[PF_WORD_BYTES];
+
+    if (in->job->schema_only || type->edge || type->known || type->referenced || type->key_count != 1 ||
+        type->property_count > 5)
+        return;
+    IMP_EACH (const imp_property, p, type->properties) {
+        size_t length = strlen(p->name);
+        if (link_target(in, type, p))
+            return;
+        if (p != type->key[0] && length > 3 &&
+            (imp_is_one_of(p->name + length - 3, 3, "_id") ||
+             (p->name[length - 2] == 'I' && (p->name[length - 1] | 32) == 'd')) &&
+            count++ < 2)
+            ends[count - 1] = p;
+    }
+    if (count == 2 && in->type_count > 1)
+        op_note(
+            in->job->call, "%s became nodes; if its rows are edges, add --endpoints %s", type->name,
+            pf_word(word, imp_format(in->job, "%s=FROM_TYPE:%s,TO_TYPE:%s", type->name, ends[0]->name, ends[1]->name)));
 }
 
 void imp_report(imp_job *job)
@@ -317,6 +348,7 @@ void imp_report(imp_job *job)
     for (uint32_t i = 0; i < job->table_count; i++)
         report_source(in, &in->sources[i]);
     IMP_EACH (const imp_type, type, in->types) {
+        report_join_table(in, type);
         if (type->implied)
             REPORT(in, "%s: nodes made from endpoints, key %s", type->name, type->key[0]->name);
         IMP_EACH (const imp_property, property, type->known || !type->first ? NULL : type->properties)

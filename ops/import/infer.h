@@ -17,7 +17,8 @@
 #include "ops/import/import.h"
 
 #define IMP_ENVELOPES               "data properties attributes"
-#define IMP_GENERIC_NAMES           "node nodes vertex vertices nodelist edge edges edgelist links rels relationships"
+#define IMP_EDGE_NAMES              "edge edges edgelist links rels relationships"
+#define IMP_GENERIC_NAMES           "node nodes vertex vertices nodelist " IMP_EDGE_NAMES
 #define IMP_EACH(type, item, first) for (type *item = (first); item; item = item->next)
 
 typedef struct imp_example { /* a value, for messages */

@@ -142,6 +142,12 @@ static void find_endpoints(const imp_job *job, const imp_table *table, imp_layou
                                            {"head", "tail"},
                                            {"node1 id1 nodea", "node2 id2 nodeb"},
                                            {"outv", "inv"}};
+    /* These are also properties of nodes, so they count only as the first two columns. */
+    static const char *const roles[][2] = {{"origin", "dest destination"},
+                                           {"parent", "child"},
+                                           {"sender", "receiver recipient"},
+                                           {"follower", "followee followed following"},
+                                           {"citing", "cited"}};
     bool has_id = find_column(table, "", "ID") != IMP_NONE;
 
     for (int end = 0; end < 2; end++)
@@ -165,6 +171,15 @@ static void find_endpoints(const imp_job *job, const imp_table *table, imp_layou
         for (int inside = 0; inside <= bare_envelope && !has_endpoints(layout); inside++)
             for (int end = 0; end < 2; end++)
                 layout->ends[end] = find_endpoint(table, loose[i][end], inside);
+    for (int end = 0, wanted = table->envelope && !has_endpoints(layout); wanted && end < 2; end++) /* Memgraph */
+        layout->ends[end] = find_column(table, end ? "end" : "start", "");
+    if (job->schema_only || table->json || find_column(table, "id key", "") != IMP_NONE)
+        return;
+    for (size_t i = 0; i < sizeof roles / sizeof *roles && !has_endpoints(layout); i++)
+        for (int end = 0; end < 2; end++) {
+            uint32_t column = find_endpoint(table, roles[i][end], false);
+            layout->ends[end] = column < 2 ? column : IMP_NONE;
+        }
 }
 
 static uint32_t either(uint32_t column, uint32_t other)
@@ -235,17 +250,31 @@ const char *imp_valid_name(imp_job *job, wk_name text)
     return imp_format(job, "%.*s", (int)length, name);
 }
 
+/* As Spark, Dask, Hive, DuckDB, polars and pyarrow name the parts of a table, whose name is then its directory's. */
+static bool is_part_name(const char *name)
+{
+    size_t code = strspn(name, "0123456789abcdef-_");
+    bool numbered = strncmp(name, "data_", 5) == 0 || strncmp(name, "part.", 5) == 0 || strncmp(name, "part_", 5) == 0;
+
+    return strncmp(name, "part-", 5) == 0 || strchr(name, '=') || (numbered && strspn(name + 5, "0123456789")) ||
+           (code >= 32 && name[code] == '.') ||
+           (name[0] >= '0' && name[0] <= '9' && strcasecmp(name + code, ".parquet") == 0) ||
+           strncmp(name, "00000", 5) == 0;
+}
+
 const char *imp_file_stem(imp_job *job, const char *path)
 {
     const char *name = imp_base_name(path);
     char stem[FOLDED];
 
-    if (name > path + 1 && (strncmp(name, "part-", 5) == 0 || strchr(name, '=') ||
-                            (strncmp(name, "data_", 5) == 0 && strspn(name + 5, "0123456789"))))
-        return imp_file_stem(job, imp_format(job, "%.*s", (int)(name - path - 1), path));
+    if (name > path + 1 && is_part_name(name)) {
+        const char *directory = imp_file_stem(job, imp_format(job, "%.*s", (int)(name - path - 1), path));
+        if (directory[0])
+            return directory;
+    }
     (void)snprintf(stem, sizeof stem, "%s", name);
     while (strip_suffix(stem, ".gz .zst .csv .tsv .psv .tab .txt .dat .json .jsonl .ndjson .arrow .arrows .feather "
-                              ".parquet .snappy .graphml .xml .mtx"))
+                              ".parquet .snappy .graphml .xml .mtx .data .sif"))
         ;
     for (char *at = stem; (at = strpbrk(at, "-. "));)
         *at = '_';
@@ -315,7 +344,9 @@ const char *imp_type_name(imp_inference *in, imp_group *group)
     else if (first && imp_is_one_of(name, (size_t)(first - name), IMP_GENERIC_NAMES))
         shorter = imp_valid_name(in->job, (wk_name){first, strlen(first)});
     if (!shorter[0] || group->source->layout.mixed || imp_is_one_of(name, strlen(name), IMP_GENERIC_NAMES))
-        return group->edge ? "Edge" : "Node";
+        return group->edge || (!group->source->layout.mixed && imp_is_one_of(name, strlen(name), IMP_EDGE_NAMES))
+                   ? "Edge"
+                   : "Node";
     IMP_EACH (const imp_group, other, in->groups) /* x_nodes and x_edges must not merge while both count as nodes */
         if (other->type && !other->edge && strcmp(other->type->name, shorter) == 0 &&
             strcmp(other->source->table->stem, stem) != 0)

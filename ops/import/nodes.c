@@ -328,6 +328,41 @@ static bool are_twins(const imp_property *a, const imp_property *b)
            (length > 1 || a->name[0] == 'u');
 }
 
+static bool names_other_type(const imp_inference *in, const imp_type *type, const imp_property *property)
+{
+    IMP_EACH (const imp_type, node, in->types)
+        if (node != type && imp_names_type(property, node))
+            return true;
+    return false;
+}
+
+/* Like friend_id in friendships. */
+static bool names_table(const imp_type *type, const imp_property *property)
+{
+    char root[6];
+    return snprintf(root, sizeof root, "%s", property->name) >= 5 && strcasestr(type->name, root);
+}
+
+/* person_id and city_id; user_id and friend_id, unless that is the table's key; follower_id and followee_id. */
+static bool are_references(const imp_inference *in, const imp_type *type, imp_property *const columns[2])
+{
+    if (!names_other_type(in, type, columns[0]))
+        return names_table(type, columns[0]) && names_table(type, columns[1]);
+    return names_other_type(in, type, columns[1]) ||
+           (names_table(type, columns[1]) && !(type->key_count && type->key[0] == columns[1]));
+}
+
+/* FILE_edges.csv or the like, which starts with two integer columns that are named alike or not at all. */
+static bool is_edge_list(const imp_inference *in, const imp_type *type)
+{
+    const imp_property *first = leading(type);
+    const char *stem = type->first->source->table->stem, *last = strrchr(stem, '_');
+
+    last = last ? last + 1 : stem;
+    return !in->job->schema_only && first->next && are_twins(first, first->next) && first->type != ST_STRING &&
+           imp_is_one_of(last, strlen(last), IMP_EDGE_NAMES);
+}
+
 static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_error *err)
 {
     imp_property *named[2], *property = leading(type);
@@ -351,15 +386,26 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     bool twins = are_twins(p.properties[0], p.properties[1]) && !in->job->schema_only;
     bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows;
     /* Small integers are keys of something by accident, so the names of their columns must agree. */
+    bool referring = are_references(in, type, p.properties);
     if (contained && p.properties[1]->type != ST_STRING &&
-        (in->job->schema_only || (!named_references(in, type, named) && !(twins && (!type->key_count || p.own[1])))))
+        (in->job->schema_only || (!referring && !(twins && (!type->key_count || p.own[1])))))
         return refuse(in, type, "its first two columns hold keys of other types", err);
     if (contained || (twins && alone && (p.own[1] || (!type->key_count && p.properties[0]->type != ST_STRING))))
         return make_edges(in, type, p.properties, err);
+    if (twins && alone && p.properties[0]->type != ST_STRING && type->property_count <= 3)
+        return refuse(in, type, "they start with two columns of integers, like an edge list", err);
     if (type->key_count)
         return p.foreign[0] * 10 >= type->rows * 9 && p.foreign[1] * 2 >= type->rows
                    ? refuse(in, type, "most values of its first two columns are keys of other types", err)
                    : SLUICE_OK;
+    char word[PF_WORD_BYTES], label[PF_WORD_BYTES];
+    if (!in->job->schema_only && alone && type->property_count == 3 && p.properties[2] && p.own[2] && !p.own[1] &&
+        p.properties[1]->type == ST_STRING)
+        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX,
+                        imp_format(in->job, "for edges, add --label %s --endpoints %s; for nodes, add --key %s=",
+                                   pf_word(label, p.properties[1]->name),
+                                   pf_word(word, imp_format(in->job, "%s=Node,Node", table->stem)), type->name),
+                        err, "these rows look like triples of subject, label and object");
     for (uint32_t i = 0; i < PROBED && p.properties[i]; i++)
         if ((i < 2 || p.properties[i]->type == ST_STRING) &&
             (p.foreign[i] * 2 > type->rows || (i > 0 && p.own[i] * 4 > type->rows)))
@@ -390,10 +436,17 @@ sluice_status imp_find_nodes(imp_inference *in, sluice_error *err)
         const char *choice = imp_choice(in->job, "endpoints", type->name);
         if (type->edge || type->known)
             continue;
+        const imp_source *source = type->first->source;
+        if (!choice && source->layout.ends[0] == IMP_NONE && source->layout.labels[0] != IMP_NONE)
+            choice = imp_choice(in->job, "endpoints", source->table->stem); /* for all labels of the file */
+        /* In friends with user_id and friend_id, the second is named like a key by accident. */
+        type->undecided |= !in->job->schema_only && type->candidate && type->key_count &&
+                           type->key[0] == leading(type)->next && names_table(type, type->key[0]) &&
+                           names_other_type(in, type, leading(type));
         if (!choice && may_be_edges(type) && named_references(in, type, ends) == 2 &&
             (!type->key_count || type->key[0] == ends[0] || !strcasestr(type->key[0]->name, "id")))
             PF_TRY(make_edges(in, type, ends, err));
-        else if (choice || imp_type_find(in, type->name, true))
+        else if (choice || imp_type_find(in, type->name, true) || (may_be_edges(type) && is_edge_list(in, type)))
             PF_TRY(edges_by_choice(in, type, choice, err));
         else if (type->undecided)
             PF_TRY(imp_need_all_rows(in->job, err));

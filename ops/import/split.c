@@ -36,7 +36,8 @@ static bool is_understood(const imp_mapping *mapping, const char *own, const cha
 
     if (!mapping->type->edge || (!from && strcmp(wanted, "to") != 0))
         return strcmp(own, wanted) == 0 || (same && !heading.malformed && wk_heading_type(&heading, &type)) ||
-               (imp_has_word(&heading, "ID") && (same || !heading.name.length || strcmp(wanted, "_row_id") == 0)) ||
+               (imp_has_word(&heading, "ID") && !mapping->type->edge &&
+                (same || !heading.name.length || strcmp(wanted, "_row_id") == 0)) ||
                (imp_has_word(&heading, "LABEL TYPE") && strcmp(wanted, ":LABEL") == 0);
     return same || imp_equals(heading.name, from ? "src" : "dst") ||
            imp_equals(heading.name, from ? "source" : "target") ||

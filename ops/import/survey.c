@@ -198,6 +198,10 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
         return SLUICE_OK;
     }
     PF_TRY(group_of_row(s->in, s->source, &group, err));
+    const wk_cell *kind = imp_has_value(table, s->source->layout.kind) ? &table->cells[s->source->layout.kind] : NULL;
+    if (!group->edge && kind && imp_is_one_of(kind->text, kind->length, "relationship edge"))
+        return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "endpoints belong in start and end, or from and to",
+                        err, "this record is marked as an edge, but has no endpoints");
     PF_TRY(fit_fields(s->in, group, err));
     group->rows++;
     for (uint32_t i = 0; i < table->count; i++)
@@ -248,6 +252,9 @@ static sluice_status survey_table(imp_inference *in, imp_source *source, imp_tab
             table, 1, SLUICE_INPUT_SYNTAX,
             "a document needs --format json, and its nodes in an array of objects; TYPE=FILE loads it as one row", err,
             "the only record looks like a whole graph");
+    if (table->json && !source->type && imp_column_find(table, "outE", 0) != IMP_NONE)
+        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, "export the graph as GraphML; TYPE=FILE loads the nodes alone",
+                        err, "the edges are nested in their nodes (GraphSON), which is not supported");
     bool edge = source->layout.ends[0] != IMP_NONE;
     if (source->group_count == 0 && (source->type || (table->count && source->layout.labels[edge] == IMP_NONE)))
         PF_TRY(add_group(in, source, edge, (wk_cell){WK_CELL_NULL, "", 0}, err));
@@ -504,6 +511,9 @@ sluice_status imp_survey(imp_inference *in, sluice_error *err)
     }
     for (uint32_t i = 0; i < job->table_count; i++)
         PF_TRY(survey_table(in, &in->sources[i], &job->tables[i], err));
+    if (!in->groups && job->table_count)
+        return imp_fail(job->tables, 0, SLUICE_USAGE, "TYPE=FILE names the type of a file without rows", err,
+                        "there are no records to infer types from");
     IMP_EACH (imp_group, group, in->groups) {
         memcpy(group->ends, group->source->layout.ends, sizeof group->ends);
         if (group->source->group_count > 1)

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """import: the conventions, what is never guessed, plans, and what a failure leaves behind."""
 
+import bz2
 import gzip
 import json
+import lzma
 import os
 
 from support.program import ProgramTest, main
@@ -61,6 +63,16 @@ class Import(ProgramTest):
             ({"g.json": {"elements": {"nodes": [{"data": {"id": "a"}}],
                                       "edges": [{"data": {"id": "e", "source": "a", "target": "a"}}]}}},
              "Node", {"Edge": "Node Node"}),
+            ({"nodes.csv": "1\n2\n3\n", "edges.csv": "1,2,5\n2,3,5\n"}, "Node", {"Edge": "Node Node"}),
+            ({"node.csv": PEOPLE, "edge.csv": "1,2\n"}, "Node", {"Edge": "Node Node"}),
+            ({"users.csv": PEOPLE, "follows.csv": "follower_id,followee_id\n1,2\n"}, "users", {"follows": "users users"}),
+            ({"users.csv": PEOPLE, "friends.csv": "user_id,friend_id\n1,2\n3,2\n"}, "users", {"friends": "users users"}),
+            ({"flights.csv": "origin,destination,n\nA,B,1\nB,C,2\n"}, "Node", {"flights": "Node Node"}),
+            ({"users.csv": PEOPLE, "orders.csv": "user_id,order_id\n1,70\n1,71\n"}, "users orders", {}),
+            ({"trips.csv": "id,origin,destination\n1,A,B\n"}, "trips", {}),
+            ({"g.json": [{"id": 1, "labels": ["P"], "properties": {}, "type": "node"},
+                         {"id": 0, "start": 1, "end": 1, "label": "K", "properties": {}, "type": "relationship"}]},
+             "P", {"K": "P P"}),
             ({"people.json": [{"id": 1}], "cities.csv": "cityId,n\n1,2\n", "visits.csv": "person_id,cityId\n1,1\n"},
              "people cities", {"visits": "people cities"}),
         ]:
@@ -82,6 +94,69 @@ class Import(ProgramTest):
                        "films_part2.csv.gz": gzip.compress(b"b,3,Film;Sequel\n")})
         self.assertEqual(self.values("Film", "f", "tags", "label"),
                          [("a", [1, 2], ["Film"]), ("b", [3], ["Film", "Sequel"])])
+
+    def test_headers_of_neptune_and_kuzu(self):
+        self.imported({"v.csv": ":ID,tags:String(set)[],n:INT32,:LABEL\na,x;y,1,P\n",
+                       "e.csv": ":ID,:START_ID,:END_ID,:TYPE\ne1,a,a,K\n"})
+        self.assertEqual(self.rows("P"), [{"id": "a", "tags": ["x", "y"], "n": 1}])
+        self.assertEqual(self.rows("K"), [{"from": "a", "to": "a", "id": "e1"}])
+
+    def test_a_space_after_every_delimiter_is_no_part_of_the_values(self):
+        files = {"p.csv": 'id, name, age\na, " x, y", 3\nb, z,\n', "k.csv": "from, to\na, b\n", "q.csv": "id, s\n1, a\n2,b\n"}
+        self.imported({}, "--plan", self.write("plan", self.plan(files)))
+        self.assertEqual(self.values("p", "id", "name", "age"), [("a", " x, y", 3), ("b", "z", None)])
+        self.assertEqual(self.values("k", "from", "to"), [("a", "b")])
+        self.assertEqual(self.values("q", "s"), [(" a",), ("b",)])
+
+    def test_content_is_recognized_under_any_name_and_in_a_pipe(self):
+        graph = {"nodes": [{"id": 1}, {"id": 2}], "edges": [{"from": 1, "to": 2}]}
+        self.assertEqual(self.imported({"g.dump": gzip.compress(json.dumps(graph, indent=1).encode())}),
+                         {"Node": 2, "Edge": 1})
+        read, write = os.pipe()
+        with open(read, "rb") as pipe:
+            with open(write, "wb") as sender:
+                sender.write(gzip.compress(lines({"id": 1}, {"id": 2}).encode()))
+            self.done("import", "G", "A=-", stdin=pipe)
+        self.load("A=" + self.write("more", lines({"id": 3})))
+        self.assertEqual(self.values("A", "id"), [(1,), (2,), (3,)])
+        for content, cause in (b"PK\3\4\0", "a zip"), (lzma.compress(b"id"), "xz"), (bz2.compress(b"id"), "bzip2"):
+            self.assertIn(cause, self.failure({"t.csv": content}))
+
+    def test_edge_lists_keep_their_data_and_their_stated_size(self):
+        self.imported({"nx.edgelist": "0 1 {'w': 4, 's': \"it's\"}\n1 2 {}\n2 0 {'a': {'b': 1}}"})
+        self.assertEqual(self.values("nx", "column3"), [("{'a': {'b': 1}}",), ("{'w': 4, 's': \"it's\"}",), ("{}",)])
+        matrix = "%%MatrixMarket matrix coordinate pattern general\n3 3 3\n1 2\n2 1\n"
+        self.assertIn("m.mtx:2: this line states 3 entries, but 2 follow", self.failure({"m.mtx": matrix}))
+        self.assertEqual(self.imported({"m.mtx": matrix + "\n3 1"}, graph="M"), {"Node": 3, "m": 3})
+        self.assertIn("--skip-lines 2 --endpoints", self.failure({"out.b": "% bip unweighted\n% 2 1 2\n1 1\n1 2\n"}))
+        self.assertEqual(self.imported({}, "R=out.b", "--skip-lines", "2", "--endpoints", "R=Row,Column", graph="B"),
+                         {"Row": 1, "Column": 2, "R": 2})
+
+    def test_what_may_be_edges_never_becomes_something_else_quietly(self):
+        ratings = {"movies.csv": PEOPLE, "ratings.csv": "userId,movieId,stars\n1,1,4\n1,3,5\n"}
+        self.assertIn("--endpoints ratings=", self.failure(ratings))
+        self.assertEqual(self.imported(ratings, "--endpoints", "ratings=User,movies", "--create-nodes", graph="R"),
+                         {"movies": 3, "User": 1, "ratings": 2})
+        self.assertIn("like an edge list", self.failure({"pairs.txt": "1 10\n2 11\n"}))
+        self.assertIn("--label column2 --endpoints", self.failure({"kg.txt": "a\tlikes\tb\nb\thas\tc\na\thas\tb\n"}, "--no-header"))
+        self.assertEqual(self.imported({}, "kg.txt", "--no-header", "--label", "column2", "--endpoints", "kg=Node,Node",
+                                       graph="K"), {"Node": 3, "likes": 1, "has": 2})
+        self.assertIn("GraphSON", self.failure({"g.json": lines({"id": 1}, {"id": 2, "outE": {"knows": [{"inV": 1}]}})}))
+        self.assertIn("g.json:2: this record is marked as an edge", self.failure({"g.json": lines(
+            {"type": "node", "id": 1, "properties": {}}, {"type": "relationship", "id": 2, "a": 1, "b": 1})}))
+        said = self.done("import", "G", *self.files({"staff.csv": "id,reportsTo\n1,\n2,1\n",
+                                                     "likes.csv": "id,fan_id,idol_id\n1,1,2\n"})).err
+        self.assertIn("staff.reportsTo=staff", said)
+        self.assertIn("likes=FROM_TYPE:fan_id,TO_TYPE:idol_id", said)
+
+    def test_dates_that_stay_text_name_their_format(self):
+        for text, want in ("10 Dec 1985", "%d %b %Y"), ("1985/12/10", "%Y/%m/%d"):
+            self.write("t.csv", f"id,born\n1,{text}\n")
+            self.assertIn(f"--date-format '{want}'", self.done("import", "G", "t.csv", "--dry-run").err)
+            self.assertEqual(self.plan({}, "t.csv", "--date-format", want)["schema"]["nodes"]["t"]["properties"]["born"],
+                             "date")
+        self.assertIn('t.born is a string because of "10/12/1985"',
+                      self.done("import", "G", self.write("t.jsonl", lines({"id": 1, "born": "10/12/1985"}))).err)
 
     def test_apoc_values_survive_extraction(self):
         odd = {"id": 7, "s": 'é "q",\n', "e": "", "l": [1.5], "j": {"a": "b"}, "m": 1}
