@@ -41,8 +41,7 @@ static bool has_header_word(const imp_job *job, const imp_table *table)
         size_t length = strlen(text);
         if (imp_is_one_of(text, length, HEADER_WORDS) || imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE") ||
             wk_heading_type(&heading, &type) || (known && st_type_find_property(known, text) >= 0) ||
-            (length > 3 && (imp_is_one_of(text + length - 3, 3, "_id .id") ||
-                            (text[length - 3] >= 'a' && text[length - 2] == 'I' && (text[length - 1] | 32) == 'd'))))
+            imp_ends_in_id(text))
             return true;
     }
     imp_find_layout(job, table, &layout);

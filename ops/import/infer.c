@@ -21,7 +21,7 @@ static bool has_key(const imp_inference *in, const imp_type *type)
 /* The node type that --link TYPE.COLUMN=TARGET makes a property refer to; NULL. */
 static const char *link_target(imp_inference *in, const imp_type *type, const imp_property *property)
 {
-    if (type->edge || type->key_count != 1 || !property || !imp_option(in->job, "link")->given)
+    if (type->edge || type->key_count != 1 || !imp_option(in->job, "link")->given)
         return NULL;
     return imp_choice(in->job, "link", imp_format(in->job, "%s.%s", type->name, property->name));
 }
@@ -182,7 +182,7 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
         end_mapping(json, distinct && !group->edge); /* equal edges are parallel edges */
     }
     for (uint32_t i = 0; key != IMP_NONE && i < table->count; i++) {
-        if (!link_target(in, type, group->fields[i].property))
+        if (!group->fields[i].property || !link_target(in, type, group->fields[i].property))
             continue;
         begin_mapping(json, group, imp_format(in->job, "%s_%s", type->name, group->fields[i].property->name), NULL, i);
         op_put_text(json, "from", table->columns[key].name);
@@ -324,13 +324,9 @@ static void report_join_table(imp_inference *in, const imp_type *type)
         type->property_count > 5)
         return;
     IMP_EACH (const imp_property, p, type->properties) {
-        size_t length = strlen(p->name);
         if (link_target(in, type, p))
             return;
-        if (p != type->key[0] && length > 3 &&
-            (imp_is_one_of(p->name + length - 3, 3, "_id") ||
-             (p->name[length - 2] == 'I' && (p->name[length - 1] | 32) == 'd')) &&
-            count++ < 2)
+        if (p != type->key[0] && imp_ends_in_id(p->name) && count++ < 2)
             ends[count - 1] = p;
     }
     if (count == 2 && in->type_count > 1)

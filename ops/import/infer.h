@@ -121,6 +121,7 @@ bool imp_has_word(const wk_heading *heading, const char *words);
 bool imp_equals(wk_name name, const char *text);
 bool imp_is_similar(const char *a, const char *b);                  /* but for case, punctuation and plural */
 bool imp_refers_to(const char *column, const char *type);           /* Person.id, person1_id, fromPerson */
+bool imp_ends_in_id(const char *name);                              /* user_id, User.id, userId */
 wk_heading imp_heading_of(const imp_table *table, uint32_t column); /* without its envelope */
 const char *imp_base_name(const char *path);
 const char *imp_valid_name(imp_job *job, wk_name text);

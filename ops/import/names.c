@@ -78,6 +78,13 @@ bool imp_refers_to(const char *column, const char *type)
     return false;
 }
 
+bool imp_ends_in_id(const char *name)
+{
+    size_t length = strlen(name);
+    return length > 3 && (imp_is_one_of(name + length - 3, 3, "_id .id") ||
+                          (name[length - 3] >= 'a' && name[length - 2] == 'I' && (name[length - 1] | 32) == 'd'));
+}
+
 wk_heading imp_heading_of(const imp_table *table, uint32_t column)
 {
     const char *text = table->columns[column].heading, *dot = strchr(text, '.');
@@ -131,6 +138,27 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
     return IMP_NONE;
 }
 
+/* The first two columns are source_X and target_X, or the like, and X is no point in time. */
+static bool starts_with_prefixed_pair(const imp_table *table)
+{
+    static const char *const prefixes[][2] = {{"from", "to"}, {"source", "target"}, {"src", "dst"}, {"src", "dest"}};
+    char names[2][FOLDED];
+
+    if (table->count < 2)
+        return false;
+    for (uint32_t end = 0; end < 2; end++) {
+        wk_heading heading = imp_heading_of(table, end);
+        fold(heading.name.text, heading.name.length, names[end]);
+    }
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
+        size_t from = strlen(prefixes[i][0]), to = strlen(prefixes[i][1]);
+        if (strncmp(names[0], prefixes[i][0], from) == 0 && strncmp(names[1], prefixes[i][1], to) == 0 &&
+            strcmp(names[0] + from, names[1] + to) == 0)
+            return !imp_is_one_of(names[0] + from, strlen(names[0] + from), "date time timestamp year month day");
+    }
+    return false;
+}
+
 static void find_endpoints(const imp_job *job, const imp_table *table, imp_layout *layout)
 {
     static const char *const exact[][2] = {
@@ -168,11 +196,13 @@ static void find_endpoints(const imp_job *job, const imp_table *table, imp_layou
     bool bare_envelope =
         table->envelope && find_column(table, "id key type label labels", "") == IMP_NONE; /* Cytoscape */
     for (size_t i = 0; i < sizeof loose / sizeof *loose; i++)
-        for (int inside = 0; inside <= bare_envelope && !has_endpoints(layout); inside++)
+        for (int inside = 0; inside < (bare_envelope ? 2 : 1) && !has_endpoints(layout); inside++)
             for (int end = 0; end < 2; end++)
                 layout->ends[end] = find_endpoint(table, loose[i][end], inside);
-    for (int end = 0, wanted = table->envelope && !has_endpoints(layout); wanted && end < 2; end++) /* Memgraph */
-        layout->ends[end] = find_column(table, end ? "end" : "start", "");
+    if (table->envelope && !has_endpoints(layout)) { /* Memgraph */
+        layout->ends[0] = find_column(table, "start", "");
+        layout->ends[1] = find_column(table, "end", "");
+    }
     if (job->schema_only || table->json || find_column(table, "id key", "") != IMP_NONE)
         return;
     for (size_t i = 0; i < sizeof roles / sizeof *roles && !has_endpoints(layout); i++)
@@ -180,6 +210,10 @@ static void find_endpoints(const imp_job *job, const imp_table *table, imp_layou
             uint32_t column = find_endpoint(table, roles[i][end], false);
             layout->ends[end] = column < 2 ? column : IMP_NONE;
         }
+    if (!has_endpoints(layout) && starts_with_prefixed_pair(table)) {
+        layout->ends[0] = 0;
+        layout->ends[1] = 1;
+    }
 }
 
 static uint32_t either(uint32_t column, uint32_t other)

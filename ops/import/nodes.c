@@ -374,6 +374,7 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
         p.properties[i] = property;
     if (!p.properties[1] || type->rows == 0)
         return SLUICE_OK;
+    bool ids = imp_ends_in_id(p.properties[0]->name) && imp_ends_in_id(p.properties[1]->name);
     IMP_EACH (imp_type, node, in->types) {
         PF_TRY(imp_read_graph_keys(in, node, err));
         alone &= node == type || !node->key_count || (node->known && strcmp(node->name, "Node") == 0);
@@ -413,7 +414,7 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
                           imp_format(in->job, "they have no key, and column %s holds %s", p.properties[i]->name,
                                      p.foreign[i] ? "keys of another type" : "values of the first column"),
                           err);
-    return twins || (table->dialect.no_header && !table->dialect.columns) || named_references(in, type, named)
+    return twins || ids || (table->dialect.no_header && !table->dialect.columns) || named_references(in, type, named)
                ? refuse(in, type, "they have no key", err)
                : SLUICE_OK;
 }

@@ -198,8 +198,9 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
         return SLUICE_OK;
     }
     PF_TRY(group_of_row(s->in, s->source, &group, err));
-    const wk_cell *kind = imp_has_value(table, s->source->layout.kind) ? &table->cells[s->source->layout.kind] : NULL;
-    if (!group->edge && kind && imp_is_one_of(kind->text, kind->length, "relationship edge"))
+    uint32_t kind = s->source->layout.kind;
+    if (!group->edge && imp_has_value(table, kind) &&
+        imp_is_one_of(table->cells[kind].text, table->cells[kind].length, "relationship edge"))
         return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "endpoints belong in start and end, or from and to",
                         err, "this record is marked as an edge, but has no endpoints");
     PF_TRY(fit_fields(s->in, group, err));

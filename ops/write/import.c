@@ -39,6 +39,21 @@ static sluice_status create_and_load(imp_job *job, const char *path, co_load_res
     return status;
 }
 
+/* DIR/.NAME.draft/graph becomes DIR/NAME, which the user knows and can act on. */
+static void name_target(char *message)
+{
+    static const char suffix[] = ".draft/graph";
+
+    for (char *end; (end = strstr(message, suffix));) {
+        char *dot = end;
+        memmove(end, end + strlen(suffix), strlen(end + strlen(suffix)) + 1);
+        while (dot > message && dot[-1] != '/')
+            dot--;
+        if (*dot == '.')
+            memmove(dot, dot + 1, strlen(dot));
+    }
+}
+
 static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice_error *err)
 {
     const char *path = job->call->path;
@@ -52,8 +67,11 @@ static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice
     }
     PF_TRY(pf_draft_open(path, &draft, err));
     sluice_status status = create_and_load(job, pf_draft_path(draft), result, err);
-    if (status != SLUICE_OK && err)
+    if (status != SLUICE_OK && err) {
         err->committed = err->acknowledged = SLUICE_FALSE;
+        name_target(err->text);
+        name_target(err->hint);
+    }
     if (status == SLUICE_OK && !job->options.dry_run)
         status = pf_draft_publish(draft, err);
     pf_draft_close(draft);
@@ -129,13 +147,19 @@ static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice
     return status;
 }
 
+/* The report then follows them, so that it does not scroll away. */
+static bool prints_rejects(const imp_job *job)
+{
+    return job->options.skip_bad_rows && !job->options.rejects_path;
+}
+
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     if (!job->entries)
         PF_TRY(imp_infer(job, sample, err));
     PF_TRY(imp_plan_bind(job, err));
     PF_TRY(imp_split(job, err));
-    if (!job->entries)
+    if (!job->entries && !prints_rejects(job))
         imp_report(job);
     if (!job->base)
         return load_new_graph(job, result, err);
@@ -161,6 +185,8 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
         status = attempt(job, false, result, err);
     }
     PF_TRY(status);
+    if (prints_rejects(job))
+        imp_report(job);
     call->receipt = result->receipt;
     if (!job->base && !job->options.dry_run)
         PF_TRY(op_note_filesystem(call, err));

@@ -65,10 +65,14 @@ class Import(ProgramTest):
              "Node", {"Edge": "Node Node"}),
             ({"nodes.csv": "1\n2\n3\n", "edges.csv": "1,2,5\n2,3,5\n"}, "Node", {"Edge": "Node Node"}),
             ({"node.csv": PEOPLE, "edge.csv": "1,2\n"}, "Node", {"Edge": "Node Node"}),
-            ({"users.csv": PEOPLE, "follows.csv": "follower_id,followee_id\n1,2\n"}, "users", {"follows": "users users"}),
-            ({"users.csv": PEOPLE, "friends.csv": "user_id,friend_id\n1,2\n3,2\n"}, "users", {"friends": "users users"}),
+            ({"users.csv": PEOPLE, "follows.csv": "follower_id,followee_id\n1,2\n"},
+             "users", {"follows": "users users"}),
+            ({"users.csv": PEOPLE, "friends.csv": "user_id,friend_id\n1,2\n3,2\n"},
+             "users", {"friends": "users users"}),
             ({"flights.csv": "origin,destination,n\nA,B,1\nB,C,2\n"}, "Node", {"flights": "Node Node"}),
             ({"users.csv": PEOPLE, "orders.csv": "user_id,order_id\n1,70\n1,71\n"}, "users orders", {}),
+            ({"pays.csv": "from_account,to_account,n\na,b,1\n"}, "Node", {"pays": "Node Node"}),
+            ({"terms.csv": "from_year,to_year,n\n1990,1994,1\n"}, "terms", {}),
             ({"trips.csv": "id,origin,destination\n1,A,B\n"}, "trips", {}),
             ({"g.json": [{"id": 1, "labels": ["P"], "properties": {}, "type": "node"},
                          {"id": 0, "start": 1, "end": 1, "label": "K", "properties": {}, "type": "relationship"}]},
@@ -102,7 +106,8 @@ class Import(ProgramTest):
         self.assertEqual(self.rows("K"), [{"from": "a", "to": "a", "id": "e1"}])
 
     def test_a_space_after_every_delimiter_is_no_part_of_the_values(self):
-        files = {"p.csv": 'id, name, age\na, " x, y", 3\nb, z,\n', "k.csv": "from, to\na, b\n", "q.csv": "id, s\n1, a\n2,b\n"}
+        files = {"p.csv": 'id, name, age\na, " x, y", 3\nb, z,\n', "k.csv": "from, to\na, b\n",
+                 "q.csv": "id, s\n1, a\n2,b\n"}
         self.imported({}, "--plan", self.write("plan", self.plan(files)))
         self.assertEqual(self.values("p", "id", "name", "age"), [("a", " x, y", 3), ("b", "z", None)])
         self.assertEqual(self.values("k", "from", "to"), [("a", "b")])
@@ -137,11 +142,13 @@ class Import(ProgramTest):
         self.assertIn("--endpoints ratings=", self.failure(ratings))
         self.assertEqual(self.imported(ratings, "--endpoints", "ratings=User,movies", "--create-nodes", graph="R"),
                          {"movies": 3, "User": 1, "ratings": 2})
+        self.assertIn("--endpoints r=", self.failure({"r.csv": "user_id,item_id\n1,10\n1,11\n"}))
         self.assertIn("like an edge list", self.failure({"pairs.txt": "1 10\n2 11\n"}))
-        self.assertIn("--label column2 --endpoints", self.failure({"kg.txt": "a\tlikes\tb\nb\thas\tc\na\thas\tb\n"}, "--no-header"))
+        triples = {"kg.txt": "a\tlikes\tb\nb\thas\tc\na\thas\tb\n"}
+        self.assertIn("--label column2 --endpoints", self.failure(triples, "--no-header"))
         self.assertEqual(self.imported({}, "kg.txt", "--no-header", "--label", "column2", "--endpoints", "kg=Node,Node",
                                        graph="K"), {"Node": 3, "likes": 1, "has": 2})
-        self.assertIn("GraphSON", self.failure({"g.json": lines({"id": 1}, {"id": 2, "outE": {"knows": [{"inV": 1}]}})}))
+        self.assertIn("GraphSON", self.failure({"g.json": lines({"id": 1}, {"id": 2, "outE": {"k": [{"inV": 1}]}})}))
         self.assertIn("g.json:2: this record is marked as an edge", self.failure({"g.json": lines(
             {"type": "node", "id": 1, "properties": {}}, {"type": "relationship", "id": 2, "a": 1, "b": 1})}))
         said = self.done("import", "G", *self.files({"staff.csv": "id,reportsTo\n1,\n2,1\n",
@@ -153,8 +160,8 @@ class Import(ProgramTest):
         for text, want in ("10 Dec 1985", "%d %b %Y"), ("1985/12/10", "%Y/%m/%d"):
             self.write("t.csv", f"id,born\n1,{text}\n")
             self.assertIn(f"--date-format '{want}'", self.done("import", "G", "t.csv", "--dry-run").err)
-            self.assertEqual(self.plan({}, "t.csv", "--date-format", want)["schema"]["nodes"]["t"]["properties"]["born"],
-                             "date")
+            nodes = self.plan({}, "t.csv", "--date-format", want)["schema"]["nodes"]
+            self.assertEqual(nodes["t"]["properties"]["born"], "date")
         self.assertIn('t.born is a string because of "10/12/1985"',
                       self.done("import", "G", self.write("t.jsonl", lines({"id": 1, "born": "10/12/1985"}))).err)
 
@@ -211,6 +218,7 @@ class Import(ProgramTest):
     def test_bad_rows_of_a_split_file_keep_their_lines(self):
         files = {"n.csv": MIXED["n.csv"] + '5,sea,,x\n\n6,"sea"\n', "e.csv": MIXED["e.csv"] + "2,9,has\n"}
         self.assertIn("n.csv:8", self.failure(files))
+        self.assertRegex(self.done("import", "H", *files, "--on-error", "skip").err, "(?s)e.csv:5:.*port: nodes")
         self.imported(files, "--on-error", "skip", "--rejects", "bad")
         bad = {(r["file"], r["line"]): r["record"] for r in map(json.loads, self.read("bad").splitlines())}
         self.assertEqual(bad, {("n.csv", 6): "5,x", ("n.csv", 8): '6,"sea"', ("e.csv", 5): "2,9"})
@@ -243,6 +251,13 @@ class Import(ProgramTest):
         self.assertEqual(self.done("count", "G", "--branch", "b", "--json").document, {"p": 3, "k": 1, "L": 1})
         self.assertNotIn("import-", self.done("branch", "list", "G").out)
         self.clean()
+
+    def test_errors_name_the_graph_and_not_its_draft(self):
+        os.mkdir(self.path("real"))
+        os.symlink("real", self.path("link"))
+        said = self.run_program("import", "link/G", self.write("p.csv", PEOPLE)).err
+        self.assertRegex(said, "sluice: link/G leads through.*\n.*without links: /.*/real/G\n")
+        self.assertEqual(os.listdir(self.path("real")), [])
 
     def test_a_killed_import_leaves_no_graph_or_all_of_it(self):
         self.files({"p.csv": PEOPLE, "trace": ""})

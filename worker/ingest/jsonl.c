@@ -225,6 +225,7 @@ sluice_status wk_json_line_read(wk_json_line *line, const st_type_def *type, con
     }
     if (!ret_fault->present)
         return keep_frame(line, text, length, err);
-    (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "JSON Lines has one object on each line");
+    (void)snprintf(ret_fault->hint, sizeof ret_fault->hint,
+                   "JSON Lines has one object on each line; `import` also reads arrays and documents");
     return SLUICE_OK;
 }
