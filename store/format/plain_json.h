@@ -1,0 +1,14 @@
+/*
+ * A fast path for reading control documents, which a writer that takes over a commit queue and every new reader do by the
+ * hundred. It builds cJSON's tree in one allocation, for text without white space or escapes whose numbers are small
+ * integers. It does not validate strings: the caller must compare the text with the encoding of what it read.
+ */
+#ifndef STORE_FORMAT_PLAIN_JSON_H
+#define STORE_FORMAT_PLAIN_JSON_H
+
+#include "store/format/json.h"
+
+/* NULL for any other text, or without memory. The tree is read-only and released with free(), not st_json_free. */
+cJSON *st_json_parse_plain(const void *bytes, size_t length);
+
+#endif
