@@ -4,6 +4,7 @@
 #include "cli/hosted.h"
 #include "cli/output.h"
 #include "host/call.h"
+#include "ops/remote/remote.h"
 #include "platform/local_socket.h"
 #include <stdlib.h>
 #include <string.h>
@@ -47,58 +48,83 @@ static sluice_status put_graph(pf_buffer *params, const char *graph, sluice_erro
     return pf_buffer_append(params, "", 1, err);
 }
 
-static sluice_status run_jobs(cli_run *run, sluice_error *err)
+static sluice_status print_jobs(void *context, const st_node *result, sluice_error *err)
+{
+    cli_run *run = context;
+    const st_node *jobs = op_member(result, "jobs");
+    if (!jobs || jobs->kind != ST_NODE_ARRAY)
+        return pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
+    if (!run->arguments.json)
+        return cli_print_nodes(run, jobs, columns, COLUMNS, 4, err);
+    for (const st_node *job = jobs->first; job; job = job->next)
+        PF_TRY(print_job(run, job, err));
+    return SLUICE_OK;
+}
+
+static sluice_status print_cancelled(void *context, const st_node *job, sluice_error *err)
+{
+    cli_run *run = context;
+    return run->arguments.json
+               ? print_job(run, job, err)
+               : cli_print(run, err, "job %s: %s\n", cli_node_text(job, "job"), cli_node_text(job, "state"));
+}
+
+static sluice_status ask(cli_run *run, const char *graph, const char *method, const pf_buffer *params,
+                         op_document_fn *print, sluice_error *err)
 {
     co_call *call = NULL;
     st_tree *tree = NULL;
     const st_node *result = NULL;
-    const char *graph = run->arguments.operand_count > 0 ? run->arguments.operands[0] : NULL;
-    pf_buffer params = {0};
     sluice_status status;
-    if (graph)
-        PF_GOTO(status, done, put_graph(&params, graph, err));
-    PF_GOTO(status, done, cli_connect(run, cli_text_or(run, JOBS_SOCKET, NULL), graph, &call, err));
-    PF_GOTO(status, done, co_call_ask(call, "list", graph ? (const char *)params.data : NULL, &tree, &result, err));
-    const st_node *jobs = st_node_member(result, "jobs");
-    if (!jobs || jobs->kind != ST_NODE_ARRAY) {
-        status = pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
-        goto done;
-    }
-    if (!run->arguments.json)
-        status = cli_print_nodes(run, jobs, columns, COLUMNS, 4, err);
-    for (const st_node *job = jobs->first; run->arguments.json && job && status == SLUICE_OK; job = job->next)
-        status = print_job(run, job, err);
+    PF_TRY(cli_connect(run, cli_text_or(run, JOBS_SOCKET, NULL), graph, &call, err));
+    PF_GOTO(status, done, co_call_ask(call, method, (const char *)params->data, &tree, &result, err));
+    status = print(run, result, err);
 done:
-    pf_buffer_free(&params);
     st_tree_free(tree);
     co_call_close(call);
     return status;
 }
 
+static sluice_status run_jobs(cli_run *run, sluice_error *err)
+{
+    const char *graph = run->arguments.operand_count > 0 ? run->arguments.operands[0] : NULL;
+    pf_buffer params = {0};
+    if (op_is_url(graph))
+        return op_run_remote(&(op_call){.op = &op_jobs_def, .path = graph, .each = print_jobs, .each_context = run},
+                             err);
+    sluice_status status = graph ? put_graph(&params, graph, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = ask(run, graph, "list", &params, print_jobs, err);
+    pf_buffer_free(&params);
+    return status;
+}
+
+static sluice_status cancel_remote(cli_run *run, const char *url, const char *job, sluice_error *err)
+{
+    op_call call = {.op = &op_cancel_def, .path = url, .each = print_cancelled, .each_context = run};
+    if (op_parse_value(op_cancel_def.fields, job, op_set(&call, "job"), NULL) != SLUICE_OK)
+        return pf_fail(err, SLUICE_USAGE, "cancel: a job id is a UUID");
+    return op_run_remote(&call, err);
+}
+
 static sluice_status run_cancel(cli_run *run, sluice_error *err)
 {
-    co_call *call = NULL;
-    st_tree *tree = NULL;
-    const st_node *result = NULL;
+    const char *graph = run->arguments.operand_count > 1 ? run->arguments.operands[0] : NULL;
+    const char *job = run->arguments.operands[graph != NULL];
     pf_buffer params = {0};
     st_json json;
     sluice_status status;
+    if (op_is_url(graph))
+        return cancel_remote(run, graph, job, err);
     st_json_begin(&json, &params);
     st_json_object(&json);
-    st_json_name(&json, "job");
-    st_json_lossy_text(&json, run->arguments.operands[0], strlen(run->arguments.operands[0]));
+    op_put_text(&json, "job", job);
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
-    PF_GOTO(status, done, cli_connect(run, cli_text_or(run, JOBS_SOCKET, NULL), NULL, &call, err));
-    PF_GOTO(status, done, co_call_ask(call, "cancel", (const char *)params.data, &tree, &result, err));
-    status = run->arguments.json
-                 ? print_job(run, result, err)
-                 : cli_print(run, err, "job %s: %s\n", cli_node_text(result, "job"), cli_node_text(result, "state"));
+    status = ask(run, graph, "cancel", &params, print_cancelled, err);
 done:
     pf_buffer_free(&params);
-    st_tree_free(tree);
-    co_call_close(call);
     return status;
 }
 
@@ -112,10 +138,10 @@ const cli_command cli_jobs = {.name = "jobs",
                               .run = run_jobs};
 
 const cli_command cli_cancel = {.name = "cancel",
-                                .operands = "JOB",
+                                .operands = "[GRAPH] JOB",
                                 .summary = "Cancel a hosted job that has not started to commit.",
                                 .options = jobs_options,
                                 .option_count = JOBS_OPTIONS,
                                 .least = 1,
-                                .most = 1,
+                                .most = 2,
                                 .run = run_cancel};

@@ -3,6 +3,7 @@
  */
 #include "adapters/registry.h"
 #include "ops/operation.h"
+#include "ops/remote/remote.h"
 #include "platform/check.h"
 #include "platform/memory.h"
 #include "store/schema/nearest.h"
@@ -189,6 +190,8 @@ sluice_status op_run(op_call *call, sluice_error *err)
     st_graph *borrowed_graph = call->graph;
     st_snapshot *borrowed_snapshot = call->snapshot;
     PF_TRY(validate(call, err));
+    if (!call->graph && op_is_url(call->path))
+        return op_run_remote(call, err);
     call->began_ns = pf_monotonic_ns();
     sluice_status status = call->op->run(call, err);
     if (status == SLUICE_NOT_FOUND && err && call->path)

@@ -42,6 +42,8 @@
     X(schema_plan)                                                                                                     \
     X(schema_show)                                                                                                     \
     X(show)                                                                                                            \
+    X(snapshot)                                                                                                        \
+    X(snapshot_diff)                                                                                                   \
     X(sql)                                                                                                             \
     X(status)                                                                                                          \
     X(verify)

@@ -134,6 +134,8 @@ sluice_status api_authorize(api_request *request, host_role *ret_role);
 sluice_status api_submit(api_request *request);
 /* Waits for more of the result and adds it to `pending`, or ends `running`. A negative timeout is none. */
 void api_relay(api_request *request, int timeout_ms);
+/* Reads the output that is waiting, framed if need be, and returns its length. */
+size_t api_read_output(api_request *request, char *bytes, size_t room);
 void api_put_end(api_request *request); /* the last event of a framed response */
 void api_relay_free(api_request *request);
 

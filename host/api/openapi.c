@@ -112,6 +112,7 @@ static void put_body(st_json *json, const api_route *route)
         put_constant(json, API_JSON, "{'schema':{'type':'object'}}");
     } else {
         put_constant(json, API_JSON_LINES, bytes);
+        put_constant(json, "text/plain", "{'schema':{'type':'string'}}");
     }
     st_json_object_end(json);
     st_json_object_end(json);

@@ -3,11 +3,14 @@
  * control socket. The job's reply follows its last output, and only that reply makes a response complete.
  */
 #include "host/api/api.h"
+#include "platform/check.h"
 #include "platform/local_socket.h"
-#include "store/schema/scalar.h"
+#include <stdio.h>
 #include <string.h>
 
-#define READ_STEP (UINT32_C(128) << 10)
+#define FIRST_STEP 16384u
+#define READ_STEP  (UINT32_C(512) << 10)
+#define HEAD_BYTES 7u /* of a frame: the digits of READ_STEP and a newline */
 
 /* Every request to the supervisor begins here, so none lacks the token. */
 static void begin_params(const api_request *request, st_json *json, pf_buffer *params)
@@ -143,16 +146,32 @@ static sluice_status put_output(api_request *request, const void *bytes, size_t 
     return pf_buffer_append(&request->pending, bytes, length, err);
 }
 
-static sluice_status read_pipe(api_request *request, bool *ret_empty, sluice_error *err)
+size_t api_read_output(api_request *request, char *bytes, size_t room)
 {
-    static _Thread_local char bytes[READ_STEP];
-    size_t got = 0;
+    size_t head = request->framed ? HEAD_BYTES : 0, got = 0;
     bool again = false;
-    PF_TRY(pf_pipe_read(request->pipe, bytes, sizeof bytes, &got, &again, err));
-    *ret_empty = got == 0;
+    if (request->pipe < 0 || room <= head)
+        return 0;
+    room = room - head < READ_STEP ? room - head : READ_STEP;
+    PF_ALWAYS(pf_pipe_read(request->pipe, bytes + head, room, &got, &again, NULL) == SLUICE_OK); /* our own pipe */
     if (got == 0 && !again)
         pf_descriptor_close(&request->pipe);
-    return put_output(request, bytes, got, err);
+    if (got > 0 && head > 0) {
+        char line[32];
+        (void)snprintf(line, sizeof line, "%0*zu\n", (int)head - 1, got);
+        memcpy(bytes, line, head);
+    }
+    return got > 0 ? head + got : 0;
+}
+
+static sluice_status read_pipe(api_request *request, bool *ret_empty, sluice_error *err)
+{
+    pf_buffer *pending = &request->pending;
+    PF_TRY(pf_buffer_reserve(pending, FIRST_STEP, err));
+    size_t got = api_read_output(request, (char *)pending->data + pending->length, pending->capacity - pending->length);
+    pending->length += got;
+    *ret_empty = got == 0;
+    return SLUICE_OK;
 }
 
 static sluice_status take_failure(void *context, const st_node *event, sluice_error *err)

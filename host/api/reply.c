@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define HELD_BYTES  (UINT32_C(64) << 10)
-#define BLOCK_BYTES (UINT32_C(128) << 10)
+#define BLOCK_BYTES (UINT32_C(16) << 10) /* unused for chunks, which go straight into the connection's buffer */
 #define PIPE_BYTES  (UINT32_C(512) << 10)
 #define HELD_MS     250 /* for a client that waits for events or changes */
 
@@ -102,6 +102,9 @@ static ssize_t produce(void *context, uint64_t position, char *bytes, size_t roo
     api_request *request = context;
     (void)position;
     if (request->sent == request->pending.length && request->running) {
+        size_t direct = api_read_output(request, bytes, room); /* saves a copy */
+        if (direct > 0)
+            return (ssize_t)direct;
         request->sent = request->pending.length = 0;
         api_count_idle(request, false);
         while (request->running && request->pending.length == 0)

@@ -19,8 +19,8 @@ static const api_route of_host[] = {
 
 static bool has_one_document(const op_def *op)
 {
-    static const op_def *const reads[] = {&op_count_def,  &op_infer_def,       &op_show_def,       &op_status_def,
-                                          &op_verify_def, &op_schema_show_def, &op_schema_plan_def};
+    static const op_def *const reads[] = {&op_count_def,  &op_infer_def,       &op_show_def,        &op_status_def,
+                                          &op_verify_def, &op_schema_show_def, &op_schema_plan_def, &op_snapshot_def};
     for (size_t i = 0; i < sizeof reads / sizeof(const op_def *); i++)
         if (op == reads[i])
             return true;

@@ -20,7 +20,7 @@ extern "C" {
 
 typedef struct sluice_call_options {
     size_t size;                /* sizeof(sluice_call_options) */
-    const char *path;           /* the graph's directory, for a call without a handle ("init", "salvage") */
+    const char *path;           /* the graph's directory, or its URL (with SLUICE_TOKEN), instead of a handle */
     sluice_snapshot *snapshot;  /* of the handle: read it instead of the request's "branch" and "at" */
     const char *actor;          /* recorded by "load" and "mutate"; NULL: "library" */
     const sluice_input *inputs; /* follow the request's "inputs"; streams are taken over, also on failure */

@@ -64,10 +64,13 @@ class Feed:
     def __exit__(self, *exception: Any) -> None:
         self.close()
 
+    def _check_open(self) -> None:
+        self._handle.pointer()
+
     @property
     def cursor(self) -> str:
         """The position after the last change that was returned."""
-        self._handle.pointer()
+        self._check_open()
         return self._cursor
 
     def _fill(self, limit: int | None) -> None:
@@ -88,7 +91,7 @@ class Feed:
                 raise
 
     def _take(self, limit: int | None) -> list[Change]:
-        self._handle.pointer()
+        self._check_open()
         changes = self._buffer[:limit]
         if changes:
             self._cursor = changes[-1].cursor or ""

@@ -95,10 +95,14 @@ class Snapshot:
 
         Dates, timestamps, decimals and bytes are text, as in JSON; typed=True makes them Python objects.
         """
-        node: Document | None = self._read_json(lib.sluice_get, c_text(type), c_text(to_json(key)))
+        node = self._get(type, key)
         if node and typed:
             for name, declared in self.schema()["nodes"][type]["properties"].items():
                 node[name] = from_json(node[name], declared if isinstance(declared, str) else declared["type"])
+        return node
+
+    def _get(self, type: str, key: Any) -> Document | None:
+        node: Document | None = self._read_json(lib.sluice_get, c_text(type), c_text(to_json(key)))
         return node
 
     def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out",
@@ -111,6 +115,9 @@ class Snapshot:
                 found.append(Neighbor(line["type"], line["key"], line["depth"]))
                 found[-1].properties = line.get("properties")
             return found
+        return self._neighbors(type, key, edge, direction, depth)
+
+    def _neighbors(self, type: str, key: Any, edge: str | None, direction: str, depth: int) -> list[Neighbor]:
         fields = {"edge": c_text(edge), "depth": depth, "direction": _DIRECTIONS[choice(direction, _DIRECTIONS)]}
         return collect("sluice_neighbor_fn",
                        lambda name, found, distance: Neighbor(string(name), json.loads(string(found)), distance),
@@ -139,10 +146,13 @@ class Snapshot:
         pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
         request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout,
                    "param": [sql_parameter(name, value) for name, value in pairs]}
+        return pyarrow.ipc.open_stream(self._sql(request).output).read_all()
+
+    def _sql(self, request: Document) -> Operation:
         self._handle.pointer()
         local = self._local()
         done = local and local.run_apart(Operation("sql", {**request, "branch": self._branch, "at": self.commit}))
-        return pyarrow.ipc.open_stream((done or self._run("sql", **request)).output).read_all()
+        return done or self._run("sql", **request)
 
     def table(self, type: str, **choice: Any) -> Table:
         """Like scan, but readable repeatedly. It keeps this state pinned until it is deleted."""
@@ -180,7 +190,8 @@ class Snapshot:
         """The rows of a type as a table, which unlike a scan can be queried repeatedly; takes the arguments of scan."""
         import pyarrow
 
-        return pyarrow.Table.from_batches([batch for batch in self.scan(type, **choice)])  # read_all defers Ctrl-C
+        reader = self.scan(type, **choice)
+        return pyarrow.Table.from_batches([batch for batch in reader], reader.schema)  # read_all defers Ctrl-C
 
     def to_polars(self, type: str, **choice: Any) -> polars.DataFrame:
         """The rows of a type as a polars frame; takes the arguments of scan."""

@@ -7,6 +7,7 @@ import os
 import re
 import signal
 import socket
+import subprocess
 import urllib.parse
 
 from serving import ServeTest
@@ -67,6 +68,13 @@ class ApiTest(ServeTest):
         self.graphs(*names)
         self.configure_api(*names, **api)
         self.serve(env=env)
+
+    def certify(self):
+        """The settings for TLS, with a new self-signed cert.pem."""
+        words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -keyout key.pem"
+        words += " -addext subjectAltName=IP:127.0.0.1 -out cert.pem"
+        subprocess.run(["openssl", *words.split()], cwd=self.folder, check=True, capture_output=True)
+        return {"certificate": "cert.pem", "key": "key.pem"}
 
     def reload(self):
         before = self.read("log").count("event=reloaded")

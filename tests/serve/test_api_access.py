@@ -7,7 +7,6 @@ import json
 import os
 import socket
 import ssl
-import subprocess
 import unittest
 
 from gateway import CSV, ROLES, ApiTest, entry, rows
@@ -159,30 +158,7 @@ class Access(ApiTest):
         self.end()
 
     def test_tls(self):
-        subprocess.run(
-            [
-                "openssl",
-                "req",
-                "-x509",
-                "-newkey",
-                "ec",
-                "-pkeyopt",
-                "ec_paramgen_curve:P-256",
-                "-nodes",
-                "-subj",
-                "/CN=test",
-                "-addext",
-                "subjectAltName=IP:127.0.0.1",
-                "-keyout",
-                "key.pem",
-                "-out",
-                "cert.pem",
-            ],
-            cwd=self.folder,
-            check=True,
-            capture_output=True,
-        )
-        self.host("G", tls={"certificate": "cert.pem", "key": "key.pem"})
+        self.host("G", tls=self.certify())
         context = ssl.create_default_context(cafile=self.path("cert.pem"))
 
         def count():

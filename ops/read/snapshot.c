@@ -1,0 +1,78 @@
+/*
+ * snapshot and snapshot_diff: what the library's snapshot handles offer, for a client that cannot hold one.
+ */
+#include "ops/operation.h"
+#include "store/read/row_json.h"
+#include <string.h>
+
+static const op_field fields[] = {OP_SNAPSHOT_FIELDS, {0}};
+static const op_field diff_fields[] = {
+    OP_SNAPSHOT_FIELDS,
+    {"to-branch", 0, OP_TEXT, "B", "the branch to compare with (default: main)", OP_BRANCH},
+    {"to", 0, OP_TEXT, "PLACE", "a place on it (default: its head)", 0},
+    {0},
+};
+
+static sluice_status run_snapshot(op_call *call, sluice_error *err)
+{
+    PF_TRY(op_pin(call, err));
+    const st_view *view = st_snapshot_view(call->snapshot);
+    st_json *json = op_begin(call);
+    op_put_id(json, "commit", &view->head);
+    op_put_number(json, "generation", view->generation);
+    op_put_number(json, "index", view->index);
+    op_put_time(call, view->head_time_us);
+    return op_end(call, err);
+}
+
+typedef struct comparison {
+    op_call *call;
+    st_snapshot *to;
+    st_change_text text;
+} comparison;
+
+static sluice_status put_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    static const char *const words[] = {[ST_INSERTED] = "insert", [ST_UPDATED] = "update", [ST_DELETED] = "delete"};
+    comparison *state = context;
+    const st_change_text *text = &state->text;
+    PF_TRY(st_change_text_put(&state->text, state->call->snapshot, state->to, change, err));
+    st_json *json = op_begin(state->call);
+    op_put_text(json, "change", words[change->kind]);
+    op_put_text(json, "type", text->type->name);
+    st_json_raw(json, (const char *)text->name.data, strlen((const char *)text->name.data));
+    op_put_json(json, "before", text->before.length > 0 ? (const char *)text->before.data : NULL);
+    op_put_json(json, "after", text->after.length > 0 ? (const char *)text->after.data : NULL);
+    return op_end(state->call, err);
+}
+
+/* The types of `schema` that `except` (NULL allowed) lacks. */
+static sluice_status compare_types(comparison *state, const st_schema *schema, const st_schema *except,
+                                   sluice_error *err)
+{
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        uint64_t table = schema->types[i].table;
+        if (except && st_schema_find_table(except, table))
+            continue;
+        PF_TRY(st_change_text_begin(&state->text, state->call->snapshot, state->to, table, err));
+        PF_TRY(st_diff_table(state->call->snapshot, state->to, table, put_change, state, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status run_diff(op_call *call, sluice_error *err)
+{
+    comparison state = {.call = call};
+    PF_TRY(op_pin(call, err));
+    PF_TRY(st_snapshot_open(call->graph, op_text(call, "to-branch"), op_text(call, "to"), &state.to, err));
+    const st_schema *newer = st_snapshot_view(state.to)->schema;
+    sluice_status status = compare_types(&state, newer, NULL, err);
+    if (status == SLUICE_OK)
+        status = compare_types(&state, st_snapshot_view(call->snapshot)->schema, newer, err);
+    st_change_text_free(&state.text);
+    st_snapshot_close(state.to);
+    return status;
+}
+
+const op_def op_snapshot_def = {.name = "snapshot", .fields = fields, .run = run_snapshot};
+const op_def op_snapshot_diff_def = {.name = "snapshot_diff", .fields = diff_fields, .run = run_diff};

@@ -1,0 +1,260 @@
+/*
+ * Every request is a POST. The fields travel as a JSON body, or in the query when the body is the operation's data.
+ * A pipe is copied to a temporary file first, so a slow producer does not run into the host's idle limit.
+ */
+#include "ops/remote/remote.h"
+#include "ops/import/import.h"
+#include "ops/operation.h"
+#include "ops/remote/response.h"
+#include "platform/watch.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define GRAPHS "/v1/graphs/"
+
+typedef struct remote_call {
+    op_call *call;
+    pf_http_post post;
+    op_response response;
+    pf_buffer url, body, authorization;
+    imp_job inputs;
+    pf_http_part parts[OP_UPLOADS_MAX];
+    pf_watch *watch;
+} remote_call;
+
+bool op_is_url(const char *graph)
+{
+    return graph && (strncasecmp(graph, "http://", 7) == 0 || strncasecmp(graph, "https://", 8) == 0);
+}
+
+static bool has_field(const op_call *call, const char *name)
+{
+    return op_field_index(call->op, name) >= 0;
+}
+
+/* ---- the URL ---- */
+
+/* HOST/NAME is short for HOST/v1/graphs/NAME. */
+static sluice_status put_route(const op_call *call, pf_buffer *url, sluice_error *err)
+{
+    char name[OP_NAME_BYTES];
+    const char *given = call->path, *host = strstr(given, "://") + 3, *end = given + strlen(given);
+    while (end > host && end[-1] == '/')
+        end--;
+    const char *slash = memrchr(host, '/', (size_t)(end - host));
+    if (!slash || strpbrk(given, "?#")) {
+        pf_fail(err, SLUICE_USAGE, "the URL does not name a graph");
+        pf_hint(err, "for example: https://HOST:PORT" GRAPHS "NAME");
+        return SLUICE_USAGE;
+    }
+    return pf_buffer_append_format(url, err, "%.*s%s%.*s/%s", (int)(slash - given), given,
+                                   strstr(host, GRAPHS) ? "/" : GRAPHS, (int)(end - slash - 1), slash + 1,
+                                   op_name(call->op, name));
+}
+
+static sluice_status put_parameter(pf_buffer *url, const char *name, const st_node *value, sluice_error *err)
+{
+    PF_TRY(pf_buffer_append_format(url, err, "%c%s=", memchr(url->data, '?', url->length) ? '&' : '?', name));
+    for (const char *at = value->kind == ST_NODE_BOOL ? "true" : value->text; *at; at++)
+        PF_TRY(isalnum((unsigned char)*at) ? pf_buffer_append(url, at, 1, err)
+                                           : pf_buffer_append_format(url, err, "%%%02X", (unsigned char)*at));
+    return SLUICE_OK;
+}
+
+static sluice_status put_query(void *context, const st_node *request, sluice_error *err)
+{
+    for (const st_node *member = request->first; member; member = member->next) {
+        if (member->kind != ST_NODE_ARRAY)
+            PF_TRY(put_parameter(context, member->name, member, err));
+        for (const st_node *item = member->first; item; item = item->next)
+            PF_TRY(put_parameter(context, member->name, item, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status encode_fields(const op_call *call, pf_buffer *text, sluice_error *err)
+{
+    static const char *const in_body[] = {"inputs", "file", "text"};
+    op_call fields = {.op = call->op};
+    st_json json;
+    memcpy(fields.values, call->values, sizeof fields.values);
+    for (size_t i = 0; i < sizeof in_body / sizeof *in_body; i++)
+        if (has_field(call, in_body[i]))
+            op_set(&fields, in_body[i])->given = false;
+    st_json_begin(&json, text);
+    op_request_encode(&fields, &json);
+    return st_json_end(&json, false, err);
+}
+
+/* ---- the body ---- */
+
+static sluice_status spool(pf_input **input, sluice_error *err)
+{
+    char block[65536];
+    pf_scratch *scratch = NULL;
+    pf_input *copy = NULL;
+    sluice_status status = pf_scratch_open(&scratch, err);
+    for (size_t got = 1; status == SLUICE_OK && got > 0;)
+        if ((status = pf_input_read(*input, block, sizeof block, &got, err)) == SLUICE_OK)
+            status = pf_scratch_append(scratch, block, got, err);
+    if (status == SLUICE_OK)
+        status = pf_scratch_input(scratch, pf_input_name(*input), &copy, err);
+    pf_scratch_close(scratch);
+    pf_input_close(*input);
+    *input = copy;
+    return status;
+}
+
+static sluice_status open_inputs(remote_call *remote, sluice_error *err)
+{
+    const co_load_options *listed = &remote->inputs.options;
+    if (has_field(remote->call, "plan") && op_given(remote->call, "plan"))
+        return pf_fail(err, SLUICE_USAGE, "--plan is not available over HTTP");
+    PF_TRY(imp_list_inputs(&remote->inputs, true, false, err));
+    if (listed->input_count == 0)
+        return pf_fail(err, SLUICE_USAGE, "there is no input to load");
+    if (listed->input_count > OP_UPLOADS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request to a host has at most %u inputs", OP_UPLOADS_MAX);
+    for (uint32_t i = 0; i < listed->input_count; i++) {
+        pf_http_part *part = &remote->parts[remote->post.part_count++];
+        const co_load_input *given = &listed->inputs[i];
+        PF_TRY(given->scratch ? pf_scratch_input(given->scratch, "stream.arrows", &part->input, err)
+                              : pf_input_open(given->path, &part->input, err));
+        for (uint32_t k = 0; k < i; k++)
+            if (pf_input_is_same_stream(remote->parts[k].input, part->input))
+                return pf_fail(err, SLUICE_USAGE, "one stream is given as two inputs");
+    }
+    for (uint32_t i = 0; i < listed->input_count; i++) {
+        pf_http_part *part = &remote->parts[i];
+        if (!pf_input_is_regular(part->input))
+            PF_TRY(spool(&part->input, err));
+        part->name = listed->inputs[i].type;
+        part->file = pf_input_name(part->input);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status put_request(remote_call *remote, sluice_error *err)
+{
+    op_call *call = remote->call;
+    PF_TRY(put_route(call, &remote->url, err));
+    PF_TRY(encode_fields(call, &remote->body, err));
+    remote->post.body = remote->body.data;
+    remote->post.length = remote->body.length;
+    if (has_field(call, "inputs") || has_field(call, "text")) {
+        PF_TRY(op_with_document(remote->body.data, remote->body.length, put_query, &remote->url, err));
+        remote->body.length = 0;
+    }
+    if (has_field(call, "inputs")) {
+        PF_TRY(open_inputs(remote, err));
+    } else if (has_field(call, "text")) {
+        PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, &remote->body, err));
+        remote->post.body = op_text(call, "text");
+        remote->post.length = op_number(call, "text");
+    }
+    return pf_buffer_append(&remote->url, "", 1, err);
+}
+
+/* ---- the call ---- */
+
+static sluice_status put_authorization(pf_buffer *header, sluice_error *err)
+{
+    const char *token = getenv("SLUICE_TOKEN");
+    if (!token || !*token) {
+        pf_fail(err, SLUICE_PERMISSION, "a graph at a URL needs a token");
+        pf_hint(err, "set SLUICE_TOKEN to one that the host's operator has issued");
+        return SLUICE_PERMISSION;
+    }
+    for (const char *at = token; *at; at++)
+        if (!isgraph((unsigned char)*at))
+            return pf_fail(err, SLUICE_USAGE, "SLUICE_TOKEN contains a space, a control character or a non-ASCII one");
+    return pf_buffer_append_format(header, err, "Authorization: Bearer %s%c", token, '\0');
+}
+
+static sluice_status receive(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    remote_call *remote = context;
+    return op_response_add(&remote->response, bytes, length, err);
+}
+
+static bool is_cancelled(void *context)
+{
+    remote_call *remote = context;
+    pf_event event = {0};
+    return op_on_cancelled(remote->call) ||
+           (remote->watch && pf_watch_next(remote->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
+            event.kind == PF_EVENT_INTERRUPT);
+}
+
+/* The host has not said how the call ended. */
+static void explain_loss(const remote_call *remote, sluice_error *err)
+{
+    const op_call *call = remote->call;
+    if (!remote->post.sent) {
+        if (err->code == SLUICE_IO && !err->hint[0])
+            pf_hint(err,
+                    "check the URL and that the host is running; SSL_CERT_FILE names a private certificate authority");
+    } else if (!(call->op->traits & OP_WRITES)) {
+        if (!err->hint[0])
+            pf_hint(err, "the output is incomplete; run the command again");
+    } else if (err->code != SLUICE_INPUT_CHANGED) { /* which breaks the upload off */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+        pf_hint(err, "the host finishes a write that it has received; %s",
+                has_field(call, "op-id") ? "retry with this --op-id to learn the outcome" : "it is safe to repeat");
+        if (has_field(call, "op-id"))
+            pf_id_text(&op_arg(call, "op-id")->id, err->operation_id);
+    }
+}
+
+static sluice_status exchange(remote_call *remote, sluice_error *err)
+{
+    op_call *call = remote->call;
+    char accept[96];
+    PF_TRY(put_authorization(&remote->authorization, err));
+    if (has_field(call, "op-id") && !op_given(call, "op-id"))
+        op_set(call, "op-id")->id = pf_id_new();
+    PF_TRY(put_request(remote, err));
+    if (call->owns_process && call->op->traits & OP_WRITES) /* an interrupted write must report its operation id */
+        PF_TRY(pf_watch_open(&remote->watch, err));
+    (void)snprintf(accept, sizeof accept, "Accept: " OP_EVENTS_TYPE "%s%s", call->detail ? "; detail=true" : "",
+                   call->progress ? "; progress=true" : "");
+    const char *type =
+        has_field(call, "text") ? "Content-Type: application/octet-stream" : "Content-Type: application/json";
+    const char *const headers[] = {(const char *)remote->authorization.data, accept,
+                                   remote->post.part_count > 0 ? NULL : type, NULL};
+    remote->post.url = (const char *)remote->url.data;
+    remote->post.headers = headers;
+    sluice_status status = pf_http_run(&remote->post, err);
+    remote->post.headers = NULL;
+    if (status == SLUICE_OK || remote->response.ended)
+        status = op_response_end(&remote->response, err);
+    if (status != SLUICE_OK && !remote->response.ended && err)
+        explain_loss(remote, err);
+    return status;
+}
+
+sluice_status op_run_remote(op_call *call, sluice_error *err)
+{
+    remote_call remote = {.call = call, .inputs = {.call = call}};
+    if (call->op->traits & OP_LOCAL) {
+        pf_fail(err, SLUICE_USAGE, "%s needs the graph's directory, not a URL", call->op->name);
+        pf_hint(err, "run it on the host's machine; over HTTP, load sends files and scan reads a type's rows");
+        return SLUICE_USAGE;
+    }
+    remote.post =
+        (pf_http_post){.parts = remote.parts, .context = &remote, .receive = receive, .cancelled = is_cancelled};
+    remote.response = (op_response){.call = call, .post = &remote.post};
+    sluice_status status = exchange(&remote, err);
+    pf_watch_close(remote.watch);
+    for (uint32_t i = 0; i < remote.post.part_count; i++)
+        pf_input_close(remote.parts[i].input);
+    imp_close(&remote.inputs);
+    op_response_free(&remote.response);
+    pf_buffer_free(&remote.url);
+    pf_buffer_free(&remote.body);
+    pf_buffer_free(&remote.authorization);
+    return status;
+}

@@ -1,0 +1,199 @@
+"""Runs operations on a host over HTTP (docs/http.md), on a pool of persistent connections."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import select
+import shutil
+import ssl
+import stat
+import tempfile
+import urllib.parse
+import uuid
+from typing import IO, Generator, Union
+
+from . import _command
+from ._local import rows_in_files
+from ._operation import Operation
+from ._sources import Input
+from ._values import Document, Path, to_json
+from .errors import SluiceError, from_document, refusal
+
+_EVENTS = "application/vnd.sluice.events"
+_GRAPHS = "/v1/graphs/"
+_CONNECT_SECONDS = 30
+_BLOCK = 1 << 20
+_WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
+            "checkpoint_create", "checkpoint_delete")
+_Body = list[Union[bytes, IO[bytes]]]
+
+
+def _open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes]]:
+    """A name that gives the format, and a regular file."""
+    def scratch() -> IO[bytes]:
+        return files.enter_context(tempfile.TemporaryFile(dir=_command.scratch_directory()))
+
+    if not isinstance(given.rows, str):
+        file = scratch()
+        _command._spool(given, file)
+        return "stream.arrows", file
+    try:
+        source = files.enter_context(open(given.rows, "rb"))
+    except OSError as error:
+        raise refusal("PERMISSION" if isinstance(error, PermissionError) else "USAGE", "an input cannot be opened",
+                      text=f"{given.rows}: {error.strerror}") from None
+    if stat.S_ISREG(os.fstat(source.fileno()).st_mode):
+        return os.path.basename(given.rows), source
+    file = scratch()
+    shutil.copyfileobj(source, file)
+    file.flush()
+    return os.path.basename(given.rows), file
+
+
+def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document, str, _Body]:
+    """The query, the Content-Type and the body."""
+    fields = {name: value for name, value in operation.request.items() if value is not None and value is not False}
+    if "text" in fields:
+        return fields, "application/octet-stream", [fields.pop("text").encode()]
+    if operation.name != "load":
+        return {}, "application/json", [to_json(fields).encode()]
+    if not operation.inputs:
+        raise refusal("USAGE", "there is no input to load")
+    boundary = uuid.uuid4().hex
+    body: _Body = []
+    for given in operation.inputs:
+        name, file = _open_input(given, files)
+        type, name = (text.translate({10: "%0A", 13: "%0D", 34: "%22"}) for text in (given.type, name))
+        head = f'--{boundary}\r\nContent-Disposition: form-data; name="{type}"; filename="{name}"\r\n\r\n'
+        body += [head.encode(errors="replace"), file, b"\r\n"]
+    return fields, f"multipart/form-data; boundary={boundary}", [*body, f"--{boundary}--\r\n".encode()]
+
+
+def _version(file: IO[bytes]) -> tuple[int, int]:
+    found = os.fstat(file.fileno())
+    return found.st_size, found.st_mtime_ns
+
+
+def _send(connection: http.client.HTTPConnection, target: str, headers: dict[str, str], body: _Body) -> None:
+    versions = [(len(piece), 0) if isinstance(piece, bytes) else _version(piece) for piece in body]
+    headers = {**headers, "Content-Length": str(sum(size for size, _ in versions))}
+    # A host that refuses a large body does not read it, and its response says why.
+    with contextlib.suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+        assert isinstance(body[0], bytes)
+        connection.request("POST", target, body[0], headers)
+        for piece, version in zip(body[1:], versions[1:]):
+            if isinstance(piece, bytes):
+                connection.sock.sendall(piece)
+                continue
+            piece.seek(0)
+            sent = version[0] and connection.sock.sendfile(piece, 0, version[0])
+            if sent < version[0] or _version(piece) != version:
+                raise refusal("INPUT_CHANGED", "an input changed while it was sent")
+
+
+def _frames(response: http.client.HTTPResponse, operation: Operation) -> Generator[bytes, None, Document]:
+    """Yields the output, and returns the last event."""
+    if response.headers.get_content_type() != _EVENTS:
+        try:
+            error = json.loads(response.read(_BLOCK))["error"]
+            return {**error, "event": "error", "code": error["code"]}
+        except (ValueError, KeyError, TypeError):
+            raise http.client.HTTPException(f"status {response.status} is not from a Sluice host") from None
+    while (line := response.readline(_BLOCK)).endswith(b"\n"):
+        if line.strip().isdigit():
+            yield response.read(int(line))
+        elif (event := dict(json.loads(line)))["event"] in ("end", "error"):
+            response.read()
+            return event
+        else:
+            operation.on_event(event)
+    raise http.client.HTTPException("the response is truncated")
+
+
+class Host:
+    def __init__(self, url: str, token: str, ca_file: Path | None) -> None:
+        parts = urllib.parse.urlsplit(url)
+        prefix, _, name = parts.path.rstrip("/").rpartition("/")
+        if parts.scheme not in ("http", "https") or not parts.hostname or not name or parts.query or parts.fragment:
+            raise ValueError(f"the URL of a graph looks like https://HOST:PORT{_GRAPHS}NAME")
+        if not (token.isascii() and token.isprintable()):
+            raise ValueError("a token has only printable ASCII characters")
+        self._address = parts.hostname, parts.port or (443 if parts.scheme == "https" else 80)
+        self._path = urllib.parse.quote(prefix + ("/" if _GRAPHS in parts.path else _GRAPHS) + name, "/%")
+        self._tls = ssl.create_default_context(cafile=ca_file) if parts.scheme == "https" else None
+        self._headers = {"Authorization": "Bearer " + token, "Accept": _EVENTS + "; progress=true"}
+        self._idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the process that opened each
+        self.closed = False
+
+    def close(self) -> None:
+        self.closed = True
+        with contextlib.suppress(IndexError):
+            while True:
+                self._idle.pop()[1].close()
+
+    def _connection(self) -> http.client.HTTPConnection:
+        with contextlib.suppress(IndexError):
+            while True:
+                pid, connection = self._idle.pop()
+                hung_up = select.poll()
+                hung_up.register(connection.sock, select.POLLIN)
+                if pid == os.getpid() and not hung_up.poll(0):
+                    return connection
+                connection.close()
+        connection = (http.client.HTTPSConnection(*self._address, timeout=_CONNECT_SECONDS, context=self._tls)
+                      if self._tls else http.client.HTTPConnection(*self._address, timeout=_CONNECT_SECONDS))
+        try:
+            connection.connect()
+        except OSError as error:
+            connection.close()
+            raise refusal("IO", "the host cannot be reached", "check the URL and that the host is running",
+                          f"the host cannot be reached: {error}") from error
+        connection.sock.settimeout(None)  # a job may take long
+        return connection
+
+    def stream(self, operation: Operation) -> Generator[bytes, None, None]:
+        """The output in pieces. Closing the generator early cancels a read."""
+        if operation.request.get("workers") == 0:
+            del operation.request["workers"]
+        if operation.name in _WITH_ID:
+            operation.request.setdefault("op_id", str(uuid.uuid4()))
+        with rows_in_files(operation), contextlib.ExitStack() as files:
+            query, content_type, body = _encode(operation, files)
+            target = f"{self._path}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
+            connection, last = self._connection(), None
+            try:
+                _send(connection, target, {**self._headers, "Content-Type": content_type}, body)
+                with connection.getresponse() as response:
+                    last = yield from _frames(response, operation)
+            except (ConnectionError, TimeoutError, ssl.SSLError, http.client.HTTPException) as error:
+                raise _lost(operation, error) from error
+            finally:
+                if last and last["event"] == "end" and connection.sock and not self.closed:
+                    self._idle.append((os.getpid(), connection))
+                else:
+                    connection.close()
+        if last["event"] == "error":
+            raise from_document(last)
+
+    def run(self, operation: Operation) -> Operation:
+        pieces: list[bytes] = []
+        try:
+            with contextlib.closing(self.stream(operation)) as output:
+                pieces.extend(output)
+        except SluiceError as error:
+            if pieces and error.code in ("MERGE_CONFLICT", "CORRUPT") and operation.name in ("merge", "verify"):
+                error.report = json.loads(b"".join(pieces))
+            raise
+        operation.output = b"".join(pieces)
+        return operation
+
+
+def _lost(operation: Operation, error: Exception) -> SluiceError:
+    writes = operation.name in (*_WITH_ID, "gc", "recover")
+    return SluiceError({"code": "IO", "message": "the request to the host failed",
+                        "text": f"the request to the host failed: {error}", "committed": None if writes else False,
+                        "acknowledged": None if writes else False, "operation_id": operation.request.get("op_id"),
+                        "hint": "retry with this error's operation_id to learn the outcome" if writes else ""})

@@ -1,0 +1,217 @@
+"""Graphs on a host. Each method of Graph, Snapshot and Feed that needs a C handle is replaced by a request."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import json
+import mmap
+import os
+import tempfile
+import time
+from typing import TYPE_CHECKING, Any, Callable, Sequence
+
+from . import _command
+from ._call import Lock
+from ._operation import Operation, Progress
+from ._sources import Sources, resolve
+from ._values import Document, Path, Place, choice, from_timestamp, place
+from .errors import SluiceError, refusal
+from .feed import Feed
+from .graph import Graph
+from .results import Change, Copied, Neighbor, Reject
+from .snapshot import Snapshot, _joined, _key_text
+from .table import Table
+
+if TYPE_CHECKING:
+    import pyarrow
+
+    from ._http import Host
+
+_POLL_SECONDS = 0.25
+_READ_AHEAD = 1000
+
+
+def connect(url: str, *, token: str | None = None, ca_file: Path | None = None) -> Graph:
+    """Opens the graph at https://HOST:PORT/v1/graphs/NAME. The default token is SLUICE_TOKEN.
+
+    `ca_file` holds the certificates to trust instead of the system's.
+    """
+    from ._http import Host  # its imports would slow down every `import sluice`
+
+    token = token or os.environ.get("SLUICE_TOKEN")
+    if not token:
+        raise refusal("PERMISSION", "a graph at a URL needs a token", "pass token=, or set SLUICE_TOKEN")
+    graph = RemoteGraph(Host(url, token, ca_file), url)
+    graph._run("snapshot")  # so that a wrong URL or token fails here
+    return graph
+
+
+def _change(line: Document) -> Change:
+    name = {member: line[member] for member in ("key", "from", "to", "_row_id") if member in line}
+    return Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"))
+
+
+class RemoteGraph(Graph):
+    """A graph on a host, made by `connect`. `path` is its URL."""
+
+    def __init__(self, host: Host, url: str) -> None:
+        self._host = host
+        self.path = url
+
+    def close(self) -> None:
+        self._host.close()
+
+    def _open_host(self) -> Host:
+        if self._host.closed:
+            raise ValueError("the graph is closed")
+        return self._host
+
+    @property
+    def id(self) -> str:
+        return str(self.status()["graph_id"])
+
+    def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
+             rejects: list[Reject] | None = None, **request: Any) -> Operation:
+        if name == "export":
+            raise refusal("USAGE", "export needs the graph's directory, not a URL", "scan reads a type's rows")
+        fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
+        return self._open_host().run(Operation(name, fields, resolve(data), actor, progress, rejects))
+
+    def backup(self, destination: Path, *, progress: Callable[[Copied], Any] | None = None) -> Copied:
+        raise refusal("USAGE", "backup needs the graph's directory, not a URL", "run it on the host's machine")
+
+    def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
+        return RemoteSnapshot(self._open_host(), branch, at).pin()
+
+    def count(self, type: str, *, branch: str | None = None, at: Place | None = None) -> int:
+        return RemoteSnapshot(self._open_host(), branch, at).count(type)
+
+    def get(self, type: str, key: Any, *, typed: bool = False, branch: str | None = None,
+            at: Place | None = None) -> Document | None:
+        snapshot = RemoteSnapshot(self._open_host(), branch, at)
+        return (snapshot.pin() if typed else snapshot).get(type, key, typed=typed)
+
+    def changes(self, since: Place | None = None, *, branch: str | None = None) -> Feed:
+        return RemoteFeed(self._open_host(), branch, since)
+
+
+class RemoteSnapshot(Snapshot):
+    """Reads at one commit. It holds nothing on the host, so gc may expire that commit."""
+
+    def __init__(self, host: Host, branch: str | None, at: Place | None) -> None:
+        self._host, self._branch, self._at, self._closed = host, branch, place(at), False
+
+    def pin(self) -> RemoteSnapshot:
+        found = self._run("snapshot").document
+        self._at = self.commit = found["commit"]
+        self.generation, self.index, self.time = found["generation"], found["index"], from_timestamp(found["time"])
+        return self
+
+    def close(self) -> None:
+        self._closed = True
+
+    def _operation(self, name: str, **request: Any) -> Operation:
+        if self._closed:
+            raise ValueError("the snapshot is closed")
+        return Operation(name, {**request, "branch": self._branch, "at": self._at})
+
+    def _run(self, name: str, /, **request: Any) -> Operation:
+        return self._host.run(self._operation(name, **request))
+
+    def _read_arrow(self, name: str, /, **request: Any) -> pyarrow.RecordBatchReader:
+        """Downloads first, so that a slow consumer holds no worker of the host and never sees a partial result."""
+        import pyarrow.ipc
+
+        with tempfile.TemporaryFile(dir=_command.scratch_directory()) as file:
+            with contextlib.closing(self._host.stream(self._operation(name, format="arrow", **request))) as output:
+                file.writelines(output)
+            file.flush()
+            return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)))
+
+    def schema(self) -> Document:
+        return self._run("schema_show").document
+
+    def count(self, type: str) -> int:
+        return int(self._run("count", type=type).document[type])
+
+    def _get(self, type: str, key: Any) -> Document | None:
+        try:
+            return self._run("get", type=type, keys=[_key_text(key)]).document
+        except SluiceError as error:
+            if error.message == "none of the keys exists":
+                return None
+            raise
+
+    def _neighbors(self, type: str, key: Any, edge: str | None, direction: str, depth: int) -> list[Neighbor]:
+        done = self._run("neighbors", type=type, key=_key_text(key), edge=edge, depth=depth,
+                         direction=choice(direction, ("out", "in", "both")))
+        return [Neighbor(line["type"], line["key"], line["depth"]) for line in done.lines]
+
+    def _sql(self, request: Document) -> Operation:
+        return self._run("sql", **request)
+
+    def table(self, type: str, **choice: Any) -> Table:
+        pinned = copy.copy(self)
+        return Table(lambda: pinned.scan(type, **choice))
+
+    def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
+             limit: int | None = None) -> pyarrow.RecordBatchReader:
+        return self._read_arrow("scan", type=type, columns=_joined(columns or ()), where=where, limit=limit)
+
+    def diff(self, to: Snapshot) -> list[Change]:
+        return list(map(_change, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))
+
+
+class RemoteFeed(Feed):
+    """Polls the host. It pins no history, so gc may cause a GapError."""
+
+    def __init__(self, host: Host, branch: str | None, since: Place | None) -> None:
+        self._host, self._branch, self._closed = host, branch, False
+        self._lock, self._buffer = Lock(), []
+        self._cursor = RemoteSnapshot(host, branch, None).pin().commit if since == "head" else place(since) or ""
+        self._fill(_READ_AHEAD)
+
+    def close(self) -> None:
+        self._closed = True
+
+    def _check_open(self) -> None:
+        if self._closed:
+            raise ValueError("the feed is closed")
+
+    def _fill(self, limit: int | None) -> None:
+        """Adds whole commits, since only a commit's last line has its kind."""
+        self._check_open()
+        if limit is not None and len(self._buffer) >= limit:
+            return
+        since = self._buffer[-1].cursor if self._buffer else self._cursor
+        operation = Operation("changes", {"since": since or None, "branch": self._branch})
+        rest, lines = b"", []
+        try:
+            with contextlib.closing(self._host.stream(operation)) as output:
+                for piece in output:
+                    *whole, rest = (rest + piece).split(b"\n")
+                    for line in map(json.loads, whole):
+                        lines.append(line)
+                        if line["change"] == "commit":
+                            self._buffer += [_change(each)._replace(
+                                commit=each["commit"], generation=each["generation"], index=each["index"],
+                                time=from_timestamp(each["time"]), operation=each["operation_id"], kind=line["kind"],
+                                cursor=each["cursor"]) for each in lines]
+                            lines = []
+                    if limit is not None and len(self._buffer) >= limit:
+                        return
+        except SluiceError as error:
+            if not self._buffer or error.code != "NOT_FOUND":  # a deleted branch delivers its last changes first
+                raise
+        if not self._buffer:
+            self._cursor = operation.info[-1].removeprefix("cursor ")
+
+    def wait(self, seconds: float) -> bool:
+        deadline = time.monotonic() + seconds
+        while True:
+            with self._lock.mutex:
+                self._fill(1)
+                if self._buffer or time.monotonic() >= deadline:
+                    return bool(self._buffer)
+            time.sleep(min(_POLL_SECONDS, max(deadline - time.monotonic(), 0)))

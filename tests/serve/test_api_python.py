@@ -1,0 +1,163 @@
+"""sluice.connect: the methods of a graph at a URL give what those of the same graph on disk give."""
+
+import concurrent.futures
+import datetime
+import os
+import signal
+import sys
+import unittest
+from unittest import mock
+
+import pyarrow
+from gateway import ApiTest, rows
+from serving import insert
+from support.program import SANITIZED, TIMEOUT
+
+if SANITIZED:
+    print("skipped: a sanitized library does not load into this Python")
+    sys.exit(77)
+os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
+sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
+import sluice  # noqa: E402
+
+SCHEMA = {
+    "nodes": {
+        "P": {"key": "id", "properties": {"id": "int64", "v": "string?", "born": "date?"}},
+        "K": {"key": ["a", "b"], "properties": {"a": "string", "b": "int64"}},
+        "N": {"properties": {"x": "int64"}},
+    },
+    "edges": {"E": {"from": "P", "to": "P"}},
+}
+
+
+def update(key, **values):
+    return [{"op": "update", "node": "P", "key": key, "set": values}]
+
+
+class Connect(ApiTest):
+    def open(self, **api):
+        self.host("G", **api)
+        remote = sluice.connect(self.url(), token="G-admin")
+        self.addCleanup(remote.close)
+        return remote
+
+    def code(self, function, *arguments, **options):
+        with self.assertRaises(sluice.SluiceError) as caught:
+            function(*arguments, **options)
+        return caught.exception.code
+
+    def test_methods_agree_with_a_local_graph(self):
+        remote, rejects = self.open(), []
+        remote.apply_schema(SCHEMA)
+        sources = {
+            "P": self.path(self.write("p.csv", rows(0, 5) + "x,bad\n")),
+            "K": [{"a": "x,y", "b": 1}],
+            "N": pyarrow.table({"x": [7]}),
+            "E": {"from": [0, 1], "to": [1, 2]},
+        }
+        receipt = remote.load(sources, on_error="skip", rejects=rejects, message="a b&c", workers=0)
+        self.assertEqual((receipt.inserted, [(each.input, each.line) for each in rejects]), (9, [("p.csv", 7)]))
+        remote.create_branch("b")
+        remote.create_checkpoint("c")
+        remote.mutate(update(1, v="theirs"), branch="b")
+        before = remote.snapshot()
+        remote.mutate(update(1, v="ours", born=datetime.date(2000, 1, 2)))
+        self.assertEqual((before.commit, before.get("P", 1)["v"]), (receipt.commit, "value 1"))
+        with self.assertRaises(sluice.MergeConflict) as caught:
+            remote.merge("b")
+        self.assertEqual([conflict.property for conflict in caught.exception.conflicts], ["v"])
+        self.assertEqual(remote.merge("b", on_conflict="ours").outcome, "merged")
+        calls = (
+            "id",
+            "count('P', branch='b')",
+            "get('P', 1, typed=True)",
+            "get('P', 9)",
+            "get('K', ['x,y', 1])",
+            "neighbors('P', 0, depth=2)",
+            "neighbors('P', 0, columns=['v'])[0].properties",
+            "shortest_path('P', 0, 'P', 2)",
+            "shortest_path('P', 2, 'P', 0)",
+            "sql('select v from P where id = ?', [1])",
+            "to_arrow('N')",
+            "to_arrow('E')",
+            "scan('P', columns=['v'], where='id > 1', limit=2).read_all()",
+            "to_arrow('P', at='c', limit=0)",
+            "table('P').schema",
+            "describe('P')",
+            "log()",
+            "diff(1, 3)",
+            "diff('b', 'main')",
+            "branches()",
+            "checkpoints()",
+            "changes().read()",
+            "changes(3).read(1)",
+            "changes('head').cursor",
+            "snapshot('b').time",
+            "snapshot().schema()",
+        )
+        with sluice.Graph.open(self.path("G"), write=False) as local:
+            for call in calls:
+                self.assertEqual(eval("remote." + call), eval("local." + call), call)
+            for call in ("count('Q')", "get('P', 'x')", "snapshot('absent')", "changes('sc1x')", "sql('selec')"):
+                codes = [self.code(eval, "graph." + call, {"graph": graph}) for graph in (remote, local)]
+                self.assertEqual(*codes, call)
+        self.assertIsNotNone(remote.revert("c").commit)
+        for method in (remote.optimize, remote.index, remote.gc, remote.recover, remote.verify):
+            method()
+        remote.delete_branch("b")
+        remote.delete_checkpoint("c")
+        self.assertEqual((len(remote.branches()), remote.checkpoints()), (1, []))
+        self.assertEqual(self.code(remote.backup, self.path("copy")), "USAGE")
+        remote.close()
+        self.assertRaises(ValueError, remote.count, "P")
+        self.end()
+
+    def test_threads_share_a_graph_and_a_feed_follows_them(self):
+        remote = self.open()
+        with remote.changes("head") as feed, concurrent.futures.ThreadPoolExecutor(4) as pool:
+            self.assertFalse(feed.wait(0))
+            writes = [
+                pool.submit(remote.mutate, [{"op": "insert", "node": "P", "set": {"id": key}}]) for key in range(20)
+            ]
+            self.assertTrue(feed.wait(TIMEOUT))
+            keys = (change.name["key"] for change in feed if change.change == "insert")
+            self.assertEqual(sorted(next(keys) for _ in writes), list(range(20)))
+        self.assertEqual(len({write.result().commit for write in writes}), 20)
+        self.end()
+
+    def test_sluice_call_takes_a_url_as_its_path(self):
+        remote = self.open()
+        operation = sluice._operation.Operation("load", {}, sluice._sources.resolve({"P": {"id": [1, 2]}}))
+        with mock.patch.dict(os.environ, SLUICE_TOKEN="G-write"):
+            sluice._local.call_library(operation, path=self.url())
+        self.assertEqual((operation.receipt.inserted, operation.document["rows"], remote.count("P")), (2, {"P": 2}, 2))
+        self.end()
+
+    def test_failures(self):
+        remote = self.open(max_body="1M", env={"SLUICE_FAILPOINT": "gates.after=stop@1"})
+        self.assertEqual(self.code(sluice.connect, self.url(), token="wrong"), "PERMISSION")
+        self.assertEqual(
+            self.code(remote.load, {"P": self.path(self.write("p.csv", rows(0, 500000)))}), "RESOURCE_LIMIT"
+        )
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            write = pool.submit(remote.mutate, insert(1))
+            stopped = self.stopped()
+            os.kill(self.gateway(), signal.SIGKILL)
+            lost = write.exception()
+        self.assertEqual((lost.code, lost.committed), ("IO", None))
+        os.kill(stopped, signal.SIGCONT)
+        self.until("the write finishes", lambda: self.jobs()[-1]["state"] == "done")
+        self.assertTrue(remote.mutate(insert(1), operation=lost.operation_id).repeated)
+        self.end()
+
+    def test_tls_is_verified(self):
+        self.host("G", tls=self.certify())
+        url = self.url(scheme="https")
+        self.assertEqual(self.code(sluice.connect, url, token="G-read"), "IO")
+        with sluice.connect(url, token="G-write", ca_file=self.path("cert.pem")) as secure:
+            self.assertEqual(secure.load({"P": self.path(self.write("q.csv", rows(5, 20000)))}).inserted, 20000)
+        self.end()
+
+
+if __name__ == "__main__":
+    unittest.main()
