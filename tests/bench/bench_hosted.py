@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Small commits as a user of `sluice serve` gets them: clients of the control socket, each with one row at a time.
+"""Small commits as a user of `sluice serve` gets them: clients of the control socket or the HTTP API, each with one row at a time.
 
-    bench_hosted.py SLUICE FOLDER SECONDS CLIENTS
+    bench_hosted.py SLUICE FOLDER SECONDS CLIENTS socket|http
 
 One process keeps all connections busy, as pgbench does. Prints a JSON line per measure, like the peers."""
 import json
@@ -10,31 +10,33 @@ import select
 import socket
 import subprocess
 import sys
-import tempfile
 import time
+
+from harness.parts.api import TOKEN, hosting
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int32"}}}}
 REQUEST = (json.dumps({"jsonrpc": "2.0", "id": 1, "method": "submit", "params": {
     "graph": "G", "command": "mutate", "words": ["G", "--json"], "text": '{"op":"insert","node":"P","set":{"id":%d,"n":1}}\n'}}) + "\n").encode()
+RECORD = b'{"op":"insert","node":"P","set":{"id":%d,"n":1}}\n'
+POST = b"POST /v1/graphs/G/mutate HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer " + TOKEN.encode()
+POST += b"\r\nContent-Length: %d\r\n\r\n%s"
 
 
 class Client:
-    def __init__(self, path, supervisor):
-        self.socket = socket.socket(socket.AF_UNIX)
-        while self.socket.connect_ex(path) != 0:
-            if supervisor.poll() is not None:
-                sys.exit("the supervisor has ended")
-            time.sleep(0.01)
-        self.answers = self.socket.makefile("rb")
+    def __init__(self, family, address):
+        self.socket, self.http = socket.socket(family), family == socket.AF_INET
+        self.socket.connect(address)
         self.since, self.latencies = 0.0, []
 
     def ask(self, key):
         self.since = time.perf_counter()
-        self.socket.sendall(REQUEST % key)
+        self.socket.sendall(POST % (len(RECORD % key), RECORD % key) if self.http else REQUEST % key)
 
     def take_answer(self):
-        answer = self.answers.readline()
-        if b'"exit":0' not in answer:
+        answer = b""
+        while not answer.endswith(b"}\n") and (more := self.socket.recv(65536)):
+            answer += more
+        if (b"HTTP/1.1 200" if self.http else b'"exit":0') not in answer:
             sys.exit("a commit failed: %r" % answer)
         self.latencies.append(time.perf_counter() - self.since)
 
@@ -57,21 +59,13 @@ def race(clients, seconds):
     return time.perf_counter() - began
 
 
-def main(sluice, folder, seconds, count):
+def main(sluice, folder, seconds, count, transport):
     graph = os.path.join(folder, "G")
-    with tempfile.TemporaryDirectory(dir="/tmp") as short:  # the path of a socket is bounded
-        path = short + "/socket"
-        config = {"socket": path, "workers": count, "graphs": [{"path": graph, "max_jobs": count}]}
-        for name, document in (("/schema.json", SCHEMA), ("/config.json", config)):
-            with open(short + name, "w") as file:
-                json.dump(document, file)
-        subprocess.run([sluice, "init", graph, "--schema", short + "/schema.json"], check=True, capture_output=True)
-        with subprocess.Popen([sluice, "serve", "--config", short + "/config.json"], stderr=subprocess.DEVNULL) as supervisor:
-            try:
-                clients = [Client(path, supervisor) for _ in range(count)]
-                spent = race(clients, seconds)
-            finally:
-                supervisor.terminate()
+    subprocess.run([sluice, "init", graph, "--schema", "-"], input=json.dumps(SCHEMA).encode(), check=True, capture_output=True)
+    with hosting(sluice, graph, count, max_jobs=count) as (path, port):
+        place = (socket.AF_INET, ("127.0.0.1", port)) if transport == "http" else (socket.AF_UNIX, path)
+        clients = [Client(*place) for _ in range(count)]
+        spent = race(clients, seconds)
     latencies = sorted(latency for client in clients for latency in client.latencies)
     stored = subprocess.run([sluice, "scan", graph, "P", "--json"], check=True, capture_output=True).stdout.count(b"\n")
     if stored != len(latencies):
@@ -84,6 +78,6 @@ def main(sluice, folder, seconds, count):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 5:
+    if len(sys.argv) != 6:
         sys.exit(__doc__)
-    main(sys.argv[1], os.path.abspath(sys.argv[2]), float(sys.argv[3]), int(sys.argv[4]))
+    main(sys.argv[1], os.path.abspath(sys.argv[2]), float(sys.argv[3]), int(sys.argv[4]), sys.argv[5])

@@ -1,5 +1,6 @@
 """Small durable commits: a program's own handle, and 1 to 64 writers at once."""
 
+import functools
 import os
 import re
 import sys
@@ -8,6 +9,7 @@ from harness.bench import SOURCES
 
 KINDS = "by kind"
 MIXED = "16 writers, mixed"
+TRANSPORTS = {"sluice serve": "socket", "sluice serve, HTTP": "http"}
 
 
 def run(bench):
@@ -15,7 +17,8 @@ def run(bench):
         case = "%d writer%s" % (writers, "s" if writers > 1 else "")
         subjects = {"sluice": lambda number, case=case, writers=writers: library(bench, case, writers, number)}
         if writers <= 16:
-            subjects["sluice serve"] = lambda number, case=case, writers=writers: hosted(bench, case, writers, number)
+            for name in TRANSPORTS:
+                subjects[name] = functools.partial(hosted, bench, case, writers, name)
         for peer in bench.of("commits"):
             # Those that are called from Python write by one connection; of many they answer with errors, or one after the other.
             if writers == 1 or peer.name in ("sqlite", "lmdb", "rocksdb", "postgresql"):
@@ -42,11 +45,12 @@ def of_peer(bench, case, writers, peer, number):
     bench.results.add_printed("commits", case, peer.name, number, ran)
 
 
-def hosted(bench, case, writers, number):
+def hosted(bench, case, writers, name, number):
     bench.remove("commits")
     os.mkdir(bench.path("commits"))
-    ran = bench.run(sys.executable, os.path.join(SOURCES, "bench_hosted.py"), bench.program, bench.path("commits"), bench.sizes.seconds, writers)
-    bench.results.add_printed("commits", case, "sluice serve", number, ran)
+    words = bench.program, bench.path("commits"), bench.sizes.seconds, writers, TRANSPORTS[name]
+    ran = bench.run(sys.executable, "-B", os.path.join(SOURCES, "bench_hosted.py"), *words)
+    bench.results.add_printed("commits", case, name, number, ran)
 
 
 def library(bench, case, writers, number):
