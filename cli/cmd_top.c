@@ -26,10 +26,11 @@ static const struct top_column {
     const char *name;
     unsigned from; /* columns of the terminal */
     bool right;
-} columns[] = {{"number", 0, false},       {"name", 0, false},    {"state", 0, false},      {"queued", 0, true},
-               {"running", 0, true},       {"done", 0, true},     {"failed", 0, true},      {"refused", 90, true},
-               {"restarts", 100, true},    {"commits", 70, true}, {"conflicts", 110, true}, {"seconds_mean", 80, true},
-               {"maintenance", 120, false}};
+} columns[] = {{"number", 0, false},        {"name", 0, false},        {"state", 0, false},
+               {"queued", 0, true},         {"running", 0, true},      {"done", 0, true},
+               {"failed", 0, true},         {"refused", 90, true},     {"restarts", 100, true},
+               {"commits", 70, true},       {"conflicts", 110, true},  {"seconds_mean", 80, true},
+               {"maintenance", 120, false}, {"disk_bytes", 135, true}, {"quota_bytes", 150, true}};
 #define COLUMNS (sizeof columns / sizeof columns[0])
 
 static const char *const process_columns[] = {"runner", "graph", "command", "stage", "attempt", "seconds", "memory"};

@@ -4,6 +4,8 @@
  */
 #include "cli/hosted.h"
 #include "cli/output.h"
+#include "host/copy.h"
+#include "host/serve.h"
 #include "ops/table.h"
 #include "platform/local_socket.h"
 #include <stdlib.h>
@@ -16,7 +18,7 @@ typedef struct cli_handover { /* what goes over, and what has to be closed after
     pf_input *files[PF_SOCKET_DESCRIPTORS_MAX];
     const char *names[PF_SOCKET_DESCRIPTORS_MAX];
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
-    pf_scratch *scratch;
+    pf_scratch *scratch; /* a large mutation, or a load's skipped rows */
 } cli_handover;
 
 char *cli_find_socket(const char *graph, bool *ret_hinted)
@@ -96,12 +98,76 @@ static sluice_status add_mutation(cli_run *run, cli_handover *handover, sluice_e
     return add_descriptor(handover, path, pf_scratch_descriptor(handover->scratch), err);
 }
 
+/* Of an operation that can run on a copy of a hosted graph; else NULL. */
+static const char *destination_of(const op_call *call)
+{
+    return call->op == &op_export_def   ? op_text(call, "directory")
+           : call->op == &op_backup_def ? op_text(call, "destination")
+                                        : NULL;
+}
+
+/* The host leaves the first byte as it is here, NUL, when it lists no rows: a repeated load must not empty the file. */
+static sluice_status open_rejects(cli_handover *handover, const char *path, pf_output **ret_output, sluice_error *err)
+{
+    if (strcmp(path, "-") == 0)
+        return pf_fail(err, SLUICE_USAGE,
+                       "--rejects needs a file; without it, bad rows are reported on standard error");
+    for (uint32_t i = 0; i < handover->job.input_count; i++) {
+        if (pf_input_is_file(handover->files[i], path))
+            return pf_fail_private(err, SLUICE_USAGE, "the rejects file is also an input",
+                                   "--rejects %s: this file is also an input", path);
+    }
+    PF_TRY(pf_scratch_open(&handover->scratch, err));
+    PF_TRY(pf_scratch_append(handover->scratch, "", 1, err));
+    PF_TRY(add_descriptor(handover, HOST_REJECTS, pf_scratch_descriptor(handover->scratch), err));
+    return pf_output_open(path, PF_OUTPUT_SWAP, ret_output, err);
+}
+
+/* Takes `output` over. */
+static sluice_status save_rejects(pf_scratch *rows, pf_output *output, sluice_error *err)
+{
+    char piece[32768];
+    size_t got = 1;
+    sluice_status status = SLUICE_OK;
+    for (uint64_t at = 0; got > 0; at += got) {
+        PF_GOTO(status, discard, pf_scratch_read_at(rows, at, piece, sizeof piece, &got, err));
+        if (at == 0 && got > 0 && piece[0] == '\0')
+            goto discard;
+        PF_GOTO(status, discard, pf_output_write(output, piece, got, err));
+    }
+    return pf_output_close(output, true, err);
+discard:
+    pf_output_discard(output);
+    return status;
+}
+
+/* Another user's host opens no path for us: it writes to a temporary file, and we store that. */
+static sluice_status load_with_rejects(cli_run *run, co_call *connection, cli_handover *handover, bool *ret_hosted,
+                                       sluice_error *err)
+{
+    const char *path = op_text(&run->call, "rejects");
+    pf_output *output = NULL;
+    PF_TRY(open_rejects(handover, path, &output, err));
+    op_set_text(&run->call, "rejects", HOST_REJECTS);
+    sluice_status status = co_call_run(connection, &handover->job, ret_hosted, err);
+    op_set_text(&run->call, "rejects", path);
+    run->served = status == SLUICE_OK;
+    if (status == SLUICE_OK)
+        return save_rejects(handover->scratch, output, err);
+    pf_output_discard(output);
+    return status;
+}
+
 static sluice_status hand_over(cli_run *run, co_call *connection, cli_handover *handover, bool *ret_hosted,
                                sluice_error *err)
 {
     bool mutates = run->call.op == &op_mutate_def && !op_given(&run->call, "text");
+    if (destination_of(&run->call))
+        return host_run_on_copy(connection, &handover->job, destination_of(&run->call), ret_hosted, err);
     handover->job.streams = run->call.op != &op_mutate_def;
     PF_TRY(mutates ? add_mutation(run, handover, err) : op_each_input(&run->call, add_input, handover, err));
+    if (run->call.op == &op_load_def && op_given(&run->call, "rejects") && co_call_is_foreign(connection))
+        return load_with_rejects(run, connection, handover, ret_hosted, err);
     if (op_writes_files(&run->call))
         PF_TRY(pf_working_folder(&handover->job.folder, err));
     sluice_status status = co_call_run(connection, &handover->job, ret_hosted, err);
@@ -124,9 +190,19 @@ static sluice_status run_local(op_call *call, sluice_error *err)
     sluice_status status = op_run(call, err);
     if (status == SLUICE_NOT_FOUND && socket && *socket && pf_folder_is_missing(call->path))
         pf_hint(err,
-                "%s does not run through a host: it needs the path of the graph's directory and access to its files; "
-                "scan reads a hosted graph by name",
+                "%s does not run through a host: it needs the path of the graph's directory and access to its files",
                 call->op->name);
+    return status;
+}
+
+/* The graph's directory is closed to this user, and with it the address of its host. */
+static sluice_status run_without_access(op_call *call, sluice_error *err)
+{
+    sluice_status status = op_run(call, err);
+    if (status == SLUICE_PERMISSION)
+        pf_hint(
+            err,
+            "run it as the owner of the graph and the files; or, if a host serves the graph to you, set SLUICE_SOCKET");
     return status;
 }
 
@@ -139,12 +215,12 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
     bool hinted = false, visible = false;
     if (call->op->traits & OP_NO_GRAPH)
         return op_run(call, err);
-    if (call->op->traits & OP_LOCAL)
+    if (call->op->traits & OP_LOCAL && !destination_of(call))
         return run_local(call, err);
     (void)pf_folder_identity(call->path, &handover.job.device, &handover.job.inode, &visible, NULL);
     char *socket = visible && prefers_files(call) ? NULL : cli_find_socket(visible ? call->path : NULL, &hinted);
     if (!socket)
-        return op_run(call, err);
+        return visible ? op_run(call, err) : run_without_access(call, err);
     sluice_status status = co_call_open(socket, hinted, &connection, err);
     bool hosted = status != SLUICE_NOT_FOUND && status != SLUICE_PERMISSION;
     if (status == SLUICE_OK)

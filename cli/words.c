@@ -164,6 +164,8 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
         status = pf_output_flush(run->out, err);
     if (status != SLUICE_OK) {
         op_mark_committed(&run->call, err);
+        if (run->hosted)
+            run->hosted->failure = *err;
         if (run->served && run->call.op->traits & OP_WRITES) {
             err->committed = err->acknowledged = SLUICE_UNKNOWN;
             pf_hint(err, "the supervisor has finished the job; `sluice jobs` shows its outcome");

@@ -89,9 +89,7 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
     pf_sha256 digest;
     if (!name || !text || !pf_sha256_parse(text, &digest) || !host->config.api.listen)
         return host_fail_unauthenticated("the token is not valid for this graph", err);
-    const host_graph *graph = host->graphs;
-    while (graph && (graph->leaving || strcmp(graph->config.name, name) != 0))
-        graph = graph->next;
+    const host_graph *graph = host_graph_named(host, name);
     host_token *token = graph ? find_token(&graph->config.tokens, &digest) : NULL;
     if (!token) {
         graph = NULL;

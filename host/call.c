@@ -16,6 +16,7 @@
 
 struct co_call {
     int fd;
+    bool foreign;
     pf_buffer in;
     size_t taken; /* of `in`: lines that were looked at */
 };
@@ -35,8 +36,14 @@ sluice_status co_call_open(const char *socket, bool hinted, co_call **ret_call, 
         return pf_fail_memory(err);
     }
     call->fd = fd;
+    call->foreign = peer.user != pf_user();
     *ret_call = call;
     return SLUICE_OK;
+}
+
+bool co_call_is_foreign(const co_call *call)
+{
+    return call->foreign;
 }
 
 void co_call_close(co_call *call)

@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONFIG_BYTES_MAX (UINT64_C(1) << 20)
-#define CONFIG_NODES_MAX 65536u
+#define CONFIG_BYTES_MAX (UINT64_C(16) << 20)
+#define CONFIG_NODES_MAX (UINT32_C(1) << 20)
 #define NAME_MAX_BYTES   255u
 #define QUOTA_LEAST      (UINT64_C(8) << 20) /* an empty graph has 4 MiB; with less it could not take a row */
 
@@ -190,16 +190,20 @@ static bool name_is_valid(const char *name, size_t length)
     return true;
 }
 
+static sluice_status read_given_name(const config_parser *parser, const st_node *node, host_graph_config *graph)
+{
+    PF_TRY(expect(parser, node, ST_NODE_STRING));
+    if (!name_is_valid(node->text, node->length))
+        return fault(parser, node, "a name must have 1 to %u bytes, no control characters and no \"/\"",
+                     NAME_MAX_BYTES);
+    return copy(parser, node->text, &graph->name);
+}
+
 static sluice_status read_name(const config_parser *parser, const st_node *object, host_graph_config *graph)
 {
     const st_node *node = st_node_member(object, "name");
-    if (node) {
-        PF_TRY(expect(parser, node, ST_NODE_STRING));
-        if (!name_is_valid(node->text, node->length))
-            return fault(parser, node, "a name must have 1 to %u bytes, no control characters and no \"/\"",
-                         NAME_MAX_BYTES);
-        return copy(parser, node->text, &graph->name);
-    }
+    if (node)
+        return read_given_name(parser, node, graph);
     size_t length = strlen(graph->path);
     while (length > 1 && graph->path[length - 1] == '/')
         length--;
@@ -391,18 +395,15 @@ static sluice_status read_maintenance(const config_parser *parser, const st_node
     return into->optimize || into->gc ? SLUICE_OK : fault(parser, object, "a task is missing: \"optimize\" or \"gc\"");
 }
 
-static sluice_status read_graph(const config_parser *parser, const st_node *object, host_graph_config *graph)
+static const char *const graph_members[] = {
+    "path", "name", "weight",  "max_jobs",         "queue",       "memory", "quota",
+    "mode", "uids", "readers", "deadline_seconds", "maintenance", "tokens", NULL};
+#define SETTINGS (graph_members + 2)
+static const host_graph_config graph_defaults = {.weight = 1, .max_jobs = 4, .queue = 64};
+
+static sluice_status read_settings(const config_parser *parser, const st_node *object, host_graph_config *graph)
 {
-    static const char *const names[] = {"path", "name", "weight",  "max_jobs",         "queue",       "memory", "quota",
-                                        "mode", "uids", "readers", "deadline_seconds", "maintenance", "tokens", NULL};
     uint32_t mode = HOST_OPTIMISTIC;
-    *graph = (host_graph_config){.weight = 1, .max_jobs = 4, .queue = 64};
-    PF_TRY(expect_members(parser, object, names));
-    const st_node *path = st_node_member(object, "path");
-    if (!path)
-        return fault(parser, object, "\"path\" is missing");
-    PF_TRY(read_path(parser, path, &graph->path));
-    PF_TRY(read_name(parser, object, graph));
     PF_TRY(read_u32(parser, object, "weight", 1, HOST_WEIGHT_MAX, &graph->weight));
     PF_TRY(read_u32(parser, object, "max_jobs", 1, HOST_JOBS_MAX, &graph->max_jobs));
     PF_TRY(read_u32(parser, object, "queue", 1, HOST_QUEUE_MAX, &graph->queue));
@@ -415,6 +416,30 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     PF_TRY(read_tokens(parser, object, false, &graph->tokens));
     PF_TRY(read_users(parser, object, "readers", &graph->readers));
     return read_users(parser, object, "uids", &graph->users);
+}
+
+static sluice_status read_graph(const config_parser *parser, const st_node *object, host_graph_config *graph)
+{
+    *graph = graph_defaults;
+    PF_TRY(expect_members(parser, object, graph_members));
+    const st_node *path = st_node_member(object, "path");
+    if (!path)
+        return fault(parser, object, "\"path\" is missing");
+    PF_TRY(read_path(parser, path, &graph->path));
+    PF_TRY(read_name(parser, object, graph));
+    return read_settings(parser, object, graph);
+}
+
+sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,
+                                 host_graph_config *ret_graph, sluice_error *err)
+{
+    const config_parser parser = {.file = file, .err = err};
+    *ret_graph = graph_defaults;
+    PF_TRY(read_given_name(&parser, name, ret_graph));
+    if (!settings)
+        return SLUICE_OK;
+    PF_TRY(expect_members(&parser, settings, SETTINGS));
+    return read_settings(&parser, settings, ret_graph);
 }
 
 static sluice_status check_twins(const config_parser *parser, const st_node *list)
@@ -437,7 +462,7 @@ static sluice_status read_graphs(const config_parser *parser, const st_node *roo
     const st_node *list = st_node_member(root, "graphs");
     uint32_t at = 0;
     if (!list)
-        return fault(parser, root, "\"graphs\" is missing");
+        return parser->config->directory ? SLUICE_OK : fault(parser, root, "\"graphs\" is missing");
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count > HOST_GRAPHS_MAX)
         return fault(parser, list, "more than %u graphs", HOST_GRAPHS_MAX);
@@ -484,11 +509,19 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
     return copy(parser, node->text, &parser->config->http);
 }
 
+static sluice_status read_flag(const config_parser *parser, const st_node *object, const char *name, bool *value)
+{
+    const st_node *node = st_node_member(object, name);
+    *value = node && node->boolean;
+    return node ? expect(parser, node, ST_NODE_BOOL) : SLUICE_OK;
+}
+
 static sluice_status read_root(const config_parser *parser, const st_node *root)
 {
     static const char *const names[] = {
-        "socket",          "socket_mode", "http",   "workers", "connections", "requests_per_second",
-        "stopped_seconds", "http_names",  "graphs", "log",     "api",         NULL};
+        "socket",  "socket_mode", "directory",           "open_graphs",     "stuck_seconds", "http_graph_ids", "http",
+        "workers", "connections", "requests_per_second", "stopped_seconds", "http_names",    "graphs",         "log",
+        "api",     NULL};
     host_config *config = parser->config;
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
@@ -500,10 +533,11 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(read_mode(parser, root));
     PF_TRY(read_http(parser, root));
     PF_TRY(read_api(parser, st_node_member(root, "api"), &config->api));
-    const st_node *http_names = st_node_member(root, "http_names");
-    if (http_names)
-        PF_TRY(expect(parser, http_names, ST_NODE_BOOL));
-    config->http_names = http_names && http_names->boolean;
+    PF_TRY(read_flag(parser, root, "http_names", &config->http_names));
+    PF_TRY(read_flag(parser, root, "http_graph_ids", &config->http_graph_ids));
+    const st_node *directory = st_node_member(root, "directory");
+    if (directory)
+        PF_TRY(read_path(parser, directory, &config->directory));
     const st_node *log = st_node_member(root, "log");
     if (log)
         PF_TRY(expect(parser, log, ST_NODE_STRING));
@@ -514,6 +548,8 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(read_u32(parser, root, "connections", 1, HOST_CONNECTIONS_MAX, &config->connections));
     PF_TRY(read_u32(parser, root, "requests_per_second", 1, 1000000, &config->requests_per_second));
     PF_TRY(read_u32(parser, root, "stopped_seconds", 0, 86400, &config->stopped_seconds));
+    PF_TRY(read_u32(parser, root, "stuck_seconds", 1, 86400, &config->stuck_seconds));
+    PF_TRY(read_u32(parser, root, "open_graphs", 1, 256, &config->open_graphs));
     return read_graphs(parser, root);
 }
 
@@ -528,7 +564,9 @@ sluice_status host_config_parse(const char *file, const char *folder, const char
                                 .workers = processors < HOST_WORKERS_MAX ? processors : HOST_WORKERS_MAX,
                                 .connections = 1024,
                                 .requests_per_second = 10000,
-                                .stopped_seconds = 30};
+                                .stopped_seconds = 30,
+                                .stuck_seconds = 60,
+                                .open_graphs = 128};
     sluice_status status = st_tree_parse(text, length, CONFIG_NODES_MAX, &tree, &problem, &line, err);
     if (status == SLUICE_INPUT_SYNTAX)
         return pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the configuration is not JSON", "%s:%llu: %s", file,
@@ -584,6 +622,7 @@ void host_config_free(host_config *config)
     free(config->graphs);
     free(config->socket);
     free(config->http);
+    free(config->directory);
     host_api_config_free(&config->api);
     *config = (host_config){0};
 }

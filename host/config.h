@@ -34,12 +34,13 @@
 #define HOST_CONFIG_H
 
 #include "platform/digest.h"
+#include "store/format/tree.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define HOST_WORKERS_MAX     256u
-#define HOST_GRAPHS_MAX      256u
+#define HOST_GRAPHS_MAX      4096u
 #define HOST_CONNECTIONS_MAX 4096u
 #define HOST_UIDS_MAX        64u
 #define HOST_WEIGHT_MAX      1000u
@@ -112,9 +113,12 @@ void host_graph_config_free(host_graph_config *config); /* safe on a zeroed one 
 typedef struct host_config {
     char *socket; /* absolute */
     uint32_t socket_mode;
-    bool log_json;   /* else logfmt */
-    bool http_names; /* names of graphs, branches and people are shown there */
-    char *http;      /* NULL: none; absolute path, or ADDRESS:PORT */
+    bool log_json;       /* else logfmt */
+    bool http_names;     /* names of graphs, branches and people are shown there */
+    char *http;          /* NULL: none; absolute path, or ADDRESS:PORT */
+    bool http_graph_ids; /* every metric of a graph has its id as a label */
+    char *directory;     /* of the catalog; absolute, NULL: none */
+    uint32_t open_graphs, stuck_seconds;
     uint32_t workers;
     uint32_t connections;
     uint32_t requests_per_second;
@@ -129,6 +133,10 @@ sluice_status host_config_read(const char *file, host_config *ret_config, sluice
 /* The same of a text; `file` names it in messages, and relative paths begin at `folder` (with a slash at its end). */
 sluice_status host_config_parse(const char *file, const char *folder, const char *text, size_t length,
                                 host_config *ret_config, sluice_error *err);
+/* A graph of the catalog, without its path: `settings` (NULL: none) has the members of graphs[] but "path" and "name".
+ * The caller frees *ret_graph, also on failure. */
+sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,
+                                 host_graph_config *ret_graph, sluice_error *err);
 void host_config_free(host_config *config); /* safe on a zeroed one */
 const char *host_mode_name(host_mode mode);
 

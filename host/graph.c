@@ -1,8 +1,12 @@
 /*
- * The graphs that a supervisor hosts: they come with a configuration and go with another (see host/host.h).
+ * The graphs that a supervisor hosts (see host/host.h). They come from the configuration and from the catalog.
  *
- * Who hosts a graph holds the host byte of its locks/graph for as long, so that no two supervisors host one. Where its
- * clients find it stands in cache/host, which is a hint: whoever reads it asks at that socket.
+ * A hosted graph costs one structure. Only an active one has descriptors, shared memory and samples, and only active
+ * ones are visited at each turn. A graph with a job or a runner is always active; among the others, the least recently
+ * used makes room.
+ *
+ * An active graph holds the host byte of its locks/graph, so that no two supervisors run jobs on it. cache/host tells
+ * clients where to ask; it is a hint, and stays while the graph is inactive.
  */
 #include "store/graph/graph.h"
 #include "host/host.h"
@@ -11,6 +15,10 @@
 #include <string.h>
 
 #define HINT_FILE "cache/host"
+
+static host_shared unused; /* of graphs that never had a runner; never written */
+
+/* ---- files ---- */
 
 static void leave_hint(const host_server *host, const host_graph *graph)
 {
@@ -27,71 +35,183 @@ static void leave_hint(const host_server *host, const host_graph *graph)
     host_log("warn", "host-not-kept", "graph=%u code=%s", graph->number, sluice_status_name(status));
 }
 
-static void close_graph(host_graph *graph)
+static void close_files(host_graph *graph)
 {
-    if (graph->ready)
-        (void)pf_remove(graph->volume, HINT_FILE, NULL);
     host_ledger_close(graph);
+    if (graph->locks) /* closing would leave the byte with a runner that has just been forked */
+        (void)lk_lockfile_clear(graph->locks);
     lk_lockfile_close(graph->locks);
     pf_volume_close(graph->volume);
     graph->locks = NULL;
     graph->volume = NULL;
-    graph->ready = false;
 }
 
 /* A supervisor that was killed leaves the byte a little after it is gone itself, when the last process that it was
- * forking is. */
-static sluice_status take_host_byte(host_graph *graph, sluice_error *err)
+ * forking is. So only a start waits. */
+static sluice_status take_host_byte(const host_server *host, host_graph *graph, sluice_error *err)
 {
-    sluice_status status =
-        lk_take(graph->locks, LK_GRAPH_HOST, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(HOST_TAKEOVER_MS), err);
+    pf_deadline deadline = {host->began_ns + HOST_TAKEOVER_MS * INT64_C(1000000)};
+    sluice_status status = lk_take(graph->locks, LK_GRAPH_HOST, PF_LOCK_EXCLUSIVE, deadline, err);
     if (status != SLUICE_LIVE_WRITER_CONTENTION)
         return status;
     return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "another supervisor hosts the graph");
 }
 
-/* What the configuration says of it counts; where that says nothing of the kind, the graph's own mode does. A
- * graph.json that cannot be read is for those to tell who work on the graph. */
-static void find_mode(host_graph *graph)
+/* The configured mode wins over the graph's own. A graph.json that cannot be read is for jobs to report. */
+static void read_info(host_graph *graph)
 {
     static const host_mode modes[] = {
         [ST_MODE_OPTIMISTIC] = HOST_OPTIMISTIC, [ST_MODE_SINGLE] = HOST_SINGLE, [ST_MODE_QUEUED] = HOST_QUEUED};
     st_write_mode own = ST_MODE_OPTIMISTIC;
-    (void)st_graph_mode_of(graph->volume, &own, NULL);
+    (void)st_graph_info_of(graph->volume, &graph->id, &own, NULL);
     graph->mode = graph->config.mode != HOST_OPTIMISTIC ? graph->config.mode : modes[own];
 }
 
-static sluice_status open_graph(host_server *host, host_graph *graph, sluice_error *err)
+static sluice_status open_files(const host_server *host, host_graph *graph, sluice_error *err)
 {
     bool open = false; /* pf_volume_open says it better */
+    sluice_status status;
     PF_TRY(pf_folder_identity(graph->config.path, &graph->device, &graph->inode, &open, err));
     PF_TRY(pf_volume_open(graph->config.path, PF_WRITE, &graph->volume, err));
-    PF_TRY(lk_lockfile_open(graph->volume, "locks/graph", &graph->locks, err));
-    PF_TRY(take_host_byte(graph, err));
-    find_mode(graph);
-    if (!graph->disk.address)
-        PF_TRY(pf_shared_memory_make(sizeof(uint64_t), &graph->disk, err));
-    leave_hint(host, graph);
-    graph->ready = true;
+    PF_GOTO(status, failed, lk_lockfile_open(graph->volume, "locks/graph", &graph->locks, err));
+    PF_GOTO(status, failed, take_host_byte(host, graph, err));
+    read_info(graph);
+    return SLUICE_OK;
+failed:
+    close_files(graph);
+    return status;
+}
+
+/* ---- what it shares with its runners ---- */
+
+static void replace_shared(host_graph *graph, host_shared *shared)
+{
+    if (graph->shared_memory.address)
+        pf_shared_memory_free(&graph->shared_memory);
+    else if (graph->shared != &unused)
+        free(graph->shared);
+    graph->shared = shared;
+}
+
+sluice_status host_graph_share(host_graph *graph, sluice_error *err)
+{
+    pf_shared_memory memory;
+    if (graph->shared_memory.address)
+        return SLUICE_OK;
+    PF_TRY(pf_shared_memory_make(sizeof *graph->shared, &memory, err));
+    pf_descriptor_close(&memory.fd); /* runners inherit the mapping */
+    replace_shared(graph, memcpy(memory.address, graph->shared, sizeof *graph->shared));
+    graph->shared_memory = memory;
     return SLUICE_OK;
 }
 
-static void try_open(host_server *host, host_graph *graph)
+/* Counters move to the heap, because each mapping slows every fork. */
+static bool unshare_counters(host_graph *graph)
+{
+    host_shared *copy = graph->shared_memory.address ? malloc(sizeof *copy) : NULL;
+    if (copy)
+        replace_shared(graph, memcpy(copy, graph->shared, sizeof *copy));
+    return !graph->shared_memory.address;
+}
+
+bool host_graph_is_detailed(const host_server *host, const host_graph *graph)
+{
+    return host->graph_count <= HOST_DETAILED_MAX || graph->shared_memory.address;
+}
+
+/* ---- active graphs ---- */
+
+static bool is_in_use(const host_graph *graph)
+{
+    return graph->queued + graph->running + graph->runners > 0;
+}
+
+static void deactivate(host_server *host, host_graph *graph)
+{
+    host_graph **at = &host->active;
+    while (*at && *at != graph)
+        at = &(*at)->active_next;
+    if (*at) {
+        *at = graph->active_next;
+        host->active_count--;
+    }
+    graph->active_next = NULL;
+    close_files(graph);
+    host_region_free(graph);
+    host_lineage_free(graph);
+    free(graph->samples);
+    graph->samples = NULL;
+}
+
+/* Until at most `count` are active, or all that remain are in use. */
+static void evict(host_server *host, uint32_t count)
+{
+    while (host->active_count > count) {
+        host_graph *oldest = NULL;
+        for (host_graph *graph = host->active; graph; graph = graph->active_next) {
+            if (!is_in_use(graph) && (!oldest || graph->used_ns < oldest->used_ns))
+                oldest = graph;
+        }
+        if (!oldest || !unshare_counters(oldest))
+            return;
+        host_samples_take(host, oldest);
+        deactivate(host, oldest);
+    }
+}
+
+sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err)
+{
+    uint32_t limit = host_open_limit(host);
+    graph->used_ns = pf_monotonic_ns();
+    if (!graph->samples) {
+        evict(host, limit - 1);
+        if (need != HOST_ALWAYS && host->active_count >= (need == HOST_IF_ROOM ? limit : 2 * limit)) {
+            pf_fail(err, SLUICE_QUEUE_FULL, "%u other graphs have jobs", host->active_count);
+            pf_hint(err, "try again later, or raise \"open_graphs\" in the supervisor's configuration");
+            return SLUICE_QUEUE_FULL;
+        }
+        graph->samples = calloc(HOST_SAMPLES, sizeof *graph->samples);
+        if (!graph->samples)
+            return pf_fail_memory(err);
+        host_graph **at = &host->active;
+        while (*at)
+            at = &(*at)->active_next;
+        *at = graph;
+        host->active_count++;
+    }
+    if (graph->volume || !graph->ready || graph->leaving)
+        return SLUICE_OK;
+    PF_TRY(open_files(host, graph, err));
+    host_ledger_open(host, graph);
+    return SLUICE_OK;
+}
+
+uint32_t host_open_limit(const host_server *host)
+{
+    uint64_t affordable = host->descriptor_limit / HOST_GRAPH_DESCRIPTORS + 1;
+    return affordable < host->config.open_graphs ? (uint32_t)affordable : host->config.open_graphs;
+}
+
+/* ---- coming and going ---- */
+
+void host_graph_open(host_server *host, host_graph *graph)
 {
     graph->problem = (sluice_error){0};
-    if (open_graph(host, graph, &graph->problem) != SLUICE_OK) {
-        close_graph(graph);
+    graph->ready = true;
+    if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK) {
+        graph->ready = false;
         host_log("error", "graph-not-hosted", "graph=%u code=%s", graph->number,
                  sluice_status_name(graph->problem.code));
         return;
     }
-    host_ledger_open(host, graph);
-    host_log("info", "graph-hosted", "graph=%u weight=%u max_jobs=%u", graph->number, graph->config.weight,
-             graph->config.max_jobs);
-    host_runner_ahead(host, graph);
+    char id[PF_ID_TEXT];
+    pf_id_text(&graph->id, id);
+    leave_hint(host, graph);
+    host_log("info", "graph-hosted", "graph=%u weight=%u max_jobs=%u graph_id=%s", graph->number, graph->config.weight,
+             graph->config.max_jobs, id);
 }
 
-static host_graph *find_by_path(const host_server *host, const char *path)
+host_graph *host_graph_at(const host_server *host, const char *path)
 {
     host_graph *graph = host->graphs;
     while (graph && strcmp(graph->config.path, path) != 0)
@@ -99,69 +219,90 @@ static host_graph *find_by_path(const host_server *host, const char *path)
     return graph;
 }
 
-/* Takes the strings of `fresh` over. */
-static void change(host_graph *graph, host_graph_config *fresh)
+host_graph *host_graph_named(const host_server *host, const char *name)
 {
-    host_graph_config_free(&graph->config);
-    graph->config = *fresh;
-    *fresh = (host_graph_config){0};
-    graph->leaving = false;
+    for (host_graph *graph = host->active; graph; graph = graph->active_next) { /* far fewer, and the likely ones */
+        if (!graph->leaving && strcmp(graph->config.name, name) == 0)
+            return graph;
+    }
+    host_graph *graph = host->graphs;
+    while (graph && (graph->leaving || strcmp(graph->config.name, name) != 0))
+        graph = graph->next;
+    return graph;
 }
 
-static host_graph *add(host_server *host)
+host_graph *host_graph_add(host_server *host, host_graph_config *config)
 {
     host_graph **at = &host->graphs;
     host_graph *graph = calloc(1, sizeof *graph);
-    if (!graph || pf_shared_memory_make(sizeof *graph->tallies, &graph->tally_memory, NULL) != SLUICE_OK) {
-        free(graph);
+    if (!graph)
         return NULL;
-    }
-    graph->tallies = graph->tally_memory.address;
     while (*at)
         at = &(*at)->next;
     *at = graph;
+    graph->config = *config;
+    *config = (host_graph_config){0};
+    graph->shared = &unused;
     graph->number = ++host->graphs_ever;
+    graph->disk_due_ns = pf_monotonic_ns();
+    host->graph_count++;
+    host->weights += graph->config.weight;
+    return graph;
+}
+
+void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving)
+{
+    if (graph->leaving == leaving)
+        return;
+    graph->leaving = leaving;
+    host->leaving = leaving ? host->leaving + 1 : host->leaving - 1;
+    host->weights = leaving ? host->weights - graph->config.weight : host->weights + graph->config.weight;
+    if (!leaving)
+        return;
+    host_maintenance_stop(host, graph);
+    host_runners_dismiss(host, graph);
+    host_log("info", "graph-leaves", "graph=%u", graph->number);
+}
+
+host_graph *host_graph_list(host_server *host, host_graph_config *config)
+{
+    host_graph *graph = host_graph_at(host, config->path);
+    if (graph) {
+        host_graph_set_leaving(host, graph, false);
+        host->weights = host->weights - graph->config.weight + config->weight;
+        host_graph_config_free(&graph->config);
+        graph->config = *config;
+        *config = (host_graph_config){0};
+    } else if (!(graph = host_graph_add(host, config))) {
+        host_log("error", "graph-not-hosted", "code=RESOURCE_LIMIT");
+        return NULL;
+    }
+    graph->listed = true;
+    if (!graph->ready)
+        host_graph_open(host, graph);
+    else if (graph->volume)
+        read_info(graph);
     return graph;
 }
 
 void host_graphs_apply(host_server *host, host_config *config)
 {
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->listed = false;
+        graph->listed = graph->change != NULL;
     for (uint32_t i = 0; i < config->graph_count; i++) {
-        host_graph *graph = find_by_path(host, config->graphs[i].path);
-        if (!graph)
-            graph = add(host);
-        if (!graph) {
-            host_log("error", "graph-not-hosted", "code=RESOURCE_LIMIT");
-            continue;
-        }
-        change(graph, &config->graphs[i]);
-        graph->listed = true;
-        if (!graph->ready)
-            try_open(host, graph);
-        else
-            find_mode(graph);
+        host_graph *graph = host_graph_at(host, config->graphs[i].path);
+        if (!graph || !graph->change)
+            graph = host_graph_list(host, &config->graphs[i]);
+        if (graph && !graph->change)
+            graph->created = false;
     }
+    host_catalog_read(host);
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
-        if (!graph->listed && !graph->leaving) {
-            graph->leaving = true;
-            host_maintenance_stop(host, graph);
-            host_runners_dismiss(host, graph);
-            host_log("info", "graph-leaves", "graph=%u", graph->number);
-        }
+        if (!graph->listed)
+            host_graph_set_leaving(host, graph, true);
+        else if (graph->volume && !graph->leaving)
+            host_runner_ahead(host, graph);
     }
-}
-
-static bool is_in_use(const host_server *host, const host_graph *graph)
-{
-    if (graph->queued + graph->running > 0)
-        return true;
-    for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++) {
-        if (host->runners[i].state != HOST_RUNNER_NONE && host->runners[i].graph == graph)
-            return true;
-    }
-    return false;
 }
 
 static void free_graph(host_server *host, host_graph *graph)
@@ -170,25 +311,29 @@ static void free_graph(host_server *host, host_graph *graph)
         if (job->graph == graph)
             job->graph = NULL; /* it has ended */
     }
-    close_graph(graph);
-    pf_shared_memory_free(&graph->disk);
-    host_region_free(graph);
-    pf_shared_memory_free(&graph->tally_memory);
+    if (graph->ready &&
+        (graph->volume || pf_volume_open(graph->config.path, PF_WRITE, &graph->volume, NULL) == SLUICE_OK))
+        (void)pf_remove(graph->volume, HINT_FILE, NULL);
+    deactivate(host, graph);
+    replace_shared(graph, NULL);
+    host_usage_forget(host, graph);
+    host_change_free(graph->change);
     host_graph_config_free(&graph->config);
-    host_lineage_free(graph);
+    host->graph_count--;
     free(graph);
 }
 
 void host_graphs_sweep(host_server *host)
 {
-    host_graph **at = &host->graphs;
-    while (*at) {
+    evict(host, host_open_limit(host));
+    for (host_graph **at = &host->graphs; host->leaving > 0 && *at;) {
         host_graph *graph = *at;
-        if (!graph->leaving || is_in_use(host, graph)) {
+        if (!graph->leaving || is_in_use(graph)) {
             at = &graph->next;
             continue;
         }
         *at = graph->next;
+        host->leaving--;
         host_log("info", "graph-left", "graph=%u", graph->number);
         free_graph(host, graph);
     }

@@ -25,6 +25,8 @@ static void drain(host_server *host)
     host_log("info", "draining", "clients=%u", host->client_count);
     for (host_job *job = host->oldest; job; job = job->next) {
         sluice_error error = {0};
+        if (job->state == HOST_RUNNING && job->lane == HOST_FOLLOW)
+            (void)host_job_cancel(host, job, NULL); /* never refused for a read */
         if (job->state != HOST_WAITING)
             continue;
         (void)pf_fail(&error, SLUICE_WRITER_BUSY, "the supervisor exited before the job started");
@@ -59,6 +61,9 @@ static void reload(host_server *host)
     host->config.workers = config.workers;
     host->config.requests_per_second = config.requests_per_second;
     host->config.stopped_seconds = config.stopped_seconds;
+    host->config.stuck_seconds = config.stuck_seconds;
+    host->config.open_graphs = config.open_graphs;
+    host->config.http_graph_ids = config.http_graph_ids;
     host->config.http_names = config.http_names;
     host->config.log_json = config.log_json;
     host_log_as(config.log_json);
@@ -150,6 +155,7 @@ static void tick(host_server *host)
     host_regions_tick(host, now);
     host_clients_tick(host, now);
     host_samples_tick(host, now);
+    host_usage_tick(host, now);
     host_http_tick(host, now);
     host_gateway_tick(host, now);
     if (host->watchdog_ms > 0 && now >= host->next_watchdog_ns) {
@@ -203,9 +209,10 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     pf_failpoints_share(host->failpoints.address);
     PF_TRY(pf_watch_open(&host->watch, err));
     PF_TRY(pf_watch_hangups(host->watch, err));
-    pf_raise_descriptors();
+    host->descriptor_limit = pf_raise_descriptors();
     host->memory = pf_memory_available();
     PF_TRY(host_http_open(host, err));
+    PF_TRY(host_catalog_open(host, err));
     host_graphs_apply(host, &host->config);
     PF_TRY(open_api(host, err));
     /* Last: who is let in finds every graph hosted, and said so in its folder. */
@@ -213,8 +220,7 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     PF_TRY(pf_watch_descriptor(host->watch, host->listener, HOST_TAG(HOST_TAG_LISTENER, 0), true, false, err));
     host->watchdog_ms = pf_watchdog_ms();
     pf_notify_manager("READY=1");
-    host_log("info", "serving", "pid=%d workers=%u graphs=%u", (int)pf_pid(), host->config.workers,
-             host->config.graph_count);
+    host_log("info", "serving", "pid=%d workers=%u graphs=%u", (int)pf_pid(), host->config.workers, host->graph_count);
     return SLUICE_OK;
 }
 
@@ -255,6 +261,7 @@ static void close_host(host_server *host)
     }
     host_gateway_close(host);
     host_graphs_close(host);
+    host_catalog_close(host);
     while (host->oldest) {
         host_job *job = host->oldest;
         host->oldest = job->next;

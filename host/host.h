@@ -4,7 +4,9 @@
  *   config.c   the configuration
  *   host.c     the main loop: events, signals, time
  *   log.c      one event a line
- *   graph.c    graphs come and go
+ *   graph.c    graphs come and go, and are opened on demand; catalog.c, those created at run time
+ *   usage.c    their disk use; quota.c, its limit (host/quota.h)
+ *   copy.c     export and backup for tenants (host/copy.h)
  *   client.c   connections: bytes in and out, their bounds
  *   rpc.c      requests: what is asked, and whether this user may
  *   access.c   bearer tokens: their roles and rates
@@ -39,53 +41,57 @@
 
 #include "coord/pool/supervisor.h"
 #include "host/config.h"
+#include "host/quota.h"
 #include "host/serve.h"
 #include "locks/oslock.h"
 #include "ops/document.h"
 #include "platform/buffer.h"
+#include "platform/disk_usage.h"
 #include "platform/local_socket.h"
 #include "platform/tally.h"
 #include "platform/watch.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
 
-#define HOST_LINE_MAX        (UINT32_C(1) << 20) /* bytes of a request */
-#define HOST_NODES_MAX       65536u              /* values in a request */
-#define HOST_WORDS_MAX       4096u
-#define HOST_OUTPUT_KEPT     (UINT32_C(256) << 10) /* of each stream of a job, for those who ask later */
-#define HOST_UNSENT_SLOW     (UINT32_C(1) << 20)   /* a client with so much unsent output slows its job down */
-#define HOST_UNSENT_MAX      (UINT32_C(8) << 20)   /* and with so much is disconnected */
-#define HOST_STALLED_MS      30000                 /* or when it takes nothing for so long, or does not end a line */
-#define HOST_TURN_LINES      64u                   /* of one client, before others have their turn, */
-#define HOST_TURN_BYTES      (UINT32_C(64) << 10)  /* or when its answers come to so much */
-#define HOST_KEPT            8u                    /* answers to `status`, each for one user, */
-#define HOST_KEPT_MS         10                    /* which are given again for so long */
-#define HOST_WAITS_MAX       256u                  /* requests of one connection that wait for a job */
-#define HOST_HELD_MAX        512u /* descriptors that the jobs of one graph hold; lines of one user that are not whole */
-#define HOST_HELD_BYTES      (UINT64_C(64) << 20) /* of requests and answers of one user */
-#define HOST_ENDED_KEPT      256u                 /* jobs whose end is remembered */
-#define HOST_LEDGER_SLOTS    512u                 /* jobs of a graph that a killed supervisor leaves to the next */
-#define HOST_RUNNERS_MAX     512u
-#define HOST_GIVEN_UP_MAX    4u /* epochs of a graph's damaged regions that the next one voids */
-#define HOST_TICK_MS         200
-#define HOST_TAKEOVER_MS     2000 /* for the last process of a supervisor that was killed to end */
-#define HOST_CRASHES_MAX     5u   /* of one job's runners */
-#define HOST_DEATHS_MAX      250u /* of one job's runners, by kills from outside */
-#define HOST_FATES_MAX       3u   /* runners that look for what became of a job */
-#define HOST_FATE_MS         60000
-#define HOST_BACKOFF_MS      50
-#define HOST_BACKOFF_MAX     10000
-#define HOST_PATIENCE_MS     600000 /* maintenance waits so long for places that others want, too */
-#define HOST_HTTP_MAX        64u    /* requests at a time */
-#define HOST_SAMPLES         150u   /* that are kept */
-#define HOST_RECENT          30u    /* steps that `status` tells */
-#define HOST_SAMPLE_MS       2000
-#define HOST_GATES_SHOWN     64u  /* of a graph */
-#define HOST_EXITS           131u /* exit statuses that are counted */
-#define HOST_SECONDS_BUCKETS 14u
-#define HOST_RUNNER_JOBS     10000u     /* a runner that stays is replaced after so many */
-#define HOST_TOKEN_USER      UINT32_MAX /* the user of a job that a token submitted */
-#define HOST_GATEWAYS        4u         /* the current one, and replaced ones that are finishing their requests */
+#define HOST_LINE_MAX          (UINT32_C(1) << 20) /* bytes of a request */
+#define HOST_NODES_MAX         65536u              /* values in a request */
+#define HOST_WORDS_MAX         4096u
+#define HOST_OUTPUT_KEPT       (UINT32_C(256) << 10) /* of each stream of a job, for those who ask later */
+#define HOST_UNSENT_SLOW       (UINT32_C(1) << 20)   /* a client with so much unsent output slows its job down */
+#define HOST_UNSENT_MAX        (UINT32_C(8) << 20)   /* and with so much is disconnected */
+#define HOST_STALLED_MS        30000                 /* or when it takes nothing for so long, or does not end a line */
+#define HOST_TURN_LINES        64u                   /* of one client, before others have their turn, */
+#define HOST_TURN_BYTES        (UINT32_C(64) << 10)  /* or when its answers come to so much */
+#define HOST_KEPT              8u                    /* answers to `status`, each for one user, */
+#define HOST_KEPT_MS           10                    /* which are given again for so long */
+#define HOST_WAITS_MAX         256u                  /* requests of one connection that wait for a job */
+#define HOST_HELD_MAX          512u /* descriptors that the jobs of one graph hold; lines of one user that are not whole */
+#define HOST_HELD_BYTES        (UINT64_C(64) << 20) /* of requests and answers of one user */
+#define HOST_ENDED_KEPT        256u                 /* jobs whose end is remembered */
+#define HOST_LEDGER_SLOTS      512u                 /* jobs of a graph that a killed supervisor leaves to the next */
+#define HOST_RUNNERS_MAX       512u
+#define HOST_GIVEN_UP_MAX      4u /* epochs of a graph's damaged regions that the next one voids */
+#define HOST_TICK_MS           200
+#define HOST_TAKEOVER_MS       2000 /* for the last process of a supervisor that was killed to end */
+#define HOST_CRASHES_MAX       5u   /* of one job's runners */
+#define HOST_DEATHS_MAX        250u /* of one job's runners, by kills from outside */
+#define HOST_FATES_MAX         3u   /* runners that look for what became of a job */
+#define HOST_FATE_MS           60000
+#define HOST_BACKOFF_MS        50
+#define HOST_BACKOFF_MAX       10000
+#define HOST_PATIENCE_MS       600000 /* maintenance waits so long for places that others want, too */
+#define HOST_HTTP_MAX          64u    /* requests at a time */
+#define HOST_SAMPLES           150u   /* that are kept */
+#define HOST_RECENT            30u    /* steps that `status` tells */
+#define HOST_SAMPLE_MS         2000
+#define HOST_GATES_SHOWN       64u  /* of a graph */
+#define HOST_EXITS             131u /* exit statuses that are counted */
+#define HOST_SECONDS_BUCKETS   14u
+#define HOST_DETAILED_MAX      256u /* with more graphs, metrics and the page have details only of active ones */
+#define HOST_GRAPH_DESCRIPTORS 16u  /* per open graph, with its part of runners and of graphs opened beyond the limit */
+#define HOST_RUNNER_JOBS       10000u     /* a runner that stays is replaced after so many */
+#define HOST_TOKEN_USER        UINT32_MAX /* the user of a job that a token submitted */
+#define HOST_GATEWAYS          4u         /* the current one, and replaced ones that are finishing their requests */
 
 _Static_assert(PF_TALLY_PLACES == HOST_RUNNERS_MAX, "a runner's number is its place in the tallies");
 
@@ -100,16 +106,19 @@ typedef struct host_job host_job;
 typedef struct host_runner host_runner;
 typedef struct host_client host_client;
 typedef struct host_waiter host_waiter;
+typedef struct host_change host_change;
 
-typedef enum host_lane { HOST_SMALL, HOST_POOL, HOST_LANES } host_lane;
+typedef enum host_lane { HOST_SMALL, HOST_POOL, HOST_FOLLOW, HOST_LANES } host_lane;
 
 typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
 
 typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t exit, fate;
-    pf_id commit; /* with its fate */
+    pf_id commit;      /* with its fate */
+    uint32_t code;     /* of a job that failed, */
+    char message[256]; /* and its error's message */
 } host_answer;
-_Static_assert(sizeof(host_answer) == 24, "no padding is sent");
+_Static_assert(sizeof(host_answer) == 284, "no padding is sent");
 
 struct host_waiter { /* a request that is answered when its job ends */
     host_waiter *next;
@@ -147,6 +156,7 @@ struct host_job {
     unsigned attempts, crashes;
     int64_t submitted_ns, started_ns, ended_ns;
     int64_t start_by_ns, end_by_ns; /* INT64_MAX: none */
+    bool extra;                     /* it runs beyond its lane's places */
     bool cancelled;
     bool late;           /* it ran past its deadline */
     unsigned fates;      /* runners that looked for what became of it: it has failed, and only that is not known yet */
@@ -158,6 +168,8 @@ struct host_job {
     bool in_doubt;       /* a runner died and may have committed it; nobody has checked the log since */
     int exit;
     sluice_error failed; /* code OK: it ended by itself, with `exit` */
+    sluice_status code;  /* of either kind of failure, */
+    char reason[256];    /* and its message */
     host_waiter *waiters;
     pf_buffer record;     /* what is kept of it until it has ended; empty: nothing */
     uint32_t ledger_slot; /* + 1 */
@@ -200,8 +212,22 @@ typedef struct host_maintenance {
     int64_t last_us;
 } host_maintenance;
 
+typedef struct host_shared { /* by the supervisor and a graph's runners; zero at first */
+    pf_tallies tallies;
+    host_account account;
+} host_shared;
+
 struct host_graph {
-    host_graph *next;
+    host_graph *next, *active_next;
+    pf_id id;            /* from graph.json; nil: not read */
+    bool created;        /* it is the catalog's */
+    host_change *change; /* a job is creating or removing it */
+    int64_t used_ns;
+    uint32_t runners;                              /* in any state but NONE */
+    uint32_t in_lane[HOST_LANES];                  /* running jobs */
+    int64_t started_ns[HOST_LANES], idle_since_ns; /* when a job last started, and last stopped running */
+    uint64_t disk_bytes;                           /* 0: not measured */
+    int64_t disk_measured_ns, disk_due_ns;
     host_graph_config config;
     uint32_t number; /* for logs, which name nothing */
     bool listed;     /* in the configuration that is being read */
@@ -224,7 +250,6 @@ struct host_graph {
     pf_file *ledger;  /* NULL: nothing is kept */
     bool ledger_used[HOST_LEDGER_SLOTS];
     bool notes_kept;           /* the last note of a job was */
-    pf_shared_memory disk;     /* how many bytes it has, as its runners count them (platform/allowance.h) */
     uint32_t held;             /* descriptors of its jobs that have not ended */
     uint64_t pass[HOST_LANES]; /* what it has had, by weight: who has had least is next */
     unsigned crashes;          /* in a row */
@@ -232,12 +257,12 @@ struct host_graph {
     uint64_t done, failed, refused, restarts;
     uint64_t refusals[PF_TALLY_CODES]; /* by code */
     uint64_t exits[HOST_EXITS];
-    pf_shared_memory tally_memory;
-    pf_tallies *tallies; /* what its runners and their pools count; never NULL */
+    pf_shared_memory shared_memory; /* behind `shared`, once an active graph has had a runner */
+    host_shared *shared;            /* never NULL */
     host_histogram waited, took;
     host_maintenance maintenance;
     host_lineage lineage;
-    host_sample samples[HOST_SAMPLES];
+    host_sample *samples; /* HOST_SAMPLES of them; NULL: the graph is not active */
     host_sample_base sample_base;
 };
 
@@ -264,9 +289,9 @@ struct host_runner {
     uint32_t descriptor_count;
     uint8_t answer[sizeof(host_answer)];
     uint32_t answer_length;
-    bool stays;
+    bool stays, demoted;
     uint64_t jobs;
-    int64_t idle_since_ns, stopped_since_ns;
+    int64_t idle_since_ns, stopped_since_ns, killed_ns;
     uint64_t memory_kills;
     bool seated; /* `token` is its place in the graph's region */
     shm_token token;
@@ -335,7 +360,17 @@ struct host_server {
     int64_t http_due_ns; /* when the HTTP server must run even without an event */
     host_http_held http_held[HOST_HTTP_MAX];
     host_gateway gateway;
-    host_graph *graphs;
+    host_graph *graphs, *active;
+    uint32_t graph_count, active_count, leaving;
+    uint64_t weights; /* of the graphs that are not leaving */
+    uint64_t descriptor_limit;
+    pf_volume *catalog; /* NULL: none */
+    pf_file *catalog_lock;
+    pf_usage_walk *walk; /* NULL: no graph is being measured */
+    host_graph *walked;
+    uint32_t extra;        /* jobs that run beyond their lane's places */
+    int64_t next_start_ns; /* when a waiting job gets such a place */
+    host_sample samples[HOST_SAMPLES];
     host_job *oldest, *newest;
     uint32_t ended;
     host_runner runners[HOST_RUNNERS_MAX];
@@ -385,6 +420,43 @@ void host_graphs_apply(host_server *host, host_config *config);
 /* Those that have left, with nothing of theirs at work any more. */
 void host_graphs_sweep(host_server *host);
 void host_graphs_close(host_server *host);
+/* Both take the strings of `config` over; NULL: no memory. The first adds a graph that is not ready. The second adds or
+ * changes the graph at that path, and tries to host it. */
+host_graph *host_graph_add(host_server *host, host_graph_config *config);
+host_graph *host_graph_list(host_server *host, host_graph_config *config);
+void host_graph_open(host_server *host, host_graph *graph); /* makes it ready, or sets its problem */
+void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving);
+host_graph *host_graph_at(const host_server *host, const char *path);
+host_graph *host_graph_named(const host_server *host, const char *name); /* not one that is leaving */
+/* How many graphs may be active afterwards: the limit, twice the limit, any number. */
+typedef enum host_need { HOST_IF_ROOM, HOST_FOR_USER, HOST_ALWAYS } host_need;
+/* Before the graph gets a job. QUEUE_FULL: too many others have one. */
+sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err);
+uint32_t host_open_limit(const host_server *host);
+sluice_status host_graph_share(host_graph *graph, sluice_error *err); /* before a runner is forked */
+bool host_graph_is_detailed(const host_server *host, const host_graph *graph);
+
+/* ---- catalog.c ---- */
+
+sluice_status host_catalog_open(host_server *host, sluice_error *err); /* where the configuration wants it */
+/* Lists its graphs, after those of the configuration, and starts jobs that delete what a crash left. */
+void host_catalog_read(host_server *host);
+void host_catalog_close(host_server *host);
+/* The methods create_graph and remove_graph: each checks its parameters and adds the job. */
+sluice_status host_catalog_create(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
+sluice_status host_catalog_remove(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
+bool host_is_change(const op_def *op); /* is it that of such a job? */
+sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err); /* in its runner */
+void host_change_ended(host_server *host, host_job *job);
+void host_change_free(host_change *change); /* NULL allowed */
+void host_reserve_lend(const host_server *host, const host_graph *graph);
+void host_reserve_return(const host_server *host, const host_graph *graph);
+
+/* ---- usage.c ---- */
+
+void host_usage_tick(host_server *host, int64_t now);
+void host_usage_changed(host_graph *graph);
+void host_usage_forget(host_server *host, const host_graph *graph); /* before it is freed */
 
 /* ---- client.c ---- */
 
@@ -488,8 +560,13 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
 sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *err);
 /* Call after removing a waiter. A read that has lost all its clients is cancelled; a write continues. */
 void host_job_waiter_left(host_server *host, host_job *job);
+/* Ends the graph's waiting jobs, and kills its running ones. */
+void host_jobs_abort(host_server *host, const host_graph *graph);
+/* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds. */
+uint32_t host_jobs_stuck(const host_server *host, int64_t now);
+host_job *host_job_make(host_graph *graph, const op_def *op); /* without a request; NULL: no memory */
 void host_jobs_tick(host_server *host, int64_t now);
-/* One of the supervisor's own, for a graph that is ready. Takes `job` over. */
+/* One of the supervisor's own, for an active graph. Takes `job` over. */
 void host_job_add(host_server *host, host_job *job);
 int64_t host_next_start(const host_server *host); /* when a graph's pause ends; INT64_MAX: none */
 const char *host_state_name(const host_job *job);
@@ -497,6 +574,7 @@ const char *host_state_name(const host_job *job);
 /* ---- samples.c ---- */
 
 void host_samples_tick(host_server *host, int64_t now);
+void host_samples_take(host_server *host, host_graph *graph); /* what it did since its last sample */
 /* The sum of the graphs (`only` NULL: all) over `count` steps from `number` of HOST_SAMPLES on, 0 the oldest. */
 void host_sample_get(const host_server *host, const host_graph *only, uint32_t number, uint32_t count,
                      host_sample *ret_sample);
@@ -574,6 +652,7 @@ void host_runners_dismiss(host_server *host, const host_graph *graph); /* the id
 void host_runners_tick(host_server *host, int64_t now);
 bool host_runners_left(const host_server *host);
 void host_runners_kill(host_server *host);
+void host_runner_kill(host_runner *runner);
 /* Listens to a job's output again, or not, as its clients keep up. */
 void host_runner_pace(host_server *host, host_job *job);
 
@@ -597,13 +676,12 @@ typedef struct host_order {
     uint64_t length; /* of the parameters */
     uint64_t memory, quota;
     pf_id operation;
-    uint32_t command; /* in op_all */
+    const op_def *command; /* a runner is a fork, so the address holds */
     uint32_t descriptors;
     uint32_t attempt, workers;
     uint32_t foreign;
     uint32_t stopped_seconds;
     uint32_t looks; /* for what became of the job, instead of running it */
-    uint32_t spare;
     char actor[HOST_ACTOR_BYTES];
 } host_order;
 _Static_assert(sizeof(host_order) == 136, "no padding is sent");
@@ -617,7 +695,9 @@ typedef struct host_place {
     shm_token token;
     const pf_id *given_up; /* the epochs of damaged regions before this one */
     uint32_t given_up_count;
-    uint64_t *disk; /* shared by all runners of the graph */
+    host_account *account;
+    const host_graph *graph; /* as of the fork */
+    const char *directory;   /* of the catalog */
 } host_place;
 /* The whole life of a runner; returns its exit status. */
 int host_work(const host_place *place);

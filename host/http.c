@@ -9,8 +9,7 @@
  * for a moment.
  */
 #include "host/host.h"
-#include "platform/library.h"
-#include <microhttpd.h>
+#include "host/mhd.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,35 +17,6 @@
 #define TIMEOUT_SECONDS 10u
 #define MEMORY          16384u
 #define PATIENCE_MS     2000 /* for commits to be read */
-
-/* The library is loaded by a supervisor that serves HTTP: with the nine behind it, for TLS, it would be a third of
- * every command's start. */
-#define LIBRARY "libmicrohttpd.so.12"
-#define FUNCTIONS(X)                                                                                                   \
-    X(add_response_header);                                                                                            \
-    X(create_response_from_buffer);                                                                                    \
-    X(destroy_response);                                                                                               \
-    X(get_daemon_info);                                                                                                \
-    X(get_timeout);                                                                                                    \
-    X(lookup_connection_value);                                                                                        \
-    X(queue_response);                                                                                                 \
-    X(resume_connection);                                                                                              \
-    X(run);                                                                                                            \
-    X(start_daemon);                                                                                                   \
-    X(stop_daemon);                                                                                                    \
-    X(suspend_connection)
-#define DECLARE(name) __typeof__(MHD_##name) *(name)
-#define FIND(name)    PF_TRY(pf_library_find(LIBRARY, "MHD_" #name, &mhd.name, err))
-
-static struct {
-    FUNCTIONS(DECLARE);
-} mhd;
-
-static sluice_status load_library(sluice_error *err)
-{
-    FUNCTIONS(FIND);
-    return SLUICE_OK;
-}
 
 #define PUT(...) (void)pf_buffer_append_format(page, NULL, __VA_ARGS__) /* out of memory: the page is shorter */
 
@@ -142,10 +112,15 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
     uint32_t graphs = 0, lost = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         graphs += !graph->leaving;
-        lost += !graph->leaving && !graph->ready;
+        lost += !graph->leaving && !graph->ready && !graph->change;
     }
     if (host->draining)
         return respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "draining\n");
+    uint32_t stuck = host_jobs_stuck(host, pf_monotonic_ns());
+    if (stuck > 0) {
+        PUT("stuck: %u job%s made no progress for %u s\n", stuck, stuck == 1 ? "" : "s", host->config.stuck_seconds);
+        return respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
+    }
     if (lost == 0)
         return respond_text(connection, MHD_HTTP_OK, "ok\n");
     PUT("degraded: %u of %u graphs are not hosted\n", lost, graphs);
@@ -229,7 +204,7 @@ sluice_status host_http_open(host_server *host, sluice_error *err)
     const char *place = host->config.http;
     if (!place)
         return SLUICE_OK;
-    PF_TRY(load_library(err));
+    PF_TRY(host_load_mhd(err));
     if (place[0] == '/')
         PF_TRY(pf_socket_listen(place, host->config.socket_mode & 0660, &listener, err)); /* operators, not tenants */
     else

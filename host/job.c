@@ -2,19 +2,28 @@
  * Jobs: admission, queues, the choice of who is next, and ends (see host/host.h).
  *
  * Places. Each lane has as many as there are workers. A small job takes one; a job with a pool takes as many as its
- * pool has workers, which is at most its graph's share by weight, so that a long job of one graph never keeps another
- * graph waiting for its first. Within a lane the graph that has had least, by weight, is next (stride scheduling); a
- * graph that was idle begins where the others stand, so that nobody saves up turns.
+ * pool has workers, which is at most its graph's share by weight. Within a lane the graph that has had least, by weight,
+ * is next (stride scheduling); a graph that was idle begins where the others stand, so that nobody saves up turns.
+ *
+ * A running job cannot be preempted, and may wait for its client or compute for hours. So a graph with nothing running
+ * in a full lane gets an extra place, unless as many graphs as there are workers started a job there within the last
+ * slice: those are likely to end soon, and the weights should decide. No single tenant can therefore delay another by
+ * more than a slice, or at all with several workers.
+ *
+ * Followers of a change feed sleep most of the time and never end, so their lane has no places, only a limit at admission.
  */
 #include "coord/pool/memory.h"
 #include "host/host.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define STRIDE       (UINT64_C(1) << 20)
-#define MEMORY_LEAST (UINT64_C(64) << 20) /* a job with less is of no use */
+#define STRIDE        (UINT64_C(1) << 20)
+#define SLICE_NS      INT64_C(100000000)
+#define FOLLOWERS_MAX 16u                  /* of one graph */
+#define MEMORY_LEAST  (UINT64_C(64) << 20) /* a job with less is of no use */
 
 host_job *host_job_find(host_server *host, const pf_id *id)
 {
@@ -100,21 +109,16 @@ static bool one_at_a_time(const host_graph *graph)
 /* The workers that a job with a pool may have: its graph's share of them. */
 static uint32_t share_of(const host_server *host, const host_graph *graph)
 {
-    uint64_t weights = 0;
-    for (const host_graph *other = host->graphs; other; other = other->next)
-        weights += other->leaving ? 0 : other->config.weight;
-    uint64_t share = weights ? (uint64_t)host->config.workers * graph->config.weight / weights : 1;
+    uint64_t share = graph->leaving ? 1 : (uint64_t)host->config.workers * graph->config.weight / host->weights;
     return share > 0 ? (uint32_t)share : 1;
 }
 
 /* Of one job: as configured, else its graph's share of half of what there is. */
 static uint64_t memory_of(const host_server *host, const host_graph *graph)
 {
-    uint64_t weights = graph->config.weight;
+    uint64_t weights = host->weights + (graph->leaving ? graph->config.weight : 0);
     if (graph->config.memory)
         return graph->config.memory;
-    for (const host_graph *other = host->graphs; other; other = other->next)
-        weights += other != graph ? other->config.weight : 0;
     uint64_t memory = host->memory / 2 / weights * graph->config.weight / graph->config.max_jobs;
     return memory > MEMORY_LEAST ? memory : MEMORY_LEAST;
 }
@@ -131,12 +135,12 @@ static bool has_memory(const host_server *host, const host_graph *graph)
 static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane)
 {
     bool serial = one_at_a_time(graph), blocked = serial && graph->writing > 0;
-    uint32_t beside = serial ? graph->running - graph->writing : graph->running;
+    uint32_t beside = graph->running - graph->in_lane[HOST_FOLLOW] - (serial ? graph->writing : 0);
     for (host_job *job = graph->queue; job; job = job->queued_next) {
         if (job->low != low)
             continue;
         bool writer = serial && !job->reads;
-        if (job->lane == lane && (writer ? !blocked : beside < graph->config.max_jobs))
+        if (job->lane == lane && (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs))
             return job;
         blocked |= writer;
     }
@@ -152,20 +156,55 @@ static bool is_patient(const host_job *job, int64_t now)
 /* The first waiting job of this lane that its graph lets start now. */
 static host_job *eligible(const host_server *host, const host_graph *graph, host_lane lane, int64_t now)
 {
-    if (graph->not_before_ns > now || !has_memory(host, graph) ||
-        (lane == HOST_SMALL && !host_runner_can_start(host, graph)))
+    if (!graph->queue || graph->not_before_ns > now || !has_memory(host, graph) ||
+        (graph->change && graph->runners > 0) || (lane == HOST_SMALL && !host_runner_can_start(host, graph)))
         return NULL;
     host_job *job = first_waiting(graph, false, lane);
     return job ? job : first_waiting(graph, true, lane);
 }
 
-static host_job *choose(const host_server *host, host_lane lane, int64_t now)
+static bool is_full(const host_server *host, host_lane lane, uint32_t more)
+{
+    return lane != HOST_FOLLOW && host->used[lane] + more > host->config.workers;
+}
+
+/* From when a full lane gives extra places. */
+static int64_t extra_place_from(const host_server *host, host_lane lane, int64_t now)
+{
+    uint32_t young = 0;
+    int64_t first_old_ns = INT64_MAX;
+    for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
+        int64_t old_ns = graph->started_ns[lane] + SLICE_NS;
+        if (graph->in_lane[lane] == 0 || old_ns <= now)
+            continue;
+        young++;
+        first_old_ns = old_ns < first_old_ns ? old_ns : first_old_ns;
+    }
+    return young < host->config.workers ? now : first_old_ns;
+}
+
+static bool may_take_extra_place(const host_server *host, const host_job *job)
+{
+    return !job->low && job->graph->in_lane[job->lane] == 0 && host->extra < host_open_limit(host) / 2 + 1;
+}
+
+static host_job *choose(host_server *host, host_lane lane, int64_t now)
 {
     host_job *best = NULL;
-    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+    int64_t extra_ns = 0;
+    for (host_graph *graph = host->active; graph; graph = graph->active_next) {
         host_job *job = eligible(host, graph, lane, now);
-        if (!job || host->used[lane] + job->workers > host->config.workers)
+        if (!job)
             continue;
+        if (is_full(host, lane, job->workers)) {
+            if (!may_take_extra_place(host, job))
+                continue;
+            extra_ns = extra_ns ? extra_ns : extra_place_from(host, lane, now);
+            if (extra_ns > now) {
+                host->next_start_ns = extra_ns < host->next_start_ns ? extra_ns : host->next_start_ns;
+                continue;
+            }
+        }
         bool patient = is_patient(job, now), best_patient = best && is_patient(best, now);
         if (!best || (patient == best_patient ? graph->pass[lane] < best->graph->pass[lane] : best_patient))
             best = job;
@@ -180,6 +219,16 @@ static void charge(host_server *host, host_job *job)
         graph->pass[job->lane] = host->pass[job->lane];
     host->pass[job->lane] = graph->pass[job->lane];
     graph->pass[job->lane] += STRIDE * job->workers / graph->config.weight;
+}
+
+static uint64_t reserved_by(const host_job *job)
+{
+    return job->lane == HOST_FOLLOW ? 0 : job->memory;
+}
+
+static bool needs_reserve(const host_job *job)
+{
+    return job->command == &op_gc_def || job->command == &op_recover_def;
 }
 
 static void start(host_server *host, host_job *job)
@@ -200,15 +249,22 @@ static void start(host_server *host, host_job *job)
                          : INT64_MAX;
     job->graph->running++;
     job->graph->writing += !job->reads;
+    job->graph->in_lane[job->lane]++;
+    job->graph->started_ns[job->lane] = pf_monotonic_ns();
     host->used[job->lane] += job->workers;
+    job->extra = is_full(host, job->lane, 0);
+    host->extra += job->extra;
+    if (needs_reserve(job))
+        host_reserve_lend(host, job->graph);
     job->memory = memory_of(host, job->graph);
-    host->memory_used += job->memory;
+    host->memory_used += reserved_by(job);
     if (host_runner_start(host, job, &error) != SLUICE_OK)
         host_job_end(host, job, 0, &error);
 }
 
 void host_dispatch(host_server *host)
 {
+    host->next_start_ns = INT64_MAX;
     for (unsigned lane = 0; lane < HOST_LANES; lane++) {
         host_job *job;
         while ((job = choose(host, (host_lane)lane, pf_monotonic_ns())))
@@ -219,9 +275,9 @@ void host_dispatch(host_server *host)
 
 int64_t host_next_start(const host_server *host)
 {
-    int64_t next = INT64_MAX;
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        if (graph->queue && graph->not_before_ns != 0 && graph->not_before_ns < next)
+    int64_t next = host->next_start_ns, now = pf_monotonic_ns();
+    for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
+        if (graph->queue && graph->not_before_ns > now && graph->not_before_ns < next)
             next = graph->not_before_ns;
     }
     return next;
@@ -256,6 +312,21 @@ static sluice_status find_room(const host_graph *graph, bool reads, uint32_t mor
     return SLUICE_QUEUE_FULL;
 }
 
+static sluice_status find_room_to_follow(const host_server *host, const host_graph *graph, sluice_error *err)
+{
+    uint32_t all = 0, own = 0;
+    for (const host_job *job = host->oldest; job; job = job->next) {
+        bool follows = job->lane == HOST_FOLLOW && job->state != HOST_ENDED;
+        all += follows;
+        own += follows && job->graph == graph;
+    }
+    if (own < FOLLOWERS_MAX && all < host_open_limit(host))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_QUEUE_FULL, "too many clients follow change feeds here (%u on this graph)", own);
+    pf_hint(err, "poll with --since instead");
+    return SLUICE_QUEUE_FULL;
+}
+
 static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
 {
     if (host->draining)
@@ -264,6 +335,9 @@ static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
         *err = job->graph->problem;
         return job->graph->problem.code;
     }
+    if (job->lane == HOST_FOLLOW)
+        PF_TRY(find_room_to_follow(host, job->graph, err));
+    PF_TRY(host_graph_activate(host, job->graph, HOST_FOR_USER, err));
     return find_room(job->graph, job->reads, job->descriptor_count, err);
 }
 
@@ -289,7 +363,7 @@ void host_job_add(host_server *host, host_job *job)
     uint32_t share = share_of(host, job->graph);
     unsigned enough = co_memory_workers(memory_of(host, job->graph));
     share = share < enough ? share : enough;
-    job->workers = job->lane == HOST_SMALL ? 1 : job->workers == 0 || job->workers > share ? share : job->workers;
+    job->workers = job->lane != HOST_POOL ? 1 : job->workers == 0 || job->workers > share ? share : job->workers;
     job->previous = host->newest;
     if (host->newest)
         host->newest->next = job;
@@ -317,27 +391,34 @@ static sluice_status put_request(pf_buffer *line, const op_call *call)
     return pf_buffer_append(line, "", 1, NULL);
 }
 
-host_job *host_job_make_own(host_graph *graph, const op_call *call)
+host_job *host_job_make(host_graph *graph, const op_def *op)
 {
-    pf_buffer line = {0};
     host_job *job = calloc(1, sizeof *job);
-    if (!job || put_request(&line, call) != SLUICE_OK) {
-        pf_buffer_free(&line);
-        free(job);
+    if (!job)
         return NULL;
-    }
-    job->length = line.length - 1;
-    job->line = (char *)line.data; /* the job's from here on */
     job->id = pf_id_new();
     job->operation = pf_id_new();
-    job->command = call->op;
-    job->reads = !(call->op->traits & OP_WRITES);
+    job->command = op;
+    job->reads = !(op->traits & OP_WRITES);
     job->lane = HOST_POOL;
     job->graph = graph;
     job->user = pf_user();
     job->workers = 1;
-    job->low = true;
     job->start_by_ns = job->end_by_ns = INT64_MAX;
+    return job;
+}
+
+host_job *host_job_make_own(host_graph *graph, const op_call *call)
+{
+    pf_buffer line = {0};
+    host_job *job = put_request(&line, call) == SLUICE_OK ? host_job_make(graph, call->op) : NULL;
+    if (!job) {
+        pf_buffer_free(&line);
+        return NULL;
+    }
+    job->length = line.length - 1;
+    job->line = (char *)line.data; /* the job's from here on */
+    job->low = true;
     return job;
 }
 
@@ -348,7 +429,14 @@ static void give_back(host_server *host, const host_job *job)
     job->graph->running--;
     job->graph->writing -= !job->reads;
     host->used[job->lane] -= job->workers;
-    host->memory_used -= job->memory;
+    host->memory_used -= reserved_by(job);
+    host->extra -= job->extra;
+    job->graph->in_lane[job->lane]--;
+    job->graph->idle_since_ns = pf_monotonic_ns();
+    if (needs_reserve(job))
+        host_reserve_return(host, job->graph);
+    if (!job->reads)
+        host_usage_changed(job->graph);
 }
 
 static void count_end(const host_job *job)
@@ -388,10 +476,16 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         if (job->failed.operation_id[0] == '\0')
             pf_id_text(&job->operation, job->failed.operation_id);
     }
+    if (failed) {
+        job->code = failed->code;
+        (void)snprintf(job->reason, sizeof job->reason, "%s", failed->message);
+    }
     if (exit != 0 || failed)
         host_log(failed ? "warn" : "info", "job-failed", "graph=%u exit=%d attempts=%u code=%s", job->graph->number,
-                 exit, job->attempts, failed ? sluice_status_name(failed->code) : "-");
-    if (job == job->graph->maintenance.job)
+                 exit, job->attempts, job->code ? sluice_status_name(job->code) : "-");
+    if (host_is_change(job->command))
+        host_change_ended(host, job);
+    else if (job == job->graph->maintenance.job)
         host_maintenance_ended(job->graph, job);
     else if (job == job->graph->lineage.job)
         host_lineage_ended(host, job->graph, job);
@@ -454,7 +548,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     host_graph *graph = job->graph;
     sluice_error error = {0};
     graph->restarts += !job->reads || !job->cancelled;
-    job->in_doubt |= !job->reads;
+    job->in_doubt |= !job->reads && !host_is_change(job->command);
     if (job->fates > 0) {
         look_for_fate(host, job);
         return;
@@ -506,11 +600,26 @@ sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *er
                        "the job has started: in queued mode only waiting jobs can be cancelled");
     job->cancelled = true;
     if (job->runner && job->reads) /* reads do not poll for interrupts, and have nothing to undo */
-        pf_child_kill(&job->runner->child);
+        host_runner_kill(job->runner);
     else if (job->runner && job->fates == 0)
         pf_child_interrupt(&job->runner->child);
     host_runner_pace(host, job);
     return SLUICE_OK;
+}
+
+void host_jobs_abort(host_server *host, const host_graph *graph)
+{
+    sluice_error error = {0};
+    (void)pf_fail(&error, SLUICE_CANCELLED, "the graph is being removed");
+    for (host_job *job = host->oldest; job; job = job->next) {
+        if (job->graph != graph || job->state == HOST_ENDED)
+            continue;
+        job->cancelled = true;
+        if (job->state == HOST_WAITING)
+            host_job_end(host, job, 0, &error);
+        else if (job->runner && job->fates == 0)
+            host_runner_kill(job->runner);
+    }
 }
 
 void host_job_waiter_left(host_server *host, host_job *job)
@@ -530,10 +639,28 @@ void host_jobs_tick(host_server *host, int64_t now)
             host_job_end(host, job, 0, &error);
         } else if (job->state == HOST_RUNNING && now >= job->end_by_ns && job->runner) {
             job->late = true;
-            pf_child_kill(&job->runner->child);
+            host_runner_kill(job->runner);
         }
         job = next;
     }
+}
+
+/* A graph with a running job makes progress, however long that job is, and so does one that backs off. */
+uint32_t host_jobs_stuck(const host_server *host, int64_t now)
+{
+    int64_t since = now - host->config.stuck_seconds * INT64_C(1000000000);
+    uint32_t stuck = 0;
+    for (const host_job *job = host->oldest; job; job = job->next) {
+        if (job->state == HOST_WAITING && !job->low && job->graph->running == job->graph->in_lane[HOST_FOLLOW])
+            stuck +=
+                job->submitted_ns < since && job->graph->idle_since_ns < since && job->graph->not_before_ns < since;
+    }
+    for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++) {
+        const host_runner *runner = &host->runners[i];
+        int64_t halted_ns = runner->killed_ns ? runner->killed_ns : runner->stopped_since_ns;
+        stuck += runner->job && halted_ns != 0 && halted_ns < since;
+    }
+    return stuck;
 }
 
 const char *host_state_name(const host_job *job)

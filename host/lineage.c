@@ -15,7 +15,7 @@ bool host_lineage_is_known(const host_graph *graph, const char *branch)
 {
     const host_lineage *known = &graph->lineage;
     return known->branch && !known->job && strcmp(known->branch, branch) == 0 &&
-           known->commits == graph->tallies->counts[PF_TALLY_COMMITS] &&
+           known->commits == graph->shared->tallies.counts[PF_TALLY_COMMITS] &&
            pf_monotonic_ns() - known->asked_ns < GOOD_FOR_MS * INT64_C(1000000);
 }
 
@@ -24,6 +24,8 @@ void host_lineage_ask(host_server *host, host_graph *graph, const char *branch)
     host_lineage *known = &graph->lineage;
     op_call call = {.op = &op_log_def};
     if (known->job || host->draining || !graph->ready || graph->leaving || host_lineage_is_known(graph, branch))
+        return;
+    if (host_graph_activate(host, graph, HOST_IF_ROOM, NULL) != SLUICE_OK)
         return;
     char *name = strdup(branch);
     op_set_number(&call, "all", true);
@@ -38,7 +40,7 @@ void host_lineage_ask(host_server *host, host_graph *graph, const char *branch)
         known->text.length = 0;
     free(known->branch);
     known->branch = name;
-    known->commits = graph->tallies->counts[PF_TALLY_COMMITS];
+    known->commits = graph->shared->tallies.counts[PF_TALLY_COMMITS];
     known->asked_ns = pf_monotonic_ns();
     known->job = job;
     host_job_add(host, job);
@@ -59,4 +61,5 @@ void host_lineage_free(host_graph *graph)
 {
     pf_buffer_free(&graph->lineage.text);
     free(graph->lineage.branch);
+    graph->lineage = (host_lineage){0};
 }

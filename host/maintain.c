@@ -167,11 +167,8 @@ static void look_after(host_server *host, host_graph *graph, int64_t now)
 {
     const host_maintenance_config *wanted = &graph->config.maintenance;
     host_maintenance *own = &graph->maintenance;
-    if (own->job || !graph->ready || graph->leaving)
-        return;
     if (wanted->every_seconds == 0) {
-        if (own->next_ns != 0)
-            host_schedule_forget(graph);
+        host_schedule_forget(graph);
         own->next_ns = 0;
         own->failures = 0;
         return;
@@ -195,8 +192,27 @@ static void look_after(host_server *host, host_graph *graph, int64_t now)
     host_job_add(host, own->job);
 }
 
+/* False when no more graphs can be opened for now. */
+static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
+{
+    host_maintenance *own = &graph->maintenance;
+    bool wanted = graph->config.maintenance.every_seconds != 0;
+    if (own->job || !graph->ready || graph->leaving || (wanted ? now < own->next_ns : own->next_ns == 0))
+        return true;
+    sluice_status status = host_graph_activate(host, graph, HOST_IF_ROOM, NULL);
+    if (status == SLUICE_OK) {
+        look_after(host, graph, now);
+    } else if (status != SLUICE_QUEUE_FULL) {
+        own->failures++;
+        end_round(graph);
+    }
+    return status != SLUICE_QUEUE_FULL;
+}
+
 void host_maintenance_tick(host_server *host, int64_t now)
 {
-    for (host_graph *graph = host->graphs; graph && !host->draining; graph = graph->next)
-        look_after(host, graph, now);
+    for (host_graph *graph = host->graphs; graph && !host->draining; graph = graph->next) {
+        if (!open_if_due(host, graph, now))
+            return;
+    }
 }

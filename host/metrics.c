@@ -1,9 +1,10 @@
 /*
- * The metrics of a supervisor as Prometheus text (see host/host.h, docs/hosting.md "Metrics").
+ * The metrics of a supervisor as Prometheus text (see host/host.h, docs/monitoring.md).
  *
  * What a graph's processes did comes from its tallies (platform/tally.h), which they add to when it happens; what the
- * supervisor did itself from its own counters. Labels are the numbers of graphs and runners and words of ours: no name,
- * path, key or value, and as many as the configuration has graphs. A histogram's count is the sum of its cells as they
+ * supervisor did itself from its own counters. Labels are numbers, ids and words of ours: no name, path, key or value.
+ * Every graph has four series, and a bounded number of graphs have the rest (host_graph_is_detailed).
+ * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
 #include "host/host.h"
@@ -25,6 +26,35 @@ void host_count_seconds(host_histogram *histogram, int64_t nanoseconds)
 
 #define PUT(...) (void)pf_buffer_append_format(page, NULL, __VA_ARGS__) /* out of memory: the page is shorter */
 
+static const host_graph *next_detailed(const host_server *host, const host_graph *graph)
+{
+    bool all = host->graph_count <= HOST_DETAILED_MAX;
+    do {
+        graph = !graph ? (all ? host->graphs : host->active) : all ? graph->next : graph->active_next;
+    } while (graph && !host_graph_is_detailed(host, graph));
+    return graph;
+}
+
+#define EACH_DETAILED(graph, host) for (const host_graph *graph = NULL; ((graph) = next_detailed(host, graph));)
+
+/* Valid until the next call. */
+static const char *graph_labels(const host_graph *graph, bool with_id)
+{
+    static char labels[80];
+    char id[PF_ID_TEXT] = "";
+    if (with_id && !pf_id_is_nil(&graph->id))
+        pf_id_text(&graph->id, id);
+    int length = snprintf(labels, sizeof labels, "graph=\"%u\"", graph->number);
+    if (with_id)
+        (void)snprintf(labels + length, sizeof labels - (size_t)length, ",graph_id=\"%s\"", id);
+    return labels;
+}
+
+static const char *labels_of(const host_server *host, const host_graph *graph)
+{
+    return graph_labels(graph, host->config.http_graph_ids);
+}
+
 static void put_head(pf_buffer *page, const char *name, const char *type, const char *help)
 {
     PUT("# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
@@ -36,10 +66,10 @@ static void put_one(pf_buffer *page, const char *name, const char *type, const c
     PUT("%s %.17g\n", name, value);
 }
 
-static void put_value(pf_buffer *page, const char *name, const host_graph *graph, const char *label, const char *word,
-                      uint64_t value)
+static void put_value(pf_buffer *page, const host_server *host, const char *name, const host_graph *graph,
+                      const char *label, const char *word, uint64_t value)
 {
-    PUT("%s{graph=\"%u\"", name, graph->number);
+    PUT("%s{%s", name, labels_of(host, graph));
     if (label)
         PUT(",%s=\"%s\"", label, word);
     PUT("} %llu\n", (unsigned long long)value);
@@ -57,26 +87,46 @@ static uint64_t running_of(const host_graph *graph)
 {
     return graph->running;
 }
-static uint64_t up_of(const host_graph *graph)
-{
-    return graph->ready;
-}
 
 static void put_graphs(pf_buffer *page, const host_server *host, const char *name, const char *help, graph_value *value)
 {
     put_head(page, name, "gauge", help);
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        put_value(page, name, graph, NULL, NULL, value(graph));
+    EACH_DETAILED(graph, host)
+    put_value(page, host, name, graph, NULL, NULL, value(graph));
+}
+
+/* Of every graph. */
+static void put_inventory(pf_buffer *page, const host_server *host)
+{
+    const host_graph *graph;
+    put_head(page, "sluice_graph_up", "gauge", "One while the graph is hosted.");
+    for (graph = host->graphs; graph; graph = graph->next)
+        put_value(page, host, "sluice_graph_up", graph, NULL, NULL, graph->ready || graph->change);
+    put_head(page, "sluice_graph_info", "gauge", "The permanent id of each graph number.");
+    for (graph = host->graphs; graph; graph = graph->next)
+        PUT("sluice_graph_info{%s} 1\n", graph_labels(graph, true));
+    put_head(page, "sluice_graph_disk_bytes", "gauge", "Disk use of the graph's directory.");
+    for (graph = host->graphs; graph; graph = graph->next) {
+        if (graph->disk_bytes > 0)
+            PUT("sluice_graph_disk_bytes{%s} %llu\n", graph_labels(graph, true), (unsigned long long)graph->disk_bytes);
+    }
+    put_head(page, "sluice_graph_quota_bytes", "gauge", "The graph's quota, if it has one.");
+    for (graph = host->graphs; graph; graph = graph->next) {
+        if (graph->config.quota > 0)
+            PUT("sluice_graph_quota_bytes{%s} %llu\n", graph_labels(graph, true),
+                (unsigned long long)graph->config.quota);
+    }
 }
 
 static void put_ends(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_jobs_ended_total";
     put_head(page, name, "counter", "Finished jobs, by exit status.");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         for (unsigned exit = 0; exit < HOST_EXITS; exit++) {
             if (graph->exits[exit] > 0 || exit == 0)
-                PUT("%s{graph=\"%u\",exit=\"%u\"} %llu\n", name, graph->number, exit,
+                PUT("%s{%s,exit=\"%u\"} %llu\n", name, labels_of(host, graph), exit,
                     (unsigned long long)graph->exits[exit]);
         }
     }
@@ -85,14 +135,15 @@ static void put_ends(pf_buffer *page, const host_server *host)
 static void put_seconds(pf_buffer *page, const host_server *host, const char *name, const char *help, bool waiting)
 {
     put_head(page, name, "histogram", help);
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         const host_histogram *values = waiting ? &graph->waited : &graph->took;
         for (unsigned i = 0; i < HOST_SECONDS_BUCKETS; i++)
-            PUT("%s_bucket{graph=\"%u\",le=\"%g\"} %llu\n", name, graph->number, host_seconds_bounds[i],
+            PUT("%s_bucket{%s,le=\"%g\"} %llu\n", name, labels_of(host, graph), host_seconds_bounds[i],
                 (unsigned long long)values->buckets[i]);
-        PUT("%s_bucket{graph=\"%u\",le=\"+Inf\"} %llu\n", name, graph->number, (unsigned long long)values->count);
-        PUT("%s_sum{graph=\"%u\"} %.9g\n", name, graph->number, values->sum);
-        PUT("%s_count{graph=\"%u\"} %llu\n", name, graph->number, (unsigned long long)values->count);
+        PUT("%s_bucket{%s,le=\"+Inf\"} %llu\n", name, labels_of(host, graph), (unsigned long long)values->count);
+        PUT("%s_sum{%s} %.9g\n", name, labels_of(host, graph), values->sum);
+        PUT("%s_count{%s} %llu\n", name, labels_of(host, graph), (unsigned long long)values->count);
     }
 }
 
@@ -123,10 +174,11 @@ static void put_counters(pf_buffer *page, const host_server *host)
         if (!counters[i].help)
             continue;
         put_head(page, counters[i].name, "counter", counters[i].help);
-        for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        EACH_DETAILED(graph, host)
+        {
             for (unsigned k = i; k < COUNTERS && (k == i || !counters[k].help); k++)
-                put_value(page, counters[k].name, graph, counters[k].label, counters[k].word,
-                          graph->tallies->counts[counters[k].tally]);
+                put_value(page, host, counters[k].name, graph, counters[k].label, counters[k].word,
+                          graph->shared->tallies.counts[counters[k].tally]);
         }
     }
 }
@@ -135,9 +187,10 @@ static void put_restarts(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_worker_deaths_total";
     put_head(page, name, "counter", "Processes that died while working and were replaced.");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        put_value(page, name, graph, "process", "runner", graph->restarts);
-        put_value(page, name, graph, "process", "worker", graph->tallies->counts[PF_TALLY_WORKER_DEATHS]);
+    EACH_DETAILED(graph, host)
+    {
+        put_value(page, host, name, graph, "process", "runner", graph->restarts);
+        put_value(page, host, name, graph, "process", "worker", graph->shared->tallies.counts[PF_TALLY_WORKER_DEATHS]);
     }
 }
 
@@ -150,12 +203,13 @@ _Static_assert(CODES < PF_TALLY_CODES, "every code has a tally");
 static void put_failures(pf_buffer *page, const host_server *host, const char *name, const char *help, bool conflicts)
 {
     put_head(page, name, "counter", help);
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         for (unsigned i = 0; i < CODES; i++) {
             bool conflict = sluice_status_exit(codes[i]) == 3 && codes[i] != SLUICE_QUEUE_FULL;
-            uint64_t value = graph->tallies->failures[codes[i]];
+            uint64_t value = graph->shared->tallies.failures[codes[i]];
             if (conflict == conflicts && (conflicts || value > 0))
-                put_value(page, name, graph, "code", sluice_status_name(codes[i]), value);
+                put_value(page, host, name, graph, "code", sluice_status_name(codes[i]), value);
         }
     }
 }
@@ -164,17 +218,19 @@ static void put_refusals(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_jobs_refused_total";
     put_head(page, name, "counter", "Jobs that were not admitted, by code.");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         for (unsigned i = 0; i < CODES; i++) {
             if (graph->refusals[codes[i]] > 0 || codes[i] == SLUICE_QUEUE_FULL)
-                put_value(page, name, graph, "code", sluice_status_name(codes[i]), graph->refusals[codes[i]]);
+                put_value(page, host, name, graph, "code", sluice_status_name(codes[i]), graph->refusals[codes[i]]);
         }
     }
 }
 
-static void put_series(pf_buffer *page, const host_graph *graph, const char *name, const char *stage, pf_series series)
+static void put_series(pf_buffer *page, const host_server *host, const host_graph *graph, const char *name,
+                       const char *stage, pf_series series)
 {
-    const pf_series_cells *cells = &graph->tallies->series[series];
+    const pf_series_cells *cells = &graph->shared->tallies.series[series];
     const uint64_t *bounds = pf_series_bounds(series);
     double unit = series == PF_SERIES_GROUP ? 1 : 1e9;
     uint64_t count = 0;
@@ -183,13 +239,13 @@ static void put_series(pf_buffer *page, const host_graph *graph, const char *nam
         (void)snprintf(more, sizeof more, ",stage=\"%s\"", stage);
     for (unsigned i = 0; i < PF_TALLY_BOUNDS; i++) {
         count += cells->cells[i];
-        PUT("%s_bucket{graph=\"%u\"%s,le=\"%g\"} %llu\n", name, graph->number, more, (double)bounds[i] / unit,
+        PUT("%s_bucket{%s%s,le=\"%g\"} %llu\n", name, labels_of(host, graph), more, (double)bounds[i] / unit,
             (unsigned long long)count);
     }
     count += cells->cells[PF_TALLY_BOUNDS];
-    PUT("%s_bucket{graph=\"%u\"%s,le=\"+Inf\"} %llu\n", name, graph->number, more, (unsigned long long)count);
-    PUT("%s_sum{graph=\"%u\"%s} %.9g\n", name, graph->number, more, (double)cells->sum / unit);
-    PUT("%s_count{graph=\"%u\"%s} %llu\n", name, graph->number, more, (unsigned long long)count);
+    PUT("%s_bucket{%s%s,le=\"+Inf\"} %llu\n", name, labels_of(host, graph), more, (unsigned long long)count);
+    PUT("%s_sum{%s%s} %.9g\n", name, labels_of(host, graph), more, (double)cells->sum / unit);
+    PUT("%s_count{%s%s} %llu\n", name, labels_of(host, graph), more, (unsigned long long)count);
 }
 
 static void put_all_series(pf_buffer *page, const host_server *host)
@@ -203,13 +259,14 @@ static void put_all_series(pf_buffer *page, const host_server *host)
                {"sluice_publish_group_commits", "Commits that were published by one append.", PF_SERIES_GROUP}};
     for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++) {
         put_head(page, all[i].name, "histogram", all[i].help);
-        for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-            put_series(page, graph, all[i].name, NULL, all[i].series);
+        EACH_DETAILED(graph, host)
+        put_series(page, host, graph, all[i].name, NULL, all[i].series);
     }
     put_head(page, "sluice_write_stage_seconds", "histogram", "Time spent in each stage of the write protocol.");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         for (int stage = SLUICE_PHASE_BARRIER; stage <= SLUICE_PHASE_FINALIZE; stage++)
-            put_series(page, graph, "sluice_write_stage_seconds", sluice_phase_name((sluice_phase)stage),
+            put_series(page, host, graph, "sluice_write_stage_seconds", sluice_phase_name((sluice_phase)stage),
                        (pf_series)(PF_SERIES_PHASE + stage));
     }
 }
@@ -218,10 +275,11 @@ static void put_maintenance(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_maintenance_runs_total";
     put_head(page, name, "counter", "Finished maintenance jobs, by task and outcome.");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         for (unsigned task = 0; task < HOST_TASKS; task++) {
             for (unsigned outcome = 0; outcome < HOST_OUTCOMES; outcome++)
-                PUT("%s{graph=\"%u\",task=\"%s\",outcome=\"%s\"} %llu\n", name, graph->number, host_task_names[task],
+                PUT("%s{%s,task=\"%s\",outcome=\"%s\"} %llu\n", name, labels_of(host, graph), host_task_names[task],
                     host_outcome_names[outcome], (unsigned long long)graph->maintenance.runs[task][outcome]);
         }
     }
@@ -236,12 +294,13 @@ static void put_gates(pf_buffer *page, const host_server *host)
         const char *name = waits ? "sluice_gate_waiters" : "sluice_gate_holders";
         put_head(page, name, "gauge",
                  waits ? "Persistent runners waiting for a gate." : "Gates held by persistent runners.");
-        for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        EACH_DETAILED(graph, host)
+        {
             uint32_t count = graph->seats > 0 ? shm_gates_look(&graph->region, looks, HOST_GATES_SHOWN) : 0;
             uint64_t sum = 0;
             for (uint32_t i = 0; i < count; i++)
                 sum += waits ? looks[i].waiters : looks[i].holders;
-            put_value(page, name, graph, NULL, NULL, sum);
+            put_value(page, host, name, graph, NULL, NULL, sum);
         }
     }
 }
@@ -269,9 +328,9 @@ static void put_heaps(pf_buffer *page, const host_server *host)
     for (uint32_t number = 0; number < HOST_RUNNERS_MAX; number++) {
         const host_runner *runner = &host->runners[number];
         for (unsigned i = 0; is_alive(runner) && i < 3; i++) {
-            uint64_t value = runner->graph->tallies->heaps[number][i];
+            uint64_t value = runner->graph->shared->tallies.heaps[number][i];
             if (value > 0)
-                PUT("sluice_runner_heap_bytes{graph=\"%u\",runner=\"%u\",kind=\"%s\"} %llu\n", runner->graph->number,
+                PUT("sluice_runner_heap_bytes{%s,runner=\"%u\",kind=\"%s\"} %llu\n", labels_of(host, runner->graph),
                     number, heap_kinds[i], (unsigned long long)value);
         }
     }
@@ -287,16 +346,17 @@ static void put_processes(pf_buffer *page, const host_server *host)
     for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++) {
         const host_runner *runner = &host->runners[i];
         if (is_alive(runner))
-            PUT("sluice_runner_memory_bytes{graph=\"%u\",runner=\"%u\"} %llu\n", runner->graph->number, i,
+            PUT("sluice_runner_memory_bytes{%s,runner=\"%u\"} %llu\n", labels_of(host, runner->graph), i,
                 (unsigned long long)pf_memory_of(runner->child.pid));
     }
     put_head(page, "sluice_runners", "gauge", "Processes of a graph, by state.");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    EACH_DETAILED(graph, host)
+    {
         for (int state = HOST_RUNNER_IDLE; state <= HOST_RUNNER_LEAVING; state++) {
             uint64_t count = 0;
             for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++)
                 count += host->runners[i].graph == graph && (int)host->runners[i].state == state;
-            put_value(page, "sluice_runners", graph, "state", states[state], count);
+            put_value(page, host, "sluice_runners", graph, "state", states[state], count);
         }
     }
 }
@@ -314,6 +374,9 @@ static void put_supervisor(pf_buffer *page, const host_server *host)
     put_head(page, "sluice_workers_busy", "gauge", "Busy worker slots, by lane.");
     PUT("sluice_workers_busy{lane=\"small\"} %u\nsluice_workers_busy{lane=\"pool\"} %u\n", host->used[HOST_SMALL],
         host->used[HOST_POOL]);
+    put_one(page, "sluice_graphs_open", "gauge", "Graphs that hold descriptors and memory.", host->active_count);
+    put_one(page, "sluice_jobs_stuck", "gauge", "Jobs that make the health check fail.",
+            host_jobs_stuck(host, pf_monotonic_ns()));
     put_one(page, "sluice_connections", "gauge", "Connected clients.", host->client_count);
     put_one(page, "sluice_connections_accepted_total", "counter", "Accepted connections.", (double)host->connections);
     put_one(page, "sluice_connections_refused_total", "counter", "Connections refused over the limit.",
@@ -328,7 +391,7 @@ void host_metrics_put(pf_buffer *page, const host_server *host)
     put_supervisor(page, host);
     put_processes(page, host);
     put_heaps(page, host);
-    put_graphs(page, host, "sluice_graph_up", "One while the graph is hosted.", up_of);
+    put_inventory(page, host);
     put_graphs(page, host, "sluice_jobs_queued", "Waiting jobs.", queued_of);
     put_graphs(page, host, "sluice_jobs_running", "Running jobs.", running_of);
     put_refusals(page, host);

@@ -113,16 +113,43 @@ static void put_plots(pf_buffer *page, const host_server *host, const host_graph
 
 /* ---- tables ---- */
 
+static bool is_nearly_full(const host_graph *graph)
+{
+    return graph->config.quota > 0 && graph->disk_bytes >= graph->config.quota / 10 * 9;
+}
+
+static void put_disk(pf_buffer *page, const host_graph *graph)
+{
+    uint64_t quota = graph->config.quota;
+    if (quota > 0)
+        PUT("<meter max=\"%llu\" high=\"%llu\" value=\"%llu\"></meter> ", (unsigned long long)quota,
+            (unsigned long long)(quota / 10 * 9), (unsigned long long)graph->disk_bytes);
+    if (graph->disk_bytes > 0)
+        put_bytes(page, graph->disk_bytes);
+    else
+        PUT("?");
+    if (quota > 0) {
+        PUT(" of ");
+        put_bytes(page, quota);
+    }
+}
+
 static void put_graphs(pf_buffer *page, const host_server *host)
 {
-    static const char *const heads[] = {"graph",   "state",     "mode",      "weight",     "waiting",
-                                        "running", "done",      "failed",    "refused",    "deaths",
-                                        "commits", "conflicts", "mean time", "maintenance"};
+    static const char *const heads[] = {"graph",   "state",     "mode",      "weight",  "waiting",
+                                        "running", "done",      "failed",    "refused", "deaths",
+                                        "commits", "conflicts", "mean time", "disk",    "maintenance"};
     int64_t now = pf_monotonic_ns();
+    uint32_t shown = 0, hidden = 0;
     PUT("<h2>Graphs</h2>\n");
-    put_heads(page, heads, "lllrrrrrrrrrrl", sizeof heads / sizeof heads[0]);
+    put_heads(page, heads, "lllrrrrrrrrrrrl", sizeof heads / sizeof heads[0]);
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         const char *state = host_graph_state(graph, now), *maintenance = host_maintenance_state(graph, now);
+        if (!host_graph_is_detailed(host, graph) &&
+            ((graph->ready && !is_nearly_full(graph)) || shown++ >= HOST_DETAILED_MAX)) {
+            hidden++;
+            continue;
+        }
         PUT("<tr><td>");
         put_graph_link(page, host, graph);
         PUT("</td><td class=\"state %s\">%s</td><td>%s</td><td class=\"n\">%u</td>", state, state,
@@ -133,14 +160,19 @@ static void put_graphs(pf_buffer *page, const host_server *host)
                                     graph->failed,
                                     graph->refused,
                                     graph->restarts,
-                                    graph->tallies->counts[PF_TALLY_COMMITS],
+                                    graph->shared->tallies.counts[PF_TALLY_COMMITS],
                                     host_graph_conflicts(graph)};
         for (unsigned i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
             PUT("<td class=\"n\">%llu</td>", (unsigned long long)numbers[i]);
-        PUT("<td class=\"n\">%.1f ms</td><td class=\"state %s\">%s</td></tr>\n",
-            graph->took.count ? graph->took.sum * 1000 / (double)graph->took.count : 0.0, maintenance, maintenance);
+        PUT("<td class=\"n\">%.1f ms</td><td class=\"n\">",
+            graph->took.count ? graph->took.sum * 1000 / (double)graph->took.count : 0.0);
+        put_disk(page, graph);
+        PUT("</td><td class=\"state %s\">%s</td></tr>\n", maintenance, maintenance);
     }
-    PUT("</tbody></table></div>\n");
+    PUT("</tbody></table>");
+    if (hidden > 0)
+        PUT("<p class=\"none\">%u more graphs have had no recent job.</p>", hidden);
+    PUT("</div>\n");
 }
 
 static void put_processes(pf_buffer *page, const host_server *host, const host_graph *only)
@@ -181,7 +213,7 @@ static void put_gates(pf_buffer *page, const host_server *host, const host_graph
     shm_gate_look looks[HOST_GATES_SHOWN];
     uint32_t all = 0;
     PUT("<h2>Gates</h2>\n");
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
         bool shown = graph->seats > 0 && (!only || only == graph);
         uint32_t count = shown ? shm_gates_look(&graph->region, looks, HOST_GATES_SHOWN) : 0;
         for (uint32_t i = 0; i < count; i++) {
@@ -202,15 +234,32 @@ static void put_gates(pf_buffer *page, const host_server *host, const host_graph
     PUT(all ? "</tbody></table></div>\n" : "<div class=\"panel\"><p class=\"none\">No gate is held.</p></div>\n");
 }
 
+/* The reason is an error's message, which names nothing. */
+static void put_user_and_reason(pf_buffer *page, const host_server *host, const host_job *job)
+{
+    PUT("<td>");
+    if (host->config.http_names && job->actor[0])
+        host_put_escaped(page, job->actor, strlen(job->actor));
+    else if (host->config.http_names)
+        PUT("uid:%u", job->user);
+    PUT("</td><td class=\"wide\">");
+    if (job->code != SLUICE_OK) {
+        PUT("<b>%s</b> ", sluice_status_name(job->code));
+        host_put_escaped(page, job->reason, strlen(job->reason));
+    }
+    PUT("</td></tr>\n");
+}
+
 static void put_jobs(pf_buffer *page, const host_server *host, const host_graph *only)
 {
-    static const char *const heads[] = {"job", "graph", "command", "state", "attempts", "waited", "took"};
+    static const char *const heads[] = {"job",    "graph", "command", "state", "attempts",
+                                        "waited", "took",  "user",    "reason"};
     int64_t now = pf_monotonic_ns();
     uint32_t shown = 0;
     PUT("<h2>Queue and latest jobs</h2>\n");
-    put_heads(page, heads, "llllrrr", sizeof heads / sizeof heads[0]);
-    for (const host_job *job = host->newest; job && shown < JOBS_SHOWN; job = job->previous) {
-        if (!job->graph || (only && job->graph != only))
+    put_heads(page, heads, "llllrrrll", sizeof heads / sizeof heads[0]);
+    for (const host_job *job = host->newest; job && shown < 2 * JOBS_SHOWN; job = job->previous) {
+        if (!job->graph || (only && job->graph != only) || (shown >= JOBS_SHOWN && job->code == SLUICE_OK))
             continue;
         int64_t began = job->started_ns ? job->started_ns : job->state == HOST_ENDED ? job->ended_ns : now;
         int64_t ended = job->state == HOST_ENDED ? job->ended_ns : now;
@@ -220,10 +269,11 @@ static void put_jobs(pf_buffer *page, const host_server *host, const host_graph 
         PUT("</td><td>");
         put_graph_link(page, host, job->graph);
         PUT("</td><td>%s%s</td><td class=\"state %s\">%s</td><td class=\"n\">%u</td><td class=\"n\">%.3f s</td><td "
-            "class=\"n\">%.3f s</td></tr>\n",
+            "class=\"n\">%.3f s</td>",
             job->command->name, job->low ? " (own)" : "", strcmp(state, "done") == 0 ? "idle" : state, state,
             job->attempts, (double)(began - job->submitted_ns) / 1e9,
             job->started_ns ? (double)(ended - began) / 1e9 : 0.0);
+        put_user_and_reason(page, host, job);
         shown++;
     }
     PUT("</tbody></table></div>\n");
@@ -279,9 +329,10 @@ void host_page_put_graph(pf_buffer *page, const host_server *host, const host_gr
     put_head(page, "Sluice: a graph");
     PUT("<header><h1>Graph ");
     put_graph_name(page, host, graph);
-    PUT("</h1><p class=\"state %s\">%s</p><p>mode <b>%s</b></p><p><b>%u</b> waiting, <b>%u</b> running</p><p><a "
-        "href=\"/\">all graphs</a></p></header>\n",
+    PUT("</h1><p class=\"state %s\">%s</p><p>mode <b>%s</b></p><p><b>%u</b> waiting, <b>%u</b> running</p><p>disk <b>",
         state, state, host_mode_name(graph->mode), graph->queued, graph->running);
+    put_disk(page, graph);
+    PUT("</b></p><p><a href=\"/\">all graphs</a></p></header>\n");
     put_plots(page, host, graph);
     put_lineage(page, host, graph, branch);
     put_processes(page, host, graph);

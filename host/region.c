@@ -27,6 +27,7 @@ static sluice_status make(host_graph *graph, sluice_error *err)
     const shm_config config = {
         .workers = seats, .tasks = TASKS, .gates = GATES, .holds = HOLDS, .slice = SLICE, .news = SHM_NEWS_DEFAULT};
     PF_TRY(shm_region_make(&config, &graph->region, err));
+    pf_descriptor_close(&graph->region.memory.fd); /* runners inherit the mapping */
     graph->seats = seats;
     for (uint32_t i = 0; i < seats; i++)
         graph->seat_taken[i] = false;
@@ -117,7 +118,7 @@ static void note_given_up(host_graph *graph)
 
 void host_regions_tick(host_server *host, int64_t now)
 {
-    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+    for (host_graph *graph = host->active; graph; graph = graph->active_next) {
         if (graph->seats == 0)
             continue;
         if (host_region_is_damaged(graph)) {
@@ -138,12 +139,10 @@ void host_regions_tick(host_server *host, int64_t now)
 
 void host_regions_leave(host_server *host, const host_graph *own, bool seated)
 {
-    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+    for (host_graph *graph = host->active; graph; graph = graph->active_next) {
         if (graph != own || !seated)
             host_region_free(graph);
-        if (graph != own) {
-            pf_shared_memory_free(&graph->tally_memory);
-            pf_shared_memory_free(&graph->disk);
-        }
+        if (graph != own)
+            pf_shared_memory_free(&graph->shared_memory);
     }
 }

@@ -7,7 +7,9 @@
  * A request with a token has that token's rights instead of its user's (access.c).
  */
 #include "host/access.h"
+#include "host/copy.h"
 #include "host/host.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
@@ -156,13 +158,12 @@ static host_graph *find_graph(const rpc_request *request)
     const st_node *name = member(request, "graph", ST_NODE_STRING);
     uint64_t device = number_of(request, "device");
     uint64_t inode = number_of(request, "inode");
-    for (host_graph *graph = request->host->graphs; graph; graph = graph->next) {
-        bool meant = inode != 0 ? graph->inode == inode && graph->device == device
-                                : name && strcmp(name->text, graph->config.name) == 0;
-        if (meant && !graph->leaving && host_may_use(request->client, graph))
-            return graph;
+    host_graph *graph = inode == 0 && name ? host_graph_named(request->host, name->text) : NULL;
+    for (host_graph *other = request->host->graphs; inode != 0 && other && !graph; other = other->next) {
+        if (other->inode == inode && other->device == device && !other->leaving && host_may_use(request->client, other))
+            graph = other;
     }
-    return NULL;
+    return graph && host_may_use(request->client, graph) ? graph : NULL;
 }
 
 static sluice_status not_hosted(sluice_error *err)
@@ -225,6 +226,10 @@ static void put_job(st_json *json, const host_job *job)
     st_json_text(json, job->command->name);
     st_json_name(json, "state");
     st_json_text(json, host_state_name(job));
+    if (job->code != SLUICE_OK) {
+        op_put_text(json, "code", sluice_status_name(job->code));
+        op_put_text(json, "reason", job->reason);
+    }
     st_json_name(json, "operation_id");
     st_json_id(json, &job->operation);
     st_json_name(json, "user");
@@ -444,6 +449,8 @@ const op_def *host_find_operation(const char *command, const st_node *params)
     const char *name = words ? command : op_member_text(params, "operation");
     if (!name || (words && !words_are_good(words)))
         return NULL;
+    if (!words && strcmp(name, host_copy_def.name) == 0)
+        return &host_copy_def;
     const op_def *op = words ? find_command(name, words->first) : op_find(name);
     return op && !(op->traits & OP_LOCAL) ? op : NULL;
 }
@@ -503,6 +510,16 @@ static void set_submitter(host_job *job, const host_client *client)
     }
 }
 
+static host_lane lane_of(const op_def *op, const st_node *params)
+{
+    if (op != &op_changes_def)
+        return op->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
+    bool follows = op_member_bool(op_member(params, "request"), "follow");
+    for (const st_node *word = op_member_first(params, "words"); word; word = word->next)
+        follows |= strcmp(word->text, "--follow") == 0 || strcmp(word->text, "-f") == 0;
+    return follows ? HOST_FOLLOW : HOST_POOL;
+}
+
 /* Takes the order's descriptors over. */
 static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc_order *order, host_job **ret_job,
                               sluice_error *err)
@@ -522,7 +539,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->operation = order->has_operation ? order->operation : pf_id_new();
     job->operation_given = order->has_operation;
     job->command = order->command;
-    job->lane = order->command->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
+    job->lane = lane_of(order->command, request->params);
     job->reads = !(order->command->traits & OP_WRITES);
     job->graph = graph;
     set_submitter(job, request->client);
@@ -709,6 +726,30 @@ static void authorize(const rpc_request *request)
     end(request->host, request->client, &json);
 }
 
+typedef sluice_status catalog_fn(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
+
+static void change_catalog(const rpc_request *request, catalog_fn *change)
+{
+    sluice_error error = {0};
+    host_job *job = NULL;
+    if (!is_owner(request->client))
+        (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator creates and removes graphs");
+    else if (change(request->host, request->params, &job, &error) == SLUICE_OK &&
+             wait_for(request, job, false, &error) == SLUICE_OK)
+        return;
+    answer_error(request, &error);
+}
+
+static void create_graph(const rpc_request *request)
+{
+    change_catalog(request, host_catalog_create);
+}
+
+static void remove_graph(const rpc_request *request)
+{
+    change_catalog(request, host_catalog_remove);
+}
+
 /* ---- requests ---- */
 
 static void call(rpc_request *request, const char *method)
@@ -716,8 +757,14 @@ static void call(rpc_request *request, const char *method)
     static const struct {
         const char *name;
         void (*run)(const rpc_request *request);
-    } methods[] = {{"submit", submit}, {"list", list},        {"watch", watch},
-                   {"cancel", cancel}, {"status", status_of}, {"authorize", authorize}};
+    } methods[] = {{"submit", submit},
+                   {"list", list},
+                   {"watch", watch},
+                   {"cancel", cancel},
+                   {"status", status_of},
+                   {"authorize", authorize},
+                   {"create_graph", create_graph},
+                   {"remove_graph", remove_graph}};
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (strcmp(methods[i].name, method) == 0) {
             methods[i].run(request);
@@ -726,7 +773,7 @@ static void call(rpc_request *request, const char *method)
     }
     if (request->id.length > 0)
         answer_protocol(request->host, request->client, &request->id, CODE_METHOD,
-                        "the methods are submit, list, watch, cancel and status");
+                        "the methods are submit, list, watch, cancel, status, create_graph and remove_graph");
 }
 
 /* Only the gateway, which runs as the host's user, may name a token by its digest. */

@@ -7,6 +7,7 @@
  * its job.
  */
 #include "host/host.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
@@ -16,7 +17,8 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#define READ_STEP 65536u
+#define READ_STEP    65536u
+#define QUERY_CPU_NS INT64_C(250000000) /* after which a query yields to other jobs; it holds no lock that they need */
 
 static uint32_t number_of(const host_server *host, const host_runner *runner)
 {
@@ -35,11 +37,13 @@ static _Noreturn void become_runner(host_server *host, const host_runner *runner
                               .stays = runner->stays,
                               .region = runner->seated ? &runner->graph->region : NULL,
                               .token = runner->token,
-                              .disk = runner->graph->disk.address,
+                              .account = &runner->graph->shared->account,
+                              .graph = runner->graph,
+                              .directory = host->config.directory,
                               .given_up = runner->graph->given_up,
                               .given_up_count = runner->graph->given_up_count};
     host_regions_leave(host, runner->graph, runner->seated);
-    pf_tallies_share(runner->graph->tallies, number_of(host, runner));
+    pf_tallies_share(&runner->graph->shared->tallies, number_of(host, runner));
     if (pf_descriptor_become(far[1], 1, NULL) != SLUICE_OK || pf_descriptor_become(far[2], 2, NULL) != SLUICE_OK)
         pf_leave(1);
     pf_close_other_descriptors(keep, 1);
@@ -67,9 +71,10 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
     bool in_child = false;
     sluice_status status;
     *runner = (host_runner){.channel = -1, .output = {-1, -1}, .graph = graph, .stays = stays};
-    graph->tallies->places[number_of(host, runner)] = SLUICE_PHASE_NONE;
+    PF_TRY(host_graph_share(graph, err));
+    graph->shared->tallies.places[number_of(host, runner)] = SLUICE_PHASE_NONE;
     for (unsigned i = 0; i < 3; i++)
-        graph->tallies->heaps[number_of(host, runner)][i] = 0;
+        graph->shared->tallies.heaps[number_of(host, runner)][i] = 0;
     if (stays)
         PF_TRY(host_region_seat(graph, runner, err));
     PF_GOTO(status, done, pf_socket_pair(channel, err));
@@ -84,6 +89,7 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
     runner->output[0] = out[0];
     runner->output[1] = errors[0];
     runner->reads[0] = runner->reads[1] = true;
+    graph->runners++;
     runner->state = HOST_RUNNER_IDLE;
     runner->idle_since_ns = pf_monotonic_ns();
     runner->memory_kills = pf_memory_kills();
@@ -170,11 +176,12 @@ static uint32_t count_idle(const host_server *host, const host_runner **ret_olde
     return idle;
 }
 
-/* As many wait ahead as there are workers; the one that waited longest makes room. */
-static void make_room(host_server *host)
+/* Idle runners spare their graphs a fork and an open per job. Beyond the bound, the one that has waited longest goes. */
+static void trim_idle(host_server *host)
 {
     const host_runner *oldest;
-    if (count_idle(host, &oldest) >= host->config.workers)
+    uint32_t half = host_open_limit(host) / 2;
+    if (count_idle(host, &oldest) > (half > host->config.workers ? half : host->config.workers))
         dismiss(host, &host->runners[number_of(host, oldest)]);
 }
 
@@ -211,7 +218,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .memory = job->memory,
                         .quota = job->graph->config.quota,
                         .operation = job->operation,
-                        .command = op_position(job->command),
+                        .command = job->command,
                         .descriptors = job->fates > 0 ? 0 : job->descriptor_count,
                         .attempt = job->attempts,
                         .workers = job->workers,
@@ -221,8 +228,6 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     memcpy(order.actor, job->actor, sizeof order.actor);
     host_runner *runner = stays ? find_idle(host, job->graph) : NULL;
     if (!runner) {
-        if (stays)
-            make_room(host);
         runner = find_free(host);
         if (!runner)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are running", HOST_RUNNERS_MAX);
@@ -357,8 +362,14 @@ static void take_answer(host_server *host, host_runner *runner)
     runner->answer_length = 0;
     runner->state = HOST_RUNNER_IDLE;
     runner->idle_since_ns = pf_monotonic_ns();
-    if (!runner->stays || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving || host->draining)
+    if (!runner->stays || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
+        host->draining)
         dismiss(host, runner);
+    trim_idle(host);
+    if (job->fates == 0 && answer.exit != 0) {
+        job->code = answer.code > 0 && answer.code < PF_TALLY_CODES ? (sluice_status)answer.code : SLUICE_INTERNAL;
+        (void)snprintf(job->reason, sizeof job->reason, "%.255s", answer.message);
+    }
     if (job->fates > 0)
         host_job_fate(host, job, &answer);
     else
@@ -419,6 +430,7 @@ static void finish_death(host_server *host, host_runner *runner)
         return;
     runner->job = NULL;
     runner->state = HOST_RUNNER_NONE;
+    runner->graph->runners--;
     if (!job)
         return;
     if (WIFSIGNALED(runner->wait_status))
@@ -451,6 +463,7 @@ void host_runner_ended(host_server *host, uint32_t number)
     if (runner->job)
         runner->job->runner = NULL;
     runner->state = HOST_RUNNER_DEAD;
+    runner->killed_ns = runner->killed_ns ? runner->killed_ns : pf_monotonic_ns();
     finish_death(host, runner);
 }
 
@@ -463,6 +476,12 @@ void host_runners_dismiss(host_server *host, const host_graph *graph)
     }
 }
 
+void host_runner_kill(host_runner *runner)
+{
+    runner->killed_ns = runner->killed_ns ? runner->killed_ns : pf_monotonic_ns();
+    pf_child_kill(&runner->child);
+}
+
 /* A process that stands still is ended. (A test may want to see what its fence is worth: then it is only fenced.) */
 static void end_stopped(host_runner *runner)
 {
@@ -473,7 +492,7 @@ static void end_stopped(host_runner *runner)
         return;
     }
 #endif
-    pf_child_kill(&runner->child);
+    host_runner_kill(runner);
 }
 
 void host_runners_tick(host_server *host, int64_t now)
@@ -482,13 +501,17 @@ void host_runners_tick(host_server *host, int64_t now)
         host_runner *runner = &host->runners[i];
         if (runner->state == HOST_RUNNER_DEAD)
             finish_death(host, runner);
-        if (runner->state == HOST_RUNNER_NONE || runner->state == HOST_RUNNER_DEAD || host->config.stopped_seconds == 0)
+        if (runner->state == HOST_RUNNER_NONE || runner->state == HOST_RUNNER_DEAD)
             continue;
+        if (runner->job && runner->job->command == &op_sql_def && !runner->demoted &&
+            pf_child_cpu_ns(&runner->child) > QUERY_CPU_NS)
+            runner->demoted = pf_child_demote(&runner->child);
         if (!pf_child_is_stopped(&runner->child))
             runner->stopped_since_ns = 0;
         else if (runner->stopped_since_ns == 0)
             runner->stopped_since_ns = now;
-        else if (now - runner->stopped_since_ns > host->config.stopped_seconds * INT64_C(1000000000))
+        else if (host->config.stopped_seconds > 0 &&
+                 now - runner->stopped_since_ns > host->config.stopped_seconds * INT64_C(1000000000))
             end_stopped(runner);
     }
 }

@@ -1,14 +1,25 @@
 /*
  * What graphs did lately, in steps of HOST_SAMPLE_MS, for the page and `top` (see host/host.h): differences of
- * the counters that the metrics show, in a ring for each graph. Latencies are told from the cells of a histogram, so
+ * the counters that the metrics show, in a ring for each active graph and one for the host. Latencies are told from the cells of a histogram, so
  * they are as exact as its bounds.
  */
 #include "host/host.h"
 
-static void sample_graph(host_graph *graph, uint32_t at)
+static void add(host_sample *to, const host_sample *sample)
 {
-    const pf_tallies *tallies = graph->tallies;
-    host_sample *sample = &graph->samples[at];
+    to->commits += sample->commits;
+    to->conflicts += sample->conflicts;
+    to->syncs += sample->syncs;
+    to->queued += sample->queued;
+    to->running += sample->running;
+    for (unsigned i = 0; i <= HOST_SECONDS_BUCKETS; i++)
+        to->took[i] += sample->took[i];
+}
+
+void host_samples_take(host_server *host, host_graph *graph)
+{
+    const pf_tallies *tallies = &graph->shared->tallies;
+    host_sample *sample = &graph->samples[host->sample_at];
     host_sample_base *base = &graph->sample_base;
     const host_sample_base now = {.commits = tallies->counts[PF_TALLY_COMMITS],
                                   .conflicts = host_graph_conflicts(graph),
@@ -23,6 +34,7 @@ static void sample_graph(host_graph *graph, uint32_t at)
         sample->took[i] = (uint32_t)(now.took.buckets[i] - base->took.buckets[i]);
     sample->took[HOST_SECONDS_BUCKETS] = (uint32_t)(now.took.count - base->took.count);
     *base = now;
+    add(&host->samples[host->sample_at], sample);
 }
 
 void host_samples_tick(host_server *host, int64_t now)
@@ -31,32 +43,18 @@ void host_samples_tick(host_server *host, int64_t now)
         return;
     host->next_sample_ns = now + HOST_SAMPLE_MS * INT64_C(1000000);
     host->sample_at = (host->sample_at + 1) % HOST_SAMPLES;
-    for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        sample_graph(graph, host->sample_at);
-}
-
-static void add(host_sample *to, const host_sample *sample)
-{
-    to->commits += sample->commits;
-    to->conflicts += sample->conflicts;
-    to->syncs += sample->syncs;
-    to->queued += sample->queued;
-    to->running += sample->running;
-    for (unsigned i = 0; i <= HOST_SECONDS_BUCKETS; i++)
-        to->took[i] += sample->took[i];
+    host->samples[host->sample_at] = (host_sample){0};
+    for (host_graph *graph = host->active; graph; graph = graph->active_next)
+        host_samples_take(host, graph);
 }
 
 void host_sample_get(const host_server *host, const host_graph *only, uint32_t number, uint32_t count,
                      host_sample *ret_sample)
 {
     *ret_sample = (host_sample){0};
-    for (uint32_t i = number; i < number + count; i++) {
-        uint32_t at = (host->sample_at + 1 + i) % HOST_SAMPLES;
-        if (only)
-            add(ret_sample, &only->samples[at]);
-        for (const host_graph *graph = only ? NULL : host->graphs; graph; graph = graph->next)
-            add(ret_sample, &graph->samples[at]);
-    }
+    const host_sample *ring = only ? only->samples : host->samples;
+    for (uint32_t i = number; ring && i < number + count; i++)
+        add(ret_sample, &ring[(host->sample_at + 1 + i) % HOST_SAMPLES]);
 }
 
 double host_sample_seconds(const host_sample *sample, double share)

@@ -10,29 +10,35 @@
 #ifndef HOST_SERVE_H
 #define HOST_SERVE_H
 
+#include "host/quota.h"
 #include "ops/op.h"
+
+/* As the value of --rejects and the name of an input: the skipped rows go to that descriptor, a regular file. */
+#define HOST_REJECTS "<rejects>"
 
 /* What became of a job whose process died, found by the next one. */
 typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
 
 /* What a runner is asked to do. */
 typedef struct co_host_task {
-    const char *graph_path;   /* as configured: what the words say about the place is not looked at */
-    st_graph *graph;          /* open for writing, in runners that stay; else NULL */
-    wk_executor *executor;    /* likewise */
-    const st_node *params;    /* of the submit request */
-    bool terminal;            /* the client's standard error is one */
-    bool foreign;             /* the client is another user than the supervisor: no path is opened for it */
-    const char *actor;        /* for its commits; NULL: the default */
-    pf_id operation;          /* for a job that brought none: the same one at each attempt */
-    unsigned attempt;         /* from 1 */
-    unsigned workers;         /* that a pool may have */
-    const sluice_error *full; /* why nothing may be added to the graph; NULL: it may */
+    const char *graph_path; /* as configured: what the words say about the place is not looked at */
+    st_graph *graph;        /* open for writing, in runners that stay; else NULL */
+    wk_executor *executor;  /* likewise */
+    const st_node *params;  /* of the submit request */
+    bool terminal;          /* the client's standard error is one */
+    bool foreign;           /* the client is another user than the supervisor: no path is opened for it */
+    const char *actor;      /* for its commits; NULL: the default */
+    pf_id operation;        /* for a job that brought none: the same one at each attempt */
+    unsigned attempt;       /* from 1 */
+    unsigned workers;       /* that a pool may have */
+    host_account *account;
+    uint64_t quota;           /* 0: none */
     uint64_t memory;          /* that the job may have; 0: no bound */
     unsigned stopped_seconds; /* a process of a pool that stands still for longer is ended; 0: never */
     bool looks;               /* do not run: find the outcome of earlier attempts, and set these */
     co_host_fate fate;
     pf_id commit;
+    sluice_error failure; /* set by whoever reports the job's error */
 } co_host_task;
 
 /* Runs a call in a runner. The task, not the request, decides the graph, the limits and the default operation id. */

@@ -30,6 +30,7 @@ static void put_seconds(st_json *json, const char *name, int64_t nanoseconds)
 const char *host_graph_state(const host_graph *graph, int64_t now)
 {
     return graph->leaving                       ? "leaving"
+           : graph->change                      ? "creating"
            : !graph->ready                      ? "failed"
            : graph->crashes >= HOST_CRASHES_MAX ? "crash-loop" /* until a job comes through */
            : graph->not_before_ns > now         ? "backing-off"
@@ -41,7 +42,7 @@ uint64_t host_graph_conflicts(const host_graph *graph)
 {
     uint64_t count = 0;
     for (unsigned code = 0; code < PF_TALLY_CODES; code++)
-        count += sluice_status_exit((sluice_status)code) == 3 ? graph->tallies->failures[code] : 0;
+        count += sluice_status_exit((sluice_status)code) == 3 ? graph->shared->tallies.failures[code] : 0;
     return count;
 }
 
@@ -97,6 +98,7 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     put_number(json, "number", graph->number);
     put_text(json, "name", graph->config.name);
     put_text(json, "state", host_graph_state(graph, now));
+    op_put_id(json, "graph_id", &graph->id);
     if (!graph->ready) {
         put_text(json, "problem", sluice_status_name(graph->problem.code));
         st_json_name(json, "message");
@@ -111,10 +113,14 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     put_number(json, "failed", graph->failed);
     put_number(json, "refused", graph->refused);
     put_number(json, "restarts", graph->restarts);
-    put_number(json, "commits", graph->tallies->counts[PF_TALLY_COMMITS]);
+    put_number(json, "commits", graph->shared->tallies.counts[PF_TALLY_COMMITS]);
     put_number(json, "conflicts", host_graph_conflicts(graph));
     st_json_name(json, "seconds_mean");
     st_json_double(json, (double)(int64_t)mean / 1e6);
+    if (graph->disk_bytes > 0)
+        put_number(json, "disk_bytes", graph->disk_bytes);
+    if (graph->config.quota > 0)
+        put_number(json, "quota_bytes", graph->config.quota);
     put_maintenance(json, graph, now);
     if (detail) {
         put_number(json, "device", graph->device);
@@ -155,7 +161,7 @@ bool host_runner_look(const host_server *host, uint32_t number, int64_t now, hos
     const host_job *job = runner->job;
     if (runner->state == HOST_RUNNER_NONE || runner->state == HOST_RUNNER_DEAD)
         return false;
-    uint32_t stage = job ? runner->graph->tallies->places[number] : SLUICE_PHASE_NONE;
+    uint32_t stage = job ? runner->graph->shared->tallies.places[number] : SLUICE_PHASE_NONE;
     *ret_view = (host_runner_view){.number = number,
                                    .graph = runner->graph,
                                    .state = states[runner->state],
@@ -204,7 +210,7 @@ static void put_detail(st_json *json, const host_server *host, const host_client
     st_json_array_end(json);
     st_json_name(json, "gates");
     st_json_array(json);
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+    for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
         if (host_may_use(client, graph))
             put_gates(json, graph);
     }

@@ -5,11 +5,14 @@
 #include "host/serve.h"
 #include "ops/document.h"
 #include "ops/table.h"
+#include "platform/allowance.h"
 #include "platform/failpoint.h"
+#include "platform/memory.h"
 #include <stdio.h>
 #include <string.h>
 
-#define EXIT_INTERRUPTED 130
+#define EXIT_INTERRUPTED   130
+#define QUERY_ENGINE_BYTES (UINT64_C(64) << 20)
 
 int host_exit_status(sluice_status status)
 {
@@ -67,19 +70,31 @@ static sluice_status require_descriptor(void *context, const char *path, sluice_
     return SLUICE_PERMISSION;
 }
 
-static sluice_status admit(co_host_task *task, const op_call *call, sluice_error *err)
+static sluice_status check_files(co_host_task *task, const op_call *call, sluice_error *err)
 {
-    if (task->foreign && op_writes_files(call)) {
+    const char *rejects = has_field(call, "rejects") ? op_text(call, "rejects") : NULL;
+    if (rejects && strcmp(rejects, HOST_REJECTS) == 0)
+        PF_TRY(require_descriptor(task, rejects, err));
+    else if (op_writes_files(call)) {
         pf_fail(err, SLUICE_PERMISSION, "a supervisor does not write files for other users");
         pf_hint(err, "without --rejects, skipped rows are reported on standard error");
         return SLUICE_PERMISSION;
     }
-    if (task->foreign)
-        PF_TRY(op_each_input(call, require_descriptor, task, err));
-    if (!task->full || !(call->op->traits & OP_COMMITS))
-        return SLUICE_OK;
-    *err = *task->full;
-    return task->full->code;
+    return op_each_input(call, require_descriptor, task, err);
+}
+
+/* The retry of a write that has committed adds nothing, and must not be told that it failed. */
+static sluice_status check_quota(co_host_task *task, op_call *call, pf_buffer *storage, sluice_error *err)
+{
+    sluice_status status = host_quota_admit(task->account, task->quota, call, storage, err);
+    if (status != SLUICE_QUOTA)
+        return status;
+    find_fate(task, call);
+    if (task->fate != CO_FATE_COMMITTED)
+        return status;
+    pf_error_clear(err);
+    pf_allowance_set(NULL);
+    return SLUICE_OK;
 }
 
 sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
@@ -89,9 +104,15 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         find_fate(task, call);
         return pf_fail(err, SLUICE_CANCELLED, "the job is not run again");
     }
-    sluice_status status = admit(task, call, err);
+    pf_buffer records = {0};
+    if (call->op == &op_sql_def) /* DuckDB's own limit misses some allocations, such as one huge string */
+        pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
+    sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = check_quota(task, call, &records, err);
     if (status == SLUICE_OK)
         status = op_run(call, err);
+    pf_buffer_free(&records);
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {
         /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
@@ -125,6 +146,7 @@ done:
     if (status != SLUICE_OK && !task->looks) {
         op_mark_committed(&call, &error);
         op_send_error(&call, &error);
+        task->failure = error;
     }
     op_request_free(&call);
     return host_exit_status(status);

@@ -6,7 +6,6 @@
  */
 #include "adapters/registry.h"
 #include "host/host.h"
-#include "platform/allowance.h"
 #include "platform/check.h"
 #include "platform/confine.h"
 #include "platform/duckdb.h"
@@ -20,12 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COUNT_EVERY   64u
 #define HEAP_EVERY_MS 100
-
-/* What jobs make there counts against the quota while they make it. Logs, intents and control/ grow by little, and what
- * recovery does never fails for a quota. */
-static const char *const staged[] = {"tables/", "attempts/", NULL};
 
 typedef struct work_state {
     const host_place *place;
@@ -38,10 +32,7 @@ typedef struct work_state {
     bool interrupted;
     host_order order;
     int64_t heap_told_ns;
-    unsigned uncounted; /* orders since the bytes on disk were counted */
-    sluice_error full;
-    co_host_fate fate;
-    pf_id commit;
+    host_answer answer;
     char *line;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
@@ -133,36 +124,17 @@ static bool is_true(const st_node *params, const char *name)
     return node && node->kind == ST_NODE_BOOL && node->boolean;
 }
 
-/* Counted anew now and then, and whenever it would matter: a job begins only while its graph has less than its quota,
- * and ends when it comes to have more. */
-static const sluice_error *find_full(work_state *worker)
+static void note_failure(work_state *worker, const sluice_error *error)
 {
-    uint64_t quota = worker->order.quota;
-    uint64_t used = __atomic_load_n(worker->place->disk, __ATOMIC_RELAXED);
-    const pf_allowance allowance = {
-        .used = worker->place->disk, .limit = quota, .folder = worker->place->graph_path, .counted = staged};
-    pf_allowance_set(quota > 0 ? &allowance : NULL);
-    if (quota == 0)
-        return NULL;
-    if (used == 0 || used >= quota || worker->uncounted++ >= COUNT_EVERY) {
-        used = pf_folder_bytes(worker->place->graph_path);
-        __atomic_store_n(worker->place->disk, used, __ATOMIC_RELAXED);
-        worker->uncounted = 0;
-    }
-    if (used < quota)
-        return NULL;
-    worker->full = (sluice_error){0};
-    (void)pf_fail(&worker->full, SLUICE_QUOTA, "the graph uses %llu bytes of disk, but its quota is %llu",
-                  (unsigned long long)used, (unsigned long long)quota);
-    pf_hint(&worker->full, PF_QUOTA_HINT);
-    return &worker->full;
+    worker->answer.code = (uint32_t)error->code;
+    (void)snprintf(worker->answer.message, sizeof worker->answer.message, "%s", error->message);
 }
 
 /* The supervisor has looked at all of it before. */
 static int run(work_state *worker, const st_node *params)
 {
     const st_node *words = st_node_member(params, "words");
-    const op_def *op = op_all[worker->order.command];
+    const op_def *op = worker->order.command;
     const st_node *inputs = st_node_member(params, "inputs");
     uint32_t input_count = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->count : 0;
     const char **names = texts_of(input_count > 0 ? inputs : NULL);
@@ -183,7 +155,8 @@ static int run(work_state *worker, const st_node *params)
                          .operation = worker->order.operation,
                          .attempt = worker->order.attempt,
                          .workers = worker->order.workers,
-                         .full = find_full(worker),
+                         .account = worker->place->account,
+                         .quota = worker->order.quota,
                          .memory = worker->order.memory,
                          .stopped_seconds = worker->order.stopped_seconds};
     int exit = 1;
@@ -191,12 +164,18 @@ static int run(work_state *worker, const st_node *params)
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         pf_inputs_give(names, worker->descriptors, task.looks ? 0 : input_count);
+        for (uint32_t i = 0; i < input_count && !task.looks; i++) {
+            if (strcmp(names[i], HOST_REJECTS) == 0)
+                pf_output_give(HOST_REJECTS, worker->descriptors[i]);
+        }
         if (is_true(params, "confirm") && !task.looks)
             pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
         exit =
             words ? worker->place->run_words(op->name, given.words, words->count, &task) : host_task_serve(&task, op);
-        worker->fate = task.fate;
-        worker->commit = task.commit;
+        worker->answer.fate = (uint32_t)task.fate;
+        worker->answer.commit = task.commit;
+        note_failure(worker, &task.failure);
+        pf_output_give(NULL, -1);
         pf_inputs_give(NULL, NULL, 0);
         pf_inputs_confirm_with(-1);
     }
@@ -284,12 +263,22 @@ static void tell_heap(work_state *worker)
     worker->heap_told_ns = now;
 }
 
-static bool answer(const work_state *worker, int exit)
+static bool answer(work_state *worker, int exit)
 {
-    const host_answer words = {.exit = (uint32_t)exit, .fate = (uint32_t)worker->fate, .commit = worker->commit};
     size_t done = 0;
+    worker->answer.exit = (uint32_t)exit;
     (void)fflush(NULL);
-    return pf_socket_send(worker->place->channel, &words, sizeof words, NULL, 0, &done, NULL) == SLUICE_OK;
+    return pf_socket_send(worker->place->channel, &worker->answer, sizeof worker->answer, NULL, 0, &done, NULL) ==
+           SLUICE_OK;
+}
+
+/* Not confined: it works in the catalog, and no tenant's input reaches it. */
+static void change_catalog(work_state *worker)
+{
+    sluice_error error = {0};
+    sluice_status status = host_change_run(worker->place->directory, worker->place->graph, &error);
+    note_failure(worker, &error);
+    (void)answer(worker, host_exit_status(status));
 }
 
 int host_work(const host_place *place)
@@ -310,6 +299,11 @@ int host_work(const host_place *place)
     open_graph(&worker);
     bool confined = false;
     while (next_order(&worker)) {
+        worker.answer = (host_answer){0};
+        if (host_is_change(worker.order.command)) {
+            change_catalog(&worker);
+            break;
+        }
         worker.interrupted = false;
         pf_drop_interrupts();
         if (place->stays && !bounded && worker.order.memory > 0)

@@ -2,7 +2,7 @@
  * The allowance of this process (see platform/allowance.h).
  */
 #include "platform/allowance.h"
-#include "platform/local_socket.h"
+#include "platform/disk_usage.h"
 #include <string.h>
 
 static pf_allowance allowance;
@@ -12,18 +12,21 @@ void pf_allowance_set(const pf_allowance *given)
     allowance = given ? *given : (pf_allowance){0};
 }
 
-bool pf_allowance_counts(const char *path)
+pf_charge pf_allowance_charge(const char *path)
 {
-    for (const char *const *prefix = allowance.used ? allowance.counted : NULL; prefix && *prefix; prefix++) {
+    if (!allowance.used)
+        return PF_CHARGE_NONE;
+    for (const char *const *prefix = allowance.limited; *prefix; prefix++) {
         if (strncmp(path, *prefix, strlen(*prefix)) == 0)
-            return true;
+            return PF_CHARGE_LIMITED;
     }
-    return false;
+    return PF_CHARGE_COUNTED;
 }
 
-sluice_status pf_allowance_take(uint64_t bytes, sluice_error *err)
+sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err)
 {
-    if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit)
+    if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||
+        charge != PF_CHARGE_LIMITED)
         return SLUICE_OK;
     uint64_t used = pf_folder_bytes(allowance.folder);
     bool fits = used <= allowance.limit && bytes <= allowance.limit - used;
@@ -31,7 +34,7 @@ sluice_status pf_allowance_take(uint64_t bytes, sluice_error *err)
     if (fits)
         return SLUICE_OK;
     (void)pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk and needs %llu more, but its quota is %llu",
-                  (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.limit);
+                  (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.quota);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;
 }

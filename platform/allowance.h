@@ -2,9 +2,9 @@
  * Disk space that the processes of a graph may take together: counted as files grow, so that the write that would go
  * beyond it is refused and nothing of it is made.
  *
- * One per process, for files that it creates in the named folders of any volume; other files (logs, intents, what
- * recovery writes) never wait for space of their own. What is removed is seen when the count comes to the limit: then
- * it is taken anew from the disk.
+ * One per process. Every file that the process creates is counted, but only those in the named directories are refused:
+ * logs, intents and what recovery writes never fail for a quota. What is removed is seen when the count reaches the
+ * limit, because the disk is then measured again.
  */
 #ifndef PLATFORM_ALLOWANCE_H
 #define PLATFORM_ALLOWANCE_H
@@ -14,10 +14,10 @@
 #include <stdint.h>
 
 typedef struct pf_allowance {
-    uint64_t *used; /* in memory that the processes share */
-    uint64_t limit;
-    const char *folder;         /* an absolute path: what is counted anew */
-    const char *const *counted; /* prefixes of paths below a volume's root; ends with NULL */
+    uint64_t *used;             /* in memory that the processes share */
+    uint64_t limit, quota;      /* the limit may exceed the quota, which messages name */
+    const char *folder;         /* an absolute path: what is measured */
+    const char *const *limited; /* prefixes of paths below a volume's root; ends with NULL */
 } pf_allowance;
 
 /* What makes room. */
@@ -27,9 +27,10 @@ typedef struct pf_allowance {
 
 /* Copied, but not what it points to; NULL: no bound. */
 void pf_allowance_set(const pf_allowance *allowance);
-/* Does a file of this path, when it is created now, count? */
-bool pf_allowance_counts(const char *path);
+typedef enum pf_charge { PF_CHARGE_NONE, PF_CHARGE_COUNTED, PF_CHARGE_LIMITED } pf_charge;
+/* How a file that is created now is charged. */
+pf_charge pf_allowance_charge(const char *path);
 /* QUOTA when so much more is not allowed. */
-sluice_status pf_allowance_take(uint64_t bytes, sluice_error *err);
+sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err);
 
 #endif

@@ -105,6 +105,10 @@
     X(INIT_AFTER_LAYOUT, "init.after_layout")                                                                          \
     X(INIT_BEFORE_PUBLISH, "init.before_publish")                                                                      \
     X(INIT_AFTER_PUBLISH, "init.after_publish")                                                                        \
+    X(CATALOG_BEFORE_PUBLISH, "catalog.before_publish")                                                                \
+    X(CATALOG_AFTER_PUBLISH, "catalog.after_publish")                                                                  \
+    X(CATALOG_AFTER_RETIRE, "catalog.after_retire")                                                                    \
+    X(CATALOG_AFTER_DELETE, "catalog.after_delete")                                                                    \
     X(WORKER_AFTER_START, "worker.after_start")                                                                        \
     X(WORKER_AFTER_TAKE, "worker.after_take")                                                                          \
     X(WORKER_BEFORE_DONE, "worker.before_done")

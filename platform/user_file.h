@@ -104,6 +104,9 @@ typedef enum pf_output_mode {
 
 /* USAGE when the folder is missing or the path is a folder. Permissions follow the umask. */
 sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **ret_output, sluice_error *err);
+/* From here on pf_output_open takes this name for the regular file open at `fd`, which stays the caller's. The file is
+ * overwritten in place, and cut to its new length by pf_output_close. NULL ends that. */
+void pf_output_give(const char *name, int fd);
 /* An output without a file or descriptor. `put` returns 0, ENOMEM, or ECANCELED to fail it with CANCELLED. */
 typedef int pf_sink_fn(void *context, const void *bytes, size_t length);
 sluice_status pf_output_open_sink(pf_sink_fn *put, void *context, pf_output **ret_output, sluice_error *err);

@@ -30,6 +30,7 @@ struct pf_output {
     pf_sink_fn *sink; /* instead of the descriptor */
     void *context;
     bool standard;
+    bool given; /* pf_output_give */
     bool made;  /* by us: exclusively created */
     bool swap;  /* takes its name when it is closed; */
     bool named; /* until then it has `temporary` already */
@@ -214,6 +215,22 @@ bool pf_folder_is_missing(const char *path)
 
 /* ---- all outputs ---- */
 
+static struct {
+    const char *name;
+    int fd;
+} given;
+
+void pf_output_give(const char *name, int fd)
+{
+    given.name = name;
+    given.fd = fd;
+}
+
+static int open_given(void)
+{
+    return lseek(given.fd, 0, SEEK_SET) == 0 ? fcntl(given.fd, F_DUPFD_CLOEXEC, 3) : -1;
+}
+
 sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **ret_output, sluice_error *err)
 {
     int flags = O_WRONLY | O_CREAT | O_CLOEXEC | O_NOCTTY | (mode == PF_OUTPUT_NEW ? O_EXCL : O_TRUNC);
@@ -223,8 +240,9 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     if (output == NULL)
         return pf_fail_memory(err);
     output->standard = strcmp(path, "-") == 0;
-    output->made = !output->standard && mode == PF_OUTPUT_NEW;
-    output->swap = !output->standard && mode == PF_OUTPUT_SWAP;
+    output->given = given.name && strcmp(path, given.name) == 0;
+    output->made = !output->standard && !output->given && mode == PF_OUTPUT_NEW;
+    output->swap = !output->standard && !output->given && mode == PF_OUTPUT_SWAP;
     output->named = false;
     output->temporary = NULL;
     output->sink = NULL;
@@ -239,6 +257,7 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     }
     do {
         output->fd = output->standard ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)
+                     : output->given  ? open_given()
                      : output->swap   ? open_swap(output)
                                       : PF_DESCRIPTOR(open(path, flags, output->mode));
     } while (output->fd < 0 && errno == EINTR);
@@ -346,6 +365,8 @@ sluice_status pf_output_close(pf_output *output, bool sync, sluice_error *err)
     if (output == NULL)
         return SLUICE_OK;
     status = pf_output_flush(output, err);
+    if (status == SLUICE_OK && output->given && ftruncate(output->fd, (off_t)output->bytes) != 0)
+        status = fail_output(errno, output->name, err);
     if (status == SLUICE_OK && (sync || output->swap))
         status = sync_output(output, err);
     if (status == SLUICE_OK && output->swap)

@@ -180,7 +180,7 @@ sluice_status pf_create(pf_volume *volume, const char *path, pf_file **ret_file,
     PF_TRY(begin_change(volume, &volume->counters.creates, err));
     PF_TRY(PF_FAILPOINT(VOLUME_CREATE, err));
     PF_TRY(volume->ops->create(volume, path, ret_file, err));
-    (*ret_file)->counts = pf_allowance_counts(path);
+    (*ret_file)->charge = pf_allowance_charge(path);
     return SLUICE_OK;
 }
 
@@ -335,9 +335,11 @@ static sluice_status check_range(uint64_t offset, uint64_t length, sluice_error 
 /* The file is about to reach `end`. */
 static sluice_status take_space(pf_file *file, uint64_t end, sluice_error *err)
 {
-    if (!file->counts || end <= file->taken_to)
+    const uint64_t block = 4096;
+    if (file->charge == PF_CHARGE_NONE || end <= file->taken_to)
         return SLUICE_OK;
-    PF_TRY(pf_allowance_take(end - file->taken_to, err));
+    end = (end + block - 1) / block * block;
+    PF_TRY(pf_allowance_take(file->charge, end - file->taken_to, err));
     file->taken_to = end;
     return SLUICE_OK;
 }

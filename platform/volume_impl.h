@@ -9,6 +9,7 @@
 #ifndef PLATFORM_VOLUME_IMPL_H
 #define PLATFORM_VOLUME_IMPL_H
 
+#include "platform/allowance.h"
 #include "platform/volume.h"
 
 #define PF_PATH_MAX      1024u /* of a path below the root, with the terminating zero */
@@ -73,7 +74,7 @@ struct pf_file { /* first member of each implementation's own */
     pf_volume *volume;
     char *path; /* below the root; owned */
     pf_access access;
-    bool counts;       /* its growth, against this process's allowance (platform/allowance.h) */
+    pf_charge charge;  /* of its growth */
     uint64_t taken_to; /* so much of it has been counted */
     bool abandoned;    /* a sync of it failed: never written, never synced again */
     pf_held_lock *held;

@@ -24,6 +24,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 /* What epoll hands back: the kind in the high half, a child's tag in the low one. */
@@ -278,13 +279,38 @@ void pf_close_other_descriptors(const int *keep, uint32_t count)
     }
 }
 
-void pf_raise_descriptors(void)
+uint64_t pf_raise_descriptors(void)
 {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-        return;
+        return UINT64_MAX;
+    uint64_t before = limit.rlim_cur;
     limit.rlim_cur = limit.rlim_max;
-    (void)setrlimit(RLIMIT_NOFILE, &limit);
+    return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : before;
+}
+
+int64_t pf_child_cpu_ns(const pf_child *child)
+{
+    clockid_t clock;
+    struct timespec used;
+    if (clock_getcpuclockid(child->pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
+        return 0;
+    return used.tv_sec * INT64_C(1000000000) + used.tv_nsec;
+}
+
+/* A child leads its own session and process group. With autogroups, only the session's priority counts against other
+ * processes, and the kernel lets unprivileged users change one in 100 ms. */
+bool pf_child_demote(const pf_child *child)
+{
+    char path[64];
+    (void)setpriority(PRIO_PGRP, (id_t)child->pid, 19);
+    (void)snprintf(path, sizeof path, "/proc/%d/autogroup", (int)child->pid);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return true;
+    bool later = write(fd, "19", 2) < 0 && errno == EAGAIN;
+    (void)close(fd);
+    return !later;
 }
 
 void pf_forbid_core(void)

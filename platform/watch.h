@@ -70,12 +70,16 @@ bool pf_supervisor_is_gone(int worker_end);
 
 /* Closes every descriptor but 0, 1, 2 and those listed (any order; negative ones are nobody's). Allocates nothing. */
 void pf_close_other_descriptors(const int *keep, uint32_t count);
-/* As many descriptors as this process may have. */
-void pf_raise_descriptors(void);
+/* As many descriptors as this process may have. Returns the limit. */
+uint64_t pf_raise_descriptors(void);
 /* No core file: it would hold rows. */
 void pf_forbid_core(void);
 /* Takes back interrupts that were held and that nobody has looked at. */
 void pf_drop_interrupts(void);
+/* Processor time of all its threads; 0 when it cannot be told. */
+int64_t pf_child_cpu_ns(const pf_child *child);
+/* Gives all its threads the lowest ordinary priority. False: try again later. */
+bool pf_child_demote(const pf_child *child);
 /* SIGINT to a child, as its user would send it. */
 void pf_child_interrupt(const pf_child *child);
 /* Is the child stopped (SIGSTOP), now? */

@@ -104,6 +104,26 @@ static sluice_status take_cut(co_backup_job *job, sluice_error *err)
     return status;
 }
 
+static void release_cut(co_backup_job *job)
+{
+    st_graph_close(job->view);
+    for (uint32_t i = 0; i < job->pin_count; i++)
+        (void)pf_close(job->pins[i], NULL); /* only locked */
+    free(job->pins);
+    st_cut_free(&job->cut);
+}
+
+sluice_status co_backup_with_cut(st_graph *graph, co_cut_fn *use, void *context, sluice_error *err)
+{
+    co_backup_report report = {0};
+    co_backup_job job = {.source = graph, .report = &report};
+    sluice_status status = take_cut(&job, err);
+    if (status == SLUICE_OK)
+        status = use(context, &job.cut, err);
+    release_cut(&job);
+    return status;
+}
+
 /* ---- 1: the folder ---- */
 
 static sluice_status hold(co_backup_job *job, const char *path, uint64_t byte, sluice_error *err)
@@ -321,15 +341,11 @@ sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_pr
         lk_lockfile_close(job.held[i]);
     free(job.held);
     lk_claim_release(job.claim);
-    st_graph_close(job.view);
-    for (uint32_t i = 0; i < job.pin_count; i++)
-        (void)pf_close(job.pins[i], NULL); /* only locked */
-    free(job.pins);
+    release_cut(&job);
     if (job.there)
         st_graph_close(job.there);
     else
         pf_volume_close(job.to);
-    st_cut_free(&job.cut);
     st_cut_free(&job.before);
     co_objects_free(&job.objects);
     co_objects_free(&job.old);

@@ -30,4 +30,8 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
 sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress, void *context,
                            co_backup_report *ret_report, sluice_error *err);
 
+/* Takes a backup's cut, and calls `use` while nothing that the cut names can be collected. */
+typedef sluice_status co_cut_fn(void *context, const st_cut *cut, sluice_error *err);
+sluice_status co_backup_with_cut(st_graph *graph, co_cut_fn *use, void *context, sluice_error *err);
+
 #endif

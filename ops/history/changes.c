@@ -200,9 +200,8 @@ static sluice_status run_changes(op_call *call, sluice_error *err)
 {
     outflow flow = {.call = call, .follow = op_given(call, "follow")};
     sluice_status status;
-    if (flow.follow && (!call->owns_process || call->hosted))
-        return pf_fail(err, SLUICE_USAGE,
-                       "--follow is for the command on a local graph; use a feed, or poll with --since");
+    if (flow.follow && !call->owns_process)
+        return pf_fail(err, SLUICE_USAGE, "--follow is for the command and the host; use a feed, or poll with --since");
     PF_TRY(op_open(call, PF_READ, err));
     PF_TRY(st_feed_open(call->graph, op_text(call, "branch"), op_text(call, "since"), &flow.feed, err));
     st_feed_cursor(flow.feed, flow.told);

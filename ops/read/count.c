@@ -21,4 +21,4 @@ static sluice_status run_count(op_call *call, sluice_error *err)
     return op_end(call, err);
 }
 
-const op_def op_count_def = {.name = "count", .fields = fields, .run = run_count};
+const op_def op_count_def = {.name = "count", .traits = OP_SHORT, .fields = fields, .run = run_count};

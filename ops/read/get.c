@@ -71,4 +71,4 @@ static sluice_status run_get(op_call *call, sluice_error *err)
     return SLUICE_NOT_FOUND;
 }
 
-const op_def op_get_def = {.name = "get", .fields = fields, .run = run_get};
+const op_def op_get_def = {.name = "get", .traits = OP_SHORT, .fields = fields, .run = run_get};

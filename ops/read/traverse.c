@@ -350,5 +350,6 @@ static sluice_status run_path(op_call *call, sluice_error *err)
     return run_listing((listing){.call = call, .is_path = true}, "max-depth", UINT32_MAX, err);
 }
 
-const op_def op_neighbors_def = {.name = "neighbors", .fields = neighbors_fields, .run = run_neighbors};
+const op_def op_neighbors_def = {
+    .name = "neighbors", .traits = OP_SHORT, .fields = neighbors_fields, .run = run_neighbors};
 const op_def op_path_def = {.name = "path", .fields = path_fields, .run = run_path};

@@ -167,7 +167,7 @@ sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, sluice_error
         PF_TRY(st_remove_tree(to, folders[i], err));
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
         PF_TRY(pf_remove_if_there(to, files[i], err));
-    PF_TRY(st_layout_make(to, err));
+    PF_TRY(st_layout_make(to, false, err));
     PF_TRY(pf_remove_folder(to, ST_CONTROL_FOLDER, err)); /* the copy of its log makes it */
     PF_GOTO(status, done, st_document_read(from, ST_INFO_FILE, ST_BACKUP_MAX, &info, err));
     PF_GOTO(status, done, st_make_file(to, ST_INFO_FILE, info.data, info.length, err));

@@ -80,10 +80,12 @@ bool st_layout_knows(const char *name, pf_kind kind);
 sluice_status st_layout_check_format(pf_volume *volume, sluice_error *err);
 /* Removes what an init that was cut short left of files that are made once; folders stay. */
 sluice_status st_layout_clear(pf_volume *volume, sluice_error *err);
-/* Makes all folders and the preallocated files, everything synced but the root. */
-sluice_status st_layout_make(pf_volume *volume, sluice_error *err);
+/* Makes all folders and the preallocated files, everything synced but the root. `compact`: st_graph_init_compact. */
+sluice_status st_layout_make(pf_volume *volume, bool compact, sluice_error *err);
 sluice_status st_info_write(pf_volume *volume, const st_graph_info *info, sluice_error *err);
 sluice_status st_info_read(pf_volume *volume, st_graph_info *ret_info, sluice_error *err);
+/* st_reserve_rebuild in any directory. */
+sluice_status st_reserve_make(pf_volume *volume, sluice_error *err);
 /* Creates a file of `size` zeros, synced. */
 sluice_status st_make_zero_file(pf_volume *volume, const char *path, uint64_t size, sluice_error *err);
 /* Creates a file with these bytes, synced. */

@@ -14,6 +14,7 @@
 
 #define INFO_FORMAT "sluice-graph-info/1"
 #define INFO_MAX    4096u
+#define SLOTS_FIRST 4u /* of intents and of claims, that a compact graph allocates */
 
 static const char *const folders[] = {"control", "refs",       "branches", "schema", "tables", "attempts",
                                       "locks",   "quarantine", "audit",    "cache",  "trash"};
@@ -82,19 +83,34 @@ done:
     return status;
 }
 
-sluice_status st_make_zero_file(pf_volume *volume, const char *path, uint64_t size, sluice_error *err)
+/* `size` zeros, of which those after the first `allocated` are a hole. */
+static sluice_status make_zeros(pf_volume *volume, const char *path, uint64_t allocated, uint64_t size,
+                                sluice_error *err)
 {
     pf_file *file = NULL;
     sluice_status status;
 
     PF_TRY(pf_create(volume, path, &file, err));
-    PF_GOTO(status, done, pf_zero_fill(file, size, err));
+    PF_GOTO(status, done, pf_zero_fill(file, allocated, err));
+    if (allocated < size)
+        PF_GOTO(status, done, pf_write(file, size - 1, "", 1, err));
     PF_GOTO(status, done, pf_sync(file, err));
     status = pf_close(file, err);
     file = NULL;
 done:
     (void)pf_close(file, NULL);
     return status;
+}
+
+sluice_status st_make_zero_file(pf_volume *volume, const char *path, uint64_t size, sluice_error *err)
+{
+    return make_zeros(volume, path, size, size, err);
+}
+
+static sluice_status make_slots(pf_volume *volume, const char *path, uint64_t count, uint64_t size, bool compact,
+                                sluice_error *err)
+{
+    return make_zeros(volume, path, (compact ? SLOTS_FIRST : count) * size, count * size, err);
 }
 
 static sluice_status make_folder_once(pf_volume *volume, const char *path, sluice_error *err)
@@ -105,7 +121,7 @@ static sluice_status make_folder_once(pf_volume *volume, const char *path, sluic
     return pf_make_folder(volume, path, err);
 }
 
-sluice_status st_layout_make(pf_volume *volume, sluice_error *err)
+sluice_status st_layout_make(pf_volume *volume, bool compact, sluice_error *err)
 {
     pf_stat stat;
     for (size_t i = 0; i < COUNT(folders); i++)
@@ -113,9 +129,9 @@ sluice_status st_layout_make(pf_volume *volume, sluice_error *err)
     if (pf_stat_path(volume, ST_GRAPH_LOCKS, &stat, NULL) != SLUICE_OK)
         PF_TRY(st_make_file(volume, ST_GRAPH_LOCKS, NULL, 0, err));
     PF_TRY(pf_sync_dir(volume, "locks", err));
-    PF_TRY(st_make_zero_file(volume, ST_INTENTS_FILE, (uint64_t)ST_INTENT_SLOTS * ST_INTENT_SLOT_SIZE, err));
-    PF_TRY(st_make_zero_file(volume, ST_CLAIMS_FILE, (uint64_t)ST_CLAIM_SLOTS * ST_CLAIM_SLOT_SIZE, err));
-    return st_make_zero_file(volume, ST_RESERVE_FILE, ST_RESERVE_SIZE, err);
+    PF_TRY(make_slots(volume, ST_INTENTS_FILE, ST_INTENT_SLOTS, (uint64_t)ST_INTENT_SLOT_SIZE, compact, err));
+    PF_TRY(make_slots(volume, ST_CLAIMS_FILE, ST_CLAIM_SLOTS, ST_CLAIM_SLOT_SIZE, compact, err));
+    return compact ? SLUICE_OK : st_make_zero_file(volume, ST_RESERVE_FILE, ST_RESERVE_SIZE, err);
 }
 
 /* ---- what an init left that was cut short ---- */

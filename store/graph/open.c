@@ -189,10 +189,11 @@ st_write_mode st_graph_mode(const st_graph *graph)
     return graph->mode;
 }
 
-sluice_status st_graph_mode_of(pf_volume *volume, st_write_mode *ret_mode, sluice_error *err)
+sluice_status st_graph_info_of(pf_volume *volume, pf_id *ret_id, st_write_mode *ret_mode, sluice_error *err)
 {
     st_graph_info info = {0};
     PF_TRY(st_info_read(volume, &info, err));
+    *ret_id = info.id;
     *ret_mode = info.mode;
     return SLUICE_OK;
 }

@@ -160,7 +160,8 @@ done:
 }
 
 /* Everything but FORMAT, durable. */
-static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, sluice_error *err)
+static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_graph_info *info, bool compact,
+                              sluice_error *err)
 {
     st_control control = {.next_table = ST_FIRST_TABLE,
                           .next_property = 1,
@@ -169,7 +170,7 @@ static sluice_status make_all(pf_volume *volume, st_schema *schema, const st_gra
     pf_sha256 identity;
 
     PF_TRY(st_layout_clear(volume, err));
-    PF_TRY(st_layout_make(volume, err));
+    PF_TRY(st_layout_make(volume, compact, err));
     PF_TRY(PF_FAILPOINT(INIT_AFTER_LAYOUT, err));
     st_schema_assign_ids(schema, &control.next_table, &control.next_property);
     for (uint32_t i = 0; i < schema->type_count; i++)
@@ -206,8 +207,8 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
     return status;
 }
 
-sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
-                               sluice_error *err)
+static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact,
+                             pf_id *ret_graph_id, sluice_error *err)
 {
     st_graph_info info = {.id = pf_id_new(), .created_us = pf_wall_us(), .mode = mode};
     lk_lockfile *lock = NULL;
@@ -225,7 +226,7 @@ sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mo
     }
     /* Again under the lock: the other one may have used it up and died, or we created it beside its own. */
     PF_GOTO(status, done, begin(volume, err));
-    status = make_all(volume, schema, &info, err);
+    status = make_all(volume, schema, &info, compact, err);
     if (status != SLUICE_OK) {
         if (err) /* what a log inside says of its own records is not said of the graph */
             err->committed = err->acknowledged = SLUICE_FALSE;
@@ -236,6 +237,12 @@ sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mo
 done:
     lk_lockfile_close(lock);
     return status;
+}
+
+sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
+                               sluice_error *err)
+{
+    return init_on(volume, schema, mode, false, ret_graph_id, err);
 }
 
 /* ---- at a path ---- */
@@ -307,13 +314,25 @@ sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice
     return status;
 }
 
-sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
-                            sluice_error *err)
+static sluice_status init_at(const char *path, st_schema *schema, st_write_mode mode, bool compact, pf_id *ret_graph_id,
+                             sluice_error *err)
 {
     pf_volume *volume = NULL;
     sluice_status status = prepare_folder(path, true, &volume, err);
     if (status == SLUICE_OK)
-        status = st_graph_init_on(volume, schema, mode, ret_graph_id, err);
+        status = init_on(volume, schema, mode, compact, ret_graph_id, err);
     pf_volume_close(volume);
     return status;
+}
+
+sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
+                            sluice_error *err)
+{
+    return init_at(path, schema, mode, false, ret_graph_id, err);
+}
+
+sluice_status st_graph_init_compact(const char *path, st_schema *schema, sluice_error *err)
+{
+    pf_id id;
+    return init_at(path, schema, ST_MODE_OPTIMISTIC, true, &id, err);
 }

@@ -11,7 +11,11 @@
  * graph is ALREADY_EXISTS. Its one commit point is the exclusive creation of FORMAT. */
 sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                             sluice_error *err);
-/* The same on an open, empty volume (tests on the sim volume). */
+/* The same for one of many graphs whose owner keeps a reserve for all: it has no reserve of its own, and only its first
+ * intent and claim slots are allocated. Writing a later one can fail with NO_SPACE, as any slot can on a copy-on-write
+ * filesystem. */
+sluice_status st_graph_init_compact(const char *path, st_schema *schema, sluice_error *err);
+/* st_graph_init on an open, empty volume (tests on the sim volume). */
 sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                                sluice_error *err);
 /* The folder for a graph that is copied to `path`: opened, or made; preflight as for init, and nothing else. */

@@ -51,13 +51,18 @@ static void fuzz_requests(const char *text, size_t size)
     static char name[] = "g", path[] = "/g";
     static host_server host;
     static host_graph graph;
-    static pf_tallies tallies;
+    static host_shared shared;
+    static host_sample samples[HOST_SAMPLES];
+    static char no_volume; /* an open graph is not opened again, and nothing here uses its files */
     host_client client = {.fd = -1, .peer = {.user = pf_user()}};
     graph = (host_graph){.config = {.path = path, .name = name, .weight = 1, .max_jobs = 1, .queue = 2},
                          .ready = true,
-                         .tallies = &tallies};
-    host.config = (host_config){.workers = 1};
-    host.graphs = &graph;
+                         .shared = &shared,
+                         .samples = samples,
+                         .volume = (void *)&no_volume};
+    host.config = (host_config){.workers = 1, .open_graphs = 1};
+    host.graphs = host.active = &graph;
+    host.weights = 1;
     host.dirty_count = 0;
     while (size > 0 && !client.broken) {
         const char *end = memchr(text, '\n', size);

@@ -35,6 +35,13 @@ class Connection:
         self.file = self.socket.makefile("rb")
 
     def send(self, method, request=1, descriptors=(), **params):
+        self.send_params(method, params, request, descriptors)
+
+    def submit(self, graph, operation, request, descriptors=(), **params):
+        self.send_params("submit", {"graph": graph, "operation": operation, "request": request, **params}, 1, descriptors)
+        return self
+
+    def send_params(self, method, params, request, descriptors):
         line = json.dumps({"jsonrpc": "2.0", "id": request, "method": method, "params": params}).encode() + b"\n"
         rights = [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))] if descriptors else []
         self.socket.sendmsg([line], rights)
@@ -115,6 +122,15 @@ class ServeTest(ProgramTest):
         answer = connection.ask("status", **more)["result"]
         connection.close()
         return answer
+
+    def fetch(self, path):
+        """The status and body of a monitoring page."""
+        with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection, connection.makefile("rb") as answer:
+            connection.settimeout(TIMEOUT)
+            connection.connect(self.http_path)
+            connection.sendall(b"GET %s HTTP/1.0\r\n\r\n" % path.encode())
+            head, _, body = answer.read().decode().partition("\r\n\r\n")
+        return int(head.split()[1]), body
 
     def graph_status(self, name):
         return [graph for graph in self.status()["graphs"] if graph["name"] == name][0]

@@ -159,7 +159,7 @@ class FrontEnds(ServeTest):
 
         self.host()
         self.compare(run)
-        for line, request in (("count", []), ("count", {"typ": "P"}), ("get", {}), ("changes", {"follow": True})):
+        for line, request in (("count", []), ("count", {"typ": "P"}), ("get", {})):
             self.assertEqual(run(line, request), ("USAGE", []))
         for name in ("export", "backup", "salvage", "init", "branch", "unknown"):
             self.assertEqual(self.submit(operation=name)["error"]["code"], -32602)

@@ -178,20 +178,20 @@ class Metrics(ServeTest):
         self.assertEqual(count[0], count[1])
         allowed = {"graph": r"\d+", "runner": r"\d+", "exit": r"\d+", "code": "[A-Z_]+", "le": r"[0-9.e+-]+|\+Inf", "lane": "small|pool",
                    "stage": "[a-z]+", "outcome": "[a-z]+", "kind": "file|folder|allocated|active|resident", "process": "runner|worker", "state": "[a-z]+",
-                   "version": r"[0-9a-z.+-]+", "task": "[a-z]+"}
+                   "version": r"[0-9a-z.+-]+", "task": "[a-z]+", "graph_id": "[0-9a-f-]{36}"}
         for name, labels in self.metrics():
             for label, value in labels:
                 self.assertRegex(value, "^(%s)$" % allowed[label], name)
         self.end()
 
     def test_the_reference_lists_what_there_is(self):
-        with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs", "hosting.md"), encoding="utf-8") as file:
-            text = file.read().partition("### Metrics\n")[2].partition("\n#")[0]
+        with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs", "monitoring.md"), encoding="utf-8") as file:
+            text = file.read().partition("## Metrics\n")[2].partition("\n#")[0]
         listed = {}
         for name, kind, labels in re.findall(r"^\| `(sluice_\w+)` \| (\w+) \|([^|]*)\|", text, re.M):
             self.assertNotIn(name, listed)
             listed[name] = (kind, tuple(sorted(re.findall(r"`(\w+)`", labels))))
-        self.start_serving("G", failpoint="gates.after=stop@1")
+        self.start_serving({"path": "G", "quota": "1G"}, failpoint="gates.after=stop@1")
         first = self.mutate(insert(1))
         runner = self.stopped()
         os.kill(runner, signal.SIGCONT)

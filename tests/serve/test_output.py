@@ -127,8 +127,7 @@ class Output(ServeTest):
 
     def test_messages_for_a_tenant(self):
         self.host()
-        for command in ("export", "backup"):
-            self.assertIn("does not run through a host", self.say(self.by_name(command, "G", "out")).err)
+        self.assertIn("does not run through a host", self.say(self.by_name("salvage", "G", "P", "--into", "out")).err)
         results = []
         for start in (self.start, self.by_name):
             scan = start("scan", "G", "P", "--format", "csv")

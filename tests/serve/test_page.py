@@ -128,7 +128,7 @@ class PageTest(ServeTest):
         return int(head.split()[1]), head, body
 
     def start_serving(self, names=True, failpoint=""):
-        self.configure({"path": "G", "name": HOSTILE.replace("/", "|")}, "H", http=self.http_path, http_names=names)
+        self.configure({"path": "G", "name": HOSTILE.replace("/", "|"), "quota": "64M"}, "H", http=self.http_path, http_names=names)
         self.serve(env={"SLUICE_FAILPOINT": failpoint})
 
     def change(self, key, branch="main", message=HOSTILE):
@@ -274,8 +274,13 @@ class Browser(PageTest):
 
     def test_the_page_is_whole_with_scripts_and_without_and_to_be_seen(self):
         name, words = HOSTILE.replace("/", "|"), {"Workers", "Gates", "supervisor", "mutate"}
+        self.assertEqual(self.say(self.mutate(insert(1))).code, 4)
+        self.until("its disk use is known", lambda: "disk_bytes" in self.graph_status(name))
         page = Page(self.browse("/", "--dump-dom", "--virtual-time-budget=5000"))  # the script has put in a newer one
         self.assertIn(name, page.texts)
+        self.assertRegex("|".join(page.texts), r"\d MiB of 64.0 MiB\|")
+        self.assertEqual(len(page.having("meter")), 1)
+        self.assertIn("|uid:%d|KEY_CONFLICT|%s|" % (os.getuid(), self.jobs()[-1]["reason"]), "|".join(text.strip() for text in page.texts))
         self.assertLessEqual(words | {"Graphs"}, set(page.texts))
         self.assertEqual((page.having("img"), len(page.having("main"))), ([], 1))
         self.assertGreaterEqual(len(page.having("polyline")), 7)

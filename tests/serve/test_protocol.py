@@ -177,7 +177,7 @@ class Protocol(ServeTest):
         self.assertEqual((refused.code, refused.error["code"]), (2, "PERMISSION"))
         self.assertNotEqual(self.say(self.start("load", "G", "P=p.csv", **other)).code, 0)
         self.assertEqual([json.loads(line)["graph"] for line in
-                          self.say(self.start("jobs", "--json", **other)).out.splitlines()], ["H"] * 3)
+                          self.say(self.start("jobs", "--json", **other)).out.splitlines()], ["H"] * 2)  # it may not create "r"
         self.assertEqual(self.keys("G"), [])
         self.write("secret.csv", "id,v\n7,x\n")
         os.chmod(self.path("secret.csv"), 0o600)

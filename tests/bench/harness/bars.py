@@ -67,6 +67,9 @@ def all_bars(sizes, depth, commits, fragments):
                     mixed + ("memory at the end",), mixed + ("memory at half time",), 1.25))
     bars.append(Bar("16 clients of the host's socket", "postgresql", ("commits", "16 writers", "sluice serve", "commits"),
                     ("commits", "16 writers", "postgresql", "commits"), 0.6, least=True))
+    bars += [Bar("hosted %s beside another tenant's idle uploads, slow scans and endless SQL: p99" % read, "a quiet host",
+                 ("tenants", read, "sluice serve, beside a hog", "p99"), ("tenants", read, "sluice serve, quiet", "p99"), 5)
+             for read in ("get", "scan", "sql")]
     rows = ("history", "%d rows" % (10 * depth))
     bars += [Bar("%s after %d small commits" % (what, 10 * depth), "the same rows, loaded",
                  rows + ("sluice, committed", what), rows + ("sluice, loaded", what), 2)

@@ -1,0 +1,438 @@
+/*
+ * The catalog: graphs that are created and removed while the host runs (see host/host.h).
+ *
+ * It is the configuration's "directory". Each graph has a random id there, so no path holds a client's text:
+ *
+ *   ID/        the graph
+ *   ID.new     its entry while it is created      garbage after a crash
+ *   ID.json    its entry: name and settings       the graph exists
+ *   ID.gone    its entry while it is removed      garbage after a crash
+ *   lock       held by the supervisor
+ *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
+ *
+ * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
+ * to ID.gone, then deletes the graph, and the entry last. So only a directory with a garbage entry is ever deleted.
+ *
+ * Both are jobs, because they wait for the disk. Their runner can repeat them from any point, and whatever it answers,
+ * the presence of ID.json decides the outcome.
+ */
+#include "host/host.h"
+#include "platform/failpoint.h"
+#include "store/format/document.h"
+#include "store/graph/internal.h"
+#include "store/state/init.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ENTRY_FORMAT "sluice-hosted-graph/1"
+#define ENTRY_MAX    (UINT32_C(2) << 20)
+#define LOCK_FILE    "lock"
+
+struct host_change {
+    st_schema *schema; /* NULL: a removal */
+    pf_buffer entry;
+};
+
+static const op_def create_def = {.name = "create_graph", .traits = OP_WRITES};
+static const op_def remove_def = {.name = "remove_graph", .traits = OP_WRITES};
+
+typedef char catalog_name[PF_ID_TEXT + 16];
+
+static const char *name_of(const host_graph *graph, const char *suffix, catalog_name name)
+{
+    (void)snprintf(name, sizeof(catalog_name), "%s%s", strrchr(graph->config.path, '/') + 1, suffix);
+    return name;
+}
+
+static char *path_of(const host_server *host, const pf_id *id)
+{
+    char text[PF_ID_TEXT];
+    pf_buffer path = {0};
+    pf_id_text(id, text);
+    (void)pf_buffer_append_format(&path, NULL, "%s/%s%c", host->config.directory, text, '\0'); /* else it is NULL */
+    return (char *)path.data;
+}
+
+void host_change_free(host_change *change)
+{
+    if (!change)
+        return;
+    st_schema_free(change->schema);
+    pf_buffer_free(&change->entry);
+    free(change);
+}
+
+/* ---- in the runner ---- */
+
+static sluice_status delete_garbage(pf_volume *catalog, const host_graph *graph, const char *suffix, sluice_error *err)
+{
+    catalog_name entry, directory;
+    bool there = false;
+    PF_TRY(pf_is_there(catalog, name_of(graph, suffix, entry), &there, err));
+    if (!there)
+        return SLUICE_OK;
+    PF_TRY(pf_sync_dir(catalog, "", err)); /* the entry must not come back as ID.json */
+    PF_TRY(st_remove_tree(catalog, name_of(graph, "", directory), err));
+    PF_TRY(pf_sync_dir(catalog, "", err));
+    PF_TRY(PF_FAILPOINT(CATALOG_AFTER_DELETE, err));
+    return pf_remove(catalog, entry, err);
+}
+
+static sluice_status make_graph(pf_volume *catalog, const host_graph *graph, sluice_error *err)
+{
+    const host_change *change = graph->change;
+    catalog_name draft, entry;
+    PF_TRY(delete_garbage(catalog, graph, ".new", err));
+    PF_TRY(st_make_file(catalog, name_of(graph, ".new", draft), change->entry.data, change->entry.length, err));
+    PF_TRY(pf_sync_dir(catalog, "", err));
+    PF_TRY(st_graph_init_compact(graph->config.path, change->schema, err));
+    (void)st_reserve_make(catalog, NULL); /* advisory */
+    PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_PUBLISH, err));
+    PF_TRY(pf_publish(catalog, draft, name_of(graph, ".json", entry), err));
+    return PF_FAILPOINT(CATALOG_AFTER_PUBLISH, err);
+}
+
+static sluice_status apply_change(pf_volume *catalog, const host_graph *graph, sluice_error *err)
+{
+    catalog_name entry, gone;
+    bool exists = false;
+    PF_TRY(pf_is_there(catalog, name_of(graph, ".json", entry), &exists, err));
+    if (graph->change->schema) {
+        sluice_status status = exists ? SLUICE_OK : make_graph(catalog, graph, err);
+        if (status != SLUICE_OK)
+            (void)delete_garbage(catalog, graph, ".new", NULL); /* else at the next start or reload */
+        return status == SLUICE_OK ? pf_sync_dir(catalog, "", err) : status;
+    }
+    if (exists)
+        PF_TRY(pf_publish(catalog, entry, name_of(graph, ".gone", gone), err));
+    PF_TRY(PF_FAILPOINT(CATALOG_AFTER_RETIRE, err));
+    PF_TRY(delete_garbage(catalog, graph, ".gone", err));
+    return delete_garbage(catalog, graph, ".new", err);
+}
+
+sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err)
+{
+    pf_volume *catalog = NULL;
+    PF_TRY(pf_failpoints_init(err));
+    PF_TRY(pf_volume_open(directory, PF_WRITE, &catalog, err));
+    sluice_status status = apply_change(catalog, graph, err);
+    pf_volume_close(catalog);
+    return status;
+}
+
+/* ---- jobs ---- */
+
+bool host_is_change(const op_def *op)
+{
+    return op == &create_def || op == &remove_def;
+}
+
+/* Takes `change` over. The graph is leaving, or not ready. */
+static sluice_status begin_change(host_server *host, host_graph *graph, host_change *change, host_job **ret_job,
+                                  sluice_error *err)
+{
+    host_job *job = change && host_graph_activate(host, graph, HOST_ALWAYS, NULL) == SLUICE_OK
+                        ? host_job_make(graph, change->schema ? &create_def : &remove_def)
+                        : NULL;
+    if (!job) {
+        host_change_free(change);
+        return pf_fail_memory(err);
+    }
+    graph->change = change;
+    *ret_job = job;
+    host_job_add(host, job);
+    return SLUICE_OK;
+}
+
+void host_change_ended(host_server *host, host_job *job)
+{
+    host_graph *graph = job->graph;
+    bool creates = graph->change->schema != NULL, exists = false;
+    catalog_name entry;
+    bool known = pf_is_there(host->catalog, name_of(graph, ".json", entry), &exists, NULL) == SLUICE_OK;
+    if (job->failed.code == SLUICE_OK && job->exit != 0)
+        pf_fail(&job->failed, job->code, "%s", job->reason);
+    if (job->failed.code != SLUICE_OK) {
+        job->failed.committed = !known ? SLUICE_UNKNOWN : exists == creates ? SLUICE_TRUE : SLUICE_FALSE;
+        job->failed.acknowledged = SLUICE_FALSE;
+    }
+    host_change_free(graph->change);
+    graph->change = NULL;
+    host_graph_set_leaving(host, graph, !exists);
+    if (exists && !graph->ready)
+        host_graph_open(host, graph);
+    host_status_forget(host);
+}
+
+/* ---- entries ---- */
+
+static sluice_status encode_entry(const char *name, const st_node *settings, pf_buffer *entry, sluice_error *err)
+{
+    st_json json;
+    st_json_begin(&json, entry);
+    st_json_object(&json);
+    op_put_text(&json, "format", ENTRY_FORMAT);
+    op_put_text(&json, "name", name);
+    if (settings) {
+        st_json_name(&json, "settings");
+        op_put_node(&json, settings);
+    }
+    st_json_object_end(&json);
+    return st_json_end(&json, true, err);
+}
+
+static sluice_status read_entry(const host_server *host, const char *file, host_graph_config *config, sluice_error *err)
+{
+    pf_buffer text = {0};
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    sluice_status status;
+    PF_GOTO(status, done, st_document_read(host->catalog, file, ENTRY_MAX, &text, err));
+    PF_GOTO(status, done,
+            st_tree_parse(text.data ? (const char *)text.data : "", text.length, HOST_NODES_MAX, &tree, &problem, &line,
+                          err));
+    const st_node *root = st_tree_root(tree);
+    const char *format = op_member_text(root, "format");
+    if (!format || strcmp(format, ENTRY_FORMAT) != 0 || !op_member(root, "name"))
+        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format");
+    else
+        status = host_settings_read(file, op_member(root, "name"), op_member(root, "settings"), config, err);
+done:
+    st_tree_free(tree);
+    pf_buffer_free(&text);
+    return status;
+}
+
+/* Listed under its id: a graph whose entry cannot be used keeps a name by which it can be removed. */
+static host_graph *add_unusable(host_server *host, const char *path, const sluice_error *problem)
+{
+    host_graph_config config = {
+        .path = strdup(path), .name = strdup(strrchr(path, '/') + 1), .weight = 1, .max_jobs = 1, .queue = 1};
+    host_graph *graph = config.path && config.name ? host_graph_add(host, &config) : NULL;
+    host_graph_config_free(&config);
+    if (graph) {
+        graph->problem = *problem;
+        graph->listed = graph->created = true;
+    }
+    return graph;
+}
+
+static bool name_is_taken(const host_server *host, const char *name)
+{
+    const host_graph *graph = host->graphs;
+    while (graph && (!graph->listed || strcmp(graph->config.name, name) != 0))
+        graph = graph->next;
+    return graph != NULL;
+}
+
+/* Like the configuration file, an entry that has become invalid leaves its graph as it was. */
+static void list_entry(host_server *host, const char *file, const char *path, host_graph *graph)
+{
+    host_graph_config config = {0};
+    sluice_error error = {0};
+    sluice_status status = read_entry(host, file, &config, &error);
+    bool taken = status == SLUICE_OK && name_is_taken(host, config.name);
+    if (taken)
+        status = pf_fail(&error, SLUICE_ALREADY_EXISTS, "another graph has the same name");
+    if (status == SLUICE_OK && !(config.path = strdup(path)))
+        status = pf_fail_memory(&error);
+    if (status == SLUICE_OK) {
+        graph = host_graph_list(host, &config);
+    } else {
+        if (taken && graph && graph->ready) { /* it drains, and is listed as failed from the next reload on */
+            host_graph_set_leaving(host, graph, true);
+        } else if (!graph) {
+            graph = add_unusable(host, path, &error);
+        }
+        host_log("error", "entry-not-read", "graph=%u code=%s", graph ? graph->number : 0, sluice_status_name(status));
+    }
+    host_graph_config_free(&config);
+    if (!graph)
+        return;
+    graph->listed = graph->created = true;
+    if (graph->running == 0)
+        host_reserve_return(host, graph);
+}
+
+static void remove_garbage(host_server *host, const char *path)
+{
+    sluice_error problem = {0};
+    host_job *job = NULL;
+    pf_fail(&problem, SLUICE_NOT_FOUND, "the graph is being removed");
+    host_graph *graph = add_unusable(host, path, &problem);
+    if (!graph)
+        return;
+    host_graph_set_leaving(host, graph, true);
+    (void)begin_change(host, graph, calloc(1, sizeof(host_change)), &job, NULL); /* else at the next reload */
+}
+
+static sluice_status take_entry(void *context, const char *file, pf_kind kind, sluice_error *err)
+{
+    host_server *host = context;
+    char text[PF_ID_TEXT];
+    pf_id id;
+    (void)snprintf(text, sizeof text, "%.36s", file);
+    if (kind != PF_KIND_FILE || !pf_id_parse(text, &id))
+        return SLUICE_OK;
+    const char *suffix = file + strlen(text);
+    char *path = path_of(host, &id);
+    if (!path)
+        return pf_fail_memory(err);
+    host_graph *graph = host_graph_at(host, path);
+    if (strcmp(suffix, ".json") == 0 && !(graph && graph->listed))
+        list_entry(host, file, path, graph);
+    else if (!graph && (strcmp(suffix, ".new") == 0 || strcmp(suffix, ".gone") == 0)) {
+        char entry[sizeof text + 8];
+        bool exists = true;
+        (void)snprintf(entry, sizeof entry, "%s.json", text);
+        if (pf_is_there(host->catalog, entry, &exists, NULL) == SLUICE_OK &&
+            !exists) /* an editor's copy is no garbage */
+            remove_garbage(host, path);
+    }
+    free(path);
+    return SLUICE_OK;
+}
+
+void host_catalog_read(host_server *host)
+{
+    sluice_status status = host->catalog ? pf_list(host->catalog, "", take_entry, host, NULL) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        return;
+    host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
+    for (host_graph *graph = host->graphs; graph; graph = graph->next)
+        graph->listed |= graph->created;
+}
+
+sluice_status host_catalog_open(host_server *host, sluice_error *err)
+{
+    const char *directory = host->config.directory;
+    if (!directory)
+        return SLUICE_OK;
+    if (pf_folder_is_missing(directory))
+        PF_TRY(pf_volume_make(directory, &host->catalog, err));
+    else
+        PF_TRY(pf_volume_open(directory, PF_WRITE, &host->catalog, err));
+    if (pf_create(host->catalog, LOCK_FILE, &host->catalog_lock, NULL) != SLUICE_OK)
+        PF_TRY(pf_open(host->catalog, LOCK_FILE, PF_WRITE, &host->catalog_lock, err));
+    sluice_status status =
+        pf_lock(host->catalog_lock, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(HOST_TAKEOVER_MS), err);
+    if (status == SLUICE_LIVE_WRITER_CONTENTION)
+        return pf_fail(err, status, "another supervisor uses the \"directory\"");
+    PF_TRY(status);
+    PF_TRY(pf_volume_sync_name(host->catalog, err));
+    return pf_sync_dir(host->catalog, "", err); /* a killed supervisor may have left an entry that is not durable */
+}
+
+void host_catalog_close(host_server *host)
+{
+    (void)pf_close(host->catalog_lock, NULL); /* only locked */
+    pf_volume_close(host->catalog);
+}
+
+/* ---- the reserve ---- */
+
+void host_reserve_lend(const host_server *host, const host_graph *graph)
+{
+    catalog_name own;
+    if (graph->created) /* another graph may have it */
+        (void)pf_publish(host->catalog, ST_RESERVE_FILE, name_of(graph, "/" ST_RESERVE_FILE, own), NULL);
+}
+
+/* gc rebuilds a reserve that it has used, or did not get. */
+void host_reserve_return(const host_server *host, const host_graph *graph)
+{
+    catalog_name own;
+    if (graph->created && pf_publish(host->catalog, name_of(graph, "/" ST_RESERVE_FILE, own), ST_RESERVE_FILE, NULL) ==
+                              SLUICE_ALREADY_EXISTS)
+        (void)pf_remove(host->catalog, own, NULL);
+}
+
+/* ---- requests ---- */
+
+static sluice_status check_request(const host_server *host, const st_node *name, sluice_error *err)
+{
+    if (!host->catalog) {
+        pf_fail(err, SLUICE_USAGE, "this host does not create or remove graphs");
+        pf_hint(err, "set \"directory\" in the supervisor's configuration, and restart it");
+        return SLUICE_USAGE;
+    }
+    if (!name || name->kind != ST_NODE_STRING || strlen(name->text) != name->length)
+        return pf_fail(err, SLUICE_USAGE, "\"graph\" must be the graph's name");
+    if (host->draining)
+        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
+    for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
+        if (graph->change && strcmp(graph->config.name, name->text) == 0)
+            return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
+    }
+    if (host->active_count >= 2 * host_open_limit(host))
+        return pf_fail(err, SLUICE_QUEUE_FULL, "%u other graphs have jobs", host->active_count);
+    return SLUICE_OK;
+}
+
+static sluice_status read_schema(const st_node *schema, st_schema **ret_schema, sluice_error *err)
+{
+    pf_buffer text = {0};
+    if (!schema || schema->kind != ST_NODE_OBJECT)
+        return pf_fail(err, SLUICE_USAGE, "\"schema\" must be a schema object");
+    sluice_status status = st_node_write(schema, 64, &text, err);
+    if (status == SLUICE_OK)
+        status = st_schema_parse((const char *)text.data, text.length, "schema", ret_schema, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status host_catalog_create(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err)
+{
+    const st_node *name = op_member(params, "graph"), *settings = op_member(params, "settings");
+    PF_TRY(check_request(host, name, err));
+    if (host_graph_named(host, name->text))
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
+    if (host->graph_count >= HOST_GRAPHS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a host has at most %u graphs", HOST_GRAPHS_MAX);
+    host_change *change = calloc(1, sizeof *change);
+    host_graph_config config = {0};
+    const pf_id id = pf_id_new();
+    sluice_status status;
+    if (!change)
+        return pf_fail_memory(err);
+    PF_GOTO(status, failed, host_settings_read("request", name, settings, &config, err));
+    PF_GOTO(status, failed, read_schema(op_member(params, "schema"), &change->schema, err));
+    PF_GOTO(status, failed, encode_entry(name->text, settings, &change->entry, err));
+    config.path = path_of(host, &id);
+    host_graph *graph = config.path ? host_graph_add(host, &config) : NULL;
+    if (!graph) {
+        status = pf_fail_memory(err);
+        goto failed;
+    }
+    graph->created = true;
+    pf_fail(&graph->problem, SLUICE_WRITER_BUSY, "the graph is being created");
+    status = begin_change(host, graph, change, ret_job, err);
+    host_graph_set_leaving(host, graph, status != SLUICE_OK);
+    return status;
+failed:
+    host_graph_config_free(&config);
+    host_change_free(change);
+    return status;
+}
+
+sluice_status host_catalog_remove(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err)
+{
+    const st_node *name = op_member(params, "graph");
+    PF_TRY(check_request(host, name, err));
+    host_graph *graph = host_graph_named(host, name->text);
+    if (!graph)
+        return pf_fail(err, SLUICE_NOT_FOUND, "no graph of this name is hosted here");
+    if (!graph->created) {
+        pf_fail(err, SLUICE_USAGE, "the graph is listed in the supervisor's configuration");
+        pf_hint(err, "remove it there and reload; its files stay");
+        return SLUICE_USAGE;
+    }
+    host_graph_set_leaving(host, graph, true);
+    host_jobs_abort(host, graph);
+    sluice_status status = begin_change(host, graph, calloc(1, sizeof(host_change)), ret_job, err);
+    host_graph_set_leaving(host, graph, status == SLUICE_OK);
+    host_status_forget(host);
+    return status;
+}

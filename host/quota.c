@@ -1,0 +1,98 @@
+/* See host/quota.h. */
+#include "host/quota.h"
+#include "adapters/load/load.h"
+#include "ops/operation.h"
+#include "ops/table.h"
+#include "platform/allowance.h"
+#include "platform/disk_usage.h"
+#include <string.h>
+
+#define VALID_NS     INT64_C(1000000000)
+#define VALID_FACTOR 100                   /* measuring takes at most one part in so many of a runner's time */
+#define SMALL_BYTES  (UINT64_C(256) << 10) /* of new files, for a replacement that frees space */
+#define RECORD_NODES 65536u
+
+static const char *const staged[] = {"tables/", "attempts/", NULL};
+
+/* Small writes trust a recent count, unless it would refuse them. */
+static uint64_t measure(host_account *account, uint64_t quota, const op_call *call)
+{
+    uint64_t used = __atomic_load_n(&account->used, __ATOMIC_RELAXED);
+    int64_t began = pf_monotonic_ns();
+    if (call->op->traits & OP_SHORT && account->quota == quota && used < quota && began < account->valid_until_ns)
+        return used;
+    used = pf_folder_bytes(call->path);
+    __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
+    account->valid_until_ns = began + VALID_NS + (pf_monotonic_ns() - began) * VALID_FACTOR;
+    if (account->quota != quota) {
+        account->ceiling = 2 * (used > quota ? used : quota);
+        account->quota = quota;
+    }
+    return used;
+}
+
+static bool is_delete(const char *line, size_t length)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL, *op = NULL;
+    uint64_t number = 0;
+    while (length > 0 && (line[length - 1] == ' ' || line[length - 1] == '\t' || line[length - 1] == '\r'))
+        length--;
+    if (length == 0)
+        return true;
+    if (st_tree_parse(line, length, RECORD_NODES, &tree, &problem, &number, NULL) == SLUICE_OK)
+        op = op_member_text(st_tree_root(tree), "op");
+    bool deletes = op && (strcmp(op, "delete") == 0 || strcmp(op, "assert") == 0);
+    st_tree_free(tree);
+    return deletes;
+}
+
+static bool only_deletes(const op_value *text)
+{
+    for (size_t at = 0; at < text->number;) {
+        const char *line = text->text + at, *end = memchr(line, '\n', text->number - at);
+        size_t length = end ? (size_t)(end - line) : text->number - at;
+        if (!is_delete(line, length))
+            return false;
+        at += length + 1;
+    }
+    return true;
+}
+
+static bool frees_space(const op_call *call)
+{
+    if (call->op == &op_mutate_def)
+        return op_given(call, "text") && only_deletes(op_arg(call, "text"));
+    return call->op == &op_optimize_def || (call->op == &op_load_def && op_number(call, "mode") == CO_LOAD_DELETE);
+}
+
+static bool may_replace_by_less(const op_call *call)
+{
+    return call->op == &op_schema_apply_def ||
+           (call->op == &op_load_def && op_number(call, "mode") == CO_LOAD_OVERWRITE);
+}
+
+sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, pf_buffer *storage,
+                               sluice_error *err)
+{
+    const op_def *op = call->op;
+    pf_allowance_set(NULL);
+    if (quota == 0 || !(op->traits & OP_COMMITS || op == &op_branch_create_def || op == &op_checkpoint_create_def))
+        return SLUICE_OK;
+    uint64_t used = measure(account, quota, call);
+    pf_allowance allowance = {
+        .used = &account->used, .limit = quota, .quota = quota, .folder = call->path, .limited = staged};
+    if (op == &op_mutate_def && used + SMALL_BYTES >= quota)
+        PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, storage, err));
+    if (frees_space(call))
+        allowance.limit = account->ceiling;
+    else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->ceiling)
+        allowance.limit = used + SMALL_BYTES;
+    pf_allowance_set(&allowance);
+    if (used < allowance.limit)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk, but its quota is %llu", (unsigned long long)used,
+            (unsigned long long)quota);
+    pf_hint(err, PF_QUOTA_HINT);
+    return SLUICE_QUOTA;
+}

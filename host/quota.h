@@ -1,0 +1,25 @@
+/*
+ * A graph's disk quota, as its runners enforce it.
+ *
+ * Everything in the graph's directory counts. A write that adds data starts only below the quota, and its staged files
+ * stop at it; its log record is never refused, so the graph can pass the quota by a log segment per running write.
+ * Work that frees space has to write first, and may go on up to a ceiling: twice the quota, or twice what the graph
+ * used when the quota took effect. gc, recover and the deletion of branches and checkpoints always run.
+ */
+#ifndef HOST_QUOTA_H
+#define HOST_QUOTA_H
+
+#include "ops/op.h"
+
+typedef struct host_account { /* shared by a graph's runners; zero at first */
+    uint64_t used;            /* measured, plus what they wrote since (platform/allowance.h) */
+    _Atomic uint64_t quota, ceiling;
+    _Atomic int64_t valid_until_ns; /* of the measurement */
+} host_account;
+
+/* Limits this process for the call on call->path, or refuses it with QUOTA. `quota` 0: no limit. A mutation's records
+ * may be read into `storage`, which must then outlive the call. */
+sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, pf_buffer *storage,
+                               sluice_error *err);
+
+#endif
