@@ -21,12 +21,13 @@ PATHS = 20
 
 
 def measure(name, work, *arguments, count=1):
-    answer, times = work(*arguments), []
+    answer, times, cpu = work(*arguments), [], time.process_time()
     for _ in range(3):
         began = time.perf_counter()
         work(*arguments)
         times.append(time.perf_counter() - began)
     show(name, "ms", statistics.median(times) * 1e3 / count)
+    show(name + ", CPU", "ms", (time.process_time() - cpu) / len(times) * 1e3 / count)
     show("answer of " + name, "", answer)
 
 

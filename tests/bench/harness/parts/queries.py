@@ -14,16 +14,20 @@ def run_case(bench, case, prefix, files, schema):
     graph, answers = "inputs/sluice", {}
     env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
 
+    def keep(work, number, ran):
+        bench.results.add("queries", case, "sluice", work, "ms", number, ran.wall * 1e3)
+        bench.results.add("queries", case, "sluice", work + ", CPU", "ms", number, ran.cpu * 1e3)
+
     def load(number):
         bench.new_graph(graph, schema)
         ran = bench.run(bench.program, "load", graph, "N=" + files[0], "E=" + files[1], "--index", "--workers", "2")
-        bench.results.add("queries", case, "sluice", "load", "ms", number, ran.wall * 1e3)
+        keep("load", number, ran)
 
     def search(number):
         with open(files[1]) as edges:
             start = [next(edges), next(edges)][1].split(",")[0]
         ran = bench.run(bench.program, "neighbors", graph, "N", start, "--depth", "1000", "--direction", "both")
-        bench.results.add("queries", case, "sluice", "search", "ms", number, ran.wall * 1e3)
+        keep("search", number, ran)
         bench.results.add("queries", case, "sluice", "reached", "nodes", number, ran.output.count(b"\n") - 1)
 
     def ask(name, number):
