@@ -4,6 +4,8 @@
 #include "cli/delegate.h"
 #include "cli/words.h"
 #include "platform/terminal.h"
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #if SLUICE_JEMALLOC
@@ -15,6 +17,13 @@ const char *malloc_conf = "narenas:1,retain:false";
 int main(int argc, char **argv)
 {
     pf_standard_prepare();
+    /* If jemalloc lacks the memory to start, a large allocation fails, but a small one, as for an error, crashes. */
+    void *volatile first = malloc(1 << 16);
+    if (!first) {
+        (void)fputs("sluice: " PF_NO_MEMORY " (RESOURCE_LIMIT)\nhint: raise the limit (ulimit -d)\n", stderr);
+        return sluice_status_exit(SLUICE_RESOURCE_LIMIT);
+    }
+    free(first);
     if (argc > 1 && strcmp(argv[1], "--delegate") == 0)
         return cli_delegate(argv + 2, (uint32_t)(argc - 2));
     return cli_run_words(argc > 1 ? argv[1] : NULL, argv + 2, argc > 2 ? (uint32_t)(argc - 2) : 0, NULL);
