@@ -207,6 +207,15 @@ static bool has_folder(const work_state *worker)
     return has;
 }
 
+static bool may_need_duckdb(const work_state *worker)
+{
+    for (uint32_t i = 0; i < worker->descriptor_count; i++)
+        if (pf_descriptor_begins_with(worker->descriptors[i], "PAR1"))
+            return true;
+    return memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
+           memmem(worker->line, worker->order.length, "parquet", 7);
+}
+
 /* For good, at the first order. Opening the graph once before leaves the evidence of its preflight, whose probe works
  * beside the graph. A command that writes a file for its user (the request has his folder with it) is not confined. */
 static bool confine(work_state *worker)
@@ -219,8 +228,7 @@ static bool confine(work_state *worker)
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
         st_graph_close(graph);
     /* A confined process cannot load a library. If this fails, the job that needs it reports why. */
-    if (!worker->place->stays && (memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
-                                  memmem(worker->line, worker->order.length, "parquet", 7)))
+    if (!worker->place->stays && may_need_duckdb(worker))
         (void)pf_duck_load(NULL);
     return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;
 }

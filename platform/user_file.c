@@ -92,6 +92,19 @@ static int find_given(const char *path)
     return -1;
 }
 
+bool pf_input_is_given(const char *name)
+{
+    return find_given(name) >= 0;
+}
+
+bool pf_descriptor_begins_with(int descriptor, const char *text)
+{
+    char head[16];
+    size_t length = strnlen(text, sizeof head);
+
+    return pread(descriptor, head, length, 0) == (ssize_t)length && memcmp(head, text, length) == 0;
+}
+
 /* A pipe on standard input is taken as it is: opened again by a name, one whose writer has gone would never end. */
 static bool is_standard(const char *path)
 {

@@ -36,6 +36,9 @@ void pf_input_park(pf_input *input);
  * call; a count of 0 ends it. What is given is known by its descriptor alone: whether its name means another file by
  * now is not asked. */
 void pf_inputs_give(const char *const *names, const int *descriptors, uint32_t count);
+bool pf_input_is_given(const char *name);
+/* Is it a regular file that begins with this text (at most 16 bytes)? Its position stays. */
+bool pf_descriptor_begins_with(int descriptor, const char *text);
 /* A pipe also ends when its pipeline is killed. From here on, the end of a stream counts only once the peer of this
  * socket has echoed a byte; if it has closed the socket instead, the read fails with CANCELLED. -1 turns that off.
  * The socket stays the caller's, and forked readers must keep it open. */

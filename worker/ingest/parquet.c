@@ -103,7 +103,8 @@ static bool can_reopen(const char *path)
 {
     pf_input *first = NULL, *second = NULL;
     char name[32];
-    if (!path || pf_input_open(path, &first, NULL) != SLUICE_OK)
+    /* A pool's worker has closed the descriptor that was given for a name, and may have reused its number. */
+    if (!path || pf_input_is_given(path) || pf_input_open(path, &first, NULL) != SLUICE_OK)
         return false;
     (void)snprintf(name, sizeof name, PF_DESCRIPTOR_PATH, pf_input_descriptor(first));
     bool can = pf_input_open(name, &second, NULL) == SLUICE_OK;
