@@ -6,6 +6,7 @@
 #include "cli/output.h"
 #include "host/copy.h"
 #include "host/serve.h"
+#include "ops/remote/remote.h"
 #include "ops/table.h"
 #include "platform/local_socket.h"
 #include <stdlib.h>
@@ -213,7 +214,9 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
         .job = {.call = call, .inputs = handover.names, .descriptors = handover.descriptors, .folder = -1}};
     co_call *connection = NULL;
     bool hinted = false, visible = false;
-    if (call->op->traits & OP_NO_GRAPH)
+    if (op_is_url(call->path) && destination_of(call))
+        return host_run_on_copy(NULL, &handover.job, destination_of(call), &(bool){true}, err);
+    if (op_is_url(call->path) || call->op->traits & OP_NO_GRAPH)
         return op_run(call, err);
     if (call->op->traits & OP_LOCAL && !destination_of(call))
         return run_local(call, err);

@@ -167,7 +167,7 @@ static sluice_status fetch(co_call *connection, co_call_job job, const char *pat
     PF_TRY(pf_volume_make(path, &into.volume, err));
     PF_GOTO(status, done, st_layout_make(into.volume, true, err));
     PF_GOTO(status, done, pf_output_open_sink(put, &into, &call.out, err));
-    PF_GOTO(status, done, co_call_run(connection, &job, ret_hosted, err));
+    PF_GOTO(status, done, connection ? co_call_run(connection, &job, ret_hosted, err) : op_run(&call, err));
     status = pf_output_flush(call.out, err);
 done:
     if (into.failure.code != SLUICE_OK) {

@@ -14,7 +14,8 @@
 
 extern const op_def host_copy_def;
 
-/* Runs job->call, which writes to the directory `destination`, on a copy. *ret_hosted: as for co_call_run. */
+/* Runs job->call, which writes to the directory `destination`, on a copy. Without a connection, its path is a
+ * URL. *ret_hosted: as for co_call_run. */
 sluice_status host_run_on_copy(co_call *connection, const co_call_job *job, const char *destination, bool *ret_hosted,
                                sluice_error *err);
 

@@ -23,6 +23,7 @@
 #define API_OPENAPI    "/v1/openapi.json"
 #define API_JSON       "application/json"
 #define API_JSON_LINES "application/x-ndjson"
+#define API_BYTES      "application/octet-stream"
 #define API_NAME_BYTES 256u
 #define API_INLINE_MAX (UINT32_C(128) << 10) /* of content that travels in the request to the supervisor */
 #define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request */
@@ -46,6 +47,7 @@ typedef struct api_route {
 
 bool api_route_at(uint32_t position, api_route *ret_route); /* false beyond the last */
 bool api_is_parameter(const op_field *field);               /* may a request set it? */
+const char *api_default_type(const api_route *route);       /* of its result */
 const op_field *api_format_field(const op_def *op);         /* that chooses the format of its output; or NULL */
 
 typedef struct api_format {

@@ -11,7 +11,7 @@
 
 #define MULTIPART_BUFFER (UINT32_C(256) << 10)
 #define NODES_MAX        60000u /* fewer than the supervisor takes */
-#define LABEL_BYTES      256u
+#define LABEL_BYTES      1024u
 
 static const char *extension_of(const char *content_type)
 {
@@ -36,7 +36,7 @@ static sluice_status add_part(api_request *request, const char *type, const char
         return pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "a request has at most %u inputs", OP_UPLOADS_MAX);
     if (!*type || strchr(type, '=') || strlen(type) >= API_NAME_BYTES || !st_utf8_is_valid(type, strlen(type)))
         return pf_fail(&request->error, SLUICE_INVALID_NAME, "an input has an invalid type name");
-    if (is_taken(request, name)) /* no other name has a slash */
+    if (is_taken(request, name)) /* no label begins with such a directory */
         (void)snprintf(number, sizeof number, "%u/", request->part_count + 1);
     api_part *part = &request->parts[request->part_count];
     if (asprintf(&part->word, "%s=%s%s", type, number, name) < 0)
@@ -53,16 +53,22 @@ static sluice_status append_to_part(api_request *request, const void *bytes, siz
 
 /* ---- multipart/form-data ---- */
 
+/* The last component of a client's path, after the directories named COLUMN=VALUE that make columns of Parquet. */
+static const char *label_of(const char *file)
+{
+    const char *label = file;
+    for (const char *at = file, *slash; (slash = strchr(at, '/')); at = slash + 1)
+        if (!memchr(at, '=', (size_t)(slash - at)))
+            label = slash + 1;
+    return *label ? label : "part";
+}
+
 static sluice_status begin_part(api_request *request, const char *type, const char *file, const char *content_type)
 {
-    char name[LABEL_BYTES];
-    const char *base = strrchr(file, '/') ? strrchr(file, '/') + 1 : file, *extension = extension_of(content_type);
-    if (!*base || strlen(base) >= LABEL_BYTES - 16 || !st_utf8_is_valid(base, strlen(base))) {
-        const char *dot = strrchr(base, '.');
-        if (dot && !extension)
-            return pf_fail(&request->error, SLUICE_USAGE, "the file name of a part is too long or not UTF-8");
-        base = "part";
-    }
+    char name[LABEL_BYTES + 16];
+    const char *base = label_of(file), *extension = extension_of(content_type);
+    if (strlen(base) > LABEL_BYTES || !st_utf8_is_valid(base, strlen(base)))
+        return pf_fail(&request->error, SLUICE_USAGE, "the file name of a part is too long or not UTF-8");
     bool extends = extension && !strchr(base, '.');
     (void)snprintf(name, sizeof name, "%s%s%s", base, extends ? "." : "", extends ? extension : "");
     return add_part(request, type, name);
@@ -112,14 +118,13 @@ static sluice_status begin_input(api_request *request, const char *content_type,
                 "add ?type=Person, or send multipart/form-data with one part per input, named by type");
         return SLUICE_USAGE;
     }
-    if (!extension && content_type && !api_type_is(content_type, "application/octet-stream") &&
-        !op_given(&request->call, "format")) {
+    if (!extension && content_type && !api_type_is(content_type, API_BYTES) && !op_given(&request->call, "format")) {
         api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE, "Content-Type names no input format");
         pf_hint(&request->error, "send text/csv, " API_JSON_LINES ", application/vnd.apache.arrow.stream or "
                                  "application/vnd.apache.parquet, or add the parameter format");
         return SLUICE_USAGE;
     }
-    (void)snprintf(name, sizeof name, "body.%s%s", extension ? extension : "csv", packing);
+    (void)snprintf(name, sizeof name, "body%s%s%s", extension ? "." : "", extension ? extension : "", packing);
     return add_part(request, request->type, name);
 }
 

@@ -129,7 +129,7 @@ static void put_responses(st_json *json, const api_route *route)
     if (route->one_document)
         put_constant(json, API_JSON, "{'schema':{'type':'object'}}");
     else if (!field)
-        put_constant(json, API_JSON_LINES, "{}");
+        put_constant(json, api_default_type(route), "{}");
     for (const api_format *format = api_formats; field && format->name; format++)
         if (api_offers(field, format) && strcmp(format->type, API_JSON) != 0)
             put_constant(json, format->type, "{}");

@@ -219,7 +219,7 @@ static sluice_status choose_format(api_request *request, const op_field *field, 
         }
     }
     if (!chosen && value->given) {
-        request->media = "application/octet-stream";
+        request->media = API_BYTES;
         return SLUICE_OK;
     }
     if (!chosen) {
@@ -249,6 +249,6 @@ sluice_status api_negotiate(api_request *request)
         request->call.progress = strstr(accept, "progress=true") != NULL;
         return SLUICE_OK;
     }
-    request->media = request->route.one_document ? API_JSON : API_JSON_LINES;
+    request->media = api_default_type(&request->route);
     return format ? choose_format(request, format, accept && *accept ? accept : "*/*") : SLUICE_OK;
 }

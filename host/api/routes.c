@@ -2,6 +2,7 @@
  * The route table: every hosted operation, and the requests to the host itself.
  */
 #include "host/api/api.h"
+#include "host/copy.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include <string.h>
@@ -11,6 +12,7 @@ static const op_def create_def = {.name = "create_graph", .fields = op_no_fields
 static const op_def remove_def = {.name = "remove_graph", .fields = op_no_fields};
 
 static const api_route of_host[] = {
+    {&host_copy_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false},
     {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true},
     {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true},
     {&create_def, "create_graph", "PUT", HOST_OPERATOR, API_BODY_REQUEST, true},
@@ -62,6 +64,11 @@ bool api_route_at(uint32_t position, api_route *ret_route)
 bool api_is_parameter(const op_field *field)
 {
     return !(field->traits & (OP_INPUT | OP_OUTPUT)) && field->kind != OP_CONTENT;
+}
+
+const char *api_default_type(const api_route *route)
+{
+    return route->op == &host_copy_def ? API_BYTES : route->one_document ? API_JSON : API_JSON_LINES;
 }
 
 /* ---- formats ---- */

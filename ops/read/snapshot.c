@@ -74,5 +74,5 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     return status;
 }
 
-const op_def op_snapshot_def = {.name = "snapshot", .fields = fields, .run = run_snapshot};
+const op_def op_snapshot_def = {.name = "snapshot", .traits = OP_SHORT, .fields = fields, .run = run_snapshot};
 const op_def op_snapshot_diff_def = {.name = "snapshot_diff", .fields = diff_fields, .run = run_diff};

@@ -241,7 +241,8 @@ sluice_status op_run_remote(op_call *call, sluice_error *err)
     remote_call remote = {.call = call, .inputs = {.call = call}};
     if (call->op->traits & OP_LOCAL) {
         pf_fail(err, SLUICE_USAGE, "%s needs the graph's directory, not a URL", call->op->name);
-        pf_hint(err, "run it on the host's machine; over HTTP, load sends files and scan reads a type's rows");
+        pf_hint(err,
+                "run it on the host's machine; over HTTP, load sends files, and the command's backup fetches a copy");
         return SLUICE_USAGE;
     }
     remote.post =

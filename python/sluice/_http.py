@@ -11,6 +11,7 @@ import shutil
 import ssl
 import stat
 import tempfile
+import time
 import urllib.parse
 import uuid
 from typing import IO, Generator, Union
@@ -29,6 +30,11 @@ _BLOCK = 1 << 20
 _WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
             "checkpoint_create", "checkpoint_delete")
 _Body = list[Union[bytes, IO[bytes]]]
+
+
+def _new_id() -> str:
+    """A UUIDv7, which the host looks up faster than others."""
+    return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
 
 
 def _open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes]]:
@@ -126,6 +132,7 @@ class Host:
         self._tls = ssl.create_default_context(cafile=ca_file) if parts.scheme == "https" else None
         self._headers = {"Authorization": "Bearer " + token, "Accept": _EVENTS + "; progress=true"}
         self._idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the process that opened each
+        self.environment = {"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})}
         self.closed = False
 
     def close(self) -> None:
@@ -159,7 +166,7 @@ class Host:
         if operation.request.get("workers") == 0:
             del operation.request["workers"]
         if operation.name in _WITH_ID:
-            operation.request.setdefault("op_id", str(uuid.uuid4()))
+            operation.request.setdefault("op_id", _new_id())
         with rows_in_files(operation), contextlib.ExitStack() as files:
             query, content_type, body = _encode(operation, files)
             target = f"{self._path}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"

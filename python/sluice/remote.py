@@ -7,6 +7,7 @@ import copy
 import json
 import mmap
 import os
+import subprocess
 import tempfile
 import time
 from typing import TYPE_CHECKING, Any, Callable, Sequence
@@ -73,13 +74,30 @@ class RemoteGraph(Graph):
 
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
              rejects: list[Reject] | None = None, **request: Any) -> Operation:
-        if name == "export":
-            raise refusal("USAGE", "export needs the graph's directory, not a URL", "scan reads a type's rows")
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
+        if name == "export":
+            return self._run_on_copy(name, fields.pop("directory"), fields)
         return self._open_host().run(Operation(name, fields, resolve(data), actor, progress, rejects))
 
+    def _run_on_copy(self, name: str, destination: Path, fields: Document) -> Operation:
+        """The command fetches a copy of the graph and works from that."""
+        command = _command.find()
+        if command is None:
+            raise refusal("NOT_FOUND", f"{name} from a URL needs the sluice command", "install the package with pip")
+        flags = ["--" + field.replace("_", "-") + ("" if value is True else f"={value}")
+                 for field, value in fields.items() if value is not False]
+        done = subprocess.run([command, name, "--json", *flags, "--", self.path, destination], capture_output=True,
+                              env={**os.environ, **self._open_host().environment})
+        if done.returncode == 0:
+            return Operation(name, fields, output=done.stdout)
+        error = json.loads(done.stdout)["error"] if done.stdout else {"code": "INTERNAL", "message": f"{name} failed"}
+        said = [line for line in done.stderr.decode(errors="replace").splitlines() if not line.startswith("{")]
+        raise SluiceError({**error, "text": "; ".join(said), "hint": None})
+
     def backup(self, destination: Path, *, progress: Callable[[Copied], Any] | None = None) -> Copied:
-        raise refusal("USAGE", "backup needs the graph's directory, not a URL", "run it on the host's machine")
+        done = self._run_on_copy("backup", destination, {}).document
+        return Copied(done["first"], done["branches"], done["copied"]["files"], done["copied"]["bytes"],
+                      done["reused"]["files"], done["reused"]["bytes"], done["removed"]["files"])
 
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
         return RemoteSnapshot(self._open_host(), branch, at).pin()

@@ -40,7 +40,7 @@ class Whole(unittest.TestCase):
         self.assertEqual(set(said["left out"]) - {"sqlite"}, {"lmdb", "rocksdb", "duckdb", "kuzu", "ladybug", "lancedb", "postgresql"})
         parts = {row["part"] for row in said["rows"]}
         self.assertEqual(parts, {"limits", "load", "inputs", "commits", "history", "reads", "queries", "optimize", "gates", "command",
-                                 "tenants"})
+                                 "tenants", "api"})
         self.assertEqual(set(said["seconds of each part"]), parts)
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
         self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.3 | not measured |", table)

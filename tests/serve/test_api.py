@@ -12,6 +12,7 @@ import uuid
 
 import pyarrow
 import pyarrow.ipc
+import pyarrow.parquet
 from gateway import ARROW, CSV, ApiTest, Reply, rows
 from serving import SCHEMA, insert
 from support.program import TIMEOUT, workers
@@ -56,6 +57,11 @@ class Api(ApiTest):
         self.assertEqual(
             self.ok("POST", "sql", json.dumps({"query": "select $x as x", "param": ["x=7"]})).lines, [{"x": 7}]
         )
+        parquet = {"Accept": "application/vnd.apache.parquet", "Content-Type": "application/vnd.apache.parquet"}
+        moved = self.ok("GET", "sql", headers=parquet, query="select id + 10 as id from P").body
+        self.assertEqual(pyarrow.parquet.ParquetFile(pyarrow.BufferReader(moved)).metadata.num_rows, 6)
+        for headers in (parquet, {}):  # also recognized by its content
+            self.assertEqual(self.ok("POST", "load", moved, headers, type="P", dry_run=1).document["rows"], {"P": 6})
         self.assertEqual(sum(line["change"] == "insert" for line in self.ok("GET", "changes").lines), 6)
         self.assertEqual({job["actor"] for job in self.ok("GET", "jobs").document["jobs"]}, {"G-admin"})
         self.end()

@@ -5,12 +5,13 @@ import http.client
 import itertools
 import json
 import os
+import signal
 import socket
 import ssl
 import unittest
 
 from gateway import CSV, ROLES, ApiTest, entry, rows
-from serving import insert
+from serving import SCHEMA, insert
 from support.program import TIMEOUT
 
 WRITERS = {
@@ -93,6 +94,32 @@ class Access(ApiTest):
         self.assertRaises(http.client.IncompleteRead, download.read)
         self.ok("POST", "mutate", insert(1), token=made["token"])
         self.assertNotIn(made["token"], self.read("log"))
+        self.end()
+
+    def test_an_operator_creates_and_removes_graphs(self):
+        self.graphs("G")
+        self.configure_api("G", host={"directory": "tenants"})
+        self.serve()
+        new = {"schema": SCHEMA, "quota": "64M", "tokens": [entry("theirs", "write")]}
+        tenant = {"graph": "new%20one", "token": "theirs"}
+
+        def operate(verb, body=None, name="new%20one"):
+            return self.ask(verb, "/v1/graphs/" + name, body and json.dumps(body), token="operator")
+
+        for body in (None, {"quota": "1G"}, {**new, "path": "G"}, {**new, "quota": "x"}, {"schema": {"nodes": 1}}):
+            self.assertEqual(operate("PUT", body).status, 400, body)
+        self.assertEqual(operate("PUT", new).status, 201)
+        self.assertEqual(operate("PUT", new).outcome, (409, "ALREADY_EXISTS"))
+        self.ok("POST", "mutate", insert(1), **tenant)
+        self.end(signal.SIGKILL, -signal.SIGKILL)
+        self.serve()
+        self.assertEqual(self.count(**tenant), 1)
+        feed = self.send("GET", "changes", follow="true", **tenant).getresponse()
+        self.assertEqual(operate("DELETE").status, 200)
+        self.assertRaises(http.client.IncompleteRead, feed.read)
+        self.assertEqual(self.ask("GET", "count", **tenant).status, 401)
+        self.assertEqual(operate("DELETE").outcome, (404, "NOT_FOUND"))
+        self.assertEqual((operate("DELETE", name="G").status // 100, self.count()), (4, 0))
         self.end()
 
     def test_no_request_names_a_path(self):

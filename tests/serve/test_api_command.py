@@ -1,5 +1,6 @@
 """The command with a URL as its graph."""
 
+import json
 import os
 import signal
 import subprocess
@@ -62,8 +63,38 @@ class Command(ApiTest):
         for words in (("mutate", "m.jsonl"), ("load", "P=bad.csv")):
             here, there = (self.sluice(words[0], graph, words[1], "--json", code=4).error for graph in ("G", url))
             self.assertEqual({**there, "operation_id": None}, {**here, "operation_id": None})
+        for graph, name in (("G", "here"), (url, "there")):
+            self.sluice("export", graph, name, env={"SLUICE_TOKEN": "G-read"})
+        self.assertEqual(self.read("there/P.csv"), self.read("here/P.csv"))
+        self.sluice("backup", url, "copy")
+        self.sluice("verify", "copy")
+        self.assertEqual(
+            self.sluice("log", "copy").out, self.sluice("log", url, env={"SLUICE_SOCKET": self.socket_path}).out
+        )
+        os.makedirs(self.path("lake/v=east"))
+        with open(self.path("lake/v=east/0.parquet"), "wb") as file:
+            self.sluice("sql", url, "select -7 as id", "--format", "parquet", stdout=file)
+        self.sluice("load", url, "P=lake")
+        self.assertEqual(self.sluice("get", url, "P", "--json", "--", "-7").document, {"id": -7, "v": "east"})
         job = self.sluice("jobs", url, "--json").lines[0]["job"]
         self.assertIn("done", self.sluice("cancel", url, job).out)
+        self.end()
+
+    def test_changes_are_followed(self):
+        self.host("G", idle_seconds=1)
+        command = self.start("changes", self.url(), "--follow")
+        plain = self.send("GET", "changes", follow="true").getresponse()
+        for key in (1, 2):
+            self.ok("POST", "mutate", insert(key))
+            for feed in (command.stdout, plain):
+                self.assertEqual([json.loads(feed.readline()).get("key") for _ in range(2)], [key, None])
+            if key == 1:  # a quiet feed outlasts the idle limit
+                idle = self.http()
+                idle.connect()
+                self.assertEqual(idle.sock.recv(1), b"")
+        command.kill()
+        self.finish(command)
+        self.until("a feed ends with its client", lambda: sum(job["state"] == "running" for job in self.jobs()) == 1)
         self.end()
 
     def test_refusals(self):
