@@ -28,6 +28,7 @@ def of_load(case, *peers):
     for peer, said, limit in peers:
         yield Bar(work, said, load("sluice --index"), load(peer), limit)
     yield Bar("import of %s, with inference" % case, "load --index", load("sluice import"), load("sluice --index"), 1.5)
+    yield Bar("peak memory of the import of %s, --memory 256M" % case, "", load("sluice import --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
     yield Bar(work + ", --memory 256M", "without it", load("sluice --index --memory 256M"), load("sluice --index"), 2)
     yield Bar("peak memory of the load of %s, --memory 256M" % case, "", load("sluice --index --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
     yield Bar("bytes on disk after %s" % case, "kuzu", load("sluice --index", "disk"), load("kuzu", "disk"), 1)
@@ -48,11 +49,12 @@ def of_writers(case, *peers):
 def all_bars(sizes, depth, commits, fragments):
     """`sizes`: names of the graphs that are loaded, the first of 5M edges in a whole run."""
     small = sizes[0]
-    kuzu, bare = ("kuzu", "kuzu", 0.30), ("bare loader", "bare loader, 2 processes")
+    kuzu, bare = ("kuzu", "kuzu", 0.25), ("bare loader", "bare loader, 2 processes")
     bars = list(of_load(small, kuzu, ("duckdb", "duckdb, primary key, ends unchecked", 1), (*bare, 1.5)))
     for large in sizes[1:]:
         bars += of_load(large, kuzu, (*bare, 1.4))
         bars.append(Bar("peak memory of the load of %s" % large, "", ("load", large, "sluice --index", "anonymous memory"), None, 1228.8, unit=" MiB"))
+    bars.append(Bar("load of %s from Parquet" % small, "from CSV", ("inputs", small, "parquet", "wall"), ("inputs", small, "csv", "wall"), 1.2))
     bars += [Bar("load of %s from Python, %s" % (small, what), "the command", ("inputs", small, "python, " + form, "call"),
                  ("inputs", small, form, "wall"), 1.15) for form, what in (("csv", "CSV files"), ("arrow", "Arrow tables"))]
     one = ("commits", "1 writer", "sluice", "commits")

@@ -21,10 +21,12 @@ def run(bench):
                     bench.results.add("load", case, name, "then index", "s", number, indexed.wall)
             return once
 
-        def imported(number):
-            bench.remove("other")
-            ran = bench.run(bench.program, "import", bench.path("other"), "N=" + nodes, "E=" + edges, "--workers", "2")
-            bench.keep("load", case, "sluice import", number, ran)
+        def imported(name, *options):
+            def once(number):
+                bench.remove("other")
+                ran = bench.run(bench.program, "import", bench.path("other"), "N=" + nodes, "E=" + edges, "--workers", "2", *options)
+                bench.keep("load", case, name, number, ran)
+            return once
 
         def bare(number):
             bench.remove("bare")
@@ -47,7 +49,8 @@ def run(bench):
             subjects["sluice " + words] = sluice("sluice " + words, words.split(), "other")
         # Of the large graph only those that a bar is about: the others take minutes each.
         subjects.update((peer.name, of(peer)) for peer in bench.of("load") if not large or peer.name in ("duckdb", "kuzu"))
-        subjects["sluice import"] = imported
+        subjects["sluice import"] = imported("sluice import")
+        subjects["sluice import --memory 256M"] = imported("sluice import --memory 256M", "--memory", "256M")
         subjects["bare loader"] = bare
         bench.in_turns("load", case, subjects, slow=SLOW)
         bench.remove("bare", "plain", "other")
