@@ -10,8 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OPEN_INPUTS_MAX 32u /* further files hold no descriptor between reads */
-#define PIECE_DEFAULT   ((size_t)1 << 20)
+#define OPEN_INPUTS_MAX      32u /* further files hold no descriptor between reads */
+#define PARQUET_WORKER_BYTES (UINT64_C(100) << 20)
+#define PIECE_DEFAULT        ((size_t)1 << 20)
 
 void co_load_result_free(co_load_result *result)
 {
@@ -143,6 +144,23 @@ static co_job job_of(const co_load_options *options)
                     .cancelled = options->cancelled};
 }
 
+/* Unless the user chose their number, starts only as many workers as the memory limit lets decode Parquet. */
+static sluice_status fit_workers(load_spec *spec, sluice_error *err)
+{
+    uint64_t fitting = spec->options->memory / PARQUET_WORKER_BYTES;
+    bool parquet = false, asked;
+    unsigned workers;
+
+    for (uint32_t i = 0; i < spec->input_count; i++)
+        parquet |= strcmp(spec->inputs[i].dialect.format, "parquet") == 0;
+    if (!parquet || !spec->options->memory)
+        return SLUICE_OK;
+    PF_TRY(co_pool_workers(spec->options->workers, &workers, &asked, err));
+    if (!asked && fitting < workers)
+        spec->job.pool.workers = fitting ? (unsigned)fitting : 1;
+    return SLUICE_OK;
+}
+
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err)
 {
     *spec = (load_spec){.options = options, .job = job_of(options)};
@@ -156,6 +174,7 @@ sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sl
     spec->input_count = options->input_count;
     for (uint32_t i = 0; i < options->input_count; i++)
         PF_TRY(open_input(spec, i, err));
+    PF_TRY(fit_workers(spec, err));
     return check_flags(spec, err);
 }
 

@@ -2,11 +2,12 @@
 """Parquet that pyarrow writes loads, and pyarrow reads what export writes."""
 
 import os
+import time
 
 import pyarrow
 import pyarrow.parquet
 
-from support.program import ProgramTest, main
+from support.program import ProgramTest, descendants, main
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?", "age": "int32?"}}}}
 ROWS = [{"id": i, "name": "n%d" % (i % 50) if i % 7 else None, "age": i % 90} for i in range(9000)]
@@ -46,6 +47,17 @@ class Parquet(ProgramTest):
         os.mkdir(self.path("age=9"))
         self.load("P=" + self.file(ROWS[3:4], "age=9/no-extension"))
         self.assertIn(ROWS[3], self.rows("P"))
+
+    def test_a_low_memory_limit_starts_fewer_workers(self):
+        if self.done("version", "--json").document["build"]["sanitizers"]:
+            self.skipTest("the sanitizers' own memory is far beyond any bound")
+        self.environment.pop("SLUICE_WORKERS", None)
+        process, most = self.start("load", "G", "P=" + self.file(ROWS), "--memory", "190M"), 0
+        while process.poll() is None:
+            most = max(most, len(descendants(process.pid)))
+            time.sleep(0.002)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertLess(most, 2)
 
     def test_a_column_cannot_stand_in_for_the_row_number(self):
         self.load("P=" + self.file([{**row, "file_row_number": 0} for row in ROWS]), "--ignore-unknown")
