@@ -43,7 +43,7 @@ class Whole(unittest.TestCase):
                                  "tenants", "api"})
         self.assertEqual(set(said["seconds of each part"]), parts)
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
-        self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.3 | not measured |", table)
+        self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.25 | not measured |", table)
         if "sqlite" not in said["left out"]:
             answers = {row["value"] for row in said["rows"] if row["measure"] == "answer of 2-hop"}
             self.assertEqual(len(answers), 1)  # sluice and SQLite found the same
