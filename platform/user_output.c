@@ -62,7 +62,9 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
         return pf_fail_private(err, SLUICE_PERMISSION, "no permission to write an output", "no permission to write %s",
                                name);
     case ENOSPC:
-        return pf_fail_private(err, SLUICE_NO_SPACE, "no space left for an output", "%s: no space left", name);
+        pf_fail_private(err, SLUICE_NO_SPACE, "no space left for an output", "%s: no space left", name);
+        pf_hint(err, "the output is incomplete: free some space where it is written, or write it elsewhere");
+        return SLUICE_NO_SPACE;
     case EDQUOT:
         return pf_fail_private(err, SLUICE_QUOTA, "quota of an output's filesystem used up", "%s: quota used up", name);
     case ECANCELED:
