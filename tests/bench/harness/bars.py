@@ -46,6 +46,15 @@ def of_writers(case, *peers):
     yield Bar(work + ": p99", "the median", key("sluice", "p99"), key("sluice", "p50"), 10)
 
 
+def of_queries(case):
+    def key(subject, work):
+        return ("queries", case, subject, work)
+    for work in ("aggregate", "join"):
+        yield Bar("SQL %s, %s" % (work, case), "duckdb, its own tables", key("sluice", work), key("duckdb", work), 1.2)
+    yield Bar("shortest path, " + case, "kuzu", key("sluice", "path"), key("kuzu", "path"), 0.2)
+    yield Bar("full breadth-first search, " + case, "load --index", key("sluice", "search"), key("sluice", "load"), 1)
+
+
 def all_bars(sizes, depth, commits, fragments):
     """`sizes`: names of the graphs that are loaded, the first of 5M edges in a whole run."""
     small = sizes[0]
@@ -96,6 +105,7 @@ def all_bars(sizes, depth, commits, fragments):
                  0.5, least=True),
              Bar("gate enter + leave, uncontended", "", ("gates", "1 process", "sluice", "enter + leave"), None, 100, unit=" ns"),
              Bar("kill -9 of a gate's holder to the next commit", "", ("gates", "2 processes", "sluice", "death to next commit"), None, 10, unit=" ms")]
+    bars += [*of_queries("integer keys"), *of_queries("text keys")]
     largest = sizes[-1]
     bars.append(Bar("sluice get as a process, %s" % largest, "", ("command", largest, "sluice get", "wall"), None, 20, unit=" ms"))
     return bars
