@@ -174,7 +174,7 @@ static sluice_status refuse_statement(const query *q, sluice_error *err)
     if (strcasestr(q->text, "PIVOT")) /* DuckDB would create a type from the values that it finds */
         pf_hint(err, "PIVOT needs a list of its values: ON COLUMN IN (VALUE, ...)");
     else
-        pf_hint(err, "`sluice mutate` changes rows, and `sluice load` takes a query's result as Arrow");
+        pf_hint(err, "change rows with mutate, or give a query's result to load as Arrow");
     return SLUICE_USAGE;
 }
 

@@ -100,7 +100,7 @@ class Queries(ProgramTest):
         plan = self.done("sql", "G", "EXPLAIN SELECT count(*) FROM K").out
         self.assertGreater(plan.count("\n"), 4)
         self.assertNotIn("\\n", plan)
-        for query, advice in (("SELECT from, to FROM K", "double quotes"), (" delete from K", "sluice mutate"),
+        for query, advice in (("SELECT from, to FROM K", "double quotes"), (" delete from K", "mutate"),
                               ("PIVOT P ON n", "IN (VALUE"), ("SELECT lower(1, 2)", "functions: lower(")):
             self.assertIn(advice, self.refused(2, "sql", "G", query).err)
 
