@@ -78,6 +78,11 @@ def all_bars(sizes, depth, commits, fragments):
                     mixed + ("memory at the end",), mixed + ("memory at half time",), 1.25))
     bars.append(Bar("16 clients of the host's socket", "postgresql", ("commits", "16 writers", "sluice serve", "commits"),
                     ("commits", "16 writers", "postgresql", "commits"), 0.6, least=True))
+    bars.append(Bar("16 clients of the HTTP API", "postgresql", ("commits", "16 writers", "sluice serve, HTTP", "commits"),
+                    ("commits", "16 writers", "postgresql", "commits"), 0.5, least=True))
+    bars += [Bar("%s over HTTP (%s)" % (case, client), "the graph's directory", ("api", case, client, "wall"),
+                 ("api", case, "command, directory", "wall"), 1.3)
+             for case in ("load of " + small, "Arrow scan of " + small) for client in ("command, URL", "curl")]
     bars += [Bar("hosted %s beside another tenant's idle uploads, slow scans and endless SQL: p99" % read, "a quiet host",
                  ("tenants", read, "sluice serve, beside a hog", "p99"), ("tenants", read, "sluice serve, quiet", "p99"), 5)
              for read in ("get", "scan", "sql")]
