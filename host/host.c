@@ -5,6 +5,7 @@
  * freed in the middle of a turn that something else of the turn still looks at.
  */
 #include "host/host.h"
+#include "host/api/server.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
@@ -318,6 +319,8 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
     sluice_status status = check_socket(config.socket, missing, err);
     if (status == SLUICE_OK && config.http && config.http[0] == '/')
         status = check_socket(config.http, missing, err);
+    if (status == SLUICE_OK && config.api.key)
+        status = api_check_tls(&config.api, err);
     host_config_free(&config);
     return status;
 }

@@ -68,7 +68,8 @@ static void put_parameters(st_json *json, const api_route *route)
 {
     char name[OP_NAME_BYTES];
     op_put_array(json, "parameters");
-    put_constant(json, NULL, "{'name':'graph','in':'path','required':true,'schema':{'type':'string','minLength':1}}");
+    put_constant(json, NULL,
+                 "{'name':'graph_name','in':'path','required':true,'schema':{'type':'string','minLength':1}}");
     if (route->body == API_BODY_INPUTS)
         put_constant(json, NULL,
                      "{'name':'type','in':'query','description':'the type of the rows, unless the body is multipart',"
@@ -170,12 +171,12 @@ sluice_status api_put_openapi(pf_buffer *out, sluice_error *err)
     for (uint32_t i = 0; api_route_at(i, &route); i++) {
         if (route.role == HOST_OPERATOR)
             continue;
-        (void)snprintf(path, sizeof path, API_GRAPHS "{graph}/%s", op_name(route.op, name));
+        (void)snprintf(path, sizeof path, API_GRAPHS "{graph_name}/%s", op_name(route.op, name));
         op_put_object(&json, path);
         put_route(&json, &route);
         st_json_object_end(&json);
     }
-    op_put_object(&json, API_GRAPHS "{graph}");
+    op_put_object(&json, API_GRAPHS "{graph_name}");
     for (uint32_t i = 0; api_route_at(i, &route); i++)
         if (route.role == HOST_OPERATOR)
             put_route(&json, &route);

@@ -225,7 +225,14 @@ static sluice_status take_notification(api_request *request, const st_node *para
 
 static sluice_status take_result(api_request *request, const st_node *result, sluice_error *err)
 {
-    if (!request->call.op->run) {
+    if (request->route.role == HOST_OPERATOR) {
+        st_json json;
+        st_json_begin(&json, &request->held);
+        st_json_object(&json);
+        op_put_text(&json, "graph", request->graph);
+        st_json_object_end(&json);
+        PF_TRY(st_json_end(&json, true, err));
+    } else if (!request->call.op->run) {
         PF_TRY(st_node_write(result, ST_JSON_DEPTH, &request->held, err));
         PF_TRY(pf_buffer_append(&request->held, "\n", 1, err));
     } else {
@@ -256,6 +263,22 @@ static sluice_status take_message(api_request *request, const st_node *message, 
     return SLUICE_OK;
 }
 
+/* Retryable only where a retry cannot double a write. */
+static sluice_status fail_lost(api_request *request, sluice_error *err)
+{
+    const op_call *call = &request->call;
+    bool has_id = op_field_index(call->op, "op-id") >= 0, keyed = has_id && op_given(call, "op-id");
+    sluice_status status =
+        pf_fail(err, has_id && !keyed ? SLUICE_IO : SLUICE_WRITER_BUSY, "the host stopped during the request");
+    request->status = MHD_HTTP_SERVICE_UNAVAILABLE;
+    if (keyed)
+        pf_id_text(&op_arg(call, "op-id")->id, err->operation_id);
+    pf_hint(err, keyed    ? "retry with the same operation id to learn the outcome"
+                 : has_id ? "the log shows whether it was committed; with an Idempotency-Key a retry would be safe"
+                          : "try again");
+    return status;
+}
+
 static sluice_status relay(api_request *request, int timeout_ms, sluice_error *err)
 {
     const int descriptors[] = {co_call_descriptor(*request->link), request->pipe};
@@ -264,8 +287,8 @@ static sluice_status relay(api_request *request, int timeout_ms, sluice_error *e
         return pf_fail(err, SLUICE_CANCELLED, "the client closed the connection");
     if (ready[1])
         PF_TRY(read_pipe(request, &empty, err));
-    if (ready[0])
-        PF_TRY(co_call_receive(*request->link, err));
+    if (ready[0] && co_call_receive(*request->link, NULL) != SLUICE_OK)
+        return fail_lost(request, err);
     while (ready[0] && request->running) {
         st_tree *tree = NULL;
         PF_TRY(co_call_next(*request->link, &tree, err));

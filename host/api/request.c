@@ -117,7 +117,7 @@ static sluice_status read_parameter(api_request *request, const char *name, cons
     if (field->kind == OP_LIST)
         return op_append(value, text, &request->error);
     if (value->given)
-        return pf_fail(&request->error, SLUICE_USAGE, "--%s is given twice", field->name);
+        return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" is given twice", name);
     if (field->kind != OP_FLAG)
         return op_parse_value(field, text, value, &request->error);
     value->given = !*text || strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0;
@@ -235,11 +235,12 @@ sluice_status api_negotiate(api_request *request)
 {
     const char *accept = api_header(request, "Accept");
     const op_field *format = api_format_field(request->call.op);
+    char name[OP_NAME_BYTES];
     for (uint32_t i = 0; request->call.op->fields[i].name; i++) {
         const op_field *field = &request->call.op->fields[i];
         if (field->traits & OP_REQUIRED && !request->call.values[i].given)
-            return pf_fail(&request->error, SLUICE_USAGE, "the parameter --%s is missing: %s", field->name,
-                           field->help);
+            return pf_fail(&request->error, SLUICE_USAGE, "the parameter \"%s\" is missing: %s",
+                           op_member_name(field, name), field->help);
     }
     PF_TRY(read_idempotency_key(request));
     request->framed = api_type_is(accept, OP_EVENTS_TYPE);

@@ -295,28 +295,26 @@ static sluice_status read_pem(const char *path, pf_buffer *text, sluice_error *e
     return pf_buffer_append(text, "", 1, err);
 }
 
-sluice_status api_start(const host_api_config *config, const char *socket, int listener, sluice_error *err)
+static sluice_status start_daemon(const host_api_config *config, unsigned flags, int listener, sluice_error *err)
 {
-    unsigned flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
-    server.config = config;
-    server.socket = socket;
+    static char priorities[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
     PF_TRY(host_load_mhd(err));
-    PF_TRY(pf_watch_open(&server.watch, err)); /* before there are threads, which inherit the signal mask */
-    PF_TRY(api_put_openapi(&server.openapi, err));
     if (config->key) {
         PF_TRY(read_pem(config->certificate, &server.certificate, err));
         PF_TRY(read_pem(config->key, &server.key, err));
     }
-    static char priorities[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
     struct MHD_OptionItem tls[] = {{MHD_OPTION_HTTPS_MEM_CERT, 0, server.certificate.data},
                                    {MHD_OPTION_HTTPS_MEM_KEY, 0, server.key.data},
                                    {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
                                    {MHD_OPTION_END, 0, NULL}};
-    server.daemon = mhd.start_daemon(
-        config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_LISTEN_SOCKET, listener,
-        MHD_OPTION_CONNECTION_LIMIT, config->connections + SPARE, MHD_OPTION_CONNECTION_TIMEOUT, config->idle_seconds,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_ARRAY, config->key ? tls : tls + 3, MHD_OPTION_END);
+    struct MHD_OptionItem place[] = {{listener >= 0 ? MHD_OPTION_LISTEN_SOCKET : MHD_OPTION_END, listener, NULL},
+                                     {MHD_OPTION_END, 0, NULL}};
+    server.daemon =
+        mhd.start_daemon(config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL,
+                         MHD_OPTION_CONNECTION_LIMIT, config->connections + SPARE, MHD_OPTION_CONNECTION_TIMEOUT,
+                         config->idle_seconds, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
+                         MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
+                         NULL, MHD_OPTION_ARRAY, place, MHD_OPTION_ARRAY, config->key ? tls : tls + 3, MHD_OPTION_END);
     if (server.daemon)
         return SLUICE_OK;
     if (!config->key)
@@ -324,6 +322,26 @@ sluice_status api_start(const host_api_config *config, const char *socket, int l
     pf_fail(err, SLUICE_USAGE, "the HTTP API could not be started with this certificate and key");
     pf_hint(err, "both must be PEM files that belong together, and the key must have no passphrase");
     return SLUICE_USAGE;
+}
+
+sluice_status api_start(const host_api_config *config, const char *socket, int listener, sluice_error *err)
+{
+    server.config = config;
+    server.socket = socket;
+    PF_TRY(pf_watch_open(&server.watch, err)); /* before there are threads, which inherit the signal mask */
+    PF_TRY(api_put_openapi(&server.openapi, err));
+    return start_daemon(config, MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, listener,
+                        err);
+}
+
+sluice_status api_check_tls(const host_api_config *config, sluice_error *err)
+{
+    sluice_status status = start_daemon(config, MHD_USE_NO_LISTEN_SOCKET, MHD_INVALID_SOCKET, err);
+    if (status == SLUICE_OK)
+        mhd.stop_daemon(server.daemon);
+    pf_buffer_free(&server.certificate);
+    pf_buffer_free(&server.key);
+    return status;
 }
 
 /* Drops connections that have shown no token in time, however slowly they send. Returns false when the work is done. */

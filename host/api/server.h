@@ -14,5 +14,7 @@
 sluice_status api_start(const host_api_config *config, const char *socket, int listener, sluice_error *err);
 /* Returns after SIGINT or SIGTERM, once no request is in progress. The process must then exit. */
 void api_serve(void);
+/* Would it start with this certificate and key? For a process that does not serve. */
+sluice_status api_check_tls(const host_api_config *config, sluice_error *err);
 
 #endif

@@ -156,8 +156,9 @@ class Host:
             connection.connect()
         except OSError as error:
             connection.close()
-            raise refusal("IO", "the host cannot be reached", "check the URL and that the host is running",
-                          f"the host cannot be reached: {error}") from error
+            untrusted = isinstance(error, ssl.SSLCertVerificationError)
+            hint = "ca_file= names a private authority" if untrusted else "check the URL and that the host is running"
+            raise refusal("IO", "the host cannot be reached", hint, f"the host cannot be reached: {error}") from error
         connection.sock.settimeout(None)  # a job may take long
         return connection
 

@@ -196,6 +196,25 @@ class Api(ApiTest):
         )
         self.end()
 
+    def test_a_lost_supervisor_is_retryable_only_with_a_key(self):
+        """A mock supervisor at the host's socket authorizes a request and then hangs up."""
+        self.host("G")
+        os.remove(self.socket_path)
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(self.socket_path)
+            listener.listen()
+            listener.settimeout(TIMEOUT)
+            for headers in ({"Idempotency-Key": "k"}, {}):
+                connection = self.send("POST", "mutate", insert(1), headers)
+                with listener.accept()[0] as link, link.makefile("rb") as requests:
+                    requests.readline()
+                    link.sendall(b'{"result": {"role": 2}}\n')
+                    requests.readline()
+                reply = Reply(connection.getresponse())
+                error = reply.document["error"]
+                self.assertEqual((reply.status, error["committed"], error["retryable"]), (503, None, bool(headers)))
+        self.end()
+
     def test_the_gateway_is_replaced_and_drains(self):
         self.host("G", env={"SLUICE_FAILPOINT": "load.after_boundaries=stop"})
         first = self.gateway()

@@ -32,7 +32,7 @@ class Access(ApiTest):
         """(verb, path, description) of the route table."""
         paths = self.ok("GET", "/v1/openapi.json", token=None).document["paths"]
         return [
-            (verb.upper(), path.replace("{graph}", "G"), route)
+            (verb.upper(), path.replace("{graph_name}", "G"), route)
             for path, verbs in paths.items()
             for verb, route in verbs.items()
         ]
@@ -108,7 +108,8 @@ class Access(ApiTest):
 
         for body in (None, {"quota": "1G"}, {**new, "path": "G"}, {**new, "quota": "x"}, {"schema": {"nodes": 1}}):
             self.assertEqual(operate("PUT", body).status, 400, body)
-        self.assertEqual(operate("PUT", new).status, 201)
+        created = operate("PUT", new)
+        self.assertEqual((created.status, created.document), (201, {"graph": "new one"}))
         self.assertEqual(operate("PUT", new).outcome, (409, "ALREADY_EXISTS"))
         self.ok("POST", "mutate", insert(1), **tenant)
         self.end(signal.SIGKILL, -signal.SIGKILL)
@@ -200,7 +201,8 @@ class Access(ApiTest):
         self.assertIn("event=api-not-reloaded", self.read("log"))
         self.assertEqual(count(), 0)
         self.end()
-        self.assertIn("certificate and key", self.refused(2, "serve", "--config", "c.json").err)
+        for check in ((), ("--check",)):
+            self.assertIn("certificate and key", self.refused(2, "serve", "--config", "c.json", *check).err)
 
     def test_the_configuration_is_checked(self):
         token = entry("a", "read")
@@ -208,7 +210,7 @@ class Access(ApiTest):
             ({"listen": "0.0.0.0:8080"}, [], "clear text"),
             ({"listen": "[::]:8080", "proxy": False}, [], "clear text"),
             ({"listen": "0.0.0.0:8080", "proxy": True}, [], None),
-            ({"listen": "[::]:8443", "tls": {"certificate": "c", "key": "k"}}, [token], None),
+            ({"listen": "[::]:8443", "tls": self.certify()}, [token], None),
             ({"listen": "localhost:80"}, [], "ADDRESS:PORT"),
             ({"listen": "[::1]:80", "tokens": [token]}, [], "not operator"),
             ({"listen": "[::1]:80"}, [{**token, "role": "operator"}], "read, write, admin"),

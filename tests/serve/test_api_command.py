@@ -102,7 +102,7 @@ class Command(ApiTest):
         self.write("large.csv", rows(0, 200000))
         for code, said, words, token in (
             (2, "SLUICE_TOKEN", ("count", self.url()), ""),
-            (2, "not valid", ("count", self.url()), "wrong"),
+            (2, "one of its tokens: SLUICE_TOKEN", ("count", self.url()), "wrong"),
             (2, "control character", ("count", self.url()), "a\r\nX: y"),
             (2, "role write", ("load", self.url(), "P=large.csv"), "G-read"),
             (10, "at most 2097152 bytes", ("load", self.url(), "P=large.csv"), "G-write"),

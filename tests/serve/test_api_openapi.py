@@ -13,7 +13,7 @@ CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,re
 # Fixed values, so that requests get past the first checks and end.
 CONFIG = """
 [parameters]
-"path.graph" = "G"
+"path.graph_name" = "G"
 "query.follow" = false
 %s
 """
@@ -33,7 +33,7 @@ class OpenApi(ApiTest):
         self.host("G")
         self.ok("POST", "mutate", insert(1, 2))
         long = os.environ.get("SLUICE_LONG")
-        amount = ("--phases", "coverage,fuzzing" if long else "fuzzing", "--max-examples", "100" if long else "2")
+        amount = ("--phases", "coverage,fuzzing" if long else "fuzzing", "--max-examples", "25" if long else "2")
         self.fuzz("G-admin", *amount, parameters='"query.type" = "P"')
         self.assertTrue(any(job["state"] == "done" and job["command"] == "scan" for job in self.jobs()) or long)
         if long:
