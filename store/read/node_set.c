@@ -27,7 +27,10 @@ void st_node_set_prefetch(const st_node_set *set, const uint64_t *hashes, uint32
     for (uint32_t i = 0; i < count && set->room; i++)
         __builtin_prefetch(&set->slots[hashes[i] & (set->room - 1)]);
     for (uint32_t i = 0; i < count && texts->offsets && texts->data; i++) {
-        const st_node_slot *slot = &set->slots[hashes[i] & (set->room - 1)];
+        uint64_t at = hashes[i];
+        while (set->slots[at &= set->room - 1].after && set->slots[at].hash != hashes[i])
+            at++;
+        const st_node_slot *slot = &set->slots[at];
         __builtin_prefetch(texts->offsets + slot->after);
         __builtin_prefetch(texts->data + slot->text);
     }

@@ -196,8 +196,22 @@ static sluice_status scan_block(search *search_, const edge_table *table, const 
         for (uint32_t i = 0; i < count; i++)
             chosen[side][i] =
                 whole ? all[side][candidates[i] / 2] : st_key_hash_row(&end, 1, first + candidates[i] / 2);
-        if (count > 0)
+        if (count > 0 && table->leaves[!side])
             st_node_set_prefetch(&table->at[side]->set, chosen[side], count);
+    }
+    if (low == high) { /* most edges lead to known nodes: only the others need their near end in the cache */
+        uint32_t kept = 0;
+        for (uint32_t i = 0; i < count; i++) {
+            const st_column *members[ST_KEY_MEMBERS_MAX];
+            endpoint far = {&ends[!low], first + candidates[i] / 2, chosen[!low][i]};
+            st_node_key key = key_of(table->ends[!low], &far, members);
+            candidates[kept] = candidates[i];
+            chosen[0][kept] = chosen[0][i];
+            chosen[1][kept] = chosen[1][i];
+            kept += st_node_set_find(&table->at[!low]->set, &key, far.hash) == ST_NO_NODE;
+        }
+        count = kept;
+        st_node_set_prefetch(&table->at[low]->set, chosen[low], count);
     }
     for (uint32_t i = 0; i < count; i++) {
         uint64_t row = first + candidates[i] / 2;
