@@ -5,6 +5,7 @@
  */
 #include "store/fragment/row_set.h"
 
+#include "platform/bytes.h"
 #include "platform/check.h"
 
 #include <stdlib.h>
@@ -171,6 +172,70 @@ sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice
 {
     for (uint32_t i = 0; i < more->count; i++)
         PF_TRY(st_row_set_add_part(set, more->parts[i].high, more, more->parts[i].high, err));
+    return SLUICE_OK;
+}
+
+#define CONTAINER_ROWS 65536u
+#define ARRAY_ROWS     4096u /* a container with more is a bitset */
+
+/* Adds [start, start + rows) of a bitmap, which holds more than ARRAY_ROWS there, as the
+ * container at `to`. CRoaring 0.2 cannot shift, and adds rows one by one, so the bitset is built in portable form. */
+static sluice_status add_bitset(st_row_set *set, uint64_t to, const roaring_bitmap_t *from, uint32_t start,
+                                uint32_t rows, sluice_error *err)
+{
+    enum { COOKIE = 12346, HEADER = 16 };
+    uint8_t bytes[HEADER + CONTAINER_BYTES] = {0};
+    roaring_bitmap_t *low = NULL;
+    PF_TRY(st_row_set_headroom(CONTAINER_ROWS * sizeof(uint32_t) + 4 * CONTAINER_BYTES, err));
+    roaring_bitmap_t *slice = roaring_bitmap_from_range(start, (uint64_t)start + rows, 1);
+    uint32_t *values = malloc(CONTAINER_ROWS * sizeof *values), count = 0;
+    if (slice && values) {
+        roaring_bitmap_and_inplace(slice, from);
+        count = (uint32_t)roaring_bitmap_get_cardinality(slice);
+        roaring_bitmap_to_uint32_array(slice, values);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        bytes[HEADER + (values[i] - start) / 8] |= (uint8_t)(1u << (values[i] - start) % 8);
+    free(values);
+    if (slice)
+        roaring_bitmap_free(slice);
+    pf_put_u32(bytes, COOKIE);
+    pf_put_u32(bytes + 4, 1);
+    pf_put_u32(bytes + 8, (count - 1) << 16 | (uint32_t)to >> 16);
+    pf_put_u32(bytes + 12, HEADER);
+    roaring_bitmap_t *added =
+        count ? roaring_bitmap_portable_deserialize_safe((const char *)bytes, sizeof bytes) : NULL;
+    if (!added)
+        return pf_fail_memory(err);
+    sluice_status status = part_for(set, (uint32_t)(to >> 32), 1, CONTAINER_BYTES, &low, err);
+    if (status == SLUICE_OK)
+        roaring_bitmap_or_inplace(low, added);
+    roaring_bitmap_free(added);
+    return status;
+}
+
+sluice_status st_row_set_add_shifted(st_row_set *set, const st_row_set *from, uint64_t first, uint64_t count,
+                                     sluice_error *err)
+{
+    uint64_t window[ST_ROW_WINDOW], at = 0;
+    while (at < count && st_row_set_read(from, first + at, window, 1) > 0 && window[0] - first < count) {
+        at = (window[0] - first) / CONTAINER_ROWS * CONTAINER_ROWS;
+        uint32_t rows = count - at < CONTAINER_ROWS ? (uint32_t)(count - at) : CONTAINER_ROWS;
+        uint64_t next = first + at, left = st_row_set_count_range(from, next, rows);
+        if (left > ARRAY_ROWS && (uint32_t)next <= UINT32_MAX - rows) {
+            PF_TRY(add_bitset(set, at, from->parts[find(from, (uint32_t)(next >> 32))].low, (uint32_t)next, rows, err));
+            left = 0;
+        }
+        while (left > 0) {
+            uint32_t got = st_row_set_read(from, next, window, left < ST_ROW_WINDOW ? (uint32_t)left : ST_ROW_WINDOW);
+            next = window[got - 1] + 1;
+            left -= got;
+            for (uint32_t i = 0; i < got; i++)
+                window[i] -= first;
+            PF_TRY(st_row_set_add_many(set, window, got, err));
+        }
+        at += rows;
+    }
     return SLUICE_OK;
 }
 

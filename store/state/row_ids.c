@@ -166,24 +166,6 @@ static sluice_status sift_ids(st_fragment *fragment, const st_row_set *rows, st_
     return SLUICE_OK;
 }
 
-/* Without gaps, ids less the first one are the positions. */
-static sluice_status shift_ids(const st_item *item, const st_row_set *rows, uint64_t count, st_row_set *positions,
-                               sluice_error *err)
-{
-    uint64_t ids[ST_ROW_WINDOW];
-
-    for (uint64_t next = item->low; count > 0;) {
-        uint32_t got = st_row_set_read(rows, next, ids, count < ST_ROW_WINDOW ? (uint32_t)count : ST_ROW_WINDOW);
-        PF_ALWAYS(got > 0);
-        next = ids[got - 1] + 1;
-        count -= got;
-        for (uint32_t i = 0; i < got; i++)
-            ids[i] -= item->low;
-        PF_TRY(st_row_set_add_many(positions, ids, got, err));
-    }
-    return SLUICE_OK;
-}
-
 static st_fragment *find_open(const st_open_ids *open, const st_edit_add *add)
 {
     for (uint32_t i = 0; open && i < open->count; i++)
@@ -210,8 +192,10 @@ sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_
     uint64_t count = st_row_set_count_range(rows, item->low, span);
     uint32_t column = 0;
 
-    if (!add->fragment.explicit_ids || span == add->fragment.rows || count == 0)
-        return shift_ids(item, rows, count, positions, err);
+    if (count == 0)
+        return SLUICE_OK;
+    if (!add->fragment.explicit_ids || span == add->fragment.rows) /* without gaps */
+        return st_row_set_add_shifted(positions, rows, item->low, span, err);
     st_fragment *kept = find_open(open, add), *fragment = kept;
     if (!kept)
         PF_TRY(open_ids(volume, table, add, &fragment, &column, err));

@@ -355,6 +355,35 @@ static void running_out_of_memory_is_an_error(void **state)
 }
 #endif
 
+static void shifted_rows_agree_with_a_model(void **state)
+{
+    (void)state;
+    enum { SPAN = 300000, COUNT = 200001 };
+    static const uint64_t starts[] = {0, (UINT64_C(1) << 40) + 12345, (UINT64_C(1) << 32) - 100000};
+    static const unsigned percents[] = {0, 1, 7, 50, 100};
+    sluice_error err = {0};
+    for (unsigned i = 0; i < 15; i++) {
+        test_random random = {i};
+        uint64_t start = starts[i % 3], first = start + test_random_next(&random) % 70000;
+        st_row_set *rows = new_set(), *shifted = new_set(), *expected = new_set();
+        for (uint64_t row = start; row < start + SPAN; row++) {
+            if (test_random_next(&random) % 100 >= percents[i / 3])
+                continue;
+            ASSERT_OK(st_row_set_add(rows, row, &err));
+            if (row >= first && row - first < COUNT)
+                ASSERT_OK(st_row_set_add(expected, row - first, &err));
+        }
+        ASSERT_OK(st_row_set_pack(rows, &err));
+        ASSERT_OK(st_row_set_add(shifted, 5, &err));
+        ASSERT_OK(st_row_set_add(expected, 5, &err));
+        ASSERT_OK(st_row_set_add_shifted(shifted, rows, first, COUNT, &err));
+        assert_true(st_row_set_equal(shifted, expected));
+        st_row_set_free(rows);
+        st_row_set_free(shifted);
+        st_row_set_free(expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -364,6 +393,7 @@ int main(void)
         cmocka_unit_test(a_row_set_holds_what_was_added),
         cmocka_unit_test(ranges_end_with_the_numbers),
         cmocka_unit_test(sets_that_are_packed_joined_and_cut_agree_with_a_model),
+        cmocka_unit_test(shifted_rows_agree_with_a_model),
         cmocka_unit_test(files_bring_back_the_same_set),
         cmocka_unit_test(equal_sets_give_equal_bytes),
         cmocka_unit_test(one_flipped_byte_anywhere_is_found),
