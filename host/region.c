@@ -129,6 +129,10 @@ void host_regions_tick(host_server *host, int64_t now)
             }
             continue;
         }
+        if (graph->runners + graph->queued + graph->running == 0) { /* it is most of an open graph's memory */
+            host_region_free(graph);
+            continue;
+        }
         /* A holder that is stopped: everybody of the graph waits for it. */
         for (unsigned i = 0; i < sizeof graph->latches / sizeof graph->latches[0]; i++) {
             if (co_latch_is_stuck(&graph->latches[i], now))

@@ -6,6 +6,7 @@ import json
 import os
 import resource
 import signal
+import subprocess
 
 from serve import prometheus
 from serve.serving import SCHEMA, ServeTest, insert, workers
@@ -199,9 +200,14 @@ class Catalog(ServeTest):
         options = {"preexec_fn": lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))} if not LONG else {}
         self.host(**options)
         names = ["g%d" % number for number in range(count)]
-        for name in names:
-            self.assertEqual(self.create(name), "done")
+        self.assertEqual(self.create(names[0]), "done")
         self.end()
+        first = self.path(self.only_directory())
+        for number in range(1, count):  # copies need no syncs
+            copy = "graphs/ffffffff-0000-7000-8000-%012d" % number
+            subprocess.run(["cp", "-a", first, self.path(copy)], check=True)
+            self.write(copy + ".json", {"format": "sluice-hosted-graph/1", "name": names[number]})
+            os.chmod(self.path(copy + ".json"), 0o600)
         self.host(**options)
         for name in names:
             self.run_job(name, "mutate", text=insert(0))
