@@ -439,13 +439,18 @@ static void give_back(host_server *host, const host_job *job)
         host_usage_changed(job->graph);
 }
 
+static bool is_cancelled(const host_job *job)
+{
+    return job->failed.code == SLUICE_CANCELLED || (job->reads && job->code == SLUICE_CANCELLED);
+}
+
 static void count_end(const host_job *job)
 {
     host_graph *graph = job->graph;
     bool failed = job->failed.code != SLUICE_OK;
     int status = failed ? sluice_status_exit(job->failed.code) : job->exit;
     if (status != 0)
-        graph->failed++;
+        graph->failed += !(job->reads && is_cancelled(job));
     else
         graph->done++;
     if (status >= 0 && status < (int)HOST_EXITS)
@@ -481,8 +486,10 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         (void)snprintf(job->reason, sizeof job->reason, "%s", failed->message);
     }
     if (exit != 0 || failed)
-        host_log(failed ? "warn" : "info", "job-failed", "graph=%u exit=%d attempts=%u code=%s", job->graph->number,
-                 exit, job->attempts, job->code ? sluice_status_name(job->code) : "-");
+        host_log(failed && !is_cancelled(job) ? "warn" : "info", is_cancelled(job) ? "job-cancelled" : "job-failed",
+                 "graph=%u exit=%d attempts=%u code=%s", job->graph->number,
+                 failed ? host_exit_status(failed->code) : exit, job->attempts,
+                 job->code ? sluice_status_name(job->code) : "-");
     if (host_is_change(job->command))
         host_change_ended(host, job);
     else if (job == job->graph->maintenance.job)
@@ -669,7 +676,7 @@ const char *host_state_name(const host_job *job)
         return job->fates > 0 ? "settling" : job->attempts > 0 ? "retrying" : "queued";
     if (job->state == HOST_RUNNING)
         return job->cancelled ? "cancelling" : "running";
-    if (job->failed.code == SLUICE_CANCELLED)
+    if (is_cancelled(job))
         return "cancelled";
     return job->failed.code != SLUICE_OK || job->exit != 0 ? "failed" : "done";
 }

@@ -76,7 +76,7 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
                                sluice_error *err)
 {
     const op_def *op = call->op;
-    pf_allowance_set(NULL);
+    pf_allowance_set(&(pf_allowance){.quota = quota}); /* counts nothing; `status` reports it */
     if (quota == 0 || !(op->traits & OP_COMMITS || op == &op_branch_create_def || op == &op_checkpoint_create_def))
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
@@ -88,8 +88,11 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
         allowance.limit = account->ceiling;
     else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->ceiling)
         allowance.limit = used + SMALL_BYTES;
+    bool admitted = used < allowance.limit;
+    if (op == &op_optimize_def) /* it holds the old files, the new ones and its sorted runs at once */
+        allowance.limit *= 2;
     pf_allowance_set(&allowance);
-    if (used < allowance.limit)
+    if (admitted)
         return SLUICE_OK;
     pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk, but its quota is %llu", (unsigned long long)used,
             (unsigned long long)quota);

@@ -171,6 +171,13 @@ static sluice_status not_hosted(sluice_error *err)
     return pf_fail(err, SLUICE_NOT_FOUND, "this graph is not hosted here for this user");
 }
 
+static sluice_status read_only(sluice_error *err)
+{
+    pf_fail(err, SLUICE_PERMISSION, "this user has read-only access to the graph");
+    pf_hint(err, "ask the host's operator to list this user in the graph's \"uids\"");
+    return SLUICE_PERMISSION;
+}
+
 static host_job *find_job(const rpc_request *request, sluice_error *err)
 {
     const st_node *text = member(request, "job", ST_NODE_STRING);
@@ -570,7 +577,7 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
     if (token)
         PF_TRY(host_check_role(token->role, host_role_of(order->command), err));
     else if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
-        return pf_fail(err, SLUICE_PERMISSION, "this user has read-only access to the graph");
+        return read_only(err);
     /* A twin is found by its request alone. A token's retry runs, so that the log compares the uploaded data too. */
     bool may_join = order->has_operation && !token && !is_true(request, "output", false);
     if (may_join)

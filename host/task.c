@@ -142,6 +142,10 @@ int host_task_serve(co_host_task *task, const op_def *op)
     PF_GOTO(status, done, host_task_run(task, &call, &error));
     status = pf_output_flush(call.out, &error);
 done:
+    if (status == SLUICE_IO && !(op->traits & OP_WRITES) && call.out && pf_output_is_unread(call.out)) {
+        pf_error_clear(&error);
+        status = pf_fail(&error, SLUICE_CANCELLED, "the client stopped reading the result");
+    }
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
     if (status != SLUICE_OK && !task->looks) {
         op_mark_committed(&call, &error);

@@ -12,6 +12,11 @@ void pf_allowance_set(const pf_allowance *given)
     allowance = given ? *given : (pf_allowance){0};
 }
 
+uint64_t pf_allowance_quota(void)
+{
+    return allowance.quota;
+}
+
 pf_charge pf_allowance_charge(const char *path)
 {
     if (!allowance.used)
@@ -33,8 +38,14 @@ sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *
     __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
     if (fits)
         return SLUICE_OK;
-    (void)pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk and needs %llu more, but its quota is %llu",
-                  (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.quota);
+    if (allowance.limit == allowance.quota)
+        (void)pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk and needs %llu more, but its quota is %llu",
+                      (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.quota);
+    else
+        (void)pf_fail(err, SLUICE_QUOTA,
+                      "with this job's own files the graph needs over %llu bytes of disk, the most that its quota of "
+                      "%llu allows for such a job",
+                      (unsigned long long)allowance.limit, (unsigned long long)allowance.quota);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;
 }

@@ -179,6 +179,29 @@ class Sharing(ServeTest):
         self.end()
         self.clean()
 
+    def test_optimize_has_room_for_its_files_and_a_tenant_sees_the_quota(self):
+        self.graphs("G")
+        self.load("P=" + self.write("p.csv", "id,v\n" + "".join("%d,name %d\n" % (row, row) for row in range(50000))))
+        self.configure({"path": "G", "name": "q", "quota": "8M"})
+        self.serve()
+        self.assertEqual(self.submit("q", "mutate", text='{"op": "delete", "node": "P", "key": 1}'), "OK")
+        self.assertEqual(self.submit("q", "optimize"), "OK")
+        status = self.say(self.start("status", "q", env={"SLUICE_SOCKET": self.socket_path}))
+        self.assertRegex(status.out, r"uses [\d.]+ MiB of its quota of 8(.0)? MiB")
+        self.end()
+
+    def test_a_read_whose_client_hangs_up_is_cancelled_not_failed(self):
+        self.graphs("G")
+        self.configure("G")
+        self.serve()
+        ends = os.pipe()
+        os.close(ends[0])
+        job = self.client().submit("G", "scan", {"type": "P", "format": "csv"}, ends[1:], output=True).receive()
+        os.close(ends[1])
+        self.assertEqual((job["result"]["state"], self.graph_status("G")["failed"]), ("cancelled", 0))
+        self.assertRegex(self.read("log"), r"level=info event=job-cancelled graph=1 exit=130 ")
+        self.end()
+
     def test_the_id_stays_with_a_graph_whose_number_changes(self):
         self.graphs("G")
         self.done("init", "H", "--schema", "schema.json")
