@@ -18,7 +18,8 @@ class HostedMemory(ServeTest):
         self.done("branch", "create", "G", "b")
         self.done("branch", "create", "G", "same")
         self.done("load", "G", "P=many.csv", "--branch", "b")
-        for branch, key in (("b", 0), ("same", 1)):  # nodes changed on both sides: row by row
+        self.done("load", "G", "P=many.csv", "--branch", "same")  # the same keys on both sides: row by row
+        for branch, key in (("b", 0), ("same", 1)):
             self.write("m.jsonl", {"op": "update", "node": "P", "key": key, "set": {"v": branch}})
             self.done("mutate", "G", "m.jsonl", "--branch", branch)
         before = self.done("log", "G", "--branch", "same", "--json").out
