@@ -194,8 +194,13 @@ static sluice_status add_bitset(st_row_set *set, uint64_t to, const roaring_bitm
         count = (uint32_t)roaring_bitmap_get_cardinality(slice);
         roaring_bitmap_to_uint32_array(slice, values);
     }
-    for (uint32_t i = 0; i < count; i++)
-        bytes[HEADER + (values[i] - start) / 8] |= (uint8_t)(1u << (values[i] - start) % 8);
+    uint64_t word = 0; /* in a register: reading back each store would stall */
+    for (uint32_t i = 0, previous = 0; i < count; i++) {
+        uint32_t bit = values[i] - start;
+        word = (word & -(uint64_t)(bit / 64 == previous)) | UINT64_C(1) << bit % 64;
+        previous = bit / 64;
+        pf_put_u64(bytes + HEADER + previous * sizeof word, word);
+    }
     free(values);
     if (slice)
         roaring_bitmap_free(slice);

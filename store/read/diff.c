@@ -142,7 +142,8 @@ static sluice_status add_candidates(side *here, const side *there, uint32_t frag
     uint32_t twin = here->counterpart[fragment];
     st_row_set *positions = NULL;
     sluice_status status;
-    if (twin != NO_FRAGMENT && there->reader->list.dead_count[twin] == 0)
+    if (twin != NO_FRAGMENT && (there->reader->list.dead_count[twin] == 0 ||
+                                st_row_set_equal(there->reader->list.dead[twin], list->dead[fragment])))
         return SLUICE_OK;
     PF_TRY(st_row_set_new(&positions, err));
     if (twin != NO_FRAGMENT)
