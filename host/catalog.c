@@ -1,7 +1,7 @@
 /*
  * The catalog: graphs that are created and removed while the host runs (see host/host.h).
  *
- * It is the configuration's "directory". Each graph has a random id there, so no path holds a client's text:
+ * It is the configuration's "directory". Each graph is named there by its random id, so no path holds a client's text:
  *
  *   ID/        the graph
  *   ID.new     its entry while it is created      garbage after a crash
@@ -86,7 +86,7 @@ static sluice_status make_graph(pf_volume *catalog, const host_graph *graph, slu
     PF_TRY(delete_garbage(catalog, graph, ".new", err));
     PF_TRY(st_make_file(catalog, name_of(graph, ".new", draft), change->entry.data, change->entry.length, err));
     PF_TRY(pf_sync_dir(catalog, "", err));
-    PF_TRY(st_graph_init_compact(graph->config.path, change->schema, err));
+    PF_TRY(st_graph_init_compact(graph->config.path, change->schema, graph->id, err));
     (void)st_reserve_make(catalog, NULL); /* advisory */
     PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_PUBLISH, err));
     PF_TRY(pf_publish(catalog, draft, name_of(graph, ".json", entry), err));
@@ -182,21 +182,29 @@ static sluice_status encode_entry(const char *name, const st_node *settings, pf_
     return st_json_end(&json, true, err);
 }
 
-static sluice_status read_entry(const host_server *host, const char *file, host_graph_config *config, sluice_error *err)
+static sluice_status read_entry(pf_volume *catalog, const char *file, host_graph_config *config, sluice_error *err)
 {
     pf_buffer text = {0};
     st_tree *tree = NULL;
     const char *problem = NULL;
     uint64_t line = 0;
     sluice_status status;
-    PF_GOTO(status, done, st_document_read(host->catalog, file, ENTRY_MAX, &text, err));
-    PF_GOTO(status, done,
-            st_tree_parse(text.data ? (const char *)text.data : "", text.length, HOST_NODES_MAX, &tree, &problem, &line,
-                          err));
+    PF_GOTO(status, done, st_document_read(catalog, file, ENTRY_MAX, &text, err));
+    status = st_tree_parse(text.data ? (const char *)text.data : "", text.length, HOST_NODES_MAX, &tree, &problem,
+                           &line, err);
+    if (status == SLUICE_INPUT_SYNTAX)
+        pf_fail_private(err, status, "the graph's entry is not JSON", "%s:%llu: %s", file, (unsigned long long)line,
+                        problem);
+    if (status != SLUICE_OK)
+        goto done;
     const st_node *root = st_tree_root(tree);
     const char *format = op_member_text(root, "format");
     if (!format || strcmp(format, ENTRY_FORMAT) != 0 || !op_member(root, "name"))
-        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format");
+        status = pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format",
+                                 "%s: unknown \"format\", or no \"name\"", file);
+    else if (root->count > (op_member(root, "settings") ? 3u : 2u))
+        status = pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the graph's entry has an unknown member",
+                                 "%s: an entry has only \"format\", \"name\" and \"settings\"", file);
     else
         status = host_settings_read(file, op_member(root, "name"), op_member(root, "settings"), config, err);
 done:
@@ -232,7 +240,7 @@ static void list_entry(host_server *host, const char *file, const char *path, ho
 {
     host_graph_config config = {0};
     sluice_error error = {0};
-    sluice_status status = read_entry(host, file, &config, &error);
+    sluice_status status = read_entry(host->catalog, file, &config, &error);
     bool taken = status == SLUICE_OK && name_is_taken(host, config.name);
     if (taken)
         status = pf_fail(&error, SLUICE_ALREADY_EXISTS, "another graph has the same name");
@@ -246,6 +254,7 @@ static void list_entry(host_server *host, const char *file, const char *path, ho
         } else if (!graph) {
             graph = add_unusable(host, path, &error);
         }
+        host->stale_entries += graph && graph->ready;
         host_log("error", "entry-not-read", "graph=%u code=%s", graph ? graph->number : 0, sluice_status_name(status));
     }
     host_graph_config_free(&config);
@@ -295,8 +304,30 @@ static sluice_status take_entry(void *context, const char *file, pf_kind kind, s
     return SLUICE_OK;
 }
 
+static sluice_status check_entry(void *context, const char *file, pf_kind kind, sluice_error *err)
+{
+    host_graph_config config = {0};
+    if (kind != PF_KIND_FILE || strlen(file) < PF_ID_TEXT || strcmp(file + PF_ID_TEXT - 1, ".json") != 0)
+        return SLUICE_OK;
+    sluice_status status = read_entry(context, file, &config, err);
+    host_graph_config_free(&config);
+    return status;
+}
+
+sluice_status host_catalog_check(const char *directory, sluice_error *err)
+{
+    pf_volume *catalog = NULL;
+    if (!directory || pf_folder_is_missing(directory))
+        return SLUICE_OK;
+    PF_TRY(pf_volume_open(directory, PF_READ, &catalog, err));
+    sluice_status status = pf_list(catalog, "", check_entry, catalog, err);
+    pf_volume_close(catalog);
+    return status;
+}
+
 void host_catalog_read(host_server *host)
 {
+    host->stale_entries = 0;
     sluice_status status = host->catalog ? pf_list(host->catalog, "", take_entry, host, NULL) : SLUICE_OK;
     if (status == SLUICE_OK)
         return;
@@ -406,6 +437,7 @@ sluice_status host_catalog_create(host_server *host, const st_node *params, host
         status = pf_fail_memory(err);
         goto failed;
     }
+    graph->id = id;
     graph->created = true;
     pf_fail(&graph->problem, SLUICE_WRITER_BUSY, "the graph is being created");
     status = begin_change(host, graph, change, ret_job, err);

@@ -321,6 +321,8 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
         status = check_socket(config.http, missing, err);
     if (status == SLUICE_OK && config.api.key)
         status = api_check_tls(&config.api, err);
+    if (status == SLUICE_OK)
+        status = host_catalog_check(config.directory, err);
     host_config_free(&config);
     return status;
 }

@@ -366,7 +366,8 @@ struct host_server {
     uint64_t descriptor_limit;
     pf_volume *catalog; /* NULL: none */
     pf_file *catalog_lock;
-    pf_usage_walk *walk; /* NULL: no graph is being measured */
+    uint32_t stale_entries; /* graphs that kept their settings because their entry is invalid */
+    pf_usage_walk *walk;    /* NULL: no graph is being measured */
     host_graph *walked;
     uint32_t extra;        /* jobs that run beyond their lane's places */
     int64_t next_start_ns; /* when a waiting job gets such a place */
@@ -441,6 +442,7 @@ bool host_graph_is_detailed(const host_server *host, const host_graph *graph);
 sluice_status host_catalog_open(host_server *host, sluice_error *err); /* where the configuration wants it */
 /* Lists its graphs, after those of the configuration, and starts jobs that delete what a crash left. */
 void host_catalog_read(host_server *host);
+sluice_status host_catalog_check(const char *directory, sluice_error *err); /* its entries; NULL allowed */
 void host_catalog_close(host_server *host);
 /* The methods create_graph and remove_graph: each checks its parameters and adds the job. */
 sluice_status host_catalog_create(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);

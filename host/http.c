@@ -121,6 +121,10 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
         PUT("stuck: %u job%s made no progress for %u s\n", stuck, stuck == 1 ? "" : "s", host->config.stuck_seconds);
         return respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
     }
+    if (lost == 0 && host->stale_entries > 0) {
+        PUT("degraded: the settings of %u of %u graphs could not be reloaded\n", host->stale_entries, graphs);
+        return respond(connection, MHD_HTTP_OK, "text/plain; charset=utf-8", page);
+    }
     if (lost == 0)
         return respond_text(connection, MHD_HTTP_OK, "ok\n");
     PUT("degraded: %u of %u graphs are not hosted\n", lost, graphs);

@@ -22,7 +22,8 @@
 
 #define STRIDE        (UINT64_C(1) << 20)
 #define SLICE_NS      INT64_C(100000000)
-#define FOLLOWERS_MAX 16u                  /* of one graph */
+#define FOLLOWERS_MAX 16u /* of one graph */
+#define SHARES_MAX    8u
 #define MEMORY_LEAST  (UINT64_C(64) << 20) /* a job with less is of no use */
 
 host_job *host_job_find(host_server *host, const pf_id *id)
@@ -113,12 +114,15 @@ static uint32_t share_of(const host_server *host, const host_graph *graph)
     return share > 0 ? (uint32_t)share : 1;
 }
 
-/* Of one job: as configured, else its graph's share of half of what there is. */
+/* Of one job: as configured, else its graph's share of half of what there is. Most graphs of a large host are idle,
+ * so a share is never less than one part in SHARES_MAX; has_memory bounds the sum. */
 static uint64_t memory_of(const host_server *host, const host_graph *graph)
 {
     uint64_t weights = host->weights + (graph->leaving ? graph->config.weight : 0);
     if (graph->config.memory)
         return graph->config.memory;
+    if (weights > (uint64_t)SHARES_MAX * graph->config.weight)
+        weights = (uint64_t)SHARES_MAX * graph->config.weight;
     uint64_t memory = host->memory / 2 / weights * graph->config.weight / graph->config.max_jobs;
     return memory > MEMORY_LEAST ? memory : MEMORY_LEAST;
 }

@@ -229,6 +229,8 @@ static void put_job(st_json *json, const host_job *job)
         st_json_text(json, job->graph->config.name);
     else
         st_json_null(json);
+    if (job->graph && host_is_change(job->command))
+        op_put_id(json, "graph_id", &job->graph->id);
     st_json_name(json, "command");
     st_json_text(json, job->command->name);
     st_json_name(json, "state");

@@ -113,6 +113,10 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (status == SLUICE_OK)
         status = op_run(call, err);
     pf_buffer_free(&records);
+    if (status == SLUICE_RESOURCE_LIMIT && strstr(err->hint, "--memory") && has_field(call, "memory") &&
+        op_number(call, "memory") >= task->memory)
+        pf_hint(err, "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\"",
+                (unsigned long long)(task->memory >> 20));
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {
         /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
         err->committed = err->acknowledged = SLUICE_UNKNOWN;

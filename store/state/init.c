@@ -207,10 +207,10 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
     return status;
 }
 
-static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact,
+static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
                              pf_id *ret_graph_id, sluice_error *err)
 {
-    st_graph_info info = {.id = pf_id_new(), .created_us = pf_wall_us(), .mode = mode};
+    st_graph_info info = {.id = id, .created_us = pf_wall_us(), .mode = mode};
     lk_lockfile *lock = NULL;
     bool there = false;
     sluice_status status;
@@ -242,7 +242,7 @@ done:
 sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                                sluice_error *err)
 {
-    return init_on(volume, schema, mode, false, ret_graph_id, err);
+    return init_on(volume, schema, mode, false, pf_id_new(), ret_graph_id, err);
 }
 
 /* ---- at a path ---- */
@@ -314,13 +314,13 @@ sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice
     return status;
 }
 
-static sluice_status init_at(const char *path, st_schema *schema, st_write_mode mode, bool compact, pf_id *ret_graph_id,
-                             sluice_error *err)
+static sluice_status init_at(const char *path, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
+                             pf_id *ret_graph_id, sluice_error *err)
 {
     pf_volume *volume = NULL;
     sluice_status status = prepare_folder(path, true, &volume, err);
     if (status == SLUICE_OK)
-        status = init_on(volume, schema, mode, compact, ret_graph_id, err);
+        status = init_on(volume, schema, mode, compact, id, ret_graph_id, err);
     pf_volume_close(volume);
     return status;
 }
@@ -328,11 +328,10 @@ static sluice_status init_at(const char *path, st_schema *schema, st_write_mode 
 sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                             sluice_error *err)
 {
-    return init_at(path, schema, mode, false, ret_graph_id, err);
+    return init_at(path, schema, mode, false, pf_id_new(), ret_graph_id, err);
 }
 
-sluice_status st_graph_init_compact(const char *path, st_schema *schema, sluice_error *err)
+sluice_status st_graph_init_compact(const char *path, st_schema *schema, pf_id id, sluice_error *err)
 {
-    pf_id id;
-    return init_at(path, schema, ST_MODE_OPTIMISTIC, true, &id, err);
+    return init_at(path, schema, ST_MODE_OPTIMISTIC, true, id, &id, err);
 }

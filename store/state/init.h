@@ -14,7 +14,7 @@ sluice_status st_graph_init(const char *path, st_schema *schema, st_write_mode m
 /* The same for one of many graphs whose owner keeps a reserve for all: it has no reserve of its own, and only its first
  * intent and claim slots are allocated. Writing a later one can fail with NO_SPACE, as any slot can on a copy-on-write
  * filesystem. */
-sluice_status st_graph_init_compact(const char *path, st_schema *schema, sluice_error *err);
+sluice_status st_graph_init_compact(const char *path, st_schema *schema, pf_id id, sluice_error *err);
 /* st_graph_init on an open, empty volume (tests on the sim volume). */
 sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                                sluice_error *err);

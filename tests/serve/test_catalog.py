@@ -71,6 +71,7 @@ class Catalog(ServeTest):
         self.assertLess(disk_of(self.path(directory)), 0.85 * MIB)
         self.run_job(name, "mutate", text=insert(1))
         before = self.graph_status(name)
+        self.assertEqual("graphs/" + before["graph_id"], directory)
         self.reload()
         self.end(signal.SIGKILL, -9)
         self.clean(directory)
@@ -114,10 +115,13 @@ class Catalog(ServeTest):
         directory = "graphs/0190a000-0000-7000-8000-000000000001"
         self.init(SCHEMA, directory)
         entry = '{"format":"sluice-hosted-graph/1","name":"a","settings":{"weight":%d}}\n'  # as version 0.2.0 writes it
-        for text in (entry % 2, entry % 5, "{"):
+        for text in (entry % 2, entry % 5, '{"tokens":[],' + (entry % 7)[1:], "{"):
             os.chmod(self.path(self.write(directory + ".json", text)), 0o600)
             self.reload() if self.server else self.host()
             self.assertEqual(self.graph_status("a")["weight"], 2 if text == entry % 2 else 5)
+            valid = text in (entry % 2, entry % 5)
+            self.assertEqual(self.fetch("/healthz")[1].startswith("degraded"), not valid)
+            self.assertEqual(self.say(self.start("serve", "--config", "c.json", "--check")).code == 0, valid)
         self.end()
         self.write(directory + ".new", "an editor's copy")
         self.host()

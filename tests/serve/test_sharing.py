@@ -179,7 +179,7 @@ class Sharing(ServeTest):
         self.end()
         self.clean()
 
-    def test_optimize_has_room_for_its_files_and_a_tenant_sees_the_quota(self):
+    def test_optimize_may_pass_the_quota_and_a_tenant_sees_it(self):
         self.graphs("G")
         self.load("P=" + self.write("p.csv", "id,v\n" + "".join("%d,name %d\n" % (row, row) for row in range(50000))))
         self.configure({"path": "G", "name": "q", "quota": "8M"})
