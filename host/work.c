@@ -294,6 +294,7 @@ int host_work(const host_place *place)
     static work_state worker; /* one per process */
     bool bounded = false;
     worker = (work_state){.place = place};
+    pf_memory_discount_inherited(); /* with thousands of graphs, the supervisor's heap exceeds a small job's limit */
     pf_hold_interrupts();
     pf_standard_prepare();
     if (pf_watch_open(&worker.watch, NULL) != SLUICE_OK)

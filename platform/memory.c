@@ -123,13 +123,20 @@ static uint64_t untouched(void)
 
 static rlim_t inherited = RLIM_INFINITY; /* the limit before the first bound */
 
+static uint64_t discount;
+
+void pf_memory_discount_inherited(void)
+{
+    discount = pf_memory_of(getpid());
+}
+
 static void set_limit(uint64_t bytes)
 {
     struct rlimit limit;
     if (HAS_SHADOW || getrlimit(RLIMIT_DATA, &limit) != 0)
         return;
-    rlim_t data =
-        bytes == PF_MEMORY_UNBOUND ? RLIM_INFINITY : (bytes > STACK_ROOM ? bytes - STACK_ROOM : 0) + untouched();
+    rlim_t data = bytes == PF_MEMORY_UNBOUND ? RLIM_INFINITY
+                                             : (bytes > STACK_ROOM ? bytes - STACK_ROOM : 0) + untouched() + discount;
     limit.rlim_cur = data < inherited ? data : inherited;
     (void)setrlimit(RLIMIT_DATA, &limit); /* at most what it was: always allowed */
 }

@@ -19,6 +19,8 @@ uint64_t pf_memory_available(void);
 void pf_memory_bound(uint64_t bytes);
 /* but for a process that goes on after a job which had a bound of its own: back to the share that it had before. */
 void pf_memory_bound_again(uint64_t before);
+/* In a forked child: the memory that it has inherited does not count against later bounds, its own or its children's. */
+void pf_memory_discount_inherited(void);
 /* The bound of this process; PF_MEMORY_UNBOUND when it has none. */
 uint64_t pf_memory_share(void);
 /* The smaller of `wanted` and that part of the share, but at least `least`: how much of it one use may take. */

@@ -210,7 +210,8 @@ class Catalog(ServeTest):
         for number in range(1, count):  # copies need no syncs
             copy = "graphs/ffffffff-0000-7000-8000-%012d" % number
             subprocess.run(["cp", "-a", first, self.path(copy)], check=True)
-            self.write(copy + ".json", {"format": "sluice-hosted-graph/1", "name": names[number]})
+            entry = {"format": "sluice-hosted-graph/1", "name": names[number], "settings": {"memory": "64M"}}
+            self.write(copy + ".json", entry)
             os.chmod(self.path(copy + ".json"), 0o600)
         self.host(**options)
         for name in names:
@@ -226,7 +227,8 @@ class Catalog(ServeTest):
         own, whole = memory_of(self.server.pid), sum(map(memory_of, [self.server.pid] + workers(self.server.pid)))
         print(
             "%d graphs, %d active: %d descriptors, %d MiB in the supervisor, %d MiB with runners, %d KiB of metrics"
-            % (count, active, descriptors, own // MIB, whole // MIB, len(text) >> 10)
+            % (count, active, descriptors, own // MIB, whole // MIB, len(text) >> 10),
+            flush=True,
         )
         self.assertLessEqual(descriptors, limit)
         self.assertTrue(self.sanitized() or whole <= 500 * MIB)
