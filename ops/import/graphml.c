@@ -8,6 +8,12 @@
 #include "store/schema/scalar.h"
 #include <expat.h>
 
+#if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 209 /* deprecates the functions that return a long */
+#define XML_GetCurrentLineNumber   XML_GetCurrentLineNumber64
+#define XML_GetCurrentColumnNumber XML_GetCurrentColumnNumber64
+#define XML_GetCurrentByteIndex    XML_GetCurrentByteIndex64
+#endif
+
 #define DEPTH_MAX   64u
 #define NAME_BYTES  512u
 #define TAG_MAX     (8u << 20)
