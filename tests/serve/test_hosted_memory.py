@@ -26,7 +26,7 @@ class HostedMemory(ServeTest):
         self.configure("G")
         self.serve()
         merge = ("merge", "G", "b", "--into", "same", "--json")
-        said = self.say(self.start(*merge, "--memory", "24M"))
+        said = self.say(self.start(*merge, "--memory", "16M"))
         self.assertEqual((said.code, said.error["code"], said.error["committed"]), (10, "RESOURCE_LIMIT", False), said.err)
         self.assertIn("--memory", said.err)
         self.assertEqual(self.say(self.start("log", "G", "--branch", "same", "--json")).out, before)
