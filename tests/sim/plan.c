@@ -44,6 +44,7 @@ static unsigned draw(uint64_t *random, unsigned bound)
 static const char spooled[] = "input is a file, which is read where it lies";
 static const char made[] = "the graph is there (tests/graph/test_init.c)";
 static const char pooled[] = "jobs run in one process (tests/pool)";
+static const char hosted[] = "there is no host (tests/serve/test_catalog.py)";
 static const struct {
     pf_failpoint point;
     const char *why;
@@ -59,6 +60,10 @@ static const struct {
     {PF_FP_WORKER_AFTER_START, pooled},
     {PF_FP_WORKER_AFTER_TAKE, pooled},
     {PF_FP_WORKER_BEFORE_DONE, pooled},
+    {PF_FP_CATALOG_BEFORE_PUBLISH, hosted},
+    {PF_FP_CATALOG_AFTER_PUBLISH, hosted},
+    {PF_FP_CATALOG_AFTER_RETIRE, hosted},
+    {PF_FP_CATALOG_AFTER_DELETE, hosted},
 };
 
 const char *sim_plan_why_not(pf_failpoint point)
