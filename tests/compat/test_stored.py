@@ -5,7 +5,7 @@ import itertools
 import json
 
 from compat.recording import Session, differences, releases, shape
-from support.program import main
+from support.program import SANITIZED, main
 
 
 class Stored(Session):
@@ -24,7 +24,9 @@ class Stored(Session):
             self.setUp()
             self.unpack(release)
             recorded = json.loads((release / "host.json").read_text())
-            self.assertEqual(list(differences(recorded, self.observe_host(), release.name)), [])
+            found = differences(recorded, self.observe_host(), release.name)
+            # The heap's metrics come from jemalloc, which the sanitizers replace.
+            self.assertEqual([line for line in found if not (SANITIZED and "_heap_bytes" in line)], [])
 
     def test_additions_pass_and_removals_and_changes_fail(self):
         old = {"code": "IO", "rows": [{"n": 1}]}

@@ -11,7 +11,7 @@ import re
 import signal
 import subprocess
 
-from support.program import ProgramTest, end_of_orphans, main, some
+from support.program import SANITIZED, ProgramTest, end_of_orphans, main, some
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 SCHEMA = {
@@ -22,6 +22,8 @@ LOAD = ("load", "G", "E=e.csv")
 BEFORE_COMMIT, ARMED, AFTER_COMMIT = "gates.after=kill", "arm.after=kill", "publish.after_mark=kill"
 # These cannot fail with the arguments that they get, or belong to the allocator.
 INFALLIBLE = {"getpid", "geteuid", "rt_sigprocmask", "munmap", "madvise", "brk", "futex", "exit_group", "getrandom"}
+if SANITIZED:  # its allocator aborts
+    INFALLIBLE.add("mmap")
 # The tests of the volume fail each of these, so a short run only samples them.
 FILE_CALLS = {"openat", "openat2", "close", "read", "pread64", "statx", "newfstatat", "fstat", "fcntl", "unlinkat",
               "getdents64", "lseek"}
