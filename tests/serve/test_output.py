@@ -85,7 +85,7 @@ class Output(ServeTest):
         self.until("the queued scan ends", lambda: [job["state"] for job in self.jobs()] == ["running", "cancelled"])
         client.close()
         self.assert_worker_is_free()
-        self.assertEqual(self.jobs()[0]["state"], "cancelled")
+        self.until("the running scan ends", lambda: self.jobs()[0]["state"] == "cancelled")
 
         client, job, _ = self.blocked_scan()
         self.client().ask("cancel", job=job)
