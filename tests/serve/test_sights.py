@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What an operator must be able to see of a supervisor (docs/performance.md): tenants that go on beside one whose jobs crash,
+"""What an operator must be able to see of a supervisor: tenants that go on beside one whose jobs crash,
 writers that are stopped and fenced, memory and descriptors after many jobs, and status requests beside commits. Each has a short
 form; SLUICE_LONG=1 runs the real one and prints its figures."""
 

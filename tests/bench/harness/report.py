@@ -8,7 +8,7 @@ def number(value):
 
 
 def bars_table(results, bars):
-    lines = ["| work | beside | bar | seen | |", "|---|---|---|---|---|"]
+    lines = ["| work | compared with | target | measured | |", "|---|---|---|---|---|"]
     for bar in bars:
         value = bar.value(results)
         seen = "not measured" if value is None else number(value) + bar.unit + (" ×" if bar.below else "")
@@ -52,12 +52,12 @@ def put_into(path, text):
 
 def whole(results, bars, about):
     lines = ["# Benchmark", "", "; ".join("%s: %s" % pair for pair in about.items()), "",
-             "Medians of the runs, with the least and the most; each run in a process of its own, subjects in turn.", ""]
+             "Medians, with minimum and maximum. Each run is a new process, and the subjects take turns.", ""]
     if results.left_out:
         lines += ["Left out: " + "; ".join("%s (%s)" % pair for pair in results.left_out.items()) + ".", ""]
     for failure in results.failures:
         lines.append("Failed: %(subject)s in %(part)s, %(case)s: %(reason)s" % failure)
-    lines += ["", "## What must be seen", ""] + bars_table(results, bars)
+    lines += ["", "## Targets", ""] + bars_table(results, bars)
     for part in dict.fromkeys(key[0] for key in results.keys()):
         lines += ["", "## %s%s" % (part, " (%.0f s)" % results.durations[part] if part in results.durations else "")]
         for case in dict.fromkeys(key[1] for key in results.keys() if key[0] == part):
