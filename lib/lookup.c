@@ -111,6 +111,11 @@ size_t sluice_rows_width(const sluice_rows *rows)
     return rows->width;
 }
 
+static bool has_bytes(const sluice_value *value)
+{
+    return value->kind == SLUICE_TEXT || value->kind == SLUICE_BYTES;
+}
+
 static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragment *opened, uint32_t batch, uint64_t row,
                                 uint32_t i, sluice_value *ret_value, sluice_error *err)
 {
@@ -125,6 +130,8 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
     if ((st_type_kind(column.type) != ST_DECIMAL && st_type_kind(column.type) != ST_LIST) ||
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);
+        if (has_bytes(ret_value)) /* promised until the handle is closed */
+            (void)st_table_reader_pin(rows->reader, fragment);
         return SLUICE_OK;
     }
     pf_buffer *text = &rows->texts[i];
@@ -167,6 +174,7 @@ struct sluice_links {
     uint32_t width;
     sluice_value *values;
     size_t count, room; /* of values */
+    pf_buffer texts;    /* their bytes, in order: a node's edges may lie in more fragments than stay mapped */
     lib_key key;
     lib_closer closer;
 };
@@ -177,6 +185,7 @@ static void destroy_links(void *handle)
     st_links_close(links->links);
     lib_snapshot_release(links->snapshot);
     free(links->values);
+    pf_buffer_free(&links->texts);
     free(links);
 }
 
@@ -240,8 +249,26 @@ static sluice_status take_key(void *context, const st_column *members, uint32_t 
         return pf_fail(err, SLUICE_CORRUPT, "an endpoint has %u members, but its type's key has %u", (unsigned)count,
                        (unsigned)links->width);
     PF_TRY(reserve(links, count, err));
-    for (uint32_t i = 0; i < count; i++)
-        links->values[links->count++] = lib_value_at(&members[i], row);
+    for (uint32_t i = 0; i < count; i++) {
+        sluice_value value = lib_value_at(&members[i], row);
+        if (has_bytes(&value) && value.length > 0)
+            PF_TRY(pf_buffer_append(&links->texts, value.bytes, value.length, err));
+        links->values[links->count++] = value;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status take_keys(sluice_links *links, sluice_error *err)
+{
+    size_t at = 0;
+    links->texts.length = 0;
+    PF_TRY(pf_buffer_reserve(&links->texts, 1, err));
+    PF_TRY(st_links_each(links->links, &links->key.whole, take_key, links, err));
+    for (sluice_value *value = links->values; links->count > 0 && value < links->values + links->count; value++)
+        if (has_bytes(value)) {
+            value->bytes = links->texts.data + at;
+            at += value->length;
+        }
     return SLUICE_OK;
 }
 
@@ -276,7 +303,7 @@ sluice_status sluice_links_get(sluice_links *links, const sluice_value *key, siz
     if (st_links_are_words(links->links))
         PF_TRY(take_words(links, err));
     else
-        PF_TRY(st_links_each(links->links, &links->key.whole, take_key, links, err));
+        PF_TRY(take_keys(links, err));
     *ret_keys = links->values;
     *ret_count = links->count / links->width;
     return SLUICE_OK;

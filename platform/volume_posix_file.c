@@ -5,6 +5,7 @@
  * A file is opened without blocking and its type is looked at afterwards, so a FIFO or a device put in its place is
  * refused and never waited for. Nothing is done to a file whose handle does not pass.
  */
+#include "platform/mappings.h"
 #include "platform/volume_posix.h"
 
 #include "platform/check.h"
@@ -12,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,8 +25,8 @@
 #define DIRECT_ALIGN 4096u
 #define DIRECT_CHUNK (UINT64_C(1) << 20)
 #define ZERO_BLOCK   ((size_t)64 * 1024)
-/* A process may have 65,530 mappings by default. Beyond a quarter of that, small files are read into memory. */
-#define MAPPINGS_MAX 16384u
+/* Callers can hold mappings beyond the budget. From here on, small files are read into memory. */
+#define MAPPINGS_MAX (2 * PF_MAPPINGS_BUDGET)
 #define SMALL_FILE   ((size_t)64 * 1024)
 
 /* ---- handles ---- */
@@ -350,12 +350,10 @@ void pf_posix_write_behind(pf_file *file, uint64_t offset, uint64_t length)
 
 /* ---- mapping ---- */
 
-static atomic_uint mappings; /* of this process */
-
 static void release_map(pf_map *map)
 {
     (void)munmap(map->private_, map->length);
-    mappings--;
+    pf_mappings_remove(map->length);
 }
 
 static void release_copy(pf_map *map)
@@ -399,12 +397,15 @@ sluice_status pf_posix_map(pf_file *file, pf_map *ret_map, sluice_error *err)
         pf_map_init(ret_map, NULL, 0, NULL, NULL);
         return SLUICE_OK;
     }
-    if (pf_posix_of(file->volume)->remote || (mappings >= MAPPINGS_MAX && (size_t)st.st_size <= SMALL_FILE))
+    if (pf_posix_of(file->volume)->remote || (pf_mappings_count() >= MAPPINGS_MAX && (size_t)st.st_size <= SMALL_FILE))
         return map_by_copy(file, (size_t)st.st_size, ret_map, err);
+    if (!pf_mappings_add((uint64_t)st.st_size))
+        return fail_map(ENOMEM, file, err);
     address = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_SHARED, fd, 0);
-    if (address == MAP_FAILED)
+    if (address == MAP_FAILED) {
+        pf_mappings_remove((uint64_t)st.st_size);
         return fail_map(errno, file, err);
-    mappings++;
+    }
     pf_map_init(ret_map, address, (size_t)st.st_size, release_map, address);
     return SLUICE_OK;
 }

@@ -13,9 +13,13 @@
  *
  * The footer is bound by its SHA-256, which the edit holds, and binds everything else. Blocks are checked on first
  * touch, in touch(), the only way to the bytes of a block. Fences let a seek touch one packet.
+ *
+ * A run that was mapped beyond the process's budget (platform/mappings.h) is mapped only during each call. Cursors
+ * therefore hold copies of their entries.
  */
 #include "platform/bytes.h"
 #include "platform/check.h"
+#include "platform/mappings.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"
 #include "store/fragment/search.h"
@@ -24,10 +28,12 @@
 #include <string.h>
 
 struct st_run {
+    pf_volume *volume;
     pf_map map;
+    uint64_t bytes;
+    bool transient; /* mapped by the current call */
     run_footer footer;
     uint64_t footer_size;
-    const uint8_t *digests; /* of the blocks, in the map (unaligned reads) */
     uint64_t *fences;
     uint32_t *offsets; /* of packets; NULL: version 1 */
     uint8_t *checked;  /* a byte per block */
@@ -102,8 +108,7 @@ static sluice_status read_layout(st_run *run, uint64_t table, uint64_t length, s
         length != run->footer_size + ST_BLOCK_DIGEST * footer->blocks + 8 * footer->fences +
                       (packed ? 4 * (footer->fences + 1) : 0) + RUN_TAIL)
         return contradicts(run, err);
-    run->digests = run->map.data + size - length + run->footer_size;
-    const uint8_t *fences = run->digests + ST_BLOCK_DIGEST * footer->blocks;
+    const uint8_t *fences = run->map.data + size - length + run->footer_size + ST_BLOCK_DIGEST * footer->blocks;
     if (packed)
         PF_TRY(read_offsets(run, fences + 8 * footer->fences, err));
     run_lay_out(&expected, entries_end(run), footer->filter_blocks);
@@ -149,6 +154,23 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
     return run->footer.entries == info->entries ? SLUICE_OK : contradicts(run, err);
 }
 
+static inline sluice_status map_run(st_run *run, sluice_error *err)
+{
+    if (run->map.data)
+        return SLUICE_OK;
+    run->transient = true;
+    return st_sealed_map(run->volume, run->path, run->bytes, &run->map, err);
+}
+
+/* Ends a call that began with map_run, and returns its status. */
+static inline sluice_status release_run(st_run *run, sluice_status status)
+{
+    if (run->transient && pf_mappings_over_budget())
+        pf_unmap(&run->map);
+    run->transient = false;
+    return status;
+}
+
 sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
                           sluice_error *err)
 {
@@ -159,10 +181,12 @@ sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *
     if (!run)
         return pf_fail_memory(err);
     PF_GOTO(status, failed, st_sealed_path(table, "keys", info->name, run->path, err));
-    PF_GOTO(status, failed, st_sealed_map(volume, run->path, info->bytes, &run->map, err));
+    run->volume = volume;
+    run->bytes = info->bytes;
+    PF_GOTO(status, failed, map_run(run, err));
     PF_GOTO(status, failed, read_footer(run, table, info, err));
     *ret_run = run;
-    return SLUICE_OK;
+    return release_run(run, SLUICE_OK);
 failed:
     st_run_close(run);
     return status;
@@ -188,7 +212,7 @@ uint64_t st_run_entries(const st_run *run)
 
 static sluice_status check_block(st_run *run, uint64_t block, sluice_error *err)
 {
-    if (!st_block_is_whole(run->map.data, run->footer.end, block, run->digests))
+    if (!st_block_is_whole(run->map.data, run->footer.end, block, run->map.data + run->footer.end + run->footer_size))
         return st_sealed_damaged(err, run->path, "block %llu is not what was written", (unsigned long long)block);
     run->checked[block] = 1;
     return SLUICE_OK;
@@ -275,18 +299,44 @@ static bool end_is_near(const st_run *run, uint64_t from, uint64_t hash, uint64_
     return false;
 }
 
+static sluice_status find_range(st_run *run, uint64_t low, uint64_t high, st_run_cursor *cursor, sluice_error *err)
+{
+    PF_TRY(lower_bound(run, low, &cursor->next, err));
+    cursor->end = run->footer.entries;
+    if (high < run->footer.last_hash && (run->offsets || !end_is_near(run, cursor->next, high, &cursor->end)))
+        PF_TRY(lower_bound(run, high + 1, &cursor->end, err));
+    if (cursor->end < cursor->next)
+        cursor->end = cursor->next;
+    return SLUICE_OK;
+}
+
 sluice_status st_run_seek(st_run *run, uint64_t low, uint64_t high, st_run_cursor *ret_cursor, sluice_error *err)
 {
     ret_cursor->run = run;
     ret_cursor->next = ret_cursor->end = ret_cursor->from = ret_cursor->to = 0;
     if (low > high || !run->footer.entries || low > run->footer.last_hash || high < run->fences[0])
         return SLUICE_OK;
-    PF_TRY(lower_bound(run, low, &ret_cursor->next, err));
-    ret_cursor->end = run->footer.entries;
-    if (high < run->footer.last_hash && (run->offsets || !end_is_near(run, ret_cursor->next, high, &ret_cursor->end)))
-        PF_TRY(lower_bound(run, high + 1, &ret_cursor->end, err));
-    if (ret_cursor->end < ret_cursor->next)
-        ret_cursor->end = ret_cursor->next;
+    PF_TRY(map_run(run, err));
+    return release_run(run, find_range(run, low, high, ret_cursor, err));
+}
+
+static sluice_status fill_cursor(st_run_cursor *cursor, sluice_error *err)
+{
+    st_run *run = cursor->run;
+    uint64_t first = cursor->next, part = part_of(run, first), end = end_of(run, part), begin = part * ST_RUN_PACKET;
+    st_packet packet;
+
+    end = end < cursor->end ? end : cursor->end;
+    end = end < first + ST_RUN_AHEAD ? end : first + ST_RUN_AHEAD;
+    if (run->offsets) {
+        PF_TRY(open_packet(run, part, &packet, err));
+        st_packet_unpack(&packet, (unsigned)(first - begin), (unsigned)(end - begin), cursor->entries);
+    } else {
+        PF_TRY(touch(run, part, err));
+        memcpy(cursor->entries, entry_at(run, first), (end - first) * sizeof *cursor->entries);
+    }
+    cursor->from = first;
+    cursor->to = end;
     return SLUICE_OK;
 }
 
@@ -294,24 +344,9 @@ sluice_status st_run_seek(st_run *run, uint64_t low, uint64_t high, st_run_curso
 static sluice_status look_ahead(st_run_cursor *cursor, const st_run_entry **ret_entries, uint64_t *ret_count,
                                 sluice_error *err)
 {
-    st_run *run = cursor->run;
-    uint64_t part = part_of(run, cursor->next), end = end_of(run, part);
-    st_packet packet;
-
-    end = end < cursor->end ? end : cursor->end;
-    if (!run->offsets) {
-        PF_TRY(touch(run, part, err));
-        *ret_entries = entry_at(run, cursor->next);
-        *ret_count = end - cursor->next;
-        return SLUICE_OK;
-    }
     if (cursor->next < cursor->from || cursor->next >= cursor->to) {
-        uint64_t first = cursor->next, begin = part * ST_RUN_PACKET;
-        end = end < first + ST_RUN_AHEAD ? end : first + ST_RUN_AHEAD;
-        PF_TRY(open_packet(run, part, &packet, err));
-        st_packet_unpack(&packet, (unsigned)(first - begin), (unsigned)(end - begin), cursor->entries);
-        cursor->from = first;
-        cursor->to = end;
+        PF_TRY(map_run(cursor->run, err));
+        PF_TRY(release_run(cursor->run, fill_cursor(cursor, err)));
     }
     *ret_entries = cursor->entries + (cursor->next - cursor->from);
     *ret_count = cursor->to - cursor->next;
@@ -356,10 +391,11 @@ sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, slui
     *ret_may = false;
     if (!run->footer.entries || hash < run->fences[0] || hash > run->footer.last_hash)
         return SLUICE_OK;
+    PF_TRY(map_run(run, err));
     const uint32_t *filter = filter_at(run, hash, &block);
-    PF_TRY(touch(run, block, err));
-    *ret_may = run_filter_has(filter, hash);
-    return SLUICE_OK;
+    sluice_status status = touch(run, block, err);
+    *ret_may = status == SLUICE_OK && run_filter_has(filter, hash);
+    return release_run(run, status);
 }
 
 /* ---- verify ---- */
@@ -427,6 +463,8 @@ sluice_status st_run_verify(st_run *run, sluice_error *err)
     const run_footer *layout = &run->footer;
     uint64_t end = entries_end(run), filter_end = layout->filter_offset + layout->filter_blocks * RUN_FILTER_BLOCK;
 
+    PF_TRY(map_run(run, err));
+    run->transient = false; /* stays mapped until it is closed */
     for (uint64_t block = 0; block < layout->blocks; block++)
         PF_TRY(check_block(run, block, err));
     PF_TRY(verify_header(run, err));

@@ -48,6 +48,7 @@ sluice_status st_run_write_sorted(pf_volume *volume, uint64_t table, const char 
                                   uint64_t count, st_run_info *ret_info, sluice_error *err);
 
 typedef struct st_run st_run;
+/* The volume must outlive the run, which may map its file again. */
 sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
                           sluice_error *err);
 void st_run_close(st_run *run); /* NULL allowed */

@@ -11,6 +11,7 @@
  * readers go by their last use when all have too many fragments, hashes or bytes of records. A kept run or fragment
  * stays mapped when collection removes its file.
  */
+#include "platform/mappings.h"
 #include "store/read/reader.h"
 #include "store/state/page.h"
 #include <stdlib.h>
@@ -124,7 +125,7 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
         if (!reader->opened[i].fragment || info->attached)
             continue;
         if (!reader->opened[i].stands_in && st_fragment_unpacked(reader->opened[i].fragment) == 0 &&
-            info->bytes <= most - mapped) {
+            info->bytes <= most - mapped && !pf_mappings_over_budget()) {
             mapped += info->bytes;
             continue;
         }
@@ -133,6 +134,7 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
     reader->schema = NULL;
     reader->type = NULL;
     reader->probed = 0;
+    reader->transient_count = 0;
     return mapped;
 }
 

@@ -92,20 +92,30 @@ static bool is_wanted(const st_hash_walk *walk, uint32_t fragment, uint64_t firs
     return !walk->only || st_row_set_count_range(walk->only, ST_PLACE(fragment, first), rows) > 0;
 }
 
+static sluice_status hash_fragment(const st_hash_walk *walk, uint32_t i, sluice_error *err)
+{
+    st_fragment *fragment = NULL;
+    uint64_t first = 0;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_table_reader_fragment(walk->reader, i, &fragment, err));
+    bool transient = st_table_reader_pin(walk->reader, i); /* callbacks may read any number of other fragments */
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
+        if (is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
+            status = hash_batch(walk, i, fragment, batch, first, err);
+        first += st_fragment_batch_rows(fragment, batch);
+    }
+    if (transient)
+        st_table_reader_replace(walk->reader, i, NULL);
+    return status;
+}
+
 sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
 {
     for (uint32_t i = 0; i < walk->reader->list.count; i++) {
-        st_fragment *fragment = NULL;
-        uint64_t first = 0;
         if (!is_wanted(walk, i, 0, walk->reader->list.fragments[i].fragment.rows))
             continue;
         bool passing = walk->batch && i >= KEPT_FRAGMENTS && !walk->reader->opened[i].fragment;
-        PF_TRY(st_table_reader_fragment(walk->reader, i, &fragment, err));
-        for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
-            if (is_wanted(walk, i, first, st_fragment_batch_rows(fragment, batch)))
-                PF_TRY(hash_batch(walk, i, fragment, batch, first, err));
-            first += st_fragment_batch_rows(fragment, batch);
-        }
+        PF_TRY(hash_fragment(walk, i, err));
         if (passing)
             st_table_reader_replace(walk->reader, i, NULL);
     }
@@ -194,10 +204,10 @@ static sluice_status gather_equal(st_key_pass *pass, st_key_row *rows, uint64_t 
 {
     st_row_key first, other;
     *ret_equal = 1;
-    PF_TRY(st_row_key_read(pass->reader, pass->columns, pass->column_count, rows[0].fragment, rows[0].position, &first,
-                           err));
     for (uint64_t i = 1; i < count; i++) {
         st_key_row row = rows[i];
+        PF_TRY(st_row_key_read(pass->reader, pass->columns, pass->column_count, rows[0].fragment, rows[0].position,
+                               &first, err));
         PF_TRY(
             st_row_key_read(pass->reader, pass->columns, pass->column_count, row.fragment, row.position, &other, err));
         if (!st_key_equal(first.columns, first.row, other.columns, other.row, pass->column_count))

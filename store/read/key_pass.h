@@ -38,7 +38,7 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err);
 sluice_status st_row_set_add_selected(st_row_set *set, const uint64_t *values, uint64_t first,
                                       const st_key_batch *batch, sluice_error *err);
 
-typedef struct st_row_key { /* the key of one row; valid while the reader is */
+typedef struct st_row_key { /* the key of one row; valid as its fragment is (st_table_reader_fragment) */
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *columns[ST_RUN_COLUMNS_MAX];
     uint64_t row;

@@ -1,6 +1,7 @@
 #include "store/read/nearby.h"
 
 #include "platform/check.h"
+#include "platform/mappings.h"
 #include "store/fragment/mix.h"
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@ typedef struct pair { /* the two files that cover fragments together */
     uint32_t *fragments;    /* per ordinal: which of the list it is */
     uint32_t count;         /* of ordinals */
     bool all_live;          /* every ordinal is of the list, and no edge of it is deleted */
+    bool transient;         /* opened beyond the budget for mappings: closed after each use */
     bool off;               /* damaged */
 } pair;
 
@@ -141,6 +143,7 @@ static sluice_status open_file(st_nearby *nearby, pair *covering, st_adjacency_d
     PF_TRY(st_adjacency_open(st_graph_volume(nearby->reader->graph), nearby->reader->table,
                              direction == ST_ADJACENCY_OUT ? &covering->ref->out : &covering->ref->in, direction, file,
                              err));
+    covering->transient = pf_mappings_over_budget();
     return match_fragments(nearby, covering, *file, err);
 }
 
@@ -237,6 +240,10 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
 static sluice_status after(pair *covering, sluice_status status, const sluice_error *error, bool *ret_all,
                            sluice_error *err)
 {
+    for (unsigned i = 0; covering->transient && i < 2; i++) {
+        st_adjacency_close(covering->files[i]);
+        covering->files[i] = NULL;
+    }
     if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT) {
         covering->off = true;
         *ret_all = false;

@@ -32,6 +32,7 @@ typedef struct st_opened { /* one fragment of the table */
     st_fragment *fragment; /* NULL: not opened yet */
     st_opened_run *runs;
     uint64_t unpacked; /* of the fragment, when that was counted last */
+    uint64_t used;     /* the reader's clock when it was last asked for */
     bool stands_in;    /* it is a copy */
 } st_opened;
 
@@ -49,6 +50,9 @@ struct st_table_reader {
     st_opened *opened;            /* per fragment of the list */
     st_attached_index *attached;  /* one for each use that was probed */
     st_column_builder **initials; /* per property, once a fragment lacked it */
+    /* Fragments that were opened beyond the budget for mappings. The least recently used makes room for the next. */
+    uint32_t transient[ST_READER_KEPT + 1], transient_count;
+    uint64_t clock;
 };
 
 /* The columns of a run in one batch (st_table_reader_column). */

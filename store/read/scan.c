@@ -7,6 +7,7 @@
  * the snapshot's reader (st_scan_open_kept).
  */
 #include "platform/check.h"
+#include "platform/mappings.h"
 #include "store/fragment/fragment_format.h"
 #include "store/read/filter.h"
 #include "store/read/reader.h"
@@ -218,7 +219,7 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
     }
     PF_TRY(st_fragment_open(st_graph_volume(scan->snapshot->graph), scan->type->table,
                             &scan->list->fragments[i].fragment, &scan->fragment, err));
-    if (!kept)
+    if (!kept || pf_mappings_over_budget())
         return SLUICE_OK;
     PF_TRY(st_fragment_is_compressed(scan->fragment, &compressed, err));
     if (!compressed) {

@@ -58,8 +58,8 @@ typedef struct st_scan st_scan;
 /* `columns`: indexes into st_type_columns' layout of the type; NULL: all. Rows come in list order, then file order. */
 sluice_status st_scan_open(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns, uint32_t count,
                            st_scan **ret_scan, sluice_error *err);
-/* For whoever scans again and again: fragments that are not compressed stay open with the snapshot, so that nothing is
- * mapped and checked twice; without `row_ids` batches have none. */
+/* For whoever scans again and again: fragments that are not compressed stay open with the snapshot, within the budget
+ * of platform/mappings.h, so that nothing is mapped and checked twice; without `row_ids` batches have none. */
 sluice_status st_scan_open_kept(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns, uint32_t count,
                                 bool row_ids, st_scan **ret_scan, sluice_error *err);
 /* One fragment of the table's list; all columns come with the commits of the rows: for rewriting it. */
@@ -101,9 +101,13 @@ sluice_status st_table_reader_get(st_snapshot *snapshot, uint64_t table, st_tabl
                                   sluice_error *err); /* owned by the snapshot */
 uint32_t st_table_reader_fragments(const st_table_reader *reader);
 /* Fragment i and its run for a use (NULL when the edit names none, or its file is gone: runs are derived, the caller
- * reads the fragment instead; st_table_find_key does that by itself). */
+ * reads the fragment instead; st_table_find_key does that by itself). The fragment and its columns stay valid while at
+ * most ST_READER_KEPT other fragments of this reader are read, by whatever function. */
+#define ST_READER_KEPT 8u
 sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_fragment **ret_fragment,
                                        sluice_error *err);
+/* Keeps fragment i, which is open, until it is replaced or the snapshot ends. False: it would have stayed anyway. */
+bool st_table_reader_pin(st_table_reader *reader, uint32_t i);
 /* Ends all readers that were got, so that another snapshot may take their lists over instead of making them again. */
 void st_snapshot_close_readers(st_snapshot *snapshot);
 /* Counts what fragment i holds unpacked. 0 when that is nothing; else the bytes of all that were counted so. */

@@ -6,6 +6,7 @@
  * an error, since nothing is answered from it.
  */
 #include "platform/check.h"
+#include "platform/mappings.h"
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
 #include <stdio.h>
@@ -160,14 +161,41 @@ const st_table_list *st_table_reader_list(const st_table_reader *reader)
     return &reader->list;
 }
 
+bool st_table_reader_pin(st_table_reader *reader, uint32_t i)
+{
+    for (uint32_t k = 0; k < reader->transient_count; k++)
+        if (reader->transient[k] == i) {
+            reader->transient[k] = reader->transient[--reader->transient_count];
+            return true;
+        }
+    return false;
+}
+
+static void add_transient(st_table_reader *reader, uint32_t i)
+{
+    if (reader->transient_count > ST_READER_KEPT) {
+        uint32_t oldest = reader->transient[0];
+        for (uint32_t k = 1; k < reader->transient_count; k++)
+            if (reader->opened[reader->transient[k]].used < reader->opened[oldest].used)
+                oldest = reader->transient[k];
+        st_table_reader_replace(reader, oldest, NULL);
+    }
+    reader->transient[reader->transient_count++] = i;
+}
+
 sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_fragment **ret_fragment,
                                        sluice_error *err)
 {
     PF_ASSERT(i < reader->list.count);
     st_opened *opened = &reader->opened[i];
-    if (!opened->fragment)
-        PF_TRY(st_fragment_open_like(st_graph_volume(reader->graph), reader->table, &reader->list.fragments[i].fragment,
+    opened->used = ++reader->clock;
+    if (!opened->fragment) {
+        const st_fragment_info *info = &reader->list.fragments[i].fragment;
+        PF_TRY(st_fragment_open_like(st_graph_volume(reader->graph), reader->table, info,
                                      i > 0 ? opened[-1].fragment : NULL, &opened->fragment, err));
+        if (!info->attached && pf_mappings_over_budget())
+            add_transient(reader, i);
+    }
     *ret_fragment = opened->fragment;
     return SLUICE_OK;
 }
@@ -187,7 +215,10 @@ void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *c
     st_opened *opened = &reader->opened[i];
     st_fragment_close(opened->fragment);
     reader->unpacked -= opened->unpacked;
-    *opened = (st_opened){.fragment = copy, .runs = opened->runs, .stands_in = copy != NULL};
+    *opened = (st_opened){.fragment = copy, .runs = opened->runs, .used = opened->used, .stands_in = copy != NULL};
+    (void)st_table_reader_pin(reader, i);
+    if (copy && pf_mappings_over_budget())
+        add_transient(reader, i);
 }
 
 bool st_table_reader_row_is_dead(const st_table_reader *reader, uint32_t i, uint64_t position)

@@ -4,6 +4,7 @@
  */
 #include "adapters/maintain/maintain.h"
 #include "lib/handle.h"
+#include "platform/mappings.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
 #include <sluice/sluice.h>
@@ -416,6 +417,72 @@ static void lists_vectors_decimals_and_json_are_written_and_read(void **state)
     sluice_rows_close(rows);
 }
 
+static unsigned mapped_tables(void)
+{
+    char line[4096];
+    unsigned count = 0;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    assert_non_null(maps);
+    while (fgets(line, sizeof line, maps))
+        count += strstr(line, "/g/tables/") != NULL;
+    assert_int_equal(fclose(maps), 0);
+    return count;
+}
+
+static void texts_outlive_the_mappings_beyond_the_budget(void **state)
+{
+    enum { FRAGMENTS = 24 };
+    fixture *f = *state;
+    sluice_error err = {0};
+    sluice_rows *rows = NULL;
+    sluice_links *links = NULL;
+    sluice_value hub = text("t0"), values[FRAGMENTS];
+    const sluice_value *keys = NULL;
+    struct ArrowArrayStream stream;
+    struct ArrowArray batch;
+    char names[FRAGMENTS][8], lines[160];
+    size_t count = 0;
+    bool found = false;
+    assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0);
+    pf_mappings_budget(0, UINT64_MAX);
+    for (int i = 0; i < FRAGMENTS; i++) {
+        (void)snprintf(names[i], sizeof names[i], "t%d", i);
+        (void)snprintf(lines, sizeof lines,
+                       "{\"op\":\"insert\",\"node\":\"T\",\"set\":{\"name\":\"t%d\"}}\n"
+                       "{\"op\":\"insert\",\"edge\":\"TT\",\"from\":\"t0\",\"to\":\"t%d\"}\n",
+                       i, i);
+        commit(f, lines);
+    }
+    assert_int_equal(unsetenv("SLUICE_NO_ATTACH"), 0);
+
+    ASSERT_OK(sluice_scan(newest(f), "T", NULL, &stream, &err));
+    for (; stream.get_next(&stream, &batch) == 0 && batch.release; count++) {
+        assert_int_equal(mapped_tables(), 1);
+        batch.release(&batch);
+    }
+    stream.release(&stream);
+    assert_int_equal(count, FRAGMENTS);
+
+    ASSERT_OK(sluice_links_open(f->snapshot, "TT", SLUICE_OUT, &links, &err));
+    ASSERT_OK(sluice_links_get(links, &hub, 1, &keys, &count, &err));
+    assert_int_equal(count, FRAGMENTS);
+    assert_int_equal(mapped_tables(), ST_READER_KEPT + 1);
+    ASSERT_OK(sluice_rows_open(f->snapshot, "T", NULL, 0, &rows, &err));
+    for (int i = 0; i < FRAGMENTS; i++) {
+        sluice_value key = text(names[i]);
+        ASSERT_OK(sluice_rows_get(rows, &key, 1, &values[i], &found, &err));
+    }
+    for (int i = 0; i < FRAGMENTS; i++) {
+        assert_text(&keys[i], names[i]);
+        assert_text(&values[i], names[i]);
+    }
+    sluice_rows_close(rows);
+    sluice_links_close(links);
+    newest(f);
+    assert_int_equal(mapped_tables(), 0);
+    pf_mappings_budget(PF_MAPPINGS_BUDGET, UINT64_MAX);
+}
+
 #define IN_GRAPH(name) cmocka_unit_test_setup_teardown(name, make, unmake)
 
 int main(void)
@@ -429,6 +496,7 @@ int main(void)
         IN_GRAPH(what_is_no_key_is_refused),
         IN_GRAPH(links_are_every_edge_with_an_index_and_without),
         IN_GRAPH(links_lead_to_keys_of_every_form),
+        IN_GRAPH(texts_outlive_the_mappings_beyond_the_budget),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 #include "worker/load/side.h"
 
 #include "platform/check.h"
+#include "platform/mappings.h"
 #include "platform/memory.h"
 #include "store/state/layout.h"
 #include "worker/load/plain.h"
@@ -11,6 +12,8 @@
 #define PART     8u
 #define ROOM_MIN (UINT64_C(1) << 20)
 #define ROOM_MAX (UINT64_C(64) << 20)
+
+_Static_assert(WK_SIDE_KEPT <= ST_READER_KEPT, "keys of the base lie in the reader's fragments");
 
 typedef struct open_fragment {
     st_fragment *fragment;    /* a staged one, or the plain copy of a compressed one; NULL: neither */
@@ -242,7 +245,7 @@ sluice_status wk_side_entries(wk_side *side, uint32_t fragment, st_run_use use, 
 /* Closes what was not read for the longest time, until there is room; what was read last stays. */
 static void make_room(wk_side *side, uint64_t more)
 {
-    while (side->held + more > side->room) {
+    while (side->held + more > side->room || pf_mappings_over_budget()) {
         open_fragment *oldest = NULL;
         for (uint32_t i = 0; i < side->count; i++) {
             open_fragment *at = &side->open[i];
