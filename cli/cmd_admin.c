@@ -90,6 +90,14 @@ const cli_command cli_recover = {.name = "recover",
                                  .most = 1,
                                  .forms = {{&op_recover_def, .render = render_recovered}}};
 
+const cli_command cli_upgrade = {
+    .name = "upgrade",
+    .operands = "GRAPH",
+    .summary = "Convert a graph to the newest format, which older versions of Sluice refuse.",
+    .least = 1,
+    .most = 1,
+    .forms = {{&op_upgrade_def, .text = "{upgraded?upgraded from format {from} to {to}|the graph has format {to}}\n"}}};
+
 #define EXPIRED "{dry_run?would expire|expired} {generations} generations and {segments} log segments\n"
 static const char gc_text[] =
     "{path?{path} ({bytes:size})|"

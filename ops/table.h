@@ -46,6 +46,7 @@
     X(snapshot_diff)                                                                                                   \
     X(sql)                                                                                                             \
     X(status)                                                                                                          \
+    X(upgrade)                                                                                                         \
     X(verify)
 
 #define OP_DECLARE(name) extern const op_def op_##name##_def;

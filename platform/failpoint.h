@@ -105,6 +105,8 @@
     X(INIT_AFTER_LAYOUT, "init.after_layout")                                                                          \
     X(INIT_BEFORE_PUBLISH, "init.before_publish")                                                                      \
     X(INIT_AFTER_PUBLISH, "init.after_publish")                                                                        \
+    X(UPGRADE_AFTER_FORMAT, "upgrade.after_format")                                                                    \
+    X(UPGRADE_AFTER_LOG, "upgrade.after_log")                                                                          \
     X(CATALOG_BEFORE_PUBLISH, "catalog.before_publish")                                                                \
     X(CATALOG_AFTER_PUBLISH, "catalog.after_publish")                                                                  \
     X(CATALOG_AFTER_RETIRE, "catalog.after_retire")                                                                    \

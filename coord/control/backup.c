@@ -22,6 +22,7 @@
 #include "coord/roots.h"
 #include "platform/check.h"
 #include "platform/user_file.h"
+#include "store/graph/format.h"
 #include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -302,26 +303,30 @@ static sluice_status copy_logs(co_backup_job *job, sluice_error *err)
     return st_cut_write_refs(job->to, &job->cut, err);
 }
 
-static sluice_status commit(co_backup_job *job, sluice_error *err)
+static sluice_status commit(co_backup_job *job, unsigned format, sluice_error *err)
 {
     PF_TRY(st_cut_write(job->to, ST_BACKUP_FILE, &job->cut, err));
     if (job->there) {
         PF_TRY(pf_sync_dir(job->to, "", err)); /* everything else before it */
         return st_cut_remove(job->to, ST_BACKUP_BEFORE, err);
     }
-    PF_TRY(st_backup_publish(job->to, err));
+    PF_TRY(st_backup_publish(job->to, format, err));
     return st_cut_remove(job->to, ST_BACKUP_NEW, err);
 }
 
 static sluice_status run(co_backup_job *job, sluice_error *err)
 {
+    unsigned format = 0; /* read after the cut, so it covers an upgrade since the handle was opened */
     PF_TRY(look_at_folder(job, err));
     PF_TRY(take_cut(job, err));
+    PF_TRY(st_format_read(st_graph_volume(job->source), &format, err));
     PF_TRY(job->there ? begin_again(job, err) : begin_first(job, err));
+    if (job->there)
+        PF_TRY(st_format_raise(job->to, format, err));
     PF_TRY(co_backup_copy_files(job, err));
     PF_TRY(copy_logs(job, err));
     PF_TRY(co_backup_check(job, err));
-    PF_TRY(commit(job, err));
+    PF_TRY(commit(job, format, err));
     job->begun = false;
     return SLUICE_OK;
 }

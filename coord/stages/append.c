@@ -11,6 +11,7 @@
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
+#include "store/graph/format.h"
 #include "store/state/workspace.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,6 +61,17 @@ sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err)
         return status;
     }
     return st_log_settle(log, err); /* which refreshes */
+}
+
+sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err)
+{
+    opening_context context = {graph, log, NULL};
+    st_opening_source opening = {.context = &context, .encode = encode_healed};
+    if (st_log_version(log) >= st_graph_format(graph))
+        return SLUICE_OK;
+    PF_TRY(
+        st_format_raise(st_graph_volume(graph), st_graph_format(graph), err)); /* its writer may not have synced it */
+    return st_log_upgrade(log, st_graph_format(graph), &opening, err);
 }
 
 static sluice_status check_object(void *context, const char *path, sluice_error *err)
@@ -218,6 +230,7 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     append->object_missing = false;
     if (append->epoch)
         PF_TRY(co_epoch_check(append->graph, append->epoch, err));
+    PF_TRY(co_upgrade_log(append->graph, append->log, err));
     bool guarded = false;
     for (uint32_t i = 0; i < append->count; i++)
         guarded = guarded || !is_self_contained(append->parts[i].delta);

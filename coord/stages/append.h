@@ -43,5 +43,8 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err);
 
 /* Under the publish lock: refreshes, heals a suspect log, and settles an end above the mark. */
 sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err);
+/* After co_make_reliable: raises the log to the graph's format version. Every append does it first, so an interrupted
+ * upgrade never leaves new layouts in a log that an older program would write. */
+sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err);
 
 #endif

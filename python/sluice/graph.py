@@ -354,6 +354,10 @@ class Graph:
         """Completes or discards the writes of dead processes and lists them; probe=True changes nothing."""
         return self._run("recover", probe=probe).lines
 
+    def upgrade(self) -> Document:
+        """Converts the graph to the newest format, which older versions of Sluice refuse."""
+        return self._run("upgrade").document
+
     def backup(self, destination: Path, *, progress: Callable[[Copied], Any] | None = None) -> Copied:
         """Copies the live graph to a directory; a later backup to the same directory copies only what is new."""
         return copies.backup(self._local.writer, destination, progress)

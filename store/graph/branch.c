@@ -14,9 +14,9 @@ void st_branch_folder(uint64_t incarnation, char *ret_path)
     (void)snprintf(ret_path, 64, "branches/%" PRIu64, incarnation);
 }
 
-sluice_status st_branch_make_on(pf_volume *volume, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
-                                const pf_buffer *opening_manifest, const pf_buffer *opening_attachments,
-                                sluice_error *err)
+sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t incarnation, uint64_t number,
+                                const pf_sha256 *digest, const pf_buffer *opening_manifest,
+                                const pf_buffer *opening_attachments, sluice_error *err)
 {
     char folder[64], path[80];
 
@@ -25,14 +25,18 @@ sluice_status st_branch_make_on(pf_volume *volume, uint64_t incarnation, uint64_
     PF_TRY(pf_make_folder(volume, folder, err));
     (void)snprintf(path, sizeof(path), "%s/pins", folder);
     PF_TRY(st_make_file(volume, path, NULL, 0, err));
-    PF_TRY(st_log_make(volume, folder, incarnation, number, digest, opening_manifest, opening_attachments, err));
+    PF_TRY(
+        st_log_make(volume, folder, format, incarnation, number, digest, opening_manifest, opening_attachments, err));
     return pf_sync_dir(volume, "branches", err);
 }
 
 sluice_status st_branch_make(st_graph *graph, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
                              const pf_buffer *opening_manifest, const pf_buffer *opening_attachments, sluice_error *err)
 {
-    return st_branch_make_on(graph->volume, incarnation, number, digest, opening_manifest, opening_attachments, err);
+    st_log *control = NULL; /* has just issued the incarnation; its version is durable in FORMAT */
+    PF_TRY(st_control_log(graph, &control, err));
+    return st_branch_make_on(graph->volume, st_log_version(control), incarnation, number, digest, opening_manifest,
+                             opening_attachments, err);
 }
 
 sluice_status st_branch_hold(st_graph *graph, uint64_t incarnation, pf_file **ret_pins, sluice_error *err)

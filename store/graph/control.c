@@ -10,12 +10,13 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "store/format/json.h"
 #include <string.h>
 
 #define CONTROL_INCARNATION UINT64_C(0)
 
-sluice_status st_control_make(pf_volume *volume, const st_control *first, sluice_error *err)
+sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err)
 {
     static const pf_sha256 nothing;
     const pf_buffer none = {0};
@@ -27,7 +28,7 @@ sluice_status st_control_make(pf_volume *volume, const st_control *first, sluice
 
     PF_GOTO(status, done, st_control_encode(first, &manifest, err));
     PF_GOTO(status, done,
-            st_log_make(volume, ST_CONTROL_FOLDER, CONTROL_INCARNATION, 0, &nothing, &manifest, &none, err));
+            st_log_make(volume, ST_CONTROL_FOLDER, format, CONTROL_INCARNATION, 0, &nothing, &manifest, &none, err));
     PF_GOTO(status, done, st_log_open(volume, ST_CONTROL_FOLDER, CONTROL_INCARNATION, PF_WRITE, &log, err));
     PF_GOTO(status, done, st_log_append(log, &manifest, NULL, NULL, &outcome, &digest, err));
     PF_GOTO(status, done, st_log_sync_mark(log, err));
@@ -157,16 +158,37 @@ done:
     return status;
 }
 
+static sluice_status lock_log(st_graph *graph, pf_deadline deadline, st_log **ret_log, sluice_error *err)
+{
+    PF_ASSERT(graph->access == PF_WRITE);
+    PF_TRY(st_control_log(graph, ret_log, err));
+    if (!graph->control_locks)
+        PF_TRY(lk_lockfile_open(graph->volume, ST_CONTROL_FOLDER "/locks", &graph->control_locks, err));
+    return lk_take(graph->control_locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
+}
+
+sluice_status st_graph_upgrade(st_graph *graph, pf_deadline deadline, sluice_error *err)
+{
+    st_log *log = NULL;
+    sluice_status status;
+    PF_TRY(lock_log(graph, deadline, &log, err));
+    st_opening_source opening = {.context = log, .encode = encode_opening};
+    PF_GOTO(status, done, st_format_raise(graph->volume, ST_FORMAT, err));
+    graph->format = ST_FORMAT;
+    PF_GOTO(status, done, PF_FAILPOINT(UPGRADE_AFTER_FORMAT, err));
+    PF_GOTO(status, done, st_log_heal(log, &opening, err));
+    PF_GOTO(status, done, st_log_settle(log, err));
+    status = st_log_upgrade(log, ST_FORMAT, &opening, err);
+done:
+    lk_release(graph->control_locks, LK_BYTE_PUBLISH);
+    return status;
+}
+
 sluice_status st_control_update(st_graph *graph, st_control_change_fn *change, void *context, pf_deadline deadline,
                                 sluice_error *err)
 {
-    st_log *log;
-
-    PF_ASSERT(graph->access == PF_WRITE);
-    PF_TRY(st_control_log(graph, &log, err));
-    if (!graph->control_locks)
-        PF_TRY(lk_lockfile_open(graph->volume, ST_CONTROL_FOLDER "/locks", &graph->control_locks, err));
-    PF_TRY(lk_take(graph->control_locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err));
+    st_log *log = NULL;
+    PF_TRY(lock_log(graph, deadline, &log, err));
     sluice_status status = update_locked(log, change, context, err);
     lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     return status;

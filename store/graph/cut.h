@@ -73,7 +73,7 @@ sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, sluice_error
 /* The lock file alone, so that its backup byte can be taken. */
 sluice_status st_backup_make_locks(pf_volume *to, sluice_error *err);
 /* FORMAT, synced: from here on it is a graph. */
-sluice_status st_backup_publish(pf_volume *to, sluice_error *err);
+sluice_status st_backup_publish(pf_volume *to, unsigned format, sluice_error *err);
 /* The names in refs/ become those of the cut. */
 sluice_status st_cut_write_refs(pf_volume *volume, const st_cut *cut, sluice_error *err);
 

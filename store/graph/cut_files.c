@@ -187,10 +187,12 @@ sluice_status st_backup_make_locks(pf_volume *to, sluice_error *err)
     return pf_sync_dir(to, "locks", err);
 }
 
-sluice_status st_backup_publish(pf_volume *to, sluice_error *err)
+sluice_status st_backup_publish(pf_volume *to, unsigned format, sluice_error *err)
 {
+    char text[ST_FORMAT_BYTES];
+    st_format_text(format, text);
     PF_TRY(pf_remove_if_there(to, IN_THE_MAKING, err));
-    PF_TRY(st_make_file(to, IN_THE_MAKING, ST_FORMAT_TEXT, sizeof(ST_FORMAT_TEXT) - 1, err));
+    PF_TRY(st_make_file(to, IN_THE_MAKING, text, sizeof text, err));
     PF_TRY(pf_sync_dir(to, "", err)); /* everything else before it */
     PF_TRY(pf_publish(to, IN_THE_MAKING, ST_FORMAT_FILE, err));
     return pf_sync_dir(to, "", err);

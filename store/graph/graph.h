@@ -56,6 +56,10 @@ void st_graph_close(st_graph *graph); /* NULL allowed */
 pf_volume *st_graph_volume(st_graph *graph);
 const pf_id *st_graph_id(const st_graph *graph);
 st_write_mode st_graph_mode(const st_graph *graph);
+/* The version in FORMAT when the handle was opened or upgraded. A writer uses no layout of a later version. */
+unsigned st_graph_format(const st_graph *graph);
+/* Raises FORMAT and the log of control/ to ST_FORMAT. Safe to repeat. Branch logs follow at their next append. */
+sluice_status st_graph_upgrade(st_graph *graph, pf_deadline deadline, sluice_error *err);
 /* Both, of a folder that nobody has opened as a graph: graph.json is read, and nothing else. */
 sluice_status st_graph_info_of(pf_volume *volume, pf_id *ret_id, st_write_mode *ret_mode, sluice_error *err);
 pf_access st_graph_access(const st_graph *graph);

@@ -1,7 +1,7 @@
 /*
  * What the files of store/graph share. Outside it, only store/state/init.c includes this.
  *
- * layout.c   which folders and files a graph has; making them; FORMAT and graph.json
+ * layout.c   which folders and files a graph has; making them; graph.json
  * open.c     opening one
  * branch.c   a branch's folder and log; branch_name.c what it may be called
  * refs.c     branch names
@@ -15,11 +15,10 @@
 #include "locks/oslock.h"
 #include "store/format/json.h"
 #include "store/graph/cut.h"
+#include "store/graph/format.h"
 #include "store/graph/graph.h"
 
-#define ST_FORMAT_FILE    "FORMAT"
 #define ST_FORMAT_NEW     "FORMAT.new" /* a graph in the making: becomes FORMAT by its last step */
-#define ST_FORMAT_TEXT    "sluice-graph/1\n"
 #define ST_INFO_FILE      "graph.json"
 #define ST_RESERVE_FILE   "reserve"
 #define ST_GRAPH_LOCKS    "locks/graph"
@@ -36,6 +35,7 @@ struct st_graph {
     pf_volume *volume;
     pf_access access;
     pf_id id;
+    unsigned format;
     st_write_mode mode;
     pf_filesystem filesystem;
     st_log *control; /* opened at first use */
@@ -76,8 +76,6 @@ typedef struct st_graph_info { /* graph.json */
 
 /* Is `name` an entry of a graph's folder that we make? */
 bool st_layout_knows(const char *name, pf_kind kind);
-/* SLUICE_OK: a graph of this version. NOT_FOUND: no FORMAT. UNSUPPORTED_FORMAT: another one. */
-sluice_status st_layout_check_format(pf_volume *volume, sluice_error *err);
 /* Removes what an init that was cut short left of files that are made once; folders stay. */
 sluice_status st_layout_clear(pf_volume *volume, sluice_error *err);
 /* Makes all folders and the preallocated files, everything synced but the root. `compact`: st_graph_init_compact. */
@@ -98,7 +96,7 @@ sluice_status st_control_decode(const void *bytes, size_t length, st_control *re
 void st_boundaries_encode(st_json *json, const st_control *control);
 sluice_status st_boundaries_decode(const cJSON *document, st_control *control, sluice_error *err);
 /* Makes control/'s log with generation 1, this state. */
-sluice_status st_control_make(pf_volume *volume, const st_control *first, sluice_error *err);
+sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
 /* Opens the log of control/ if it is not open yet. */
 sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *err);
 
@@ -113,9 +111,9 @@ sluice_status st_remove_tree(pf_volume *volume, const char *folder, sluice_error
 sluice_status st_graph_open_log(st_graph *graph, const char *folder, uint64_t incarnation, st_log **ret_log,
                                 sluice_error *err);
 
-sluice_status st_branch_make_on(pf_volume *volume, uint64_t incarnation, uint64_t number, const pf_sha256 *digest,
-                                const pf_buffer *opening_manifest, const pf_buffer *opening_attachments,
-                                sluice_error *err);
+sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t incarnation, uint64_t number,
+                                const pf_sha256 *digest, const pf_buffer *opening_manifest,
+                                const pf_buffer *opening_attachments, sluice_error *err);
 
 /* ---- refs.c ---- */
 

@@ -46,25 +46,6 @@ bool st_layout_knows(const char *name, pf_kind kind)
     return false;
 }
 
-sluice_status st_layout_check_format(pf_volume *volume, sluice_error *err)
-{
-    static const char text[] = ST_FORMAT_TEXT, kind[] = "sluice-graph/";
-    pf_buffer bytes = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, st_document_read(volume, ST_FORMAT_FILE, INFO_MAX, &bytes, err));
-    if (bytes.length == sizeof(text) - 1 && memcmp(bytes.data, text, bytes.length) == 0)
-        goto done;
-    if (bytes.length >= sizeof(kind) - 1 && memcmp(bytes.data, kind, sizeof(kind) - 1) == 0)
-        status =
-            pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the graph has a format version that this program does not know");
-    else
-        status = pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is invalid");
-done:
-    pf_buffer_free(&bytes);
-    return status;
-}
-
 /* ---- making ---- */
 
 sluice_status st_make_file(pf_volume *volume, const char *path, const void *bytes, size_t length, sluice_error *err)

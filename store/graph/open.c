@@ -88,7 +88,7 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
     }
     graph->volume = volume;
     graph->access = access;
-    status = st_layout_check_format(volume, &local);
+    status = st_format_read(volume, &graph->format, &local);
     if (status != SLUICE_OK) {
         status = no_graph(volume, status, &local, err);
         goto failed;
@@ -187,6 +187,11 @@ const pf_id *st_graph_id(const st_graph *graph)
 st_write_mode st_graph_mode(const st_graph *graph)
 {
     return graph->mode;
+}
+
+unsigned st_graph_format(const st_graph *graph)
+{
+    return graph->format;
 }
 
 sluice_status st_graph_info_of(pf_volume *volume, pf_id *ret_id, st_write_mode *ret_mode, sluice_error *err)

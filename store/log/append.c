@@ -172,7 +172,8 @@ done:
 }
 
 /* A segment that continues the end, with room for a record of `size` bytes. */
-static sluice_status switch_segment(st_log *log, const st_opening_source *opening, uint64_t size, sluice_error *err)
+static sluice_status switch_segment(st_log *log, unsigned version, const st_opening_source *opening, uint64_t size,
+                                    sluice_error *err)
 {
     pf_buffer manifest = {0}, attachments = {0};
     st_earlier *earlier = NULL;
@@ -182,6 +183,7 @@ static sluice_status switch_segment(st_log *log, const st_opening_source *openin
     PF_GOTO(status, done, st_log_encode_opening(opening, &manifest, &attachments, err));
     PF_GOTO(status, done, st_log_next_earlier(log, &earlier, &earlier_count, err));
     st_segment_plan plan = {
+        .version = version,
         .number = log->active.number + 1,
         .incarnation = log->incarnation,
         .base = st_segment_end_number(&log->active),
@@ -192,6 +194,7 @@ static sluice_status switch_segment(st_log *log, const st_opening_source *openin
         .room = size};
     PF_GOTO(status, done, st_log_switch_to(log, &plan, log->current.sequence + 1, err));
 done:
+    note_failure(log, status);
     free(earlier);
     pf_buffer_free(&manifest);
     pf_buffer_free(&attachments);
@@ -223,6 +226,15 @@ static sluice_status check_ready(st_log *log, sluice_error *err)
         return pf_fail(err, SLUICE_INTERNAL, "an append to a log whose tail is not acknowledged");
     PF_TRY(pf_file_check_identity(log->active.file, err));
     return pf_file_check_identity(log->current_file, err);
+}
+
+sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err)
+{
+    if (log->active.version >= version)
+        return SLUICE_OK;
+    PF_TRY(check_ready(log, err));
+    PF_TRY(switch_segment(log, version, opening, 0, err));
+    return PF_FAILPOINT(UPGRADE_AFTER_LOG, err);
 }
 
 /* The one write and the one flush. An error that a failpoint makes here stands for one of the call before it. */
@@ -286,11 +298,7 @@ static sluice_status prepare(st_log *log, const pf_buffer *manifest, const pf_bu
         if (!opening)
             return pf_fail(err, SLUICE_INTERNAL,
                            "a record does not fit into its segment and there is no opening record");
-        sluice_status status = switch_segment(log, opening, bytes->length, err);
-        if (status != SLUICE_OK) {
-            note_failure(log, status);
-            return status;
-        }
+        PF_TRY(switch_segment(log, log->active.version, opening, bytes->length, err));
         st_record_resalt(bytes->data, log->active.salt);
     }
     PF_TRY(st_segment_reserve(&log->active, err));

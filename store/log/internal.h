@@ -30,6 +30,7 @@
 /* ---- record.c ---- */
 
 typedef struct st_head {
+    unsigned version;
     st_record_kind kind;
     uint32_t manifest_length;
     uint64_t number, body_length, attachments_length, incarnation;
@@ -41,6 +42,7 @@ typedef enum st_head_state { ST_HEAD_NONE, ST_HEAD_VALID, ST_HEAD_NEWER } st_hea
 
 /* What a record has to be in order to continue a chain. */
 typedef struct st_expected {
+    unsigned version; /* to write; a repaired segment may repeat a record of an older one */
     st_record_kind kind;
     uint64_t number, incarnation;
     uint8_t salt[16];
@@ -80,8 +82,9 @@ typedef struct st_earlier { /* an earlier segment, as an opening record names it
 #define ST_FOLLOWED 8u
 
 typedef struct st_segment {
-    uint64_t number; /* 0: none */
-    bool collected;  /* the file is its lineage; the entries are places of manifests there */
+    uint64_t number;  /* 0: none */
+    unsigned version; /* of its opening record */
+    bool collected;   /* the file is its lineage; the entries are places of manifests there */
     pf_file *file;
     uint64_t size;
     uint64_t incarnation;
@@ -129,6 +132,7 @@ sluice_status st_opening_line_decode(const char *manifest, size_t length, st_seg
 void st_opening_line_skip(st_record *record);
 
 typedef struct st_segment_plan { /* a segment to be made */
+    unsigned version;
     uint64_t number, incarnation;
     uint64_t base;
     pf_sha256 base_digest;

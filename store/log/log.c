@@ -260,6 +260,11 @@ uint64_t st_log_incarnation(const st_log *log)
     return log->incarnation;
 }
 
+unsigned st_log_version(const st_log *log)
+{
+    return log->active.version;
+}
+
 const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number)
 {
     if (st_segment_index_back(&log->active, number, NULL) != SLUICE_OK)

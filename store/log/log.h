@@ -25,6 +25,7 @@
 #include "platform/digest.h"
 #include "platform/volume.h"
 
+#define ST_FORMAT        2u /* the newest version of a graph, and of the segments of its logs */
 #define ST_RECORD_ALIGN  4096u
 #define ST_RECORD_HEAD   256u
 #define ST_SEGMENT_FIRST (256u * 1024u)
@@ -67,8 +68,8 @@ typedef struct st_opening_source {
 
 /* Makes a log in the existing, empty folder: first segment with its opening record (which continues `number` and
  * `digest`), acknowledged (= number), locks, suspect absent, CURRENT; everything synced, the folder too. */
-sluice_status st_log_make(pf_volume *volume, const char *folder, uint64_t incarnation, uint64_t number,
-                          const pf_sha256 *digest, const pf_buffer *opening_manifest,
+sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned version, uint64_t incarnation,
+                          uint64_t number, const pf_sha256 *digest, const pf_buffer *opening_manifest,
                           const pf_buffer *opening_attachments, sluice_error *err);
 /* Reads CURRENT, checks the opening record, follows the chain to its end. Reads one segment at most. */
 sluice_status st_log_open(pf_volume *volume, const char *folder, uint64_t incarnation, pf_access access,
@@ -83,6 +84,8 @@ sluice_status st_log_catch_up(st_log *log, sluice_error *err);
 sluice_status st_log_read_watermark(st_log *log, uint64_t *ret_number, sluice_error *err);
 st_log_position st_log_end(const st_log *log);
 uint64_t st_log_incarnation(const st_log *log);
+/* The format version of the active segment, as last refreshed. It never decreases. */
+unsigned st_log_version(const st_log *log);
 /* The record of generation `number` (in any segment that still exists); NOT_FOUND when it was never there or is
  * collected. */
 sluice_status st_log_read(st_log *log, uint64_t number, st_record *ret_record, sluice_error *err);
@@ -178,6 +181,9 @@ sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buf
 sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                                     const st_opening_source *opening, st_append_outcome *ret_outcome,
                                     pf_sha256 *ret_digest, sluice_error *err);
+/* Switches to a segment of this version if the active one is older. Older programs then refuse the log, also on an open
+ * handle. The log must be settled and not suspect. */
+sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err);
 /* Syncs the mark when this handle wrote it since: on closing (st_log_close does it) and after a segment
  * switch. */
 sluice_status st_log_sync_mark(st_log *log, sluice_error *err);

@@ -24,13 +24,14 @@ static sluice_status make_empty_file(pf_volume *volume, const char *folder, cons
     return pf_close(file, err);
 }
 
-sluice_status st_log_make(pf_volume *volume, const char *folder, uint64_t incarnation, uint64_t number,
-                          const pf_sha256 *digest, const pf_buffer *opening_manifest,
+sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned version, uint64_t incarnation,
+                          uint64_t number, const pf_sha256 *digest, const pf_buffer *opening_manifest,
                           const pf_buffer *opening_attachments, sluice_error *err)
 {
     char path[128];
     st_segment segment = {0};
-    st_segment_plan plan = {.number = 1,
+    st_segment_plan plan = {.version = version,
+                            .number = 1,
                             .incarnation = incarnation,
                             .base = number,
                             .base_digest = *digest,

@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define VERSION        1u
 #define ATTACH_ALIGN   64u
 #define AT_VERSION     8u
 #define AT_KIND        10u
@@ -100,7 +99,7 @@ sluice_status st_record_encode(const st_expected *place, const void *manifest, s
     uint8_t *bytes = ret_bytes->data;
     memset(bytes, 0, ST_RECORD_HEAD);
     memcpy(bytes, magic, sizeof(magic));
-    pf_put_u16(bytes + AT_VERSION, VERSION);
+    pf_put_u16(bytes + AT_VERSION, (uint16_t)place->version);
     pf_put_u16(bytes + AT_KIND, (uint16_t)place->kind);
     pf_put_u32(bytes + AT_MANIFEST, (uint32_t)manifest_length);
     pf_put_u64(bytes + AT_NUMBER, place->number);
@@ -131,13 +130,14 @@ st_head_state st_head_decode(const uint8_t *bytes, st_head *ret_head)
 {
     if (memcmp(bytes, magic, sizeof(magic)) != 0 || pf_get_u64(bytes + AT_CHECK) != head_check(bytes))
         return ST_HEAD_NONE;
-    st_head head = {.manifest_length = pf_get_u32(bytes + AT_MANIFEST),
+    st_head head = {.version = pf_get_u16(bytes + AT_VERSION),
+                    .manifest_length = pf_get_u32(bytes + AT_MANIFEST),
                     .number = pf_get_u64(bytes + AT_NUMBER),
                     .body_length = pf_get_u64(bytes + AT_BODY),
                     .attachments_length = pf_get_u64(bytes + AT_ATTACHMENTS),
                     .incarnation = pf_get_u64(bytes + AT_INCARNATION)};
     uint16_t kind = pf_get_u16(bytes + AT_KIND);
-    if (pf_get_u16(bytes + AT_VERSION) != VERSION)
+    if (head.version == 0 || head.version > ST_FORMAT)
         return ST_HEAD_NEWER;
     if ((kind != ST_RECORD_OPENING && kind != ST_RECORD_GENERATION) || head.manifest_length == 0 ||
         head.manifest_length > ST_RECORD_MAX / 2 || head.attachments_length > ST_RECORD_MAX / 2)

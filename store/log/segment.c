@@ -69,7 +69,8 @@ const st_entry *st_segment_find(const st_segment *segment, uint64_t number)
 
 st_expected st_segment_next(const st_segment *segment)
 {
-    st_expected next = {.kind = ST_RECORD_GENERATION,
+    st_expected next = {.version = segment->version,
+                        .kind = ST_RECORD_GENERATION,
                         .number = st_segment_end_number(segment) + 1,
                         .incarnation = segment->incarnation,
                         .parent = *st_segment_end_digest(segment)};
@@ -325,6 +326,7 @@ sluice_status st_segment_take_manifest(st_segment *segment, const st_head *head,
     st_record_view(head, segment->number, 0, bytes, false, &record);
     PF_TRY(st_opening_line_decode(record.manifest, record.manifest_length, segment, &line, err));
     memcpy(segment->salt, head->salt, sizeof(segment->salt));
+    segment->version = head->version;
     segment->opening = head->own;
     segment->opening_check = pf_xxh64_of(record.manifest, record.manifest_length);
     segment->base = head->number;
@@ -702,8 +704,11 @@ sluice_status st_segment_read_opening(const st_segment *segment, st_record *ret_
 static sluice_status encode_start(const st_segment_plan *plan, st_segment *segment, pf_buffer *bytes, sluice_error *err)
 {
     pf_buffer manifest = {0}, opening = {0};
-    st_expected place = {
-        .kind = ST_RECORD_OPENING, .number = plan->base, .incarnation = plan->incarnation, .parent = plan->base_digest};
+    st_expected place = {.version = plan->version,
+                         .kind = ST_RECORD_OPENING,
+                         .number = plan->base,
+                         .incarnation = plan->incarnation,
+                         .parent = plan->base_digest};
     sluice_status status;
 
     memcpy(place.salt, segment->salt, sizeof(place.salt));
@@ -738,6 +743,7 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
                               st_segment *ret_segment, sluice_error *err)
 {
     st_segment segment = {.number = plan->number,
+                          .version = plan->version,
                           .incarnation = plan->incarnation,
                           .base = plan->base,
                           .base_digest = plan->base_digest,

@@ -193,7 +193,8 @@ static sluice_status open_healed_segment(st_log *log, const st_opening_source *o
     PF_GOTO(status, done, make_current_durable(log, err));
     PF_GOTO(status, done, st_log_next_earlier(log, &earlier, &earlier_count, err));
     const pf_buffer *behind = lost ? &copy : &newest;
-    st_segment_plan plan = {.number = log->active.number + 1,
+    st_segment_plan plan = {.version = log->active.version,
+                            .number = log->active.number + 1,
                             .incarnation = log->incarnation,
                             .base = st_segment_end_number(&log->active),
                             .base_digest = *st_segment_end_digest(&log->active),

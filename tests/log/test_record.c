@@ -17,7 +17,7 @@ static const char attachments[] = "attached bytes";
 
 static st_expected place(void)
 {
-    st_expected at = {.kind = ST_RECORD_GENERATION, .number = 7, .incarnation = 3};
+    st_expected at = {.version = 1, .kind = ST_RECORD_GENERATION, .number = 7, .incarnation = 3};
     for (unsigned i = 0; i < sizeof(at.salt); i++)
         at.salt[i] = (uint8_t)(0x10 + i);
     at.parent = pf_sha256_of("parent", 6);
@@ -123,7 +123,7 @@ static void heads_that_contradict_themselves_are_none(void **state)
         size_t at;
         uint8_t value;
         st_head_state expected;
-    } cases[] = {{8, 2, ST_HEAD_NEWER},    {9, 1, ST_HEAD_NEWER},    {10, 0, ST_HEAD_NONE},    {10, 3, ST_HEAD_NONE},
+    } cases[] = {{8, 3, ST_HEAD_NEWER},    {9, 1, ST_HEAD_NEWER},    {10, 0, ST_HEAD_NONE},    {10, 3, ST_HEAD_NONE},
                  {12, 0, ST_HEAD_NONE},    {15, 0xFF, ST_HEAD_NONE}, {24, 0x4f, ST_HEAD_NONE}, {31, 0xFF, ST_HEAD_NONE},
                  {32, 0x0f, ST_HEAD_NONE}, {39, 0xFF, ST_HEAD_NONE}, {136, 1, ST_HEAD_NONE},   {255, 1, ST_HEAD_NONE}};
     pf_sha256 own;

@@ -77,7 +77,7 @@ class Hosted(ServeTest):
             (0, "optimize", "GRAPH"), (0, "index", "GRAPH"), (0, "schema", "show", "GRAPH"), (0, "schema", "plan", "GRAPH", "s2.json"),
             (0, "schema", "apply", "GRAPH", "s2.json"), (4, "schema", "apply", "GRAPH", "p.csv"), (0, "revert", "GRAPH", "--to", "c"),
             (0, "checkpoint", "delete", "GRAPH", "c"), (0, "branch", "delete", "GRAPH", "b"), (8, "branch", "delete", "GRAPH", "b"),
-            (0, "recover", "GRAPH"), (0, "gc", "GRAPH", "--dry-run"), (0, "export", "GRAPH", "DIR"), (0, "backup", "GRAPH", "BACKUP"),
+            (0, "recover", "GRAPH"), (0, "upgrade", "GRAPH"), (0, "gc", "GRAPH", "--dry-run"), (0, "export", "GRAPH", "DIR"), (0, "backup", "GRAPH", "BACKUP"),
             (0, "salvage", "GRAPH", "P", "--into", "SALVAGED")]
         read = self.connect()
         for code, *words in rows:

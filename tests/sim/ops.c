@@ -12,6 +12,7 @@
 #include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
 #include "coord/control/gc.h"
+#include "coord/control/upgrade.h"
 #include "coord/recovery/recover.h"
 #include "oracle.h"
 #include "platform/check.h"
@@ -419,6 +420,8 @@ sluice_status sim_op_run(sim_run *run, sim_actor_state *actor, uint32_t number, 
         return sim_op_toy(run, actor, number, ret_result, err);
     case SIM_OP_RECOVER:
         return co_recover(actor->graph, CO_RECOVER_FULL, 0, NULL, 0, NULL, NULL, err);
+    case SIM_OP_UPGRADE:
+        return co_upgrade(actor->graph, err);
     case SIM_OP_KINDS:
         break;
     }
@@ -427,7 +430,7 @@ sluice_status sim_op_run(sim_run *run, sim_actor_state *actor, uint32_t number, 
 
 /* ---- the graph that all begin with ---- */
 
-static pf_sim_disk *bases[2]; /* optimistic, single */
+static pf_sim_disk *bases[4]; /* optimistic and single, in the newest format and in the first */
 static char *base_folder;
 
 static void must(sluice_status status, const sluice_error *err)
@@ -463,14 +466,16 @@ static void say(st_graph *graph, const char *branch, const char *text)
     must(co_mutate_text(graph, &options, &executor, text, strlen(text), &result, &err), &err);
 }
 
-pf_sim_disk *sim_base(bool single, const char **ret_folder)
+pf_sim_disk *sim_base(const sim_plan *plan, const char **ret_folder)
 {
-    pf_sim_disk *base = bases[single];
+    bool single = plan->single, old = false;
+    for (uint32_t i = 0; i < plan->op_count; i++)
+        old = old || plan->ops[i].kind == SIM_OP_UPGRADE;
+    pf_sim_disk *base = bases[single + 2 * old];
     sluice_error err = {0};
     pf_volume *volume = NULL;
     st_schema *schema = NULL;
     st_graph *graph = NULL;
-    pf_id id;
     *ret_folder = base_folder;
     if (base)
         return base;
@@ -483,7 +488,8 @@ pf_sim_disk *sim_base(bool single, const char **ret_folder)
     must(pf_sim_disk_new(1, &base, &err), &err);
     must(pf_sim_actor(base, "g", &volume, &err), &err);
     must(st_schema_parse(schemas[0], strlen(schemas[0]), "schema", &schema, &err), &err);
-    must(st_graph_init_on(volume, schema, single ? ST_MODE_SINGLE : ST_MODE_OPTIMISTIC, &id, &err), &err);
+    must(st_graph_init_as(volume, old ? 1 : ST_FORMAT, schema, single ? ST_MODE_SINGLE : ST_MODE_OPTIMISTIC, &err),
+         &err);
     pf_volume_close(volume);
     st_schema_free(schema);
     must(pf_sim_actor(base, "g", &volume, &err), &err);
@@ -502,12 +508,12 @@ pf_sim_disk *sim_base(bool single, const char **ret_folder)
     say(graph, NULL, "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":3,\"v\":3}}\n");
     st_graph_close(graph);
     pf_sim_world_remove();
-    return bases[single] = base;
+    return bases[single + 2 * old] = base;
 }
 
 void sim_base_free(void)
 {
-    for (unsigned i = 0; i < 2; i++) {
+    for (unsigned i = 0; i < 4; i++) {
         pf_sim_disk_free(bases[i]);
         bases[i] = NULL;
     }

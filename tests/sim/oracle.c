@@ -135,6 +135,7 @@ static bool expect(const sim_run *run, const sim_commit *commit, sim_state *ret_
     case SIM_OP_READ:
     case SIM_OP_READ_AT:
     case SIM_OP_RECOVER:
+    case SIM_OP_UPGRADE:
     case SIM_OP_KINDS:
         break;
     }

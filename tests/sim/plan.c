@@ -121,7 +121,8 @@ static const sim_kind often[] = {SIM_OP_MUTATE,
                                  SIM_OP_READ_AT,
                                  SIM_OP_READ,
                                  SIM_OP_READ,
-                                 SIM_OP_RECOVER};
+                                 SIM_OP_RECOVER,
+                                 SIM_OP_UPGRADE};
 
 static void make_op(uint64_t *random, uint32_t actor, sim_op *ret_op)
 {
@@ -186,6 +187,7 @@ static const lead leads[] = {
     {PF_FP_BRANCH_BEFORE_REMOVE, PF_FP_BRANCH_AFTER_REMOVE, SIM_OP_BRANCH_DELETE, 0, 1},
     {PF_FP_NEW_BRANCH_AFTER_FOLDER, PF_FP_NEW_BRANCH_BEFORE_REF, SIM_OP_LOAD_BRANCH, 0, 2},
     {PF_FP_GC_BEFORE_BOUNDARY, PF_FP_GC_AFTER_SEGMENT, SIM_OP_GC_KEEP, 0, 1},
+    {PF_FP_UPGRADE_AFTER_FORMAT, PF_FP_UPGRADE_AFTER_LOG, SIM_OP_UPGRADE, 0, 1},
 };
 
 static void add_fault(sim_plan *plan, sim_fault fault)
@@ -215,7 +217,8 @@ static void lead_to(uint64_t *random, const lead *to, pf_failpoint point, sim_pl
                                           SIM_FAULT_POWER_AFTER, SIM_FAULT_DIE,       SIM_FAULT_POWER};
     bool groups = is_of_groups(point);
     bool recovers = to->first == PF_FP_RECOVER_BEFORE_PUBLISH;
-    bool segments = to->first == PF_FP_SEGMENT_AFTER_OPENING_SYNC || point >= PF_FP_GC_AFTER_LINEAGE;
+    bool expires = point == PF_FP_GC_AFTER_LINEAGE || point == PF_FP_GC_AFTER_SEGMENT;
+    bool segments = to->first == PF_FP_SEGMENT_AFTER_OPENING_SYNC || expires;
     sim_op op = {.kind = groups ? SIM_OP_TOY : to->kind, .branch = to->branch, .other = to->other};
     plan->pool = groups || (plan->pool && !plan->single);
     plan->single = plan->single && !groups;
@@ -228,7 +231,7 @@ static void lead_to(uint64_t *random, const lead *to, pf_failpoint point, sim_pl
         for (unsigned i = 0; i < 3; i++)
             add_op(random, plan, (sim_op){.kind = i == 2 ? SIM_OP_OVERWRITE : SIM_OP_UPSERT});
     }
-    if (point >= PF_FP_GC_AFTER_LINEAGE) { /* what keeps the first segment, but for rows in it */
+    if (expires) { /* what keeps the first segment, but for rows in it */
         add_op(random, plan, (sim_op){.kind = SIM_OP_CHECKPOINT_DELETE, .salt = 2});
         add_op(random, plan, (sim_op){.kind = SIM_OP_BRANCH_DELETE, .other = 1});
         op.salt = 3;

@@ -39,7 +39,8 @@
     X(BLIND, "blind")     /* one without an effect, which reads nothing: only its operation says that it is there */   \
     X(READ_AT, "read-at") /* an older commit, held while others go on */                                               \
     X(READ, "read")                                                                                                    \
-    X(RECOVER, "recover")
+    X(RECOVER, "recover")                                                                                              \
+    X(UPGRADE, "upgrade") /* a history with one starts from format 1 */
 
 typedef enum sim_kind {
 #define SIM_KIND_ENUM(id, name) SIM_OP_##id,

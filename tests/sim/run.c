@@ -438,7 +438,7 @@ bool sim_history(const sim_plan *plan, sim_counts *counts, pf_buffer *trace, cha
     run->plan = plan;
     run->counts = counts;
     run->trace = trace;
-    pf_sim_disk *base = sim_base(plan->single, &run->folder);
+    pf_sim_disk *base = sim_base(plan, &run->folder);
     pf_sim_world_install(plan->seed);
     pf_sim_world_advance(INT64_C(3600000000000));
     PF_ALWAYS(pf_sim_disk_clone(base, sim_mix(plan->seed), &run->disk, &err) == SLUICE_OK);

@@ -168,7 +168,7 @@ sluice_status sim_read_state(sim_run *run, st_snapshot *snapshot, sim_state *ret
 /* A fresh process: volume and graph. */
 sluice_status sim_open(sim_run *run, uint32_t process, pf_access access, st_graph **ret_graph, sluice_error *err);
 /* The graph that all histories begin with; files to load in a folder. */
-pf_sim_disk *sim_base(bool single, const char **ret_folder);
+pf_sim_disk *sim_base(const sim_plan *plan, const char **ret_folder);
 void sim_base_free(void);
 
 /* ---- pool.c ---- */

@@ -1,0 +1,55 @@
+/* The file FORMAT (store/graph/format.h). */
+#include "store/graph/format.h"
+#include "platform/check.h"
+#include "store/format/document.h"
+#include "store/log/log.h"
+#include <string.h>
+
+#define READ_MAX      4096u
+#define PREFIX_LENGTH (sizeof ST_FORMAT_PREFIX - 1)
+
+void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES])
+{
+    memcpy(ret_text, ST_FORMAT_PREFIX "0\n", ST_FORMAT_BYTES); /* NOLINT(bugprone-not-null-terminated-result) */
+    ret_text[PREFIX_LENGTH] = (char)('0' + version);
+}
+
+static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice_error *err)
+{
+    char text[ST_FORMAT_BYTES];
+    for (*ret_version = 1; *ret_version <= ST_FORMAT; ++*ret_version) {
+        st_format_text(*ret_version, text);
+        if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text) == 0)
+            return SLUICE_OK;
+    }
+    if (bytes->length >= PREFIX_LENGTH && memcmp(bytes->data, ST_FORMAT_PREFIX, PREFIX_LENGTH) == 0)
+        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT,
+                       "the graph has a format version that this program does not know");
+    return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is invalid");
+}
+
+sluice_status st_format_read(pf_volume *volume, unsigned *ret_version, sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    sluice_status status = st_document_read(volume, ST_FORMAT_FILE, READ_MAX, &bytes, err);
+    if (status == SLUICE_OK)
+        status = parse(&bytes, ret_version, err);
+    pf_buffer_free(&bytes);
+    return status;
+}
+
+sluice_status st_format_raise(pf_volume *volume, unsigned version, sluice_error *err)
+{
+    char text[ST_FORMAT_BYTES];
+    unsigned found = 0;
+    pf_file *file = NULL;
+    PF_TRY(st_format_read(volume, &found, err));
+    /* Written even if unchanged: an earlier writer may have died before its sync, or that sync may have failed. */
+    st_format_text(found > version ? found : version, text);
+    PF_TRY(pf_open(volume, ST_FORMAT_FILE, PF_WRITE, &file, err));
+    sluice_status status = pf_write(file, 0, text, sizeof text, err);
+    if (status == SLUICE_OK)
+        status = pf_sync(file, err);
+    (void)pf_close(file, NULL); /* synced, or already failed */
+    return status;
+}
