@@ -141,15 +141,6 @@ static sluice_status send_line(co_call *call, const pf_buffer *line, const int *
 
 /* ---- answers ---- */
 
-static sluice_status fail_lost(sluice_error *err)
-{
-    (void)pf_fail(err, SLUICE_IO, "the supervisor closed the connection");
-    if (err)
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    pf_hint(err, "retry with the same --op-id to learn the outcome; without one, see `sluice log GRAPH`");
-    return SLUICE_IO;
-}
-
 sluice_status co_call_receive(co_call *call, sluice_error *err)
 {
     size_t got = 0;
@@ -166,7 +157,7 @@ sluice_status co_call_receive(co_call *call, sluice_error *err)
     PF_TRY(
         pf_socket_receive(call->fd, call->in.data + call->in.length, STEP, NULL, 0, &count, &lost, &got, &again, err));
     if (got == 0)
-        return fail_lost(err);
+        return pf_fail(err, SLUICE_IO, "the supervisor closed the connection");
     call->in.length += got;
     return SLUICE_OK;
 }
@@ -415,6 +406,21 @@ static sluice_status await_end(co_call *call, pf_watch *watch, call_listener *to
     return SLUICE_OK;
 }
 
+/* The host has not reported the outcome. A write runs whatever fails on this side. */
+static void explain_loss(const op_call *call, sluice_error *err)
+{
+    bool writes = call->op->traits & OP_WRITES;
+    err->committed = err->acknowledged = writes ? SLUICE_UNKNOWN : SLUICE_FALSE;
+    if (err->hint[0] && (writes || err->code != SLUICE_CANCELLED))
+        return;
+    if (!writes)
+        pf_hint(err, "the output is incomplete; run the command again");
+    else if (op_field_index(call->op, "op-id") < 0)
+        pf_hint(err, "it is safe to run the command again");
+    else
+        pf_hint(err, "retry with the same --op-id to learn the outcome; without one, see `sluice log GRAPH`");
+}
+
 sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
 {
     call_listener to = {.call = job->call, .confirm = {-1, -1}, .hosted = true};
@@ -441,8 +447,8 @@ sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hoste
     }
     PF_GOTO(status, done, send_line(call, &line, descriptors, count, err));
     status = await_end(call, watch, &to, err);
-    if (status != SLUICE_OK && !to.refused && err) /* a write runs whatever fails on this side */
-        err->committed = err->acknowledged = job->call->op->traits & OP_WRITES ? SLUICE_UNKNOWN : SLUICE_FALSE;
+    if (status != SLUICE_OK && !to.refused && err)
+        explain_loss(job->call, err);
     *ret_hosted = to.hosted;
     pf_buffer_free(&to.lines[0]);
     pf_buffer_free(&to.lines[1]);

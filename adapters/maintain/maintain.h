@@ -22,9 +22,11 @@ typedef struct co_maintain_options {
     bool compress;           /* optimize: what it writes; fragments that are not compressed are written anew */
     uint64_t fragment_bytes; /* 0: CO_FRAGMENT_BYTES */
     /* optimize: types of which none of those that are given (not 0) is reached are passed by */
-    uint64_t if_fragments;    /* that are small */
-    uint64_t if_edits;        /* behind the folded list */
-    uint64_t if_dead;         /* bytes of rows that are deleted, about */
+    uint64_t if_fragments; /* that are small */
+    uint64_t if_edits;     /* behind the folded list */
+    uint64_t if_dead;      /* bytes of rows that are deleted, about */
+    /* optimize: fails with QUOTA if the graph would then use more disk, unless it reclaims space; 0: no limit */
+    uint64_t disk_limit;
     unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
     uint64_t memory;          /* bytes of anonymous memory of all processes; 0: half of what there is */
     unsigned stopped_seconds; /* coord/pool/pool.h */

@@ -194,6 +194,7 @@ sluice_status maintain_payload(void *context, co_write *write, sluice_error *err
     st_snapshot_close_readers(write->base); /* tasks have a snapshot of their own, and deleted rows take memory */
     PF_TRY(executor->run(executor->context, MAINTAIN_WORK + job->work.number, job->work.item_count, err));
     write->attempt->litter = true; /* a task that was tried twice, a list that was given up */
+    PF_TRY(optimize_check_disk(job, err));
     return sync_folders(job, err);
 }
 

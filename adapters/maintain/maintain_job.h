@@ -90,6 +90,8 @@ void maintain_advance(void *job, uint64_t rows, uint64_t bytes);
 sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, const st_type_def *type, bool *ret_wanted,
                                  sluice_error *err);
 sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err);
+/* Once the tasks have run: enforces options->disk_limit. */
+sluice_status optimize_check_disk(maintain_job *job, sluice_error *err);
 sluice_status optimize_task(maintain_job *job, uint32_t item, sluice_error *err);
 /* The substitution of a table, of those items [first, end) that hold at the write's base; nothing is left out of
  * *ret_edit but what does not. */

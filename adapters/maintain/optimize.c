@@ -7,7 +7,9 @@
  * or more, or one of those rewritten for its own sake. So what optimize has made is nothing for the next one to do.
  */
 #include "adapters/maintain/maintain_job.h"
+#include "platform/allowance.h"
 #include "platform/check.h"
+#include "platform/disk_usage.h"
 #include "platform/failpoint.h"
 #include "store/state/codec.h" /* st_add_copy */
 #include "worker/maintain/compact.h"
@@ -107,6 +109,12 @@ static uint64_t rows_aimed_at(const st_type_def *type)
     return type->edge ? wk_neighbourhood_edges(ROWS_AIMED_AT) : ROWS_AIMED_AT;
 }
 
+static uint64_t dead_bytes(const st_table_list *list, uint32_t fragment)
+{
+    const st_fragment_info *info = &list->fragments[fragment].fragment;
+    return info->rows ? (uint64_t)((double)info->bytes * ((double)list->dead_count[fragment] / (double)info->rows)) : 0;
+}
+
 sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, const st_type_def *type, bool *ret_wanted,
                                  sluice_error *err)
 {
@@ -125,7 +133,7 @@ sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, con
         if (info->attached)
             continue;
         small += info->bytes < aim / 2 && info->rows < rows_aimed_at(type) / 2;
-        dead += info->rows ? (uint64_t)((double)info->bytes * ((double)list->dead_count[i] / (double)info->rows)) : 0;
+        dead += dead_bytes(list, i);
     }
     *ret_wanted = (options->if_fragments > 0 && small >= options->if_fragments) ||
                   (options->if_edits > 0 && entry->edit_count >= options->if_edits) ||
@@ -151,6 +159,45 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
 done:
     free(c.group);
     return status;
+}
+
+/* Will the graph be clearly smaller once gc has removed the replaced fragments? */
+static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluice_error *err)
+{
+    uint64_t bytes = 0, dead = 0;
+    for (const maintain_item *item = job->work.items; item < job->work.items + job->work.item_count; item++) {
+        st_table_reader *reader = NULL;
+        PF_TRY(st_table_reader_get(job->base, item->table, &reader, err));
+        const st_table_list *list = st_table_reader_list(reader);
+        for (uint32_t i = item->first; i < item->first + item->count; i++) {
+            bytes += list->fragments[job->work.fragments[i]].fragment.bytes;
+            dead += dead_bytes(list, job->work.fragments[i]);
+        }
+    }
+    *ret_reclaims = job->spec->options->compress || dead >= bytes / DEAD_SHARE;
+    return SLUICE_OK;
+}
+
+sluice_status optimize_check_disk(maintain_job *job, sluice_error *err)
+{
+    const co_maintain_options *options = job->spec->options;
+    pf_buffer attempts = {0};
+    bool reclaims = false;
+    if (options->disk_limit == 0)
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append_format(&attempts, err, "%s/attempts%c", options->graph_path, '\0'));
+    uint64_t temporary = pf_folder_bytes((const char *)attempts.data), used = pf_folder_bytes(options->graph_path);
+    pf_buffer_free(&attempts);
+    if (used < options->disk_limit + temporary)
+        return SLUICE_OK;
+    PF_TRY(reclaims_space(job, &reclaims, err));
+    if (reclaims)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_QUOTA,
+            "optimize would reclaim little, and leave the graph at %llu bytes of disk; its quota is %llu",
+            (unsigned long long)(used - temporary), (unsigned long long)options->disk_limit);
+    pf_hint(err, PF_QUOTA_HINT);
+    return SLUICE_QUOTA;
 }
 
 /* ---- the tasks ---- */

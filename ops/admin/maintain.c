@@ -3,6 +3,8 @@
  */
 #include "adapters/maintain/maintain.h"
 #include "ops/operation.h"
+#include "platform/allowance.h"
+#include "platform/disk_usage.h"
 #include "platform/watch.h"
 
 #define COMMON_FIELDS                                                                                                  \
@@ -55,6 +57,12 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
     return op_end(call, err);
 }
 
+/* Of a hosted graph. What optimize replaces stays in the history, so it adds to the disk's use until gc. */
+static bool exceeds_quota(const op_call *call)
+{
+    return pf_allowance_quota() > 0 && pf_folder_bytes(call->path) >= pf_allowance_quota();
+}
+
 static sluice_status run_maintain(op_call *call, sluice_error *err)
 {
     co_maintain_options options = {.kind = call->op->fields == index_fields ? CO_INDEX : CO_OPTIMIZE,
@@ -79,6 +87,7 @@ static sluice_status run_maintain(op_call *call, sluice_error *err)
         options.if_fragments = op_number(call, "if-fragments");
         options.if_edits = op_number(call, "if-edits");
         options.if_dead = op_number(call, "if-dead");
+        options.disk_limit = exceeds_quota(call) ? 0 : pf_allowance_quota();
     }
     if (call->owns_process) {
         pf_hold_interrupts();
@@ -87,6 +96,9 @@ static sluice_status run_maintain(op_call *call, sluice_error *err)
         PF_TRY(op_open(call, PF_WRITE, err));
         status = co_maintain_inline(call->graph, &options, &result, err);
     }
+    if (status == SLUICE_OK && result.receipt.committed && exceeds_quota(call))
+        op_note(call,
+                "warning: the graph is above its quota until `sluice gc GRAPH --keep 1` removes what was replaced");
     if (status == SLUICE_OK)
         status = report_tables(call, &result, err);
     co_maintain_result_free(&result);

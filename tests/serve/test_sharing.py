@@ -190,6 +190,34 @@ class Sharing(ServeTest):
         self.assertRegex(status.out, r"uses [\d.]+ MiB of its quota of 8(.0)? MiB")
         self.end()
 
+    def test_optimize_crosses_the_quota_only_to_reclaim_space(self):
+        self.graphs("G")
+        for first in (0, 20):
+            lines = "".join("%d,%s\n" % (key, "x" * 70000) for key in range(first, first + 20))
+            self.load("P=" + self.write("p.csv", "id,v\n" + lines))
+        self.configure({"path": "G", "quota": "8M"})
+        self.serve()
+        self.assertEqual([self.submit("G", "optimize"), self.submit("G", "mutate", text=insert(40))], ["QUOTA", "OK"])
+        deletes = "".join('{"op": "delete", "node": "P", "key": %d}\n' % key for key in range(0, 40, 4))
+        self.assertEqual(self.submit("G", "mutate", text=deletes), "OK")
+        self.assertIn("above its quota until", self.say(self.start("optimize", "G")).err)
+        self.assertEqual([self.submit("G", "gc", keep=1), self.submit("G", "mutate", text=insert(41))], ["OK", "OK"])
+        self.end()
+
+    def test_a_read_that_loses_its_host_says_that_the_output_is_incomplete(self):
+        self.graphs("G")
+        self.configure({"path": "G", "name": "q"})
+        self.serve()
+        endless = ("sql", "q", "from range(1000000000000)", "--format", "csv")
+        reader = self.start(*endless, env={"SLUICE_SOCKET": self.socket_path})
+        self.assertEqual(reader.stdout.readline(), b"range\n")
+        self.server.kill()
+        result = self.say(reader)
+        self.assertEqual(result.code, 1)
+        self.assertIn("the output is incomplete", result.err)
+        self.assertNotIn("--op-id", result.err)
+        self.finish(self.server)
+
     def test_a_read_whose_client_hangs_up_is_cancelled_not_failed(self):
         self.graphs("G")
         self.configure("G")
