@@ -1,21 +1,14 @@
 /*
  * The catalog: graphs that are created and removed while the host runs (see host/host.h).
  *
- * It is the configuration's "directory". Each graph is named there by its random id, so no path holds a client's text:
+ * It is the configuration's "directory". Besides the graphs and their entries (host/entry.h) it holds:
  *
- *   ID/        the graph
- *   ID.new     its entry while it is created      garbage after a crash
- *   ID.json    its entry: name and settings       the graph exists
- *   ID.gone    its entry while it is removed      garbage after a crash
  *   lock       held by the supervisor
  *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
  *
- * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
- * to ID.gone, then deletes the graph, and the entry last. So only a directory with a garbage entry is ever deleted.
- *
- * Both are jobs, because they wait for the disk. Their runner can repeat them from any point, and whatever it answers,
- * the presence of ID.json decides the outcome.
+ * Creating and removing are jobs, because they wait for the disk.
  */
+#include "host/entry.h"
 #include "host/host.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
@@ -65,58 +58,21 @@ void host_change_free(host_change *change)
 
 /* ---- in the runner ---- */
 
-static sluice_status delete_garbage(pf_volume *catalog, const host_graph *graph, const char *suffix, sluice_error *err)
+static sluice_status init_graph(const void *context, sluice_error *err)
 {
-    catalog_name entry, directory;
-    bool there = false;
-    PF_TRY(pf_is_there(catalog, name_of(graph, suffix, entry), &there, err));
-    if (!there)
-        return SLUICE_OK;
-    PF_TRY(pf_sync_dir(catalog, "", err)); /* the entry must not come back as ID.json */
-    PF_TRY(st_remove_tree(catalog, name_of(graph, "", directory), err));
-    PF_TRY(pf_sync_dir(catalog, "", err));
-    PF_TRY(PF_FAILPOINT(CATALOG_AFTER_DELETE, err));
-    return pf_remove(catalog, entry, err);
-}
-
-static sluice_status make_graph(pf_volume *catalog, const host_graph *graph, sluice_error *err)
-{
-    const host_change *change = graph->change;
-    catalog_name draft, entry;
-    PF_TRY(delete_garbage(catalog, graph, ".new", err));
-    PF_TRY(st_make_file(catalog, name_of(graph, ".new", draft), change->entry.data, change->entry.length, err));
-    PF_TRY(pf_sync_dir(catalog, "", err));
-    PF_TRY(st_graph_init_compact(graph->config.path, change->schema, graph->id, err));
-    (void)st_reserve_make(catalog, NULL); /* advisory */
-    PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_PUBLISH, err));
-    PF_TRY(pf_publish(catalog, draft, name_of(graph, ".json", entry), err));
-    return PF_FAILPOINT(CATALOG_AFTER_PUBLISH, err);
-}
-
-static sluice_status apply_change(pf_volume *catalog, const host_graph *graph, sluice_error *err)
-{
-    catalog_name entry, gone;
-    bool exists = false;
-    PF_TRY(pf_is_there(catalog, name_of(graph, ".json", entry), &exists, err));
-    if (graph->change->schema) {
-        sluice_status status = exists ? SLUICE_OK : make_graph(catalog, graph, err);
-        if (status != SLUICE_OK)
-            (void)delete_garbage(catalog, graph, ".new", NULL); /* else at the next start or reload */
-        return status == SLUICE_OK ? pf_sync_dir(catalog, "", err) : status;
-    }
-    if (exists)
-        PF_TRY(pf_publish(catalog, entry, name_of(graph, ".gone", gone), err));
-    PF_TRY(PF_FAILPOINT(CATALOG_AFTER_RETIRE, err));
-    PF_TRY(delete_garbage(catalog, graph, ".gone", err));
-    return delete_garbage(catalog, graph, ".new", err);
+    const host_graph *graph = context;
+    return st_graph_init_compact(graph->config.path, graph->change->schema, graph->id, err);
 }
 
 sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err)
 {
     pf_volume *catalog = NULL;
+    catalog_name id;
     PF_TRY(pf_failpoints_init(err));
     PF_TRY(pf_volume_open(directory, PF_WRITE, &catalog, err));
-    sluice_status status = apply_change(catalog, graph, err);
+    sluice_status status = graph->change->schema ? host_entry_create(catalog, name_of(graph, "", id),
+                                                                     &graph->change->entry, init_graph, graph, err)
+                                                 : host_entry_remove(catalog, name_of(graph, "", id), err);
     pf_volume_close(catalog);
     return status;
 }
@@ -414,25 +370,61 @@ static sluice_status read_schema(const st_node *schema, st_schema **ret_schema, 
     return status;
 }
 
+/* Replaces the end of a graph's id with a digest of its beginning, the operation id and the request. A retry then
+ * recognizes its graph for as long as that exists, without a stored receipt. */
+static sluice_status bind_id(const st_node *params, pf_id *id, sluice_error *err)
+{
+    enum { KEPT = 9 }; /* bytes: the time, the version and variant, and 18 random bits */
+    static const char *const parts[] = {"operation_id", "schema", "settings"};
+    pf_buffer text = {0};
+    sluice_status status = pf_buffer_append(&text, id->bytes, KEPT, err);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts && status == SLUICE_OK; i++)
+        if (op_member(params, parts[i]))
+            status = st_node_write(op_member(params, parts[i]), ST_JSON_DEPTH, &text, err);
+    if (status == SLUICE_OK)
+        memcpy(id->bytes + KEPT, pf_sha256_of(text.data, text.length).bytes, sizeof id->bytes - KEPT);
+    pf_buffer_free(&text);
+    return status;
+}
+
+/* The answer is a job that has ended already. */
+static sluice_status repeat_creation(host_server *host, host_graph *graph, const st_node *params, host_job **ret_job,
+                                     sluice_error *err)
+{
+    pf_id id = graph->id;
+    if (!graph->created || !op_member(params, "operation_id") || bind_id(params, &id, NULL) != SLUICE_OK ||
+        !pf_id_equal(&id, &graph->id))
+        return pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
+    PF_TRY(pf_sync_dir(host->catalog, "", err)); /* the first attempt may have failed there */
+    *ret_job = host_job_make(graph, &create_def);
+    if (!*ret_job)
+        return pf_fail_memory(err);
+    host_job_add_repeated(host, *ret_job);
+    return SLUICE_OK;
+}
+
 sluice_status host_catalog_create(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err)
 {
     const st_node *name = op_member(params, "graph"), *settings = op_member(params, "settings");
     PF_TRY(check_request(host, name, err));
-    if (host_graph_named(host, name->text))
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
+    host_graph *graph = host_graph_named(host, name->text);
+    if (graph)
+        return repeat_creation(host, graph, params, ret_job, err);
     if (host->graph_count >= HOST_GRAPHS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a host has at most %u graphs", HOST_GRAPHS_MAX);
     host_change *change = calloc(1, sizeof *change);
     host_graph_config config = {0};
-    const pf_id id = pf_id_new();
+    pf_id id = pf_id_new();
     sluice_status status;
     if (!change)
         return pf_fail_memory(err);
     PF_GOTO(status, failed, host_settings_read("request", name, settings, &config, err));
     PF_GOTO(status, failed, read_schema(op_member(params, "schema"), &change->schema, err));
     PF_GOTO(status, failed, encode_entry(name->text, settings, &change->entry, err));
+    if (op_member(params, "operation_id"))
+        PF_GOTO(status, failed, bind_id(params, &id, err));
     config.path = path_of(host, &id);
-    host_graph *graph = config.path ? host_graph_add(host, &config) : NULL;
+    graph = config.path ? host_graph_add(host, &config) : NULL;
     if (!graph) {
         status = pf_fail_memory(err);
         goto failed;

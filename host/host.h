@@ -4,7 +4,7 @@
  *   config.c   the configuration
  *   host.c     the main loop: events, signals, time
  *   log.c      one event a line
- *   graph.c    graphs come and go, and are opened on demand; catalog.c, those created at run time
+ *   graph.c    graphs come and go, and are opened on demand; catalog.c and entry.c, those created at run time
  *   usage.c    their disk use; quota.c, its limit (host/quota.h)
  *   copy.c     export and backup for tenants (host/copy.h)
  *   client.c   connections: bytes in and out, their bounds
@@ -158,6 +158,7 @@ struct host_job {
     int64_t start_by_ns, end_by_ns; /* INT64_MAX: none */
     bool extra;                     /* it runs beyond its lane's places */
     bool cancelled;
+    bool repeated;       /* an earlier request did its work */
     bool late;           /* it ran past its deadline */
     unsigned fates;      /* runners that looked for what became of it: it has failed, and only that is not known yet */
     pf_buffer output[2]; /* what was said so far, up to the bound */
@@ -570,7 +571,8 @@ host_job *host_job_make(host_graph *graph, const op_def *op); /* without a reque
 void host_jobs_tick(host_server *host, int64_t now);
 /* One of the supervisor's own, for an active graph. Takes `job` over. */
 void host_job_add(host_server *host, host_job *job);
-int64_t host_next_start(const host_server *host); /* when a graph's pause ends; INT64_MAX: none */
+void host_job_add_repeated(host_server *host, host_job *job); /* the same for one that is done without running */
+int64_t host_next_start(const host_server *host);             /* when a graph's pause ends; INT64_MAX: none */
 const char *host_state_name(const host_job *job);
 
 /* ---- samples.c ---- */

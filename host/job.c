@@ -52,6 +52,18 @@ void host_job_free(host_job *job)
     free(job);
 }
 
+static void link_job(host_server *host, host_job *job)
+{
+    host->changes++;
+    job->submitted_ns = pf_monotonic_ns();
+    job->previous = host->newest;
+    if (host->newest)
+        host->newest->next = job;
+    else
+        host->oldest = job;
+    host->newest = job;
+}
+
 static void unlink_job(host_server *host, host_job *job)
 {
     if (job->previous)
@@ -360,22 +372,24 @@ sluice_status host_job_admit(host_server *host, host_job *job, sluice_error *err
 
 void host_job_add(host_server *host, host_job *job)
 {
-    host->changes++;
-    job->submitted_ns = pf_monotonic_ns();
+    link_job(host, job);
     job->in_doubt = job->fates > 0; /* from the ledger of a host that was killed */
     job->graph->held += job->descriptor_count;
     uint32_t share = share_of(host, job->graph);
     unsigned enough = co_memory_workers(memory_of(host, job->graph));
     share = share < enough ? share : enough;
     job->workers = job->lane != HOST_POOL ? 1 : job->workers == 0 || job->workers > share ? share : job->workers;
-    job->previous = host->newest;
-    if (host->newest)
-        host->newest->next = job;
-    else
-        host->oldest = job;
-    host->newest = job;
     host_ledger_note(job);
     enqueue(job, false);
+}
+
+void host_job_add_repeated(host_server *host, host_job *job)
+{
+    link_job(host, job);
+    job->repeated = true;
+    job->state = HOST_ENDED;
+    job->ended_ns = job->submitted_ns;
+    host->ended++;
 }
 
 /* ---- the supervisor's own ---- */

@@ -231,6 +231,8 @@ static void put_job(st_json *json, const host_job *job)
         st_json_null(json);
     if (job->graph && host_is_change(job->command))
         op_put_id(json, "graph_id", &job->graph->id);
+    if (job->repeated)
+        op_put_bool(json, "repeated", true);
     st_json_name(json, "command");
     st_json_text(json, job->command->name);
     st_json_name(json, "state");

@@ -7,6 +7,7 @@ import os
 import resource
 import signal
 import subprocess
+import tarfile
 
 from serve import prometheus
 from serve.serving import SCHEMA, ServeTest, insert, workers
@@ -85,6 +86,20 @@ class Catalog(ServeTest):
         self.assertEqual((self.names(), self.entries()), (["G"], []))
         self.assertEqual(self.create(name), "done")
         self.assertEqual(self.run_job(name, "count"), {"P": 0})
+        self.end()
+
+    def test_a_directory_of_format_1_opens(self):
+        """The archive is what a host left after creating "frozen" and committing one row. It never changes."""
+        with tarfile.open(os.path.join(os.path.dirname(__file__), "../golden/hosted-graph-1.tar.xz")) as archive:
+            archive.extractall(self.folder)
+        self.host()
+        found = self.graph_status("frozen")
+        self.assertEqual("graphs/" + found["graph_id"], self.only_directory())
+        self.assertEqual((found["quota_bytes"], found["weight"]), (64 * MIB, 3))
+        self.run_job("frozen", "mutate", text=insert(2))
+        self.assertEqual(self.keys(self.only_directory()), [1, 2])
+        self.assertEqual(self.ask("remove_graph", graph="frozen"), "done")
+        self.assertEqual(self.entries(), [])
         self.end()
 
     def test_bad_requests_create_nothing(self):
