@@ -1,0 +1,18 @@
+/*
+ * The objects port on an S3-compatible server. docs/object-store.md lists the settings.
+ */
+#ifndef PLATFORM_S3_H
+#define PLATFORM_S3_H
+
+#include "platform/objects.h"
+
+bool pf_is_s3_url(const char *text); /* it begins with "s3://" */
+
+/* `url` is s3://BUCKET or s3://BUCKET/PREFIX; keys are below "PREFIX/". Reads the settings and sends nothing.
+ * USAGE for a malformed address or setting, PERMISSION without credentials. */
+sluice_status pf_s3_open(const char *url, pf_objects **ret_objects, sluice_error *err);
+
+/* The endpoint, bucket and prefix as one URL without secrets, for naming a cache. Valid until the handle is closed. */
+const char *pf_s3_location(const pf_objects *objects);
+
+#endif

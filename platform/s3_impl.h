@@ -1,0 +1,69 @@
+/*
+ * The parts of the S3 backend: settings and credentials (s3_settings.c), signed HTTP calls (s3_call.c), their XML
+ * replies (s3_xml.c), and the port's methods (s3.c).
+ */
+#ifndef PLATFORM_S3_IMPL_H
+#define PLATFORM_S3_IMPL_H
+
+#include "platform/libcurl.h"
+#include "platform/objects_impl.h"
+#include <sys/types.h>
+
+typedef struct pf_s3_credentials {
+    char *key_id, *secret, *token; /* the token may be NULL */
+    int64_t renew_us;              /* wall time at which to read them again */
+} pf_s3_credentials;
+
+typedef struct pf_s3 {
+    pf_objects port;
+    char *bucket_url; /* without a final slash */
+    char *bucket, *prefix, *location, *region;
+    char *authorities; /* or NULL */
+    uint64_t part_bytes;
+    pf_s3_credentials credentials;
+
+    pf_curl curl;
+    CURLM *multi; /* holds the connections; NULL before the first call */
+    pid_t owner;  /* the process that made `multi` */
+    struct curl_slist *addresses;
+    pf_deadline addresses_expire;
+} pf_s3;
+
+/* ---- s3_settings.c ---- */
+
+/* Sets the region, URL, authorities and limits of a handle that has its bucket. */
+sluice_status pf_s3_configure(pf_s3 *s3, sluice_error *err);
+/* Reads them if they are missing or due for renewal. */
+sluice_status pf_s3_credentials_renew(pf_s3_credentials *credentials, sluice_error *err);
+void pf_s3_credentials_free(pf_s3_credentials *credentials);
+bool pf_s3_parse_time(const char *text, int64_t *ret_us); /* RFC 3339 */
+
+/* ---- s3_call.c ---- */
+
+typedef struct pf_s3_call {
+    const char *method;
+    const char *query;          /* encoded and sorted by name, as the signature needs it; or NULL */
+    pf_object_request *request; /* the key (NULL: the bucket), conditions, and the body to send or receive */
+    uint64_t body_offset;       /* of the request's source */
+
+    pf_object_reply reply;
+    bool in_doubt;
+    pf_buffer response; /* unless it is an object's content; the caller frees it */
+} pf_s3_call;
+
+/* Tries the calls that have no final reply yet, in parallel, under the rules of pf_objects_methods. */
+sluice_status pf_s3_perform(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err);
+void pf_s3_disconnect(pf_s3 *s3);
+/* Appends percent-encoded text. The buffer is then also a C string. */
+sluice_status pf_s3_encode(pf_buffer *url, const char *text, bool keep_slashes, sluice_error *err);
+
+/* ---- s3_xml.c ---- */
+
+/* Called at the end of each element, with its path from the root ("Error/Code") and the text of a leaf. */
+typedef sluice_status pf_s3_element_fn(void *context, const char *path, const char *text, sluice_error *err);
+/* IO if the document is malformed or truncated. */
+sluice_status pf_s3_xml_walk(const pf_buffer *document, pf_s3_element_fn *each, void *context, sluice_error *err);
+/* The text of one element; false if it is missing or too long, or the document is malformed. */
+bool pf_s3_xml_find(const pf_buffer *document, const char *path, char *ret_text, size_t size);
+
+#endif
