@@ -4,6 +4,7 @@
  * A task's result is on disk before its end is recorded here, and its error is in this worker's cell before: a death in
  * between means that the task is run again.
  */
+#include "platform/blocks.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
@@ -125,6 +126,8 @@ static sluice_status open_job(wk_worker *worker, sluice_error *err)
     PF_TRY(PF_FAILPOINT(WORKER_AFTER_START, err));
     if (worker->place->memory > 0)
         pf_memory_bound(worker->place->memory);
+    /* The other uses of a small share leave no room for idle blocks. */
+    pf_blocks_keep(pf_memory_share() < (UINT64_C(2) << 30) ? 0 : (size_t)256 << 20);
     return job->open(job->spec, &worker->executor, &worker->job_context, err);
 }
 

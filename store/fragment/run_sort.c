@@ -9,11 +9,10 @@
  */
 #include "store/fragment/run.h"
 
+#include "platform/blocks.h"
 #include "platform/check.h"
-#include "platform/memory.h"
 #include "store/fragment/heap.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define DIGIT_BITS 8u
@@ -155,16 +154,15 @@ sluice_status st_run_sort(st_run_entry *entries, uint64_t count, sluice_error *e
         return SLUICE_OK;
     }
     size_t bytes;
-    st_run_entry *other = pf_mul_size(count, sizeof *other, &bytes) ? malloc(bytes) : NULL;
+    st_run_entry *other = pf_mul_size(count, sizeof *other, &bytes) ? pf_block_take(bytes) : NULL;
     if (!other)
         return pf_fail_memory(err);
-    pf_memory_to_fill(other, bytes);
     if (count > IN_CACHE) {
         sort_many(entries, other, count);
     } else {
         memcpy(other, entries, bytes);
         sort_bucket(other, entries, count, 64);
     }
-    free(other);
+    pf_block_give(other, bytes);
     return SLUICE_OK;
 }

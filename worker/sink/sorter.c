@@ -1,5 +1,6 @@
 #include "worker/sink/sorter.h"
 
+#include "platform/blocks.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
@@ -70,12 +71,19 @@ sluice_status wk_sorter_open(const wk_spool *spool, uint32_t runs, uint64_t expe
     return SLUICE_OK;
 }
 
+static void drop_entries(gathered *run)
+{
+    pf_block_give(run->entries, (size_t)run->room * sizeof *run->entries);
+    run->entries = NULL;
+    run->count = run->room = 0;
+}
+
 void wk_sorter_close(wk_sorter *sorter)
 {
     if (sorter == NULL)
         return;
     for (uint32_t i = 0; i < sorter->run_count; i++) {
-        free(sorter->runs[i].entries);
+        drop_entries(&sorter->runs[i]);
         free(sorter->runs[i].segments);
     }
     free(sorter->runs);
@@ -125,10 +133,12 @@ static sluice_status make_room(wk_sorter *sorter, gathered *run, sluice_error *e
         return spill(sorter, run, err);
     if (room > sorter->most)
         room = sorter->most;
-    st_run_entry *entries = realloc(run->entries, (size_t)room * sizeof *entries);
+    st_run_entry *entries = pf_block_take((size_t)room * sizeof *entries);
     if (entries == NULL)
         return pf_fail_memory(err);
-    pf_memory_to_fill(entries, room * sizeof *entries);
+    if (run->count > 0)
+        memcpy(entries, run->entries, (size_t)run->count * sizeof *entries);
+    pf_block_give(run->entries, (size_t)run->room * sizeof *entries);
     run->entries = entries;
     run->room = room;
     return SLUICE_OK;
@@ -228,13 +238,6 @@ static sluice_status read_merged(const wk_sorter *sorter, const gathered *run, w
     free(m->cursors);
     free(m);
     return status;
-}
-
-static void drop_entries(gathered *run)
-{
-    free(run->entries);
-    run->entries = NULL;
-    run->count = run->room = 0;
 }
 
 sluice_status wk_sorter_read(wk_sorter *sorter, uint32_t which, wk_sorted_fn *use, void *context, sluice_error *err)
