@@ -8,6 +8,7 @@
 #include "store/fragment/key_set.h"
 #include "store/fragment/mix.h"
 
+#include "platform/bytes.h"
 #include "store/arrow/bits.h"
 
 #include <stdlib.h>
@@ -40,7 +41,7 @@ static bool hashes_are_forced(void)
 #endif
 }
 
-static uint32_t flatten(const st_column *const *columns, uint32_t count, leaf ret_leaves[ST_KEY_LEAVES_MAX])
+static inline uint32_t flatten(const st_column *const *columns, uint32_t count, leaf ret_leaves[ST_KEY_LEAVES_MAX])
 {
     uint32_t leaves = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -111,17 +112,9 @@ static inline const uint8_t *value_at(const st_column *column, uint64_t row, uin
         *ret_length = 16;
         return (const uint8_t *)column->values + row * 16;
     }
-    uint64_t word = word_at(column, row);
-    for (unsigned i = 0; i < WORD_BYTES; i++)
-        scratch[i] = (uint8_t)(word >> (8 * i));
+    pf_put_u64(scratch, word_at(column, row));
     *ret_length = WORD_BYTES;
     return scratch;
-}
-
-static inline void put_length(uint8_t bytes[4], uint32_t length)
-{
-    for (unsigned i = 0; i < 4; i++)
-        bytes[i] = (uint8_t)(length >> (8 * i));
 }
 
 /* memcpy for lengths that are mostly small: two copies that overlap, without a call. */
@@ -135,9 +128,13 @@ static inline void copy_short(uint8_t *to, const uint8_t *from, size_t length)
     } else if (length >= 8) {
         memcpy(to, from, 8);
         memmove(to + length - 8, from + length - 8, 8);
-    } else {
-        for (size_t i = 0; i < length; i++)
-            to[i] = from[i];
+    } else if (length >= 4) {
+        memcpy(to, from, 4);
+        memmove(to + length - 4, from + length - 4, 4);
+    } else if (length > 0) {
+        to[0] = from[0];
+        to[length / 2] = from[length / 2];
+        to[length - 1] = from[length - 1];
     }
 }
 
@@ -151,7 +148,7 @@ static inline size_t encode(const leaf *leaves, uint32_t count, uint64_t row, ui
         bool null = leaf_is_null(&leaves[i], row);
         const uint8_t *value = null ? scratch : value_at(leaves[i].column, row, scratch, &length);
         if (at <= capacity && (size_t)length + 4 <= capacity - at) {
-            put_length(bytes + at, null ? NULL_LENGTH : length);
+            pf_put_u32(bytes + at, null ? NULL_LENGTH : length);
             copy_short(bytes + at + 4, value, length);
         }
         at += (size_t)length + 4;
@@ -171,7 +168,7 @@ static uint64_t hash_long(const leaf *leaves, uint32_t count, uint64_t row)
         uint32_t length = 0;
         bool null = leaf_is_null(&leaves[i], row);
         const uint8_t *value = null ? scratch : value_at(leaves[i].column, row, scratch, &length);
-        put_length(framed, null ? NULL_LENGTH : length);
+        pf_put_u32(framed, null ? NULL_LENGTH : length);
         XXH3_64bits_update(state, framed, sizeof framed);
         XXH3_64bits_update(state, value, length);
     }
@@ -221,7 +218,7 @@ static bool hash_texts(const leaf *only, uint64_t rows, uint64_t *restrict ret_h
             ret_hashes[i] = hash_long(only, 1, i);
             continue;
         }
-        put_length(bytes, length);
+        pf_put_u32(bytes, length);
         if (length)
             copy_short(bytes + 4, column->data + column->offsets[i], length);
         ret_hashes[i] = XXH3_64bits(bytes, (size_t)length + 4);

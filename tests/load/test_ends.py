@@ -30,6 +30,20 @@ class Ends(ProgramTest):
             self.dangles(3, "G", self.nodes(["ada"]), self.edges([("ada", "ada"), ("ada", other)]), env=equal)
         self.done("load", "G", self.nodes(["ada", "bo", '""']), self.edges([("ada", "bo"), ('""', "ada")]), env=equal)
 
+    def test_composite_keys_are_compared_member_by_member(self):
+        properties = {"a": "string", "b": "int32", "c": "string"}
+        nodes = {"N": {"key": list(properties), "properties": properties}}
+        header = "to.c,from.a,from.b,from.c,to.a,to.b\n"
+        self.write("n.csv", "a,b,c\nx,1,yz\n")
+        for graph, env in ("G", {}), ("equal", {"SLUICE_TEST_EQUAL_HASHES": "1"}):
+            self.init({"nodes": nodes, "edges": {"E": {"from": "N", "to": "N"}}}, graph)
+            for other in ("xy,1,z", "x,2,yz", "x,1,y", "yz,1,x"):
+                self.write("e.csv", header + "yz,x,1,yz,x,1\nyz,%s,x,1\n" % other)
+                self.dangles(3, graph, "N=n.csv", "E=e.csv", env=env)
+            self.write("e.csv", header + "yz,x,1,yz,x,1\n")
+            self.done("load", graph, "N=n.csv", "E=e.csv", env=env)
+            self.assertEqual([(e["from"], e["to"]) for e in self.rows("E", graph)], [(["x", 1, "yz"],) * 2])
+
     def test_nodes_of_the_base_count_unless_they_are_deleted_or_replaced(self):
         for graph, key in (("int64", int), ("string", str)):
             self.init(schema(graph), graph)

@@ -22,18 +22,35 @@ static unsigned flags_of(st_type type)
     return type == ST_BOOL ? WK_FIELD_QUOTED | WK_FIELD_WORD : WK_FIELD_QUOTED;
 }
 
+static wk_quick *quick_of_member(const wk_rows *rows, uint32_t end, uint32_t member)
+{
+    return &rows->quick[rows->count + end * ST_KEY_MEMBERS_MAX + member];
+}
+
+static wk_quick make_quick(const wk_rows *rows, const st_column_spec *spec, const wk_check *check,
+                           st_column_builder *builder)
+{
+    if (check->any || spec->child_count > 0 || st_type_is_nested(spec->type) ||
+        wk_spelling_applies(&rows->input->dialect->spelling, spec->type))
+        return (wk_quick){0};
+    return (wk_quick){builder, spec, spec->type, flags_of(spec->type)};
+}
+
 sluice_status wk_quick_make(wk_rows *rows, sluice_error *err)
 {
     const char *token = rows->input->dialect->null_token;
 
-    rows->quick = calloc((size_t)rows->count + 1, sizeof *rows->quick);
+    rows->quick = calloc((size_t)rows->count + 2 * ST_KEY_MEMBERS_MAX, sizeof *rows->quick);
     if (!rows->quick)
         return pf_fail_memory(err);
     rows->null_length = token ? strlen(token) : 0;
     for (uint32_t i = 0; i < rows->count; i++)
-        if (!rows->checks[i].any && rows->specs[i].child_count == 0 && !st_type_is_nested(rows->specs[i].type) &&
-            !wk_spelling_applies(&rows->input->dialect->spelling, rows->specs[i].type))
-            rows->quick[i] = (wk_quick){rows->builders[i], rows->specs[i].type, flags_of(rows->specs[i].type)};
+        rows->quick[i] = make_quick(rows, &rows->specs[i], &rows->checks[i], rows->builders[i]);
+    for (uint32_t end = 0; end < rows->ends; end++)
+        for (uint32_t i = 0; i < rows->specs[end].child_count; i++)
+            *quick_of_member(rows, end, i) =
+                make_quick(rows, &rows->specs[end].children[i], &rows->member_checks[end][i],
+                           st_builder_child(rows->builders[end], i));
     return SLUICE_OK;
 }
 
@@ -114,8 +131,7 @@ static inline bool is_text(const char *text, size_t length)
     return odd == 0 || (st_utf8_is_valid(text, length) && memchr(text, 0, length) == NULL);
 }
 
-static bool append_value(const wk_quick *quick, const wk_rows *rows, const wk_target *target, const char *text,
-                         size_t length)
+static bool append_value(const wk_quick *quick, const wk_target *target, const char *text, size_t length)
 {
     st_column_builder *builder = quick->builder;
     int64_t i64;
@@ -138,8 +154,7 @@ static bool append_value(const wk_quick *quick, const wk_rows *rows, const wk_ta
         return st_parse_timestamp_in(text, length, target->style.zone, &i64) == ST_PARSE_OK &&
                st_append_i64(builder, i64, NULL) == SLUICE_OK;
     default:
-        return length <= WK_VALUE_MAX &&
-               st_value_parse(&rows->specs[target->column], text, length, builder, NULL) == SLUICE_OK;
+        return length <= WK_VALUE_MAX && st_value_parse(quick->spec, text, length, builder, NULL) == SLUICE_OK;
     }
 }
 
@@ -149,12 +164,18 @@ uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t fir
     const wk_field *fields = record->fields;
     uint32_t i = first;
 
-    for (uint32_t count = record->kept; i < count && targets[i].kind == WK_TARGET_COLUMN; i++) {
-        const wk_quick *quick = &rows->quick[targets[i].column];
+    for (uint32_t count = record->kept; i < count; i++) {
+        const wk_quick *quick = NULL;
+        if (targets[i].kind == WK_TARGET_COLUMN)
+            quick = &rows->quick[targets[i].column];
+        else if (targets[i].kind == WK_TARGET_MEMBER)
+            quick = quick_of_member(rows, targets[i].column, targets[i].member);
+        else
+            break;
         size_t length = fields[i].length;
         if (!quick->builder || targets[i].spelled || (fields[i].flags & ~quick->flags) || length == 0 ||
             length == rows->null_length ||
-            !append_value(quick, rows, &targets[i], (const char *)record->text + fields[i].start, length))
+            !append_value(quick, &targets[i], (const char *)record->text + fields[i].start, length))
             break;
     }
     return i;

@@ -1,7 +1,7 @@
 /*
  * Quick values: fields of text in which all is as it is nearly always.
  *
- * A field that needs no rewriting and fills a column without checks or members goes straight from the text into that
+ * A field that needs no rewriting and fills a column or an endpoint's member without checks goes straight from the text into that
  * column. Whatever is unusual in the least (no value, one that does not parse) is left to the format's own way, which
  * alone knows faults. So this way says nothing that the other would not.
  */

@@ -9,6 +9,7 @@
 
 typedef struct wk_quick {       /* a column that takes any value of its type (quick.h) */
     st_column_builder *builder; /* NULL: this one does not */
+    const st_column_spec *spec;
     st_type type;
     unsigned flags; /* that a field for it may have */
 } wk_quick;
@@ -30,7 +31,7 @@ struct wk_rows {
     uint64_t default_bytes; /* of defaults and packed lists in the record at hand */
     st_datum_room room;
     st_column_builder *names[3]; /* load-local names of rows and ends, as texts; NULL: none */
-    wk_quick *quick;             /* per column */
+    wk_quick *quick;             /* per column, then per member of from and to */
     size_t null_length;          /* of the dialect's word for null */
     pf_buffer absent;            /* of partial columns: per row, bits of the columns that no value came for */
 };

@@ -162,7 +162,7 @@ static sluice_status walk(table *t, wk_side *side, const wk_run_plan *plan, wk_r
         return SLUICE_OK;
     t->walked = (wk_texts){.side = side, .plan = plan};
     sluice_status status = wk_stream_blocks(side, plan->use, range, each, t, err);
-    pf_buffer_free(&t->walked.batches);
+    wk_texts_free(&t->walked);
     return status;
 }
 

@@ -2,7 +2,7 @@
  * Ends at a glance: whether the ends of a range are all there, which nearly always they are.
  *
  * The hashes of the range's nodes go into a table in memory, and those of the ends are looked for in it, run by run, in
- * no order. Where a hash does not prove its key and the key is one text, the table has the texts too, and each end is
+ * no order. Where a hash does not prove its key, the table has the keys too (texts.h), and each end is
  * compared with its node's. That all are there says everything; anything else says nothing, and the runs are merged
  * (probe.c), which finds what is missing in the order of the input.
  */

@@ -484,8 +484,6 @@ static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *er
 
 static sluice_status check_ends(checking *c, uint64_t expected, sluice_error *err)
 {
-    const st_type_def *node = c->probe->node;
-    st_type type = node->key_count == 1 ? node->properties[node->key[0]].type : ST_STRUCT;
     bool there = false;
 
     PF_TRY(open_nodes(c, expected, err));
@@ -493,10 +491,9 @@ static sluice_status check_ends(checking *c, uint64_t expected, sluice_error *er
                     .end = &c->probe->plan,
                     .nodes = {c->node_load, c->node_base},
                     .key = &c->node_plan,
-                    .by_text = type == ST_STRING || type == ST_BYTES,
+                    .by_text = !c->exact,
                     .range = c->run->range};
-    if (c->exact || ends.by_text)
-        PF_TRY(wk_ends_are_there(&ends, &there, err));
+    PF_TRY(wk_ends_are_there(&ends, &there, err));
     return there ? SLUICE_OK : run_ends(c, err);
 }
 

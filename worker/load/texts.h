@@ -1,5 +1,5 @@
 /*
- * The texts of a key column at many rows at once. Entries of runs come in the order of their hashes, so each row is two
+ * The keys of many rows at once: a single text as it is, any other key as its canonical bytes. Entries of runs come in the order of their hashes, so each row is two
  * misses of the processor's caches, its offset and its bytes: asked for together they overlap.
  */
 #ifndef WORKER_LOAD_TEXTS_H
@@ -15,14 +15,18 @@ typedef struct wk_span {
 } wk_span;
 
 typedef struct wk_texts {
-    wk_side *side;           /* nobody else reads its keys meanwhile */
-    const wk_run_plan *plan; /* of one column of strings or bytes */
+    wk_side *side; /* nobody else reads its keys meanwhile */
+    const wk_run_plan *plan;
     /* Zeroed at first: */
     uint32_t fragment;
-    pf_buffer batches; /* of that fragment, as far as they were needed; the owner frees it */
-    uint64_t rows;     /* in them */
+    pf_buffer batches; /* of that fragment, as far as they were needed */
+    pf_buffer members; /* the columns of the key, for each batch */
+    pf_buffer encoded;
+    uint32_t width; /* members of the key */
+    uint64_t rows;  /* in them */
 } wk_texts;
 
+void wk_texts_free(wk_texts *texts);
 /* Of at most WK_TEXTS_AT_ONCE entries of a fragment; valid until the next call. */
 sluice_status wk_texts_get(wk_texts *texts, uint32_t fragment, const st_run_entry *entries, uint32_t count,
                            wk_span *ret_spans, sluice_error *err);
