@@ -18,7 +18,7 @@ typedef struct st_key_batch {
 typedef struct st_key_set { /* zeroed: empty */
     struct st_key_slot *slots;
     uint64_t capacity, count;
-    pf_buffer keys;
+    pf_buffer keys, sought; /* of the members; of the rows at hand */
 } st_key_set;
 
 /* Leaves the set empty and usable. */

@@ -178,38 +178,53 @@ sluice_status st_row_set_add_set(st_row_set *set, const st_row_set *more, sluice
 #define CONTAINER_ROWS 65536u
 #define ARRAY_ROWS     4096u /* a container with more is a bitset */
 
-/* Adds [start, start + rows) of a bitmap, which holds more than ARRAY_ROWS there, as the
- * container at `to`. CRoaring 0.2 cannot shift, and adds rows one by one, so the bitset is built in portable form. */
-static sluice_status add_bitset(st_row_set *set, uint64_t to, const roaring_bitmap_t *from, uint32_t start,
-                                uint32_t rows, sluice_error *err)
+#define PORTABLE_HEADER 16u /* of a bitmap of one container without runs */
+
+/* Copies the container `key` of a bitmap as a bitset. CRoaring 0.2 has no call for that but serialization. */
+static sluice_status copy_container(const roaring_bitmap_t *from, uint64_t key, uint8_t bits[CONTAINER_BYTES],
+                                    sluice_error *err)
 {
-    enum { COOKIE = 12346, HEADER = 16 };
-    uint8_t bytes[HEADER + CONTAINER_BYTES] = {0};
+    uint8_t bytes[PORTABLE_HEADER + CONTAINER_BYTES];
+    roaring_bitmap_t *one = roaring_bitmap_from_range(key << 16, (key + 1) << 16, 1);
+    if (!one)
+        return pf_fail_memory(err);
+    roaring_bitmap_and_inplace(one, from);
+    (void)roaring_bitmap_remove_run_compression(one);
+    uint64_t count = roaring_bitmap_get_cardinality(one);
+    PF_ALWAYS(roaring_bitmap_portable_size_in_bytes(one) <= sizeof bytes);
+    (void)roaring_bitmap_portable_serialize(one, (char *)bytes);
+    roaring_bitmap_free(one);
+    if (count > ARRAY_ROWS)
+        memcpy(bits, bytes + PORTABLE_HEADER, CONTAINER_BYTES);
+    for (uint64_t i = 0; count <= ARRAY_ROWS && i < count; i++) {
+        unsigned row = bytes[PORTABLE_HEADER + 2 * i] | (unsigned)bytes[PORTABLE_HEADER + 2 * i + 1] << 8;
+        bits[row / 8] |= (uint8_t)(1u << row % 8);
+    }
+    return SLUICE_OK;
+}
+
+/* Adds [start, start + rows) of a bitmap, which holds `count` there, more than ARRAY_ROWS, as the container at `to`.
+ * CRoaring 0.2 cannot shift, and adds rows one by one, so the bitset is built in portable form. */
+static sluice_status add_bitset(st_row_set *set, uint64_t to, const roaring_bitmap_t *from, uint32_t start,
+                                uint32_t rows, uint32_t count, sluice_error *err)
+{
+    enum { COOKIE = 12346 };
+    uint8_t bytes[PORTABLE_HEADER + CONTAINER_BYTES] = {0}, both[2 * CONTAINER_BYTES] = {0};
     roaring_bitmap_t *low = NULL;
-    PF_TRY(st_row_set_headroom(CONTAINER_ROWS * sizeof(uint32_t) + 4 * CONTAINER_BYTES, err));
-    roaring_bitmap_t *slice = roaring_bitmap_from_range(start, (uint64_t)start + rows, 1);
-    uint32_t *values = malloc(CONTAINER_ROWS * sizeof *values), count = 0;
-    if (slice && values) {
-        roaring_bitmap_and_inplace(slice, from);
-        count = (uint32_t)roaring_bitmap_get_cardinality(slice);
-        roaring_bitmap_to_uint32_array(slice, values);
+    PF_TRY(st_row_set_headroom(4 * CONTAINER_BYTES, err));
+    PF_TRY(copy_container(from, start >> 16, both, err));
+    if (start % CONTAINER_ROWS + rows > CONTAINER_ROWS)
+        PF_TRY(copy_container(from, (start >> 16) + 1, both + CONTAINER_BYTES, err));
+    for (uint32_t row = 0; row < rows; row += 64) {
+        const uint8_t *at = both + (start % CONTAINER_ROWS + row) / 64 * 8;
+        uint64_t word = pf_get_u64(at) >> start % 64 | pf_get_u64(at + 8) << 1 << (63 - start % 64);
+        pf_put_u64(bytes + PORTABLE_HEADER + row / 8, rows - row < 64 ? word & ~(UINT64_MAX << (rows - row)) : word);
     }
-    uint64_t word = 0; /* in a register: reading back each store would stall */
-    for (uint32_t i = 0, previous = 0; i < count; i++) {
-        uint32_t bit = values[i] - start;
-        word = (word & -(uint64_t)(bit / 64 == previous)) | UINT64_C(1) << bit % 64;
-        previous = bit / 64;
-        pf_put_u64(bytes + HEADER + previous * sizeof word, word);
-    }
-    free(values);
-    if (slice)
-        roaring_bitmap_free(slice);
     pf_put_u32(bytes, COOKIE);
     pf_put_u32(bytes + 4, 1);
     pf_put_u32(bytes + 8, (count - 1) << 16 | (uint32_t)to >> 16);
-    pf_put_u32(bytes + 12, HEADER);
-    roaring_bitmap_t *added =
-        count ? roaring_bitmap_portable_deserialize_safe((const char *)bytes, sizeof bytes) : NULL;
+    pf_put_u32(bytes + 12, PORTABLE_HEADER);
+    roaring_bitmap_t *added = roaring_bitmap_portable_deserialize_safe((const char *)bytes, sizeof bytes);
     if (!added)
         return pf_fail_memory(err);
     sluice_status status = part_for(set, (uint32_t)(to >> 32), 1, CONTAINER_BYTES, &low, err);
@@ -228,7 +243,8 @@ sluice_status st_row_set_add_shifted(st_row_set *set, const st_row_set *from, ui
         uint32_t rows = count - at < CONTAINER_ROWS ? (uint32_t)(count - at) : CONTAINER_ROWS;
         uint64_t next = first + at, left = st_row_set_count_range(from, next, rows);
         if (left > ARRAY_ROWS && (uint32_t)next <= UINT32_MAX - rows) {
-            PF_TRY(add_bitset(set, at, from->parts[find(from, (uint32_t)(next >> 32))].low, (uint32_t)next, rows, err));
+            PF_TRY(add_bitset(set, at, from->parts[find(from, (uint32_t)(next >> 32))].low, (uint32_t)next, rows,
+                              (uint32_t)left, err));
             left = 0;
         }
         while (left > 0) {

@@ -21,6 +21,8 @@
 #define BLOCK_PART      4u
 #define BLOCK_LEAST     UINT64_C(4096)
 #define BLOCK_MOST      (UINT64_C(4) << 20)
+#define INDEX_BITS      23u /* of an entry of the table; the others are of the hash, which saves a cache miss */
+#define AHEAD           64u /* rows whose cache misses overlap */
 #define UNPACKED_PART   8u
 #define GENERATION_ROWS 512u /* comparing so many costs about as much as reading a generation */
 
@@ -62,7 +64,7 @@ typedef struct diff {
     walk old_rows, new_rows;
     candidate *block; /* some of new_rows, in their order */
     uint64_t count, most;
-    uint32_t *table; /* by hash: places in the block, from 1 on; 0: empty */
+    uint32_t *table; /* by hash: places in the block, from 1 on, under a tag; 0: empty */
     uint64_t mask;
     uint8_t *met;               /* a bit for each of old_rows, by their order */
     int *older;                 /* per property of `to`'s type: its index in `from`'s type, or -1 */
@@ -302,7 +304,7 @@ static uint64_t block_rows(void)
 #if SLUICE_FAILPOINTS
     const char *value = getenv("SLUICE_TEST_RANGE");
     unsigned long entries = value ? strtoul(value, NULL, 10) : 0;
-    if (entries > 0)
+    if (entries > 0 && entries < BLOCK_MOST)
         return entries;
 #endif
     const uint64_t each =
@@ -325,9 +327,19 @@ static sluice_status make_block(diff *diff_, sluice_error *err)
 }
 
 /* Row ids are no hashes; their neighbours are spread. */
+static uint64_t spread(uint64_t hash)
+{
+    return hash * UINT64_C(0x9E3779B97F4A7C15) >> 32;
+}
+
 static uint64_t place_of(const diff *diff_, uint64_t hash)
 {
-    return (hash * UINT64_C(0x9E3779B97F4A7C15) >> 32) & diff_->mask;
+    return spread(hash) & diff_->mask;
+}
+
+static uint32_t tag_of(uint64_t hash)
+{
+    return (uint32_t)(spread(hash) >> INDEX_BITS << INDEX_BITS);
 }
 
 static sluice_status fill_block(diff *diff_, sluice_error *err)
@@ -345,10 +357,14 @@ static sluice_status fill_block(diff *diff_, sluice_error *err)
             continue;
         PF_TRY(hash_of(&diff_->new_rows, &one->rows.to, &one->hash, err));
         PF_TRY(step(diff_, NO_FRAGMENT, one->rows.to.fragment, err));
-        uint64_t place = place_of(diff_, one->hash);
+    }
+    for (uint32_t i = 0; joins && i < diff_->count; i++) {
+        uint64_t place = place_of(diff_, diff_->block[i].hash);
+        if (i + AHEAD < diff_->count)
+            __builtin_prefetch(&diff_->table[place_of(diff_, diff_->block[i + AHEAD].hash)]);
         while (diff_->table[place] != 0)
             place = (place + 1) & diff_->mask;
-        diff_->table[place] = (uint32_t)diff_->count;
+        diff_->table[place] = tag_of(diff_->block[i].hash) | (i + 1);
     }
     return SLUICE_OK;
 }
@@ -374,7 +390,10 @@ static sluice_status meet(diff *diff_, const st_row_place *from, uint64_t hash, 
 {
     bool same = false;
     for (uint64_t place = place_of(diff_, hash); diff_->table[place] != 0 && !same; place = (place + 1) & diff_->mask) {
-        candidate *one = &diff_->block[diff_->table[place] - 1];
+        uint32_t index = diff_->table[place] ^ tag_of(hash);
+        if (index >> INDEX_BITS)
+            continue;
+        candidate *one = &diff_->block[index - 1];
         if (one->hash != hash || one->rows.from.fragment != NO_FRAGMENT)
             continue;
         PF_TRY(same_key(diff_, from, &one->rows.to, &same, err));
@@ -386,22 +405,43 @@ static sluice_status meet(diff *diff_, const st_row_place *from, uint64_t hash, 
     return SLUICE_OK;
 }
 
+typedef struct passer {
+    st_row_place place;
+    uint64_t hash, number; /* in the order of `from` */
+} passer;
+
+static sluice_status meet_all(diff *diff_, const passer *passers, uint32_t count, sluice_error *err)
+{
+    for (const passer *one = passers; one < passers + count; one++) {
+        const candidate *met = NULL;
+        PF_TRY(meet(diff_, &one->place, one->hash, &met, err));
+        if (!met)
+            continue;
+        PF_TRY(step(diff_, one->place.fragment, met->rows.to.fragment, err));
+        diff_->met[one->number / 8] |= (uint8_t)(1u << one->number % 8);
+    }
+    return SLUICE_OK;
+}
+
 /* All of `from` that has met nobody yet passes by the block. */
 static sluice_status join_block(diff *diff_, sluice_error *err)
 {
-    st_row_place place;
+    passer passers[AHEAD];
+    uint32_t count = 0;
     begin_walk(&diff_->old_rows, &diff_->from);
-    for (uint64_t i = 0; next_candidate(&diff_->old_rows, &place); i++) {
-        uint64_t hash = 0;
-        const candidate *met = NULL;
+    for (uint64_t i = 0; next_candidate(&diff_->old_rows, &passers[count].place); i++) {
+        passer *one = &passers[count];
         if (diff_->met[i / 8] >> i % 8 & 1)
             continue;
-        PF_TRY(hash_of(&diff_->old_rows, &place, &hash, err));
-        PF_TRY(meet(diff_, &place, hash, &met, err));
-        PF_TRY(step(diff_, place.fragment, met ? met->rows.to.fragment : NO_FRAGMENT, err));
-        diff_->met[i / 8] |= (uint8_t)((met != NULL) << i % 8);
+        one->number = i;
+        PF_TRY(hash_of(&diff_->old_rows, &one->place, &one->hash, err));
+        __builtin_prefetch(&diff_->table[place_of(diff_, one->hash)]);
+        PF_TRY(step(diff_, one->place.fragment, NO_FRAGMENT, err));
+        count = (count + 1) % AHEAD;
+        if (count == 0)
+            PF_TRY(meet_all(diff_, passers, AHEAD, err));
     }
-    return SLUICE_OK;
+    return meet_all(diff_, passers, count, err);
 }
 
 /* ---- comparing values ---- */
