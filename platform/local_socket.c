@@ -156,6 +156,20 @@ sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluic
     return status;
 }
 
+uint64_t pf_socket_origin(int fd)
+{
+    inet_address address = {0};
+    socklen_t size = sizeof address;
+    uint64_t origin = 0;
+    if (getpeername(fd, &address.any, &size) != 0)
+        return 0;
+    if (address.any.sa_family == AF_INET)
+        return address.four.sin_addr.s_addr;
+    memcpy(&origin, address.six.sin6_addr.s6_addr + (IN6_IS_ADDR_V4MAPPED(&address.six.sin6_addr) ? 8 : 0),
+           sizeof origin);
+    return origin;
+}
+
 void pf_socket_remove(const char *path)
 {
     struct stat st;

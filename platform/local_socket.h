@@ -30,6 +30,8 @@ sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listene
 bool pf_address_is_valid(const char *place, bool *ret_loopback);
 /* Listens at such an address of this machine (port 0: any). ALREADY_EXISTS when somebody listens there. */
 sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err);
+/* Identifies the peer of a TCP connection: its IPv4 address or IPv6 network. 0: unknown. */
+uint64_t pf_socket_origin(int fd);
 /* Removes the path when it is a socket. */
 void pf_socket_remove(const char *path);
 /* The next connection; *ret_fd -1 when none waits (or its client is gone again). */

@@ -63,6 +63,8 @@ static sluice_status put_new_graph(api_request *request, st_json *json)
         return pf_fail(&request->error, SLUICE_USAGE, "the body must be a JSON object with a \"schema\" object");
     if (op_member(body, "path") || op_member(body, "name"))
         return pf_fail(&request->error, SLUICE_USAGE, "the host chooses a graph's path, and the route gives its name");
+    if (op_given(&request->call, "op-id"))
+        op_put_id(json, "operation_id", &op_arg(&request->call, "op-id")->id);
     st_json_name(json, "schema");
     op_put_node(json, schema);
     op_put_object(json, "settings");
@@ -230,6 +232,8 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
         st_json_begin(&json, &request->held);
         st_json_object(&json);
         op_put_text(&json, "graph", request->graph);
+        if (op_member_bool(result, "repeated"))
+            op_put_bool(&json, "repeated", true);
         st_json_object_end(&json);
         PF_TRY(st_json_end(&json, true, err));
     } else if (!request->call.op->run) {

@@ -1,8 +1,11 @@
 /*
  * Connections and their limits, and the stages of a request.
  *
- * `server.lock` guards the list of connections, the count of requests, and each connection's `graph`, `received` and
- * `anonymous_until_ns`, which only its own thread writes. It is never held across a wait.
+ * A connection is anonymous until it has shown a valid token, and only then counts against `connections`. Anonymous ones
+ * have a limit of the same size, at which a new one evicts an old one. So clients without a token cannot keep tenants out.
+ *
+ * `server.lock` guards the list of connections, the count of requests, and each connection's `anonymous_until_ns`,
+ * `graph` and `received`; only its own thread writes the last two. It is never held across a wait.
  */
 #include "host/api/server.h"
 #include "host/api/api.h"
@@ -15,9 +18,8 @@
 #include <string.h>
 
 #define CONNECTION_BYTES ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
-#define SPARE            32u                 /* connections beyond the limit, which are told so */
+#define SPARE            32u                 /* evicted connections whose threads have yet to exit */
 #define ANONYMOUS_MS     10000               /* until a connection has shown a valid token */
-#define EXCESS_MS        1000                /* the same for one beyond the limit */
 #define DISCARD_BYTES    (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
 #define DISCARD_NS       INT64_C(2000000000) /* or one of unknown size, for so long */
 #define CONNECT_MS       2000                /* the control socket opens just after the gateway has started */
@@ -27,8 +29,8 @@
 typedef struct api_connection {
     struct api_connection *next, **place;
     int socket;
-    bool excess;
-    int64_t anonymous_until_ns;                        /* INT64_MAX: it has shown a token */
+    uint64_t address;                                  /* pf_socket_origin */
+    int64_t anonymous_until_ns;                        /* INT64_MAX: it has shown a token; 0: it is being closed */
     char graph[API_NAME_BYTES], token[PF_SHA256_TEXT]; /* of its last authorized request */
     host_role role;
     uint64_t received; /* of the body in progress */
@@ -43,7 +45,7 @@ static struct {
     pf_buffer certificate, key, openapi;
     pthread_mutex_t lock;
     api_connection *connections;
-    uint32_t connection_count, request_count;
+    uint32_t request_count;
     bool stopping;
 } server = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -59,16 +61,43 @@ static void unlock(void)
 
 /* ---- connections ---- */
 
+static bool is_anonymous(const api_connection *connection)
+{
+    return connection->anonymous_until_ns != INT64_MAX && connection->anonymous_until_ns != 0;
+}
+
+static void evict(api_connection *connection)
+{
+    pf_socket_break(connection->socket);
+    connection->anonymous_until_ns = 0;
+}
+
+/* The oldest one from the newcomer's address goes first, so that a flood does not interrupt others' handshakes. */
+static void make_room(uint64_t address)
+{
+    api_connection *oldest = NULL, *oldest_alike = NULL;
+    uint32_t count = 0;
+    for (api_connection *each = server.connections; each; each = each->next) { /* newest first */
+        if (!is_anonymous(each))
+            continue;
+        count++;
+        oldest = each;
+        oldest_alike = each->address == address ? each : oldest_alike;
+    }
+    if (oldest && count >= server.config->connections)
+        evict(oldest_alike ? oldest_alike : oldest);
+}
+
 static api_connection *add_connection(struct MHD_Connection *http)
 {
     api_connection *connection = calloc(1, sizeof *connection);
     if (!connection)
         return NULL;
     connection->socket = mhd.get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    connection->address = pf_socket_origin(connection->socket);
+    connection->anonymous_until_ns = pf_deadline_in_ms(ANONYMOUS_MS).monotonic_ns;
     lock();
-    connection->excess = server.connection_count >= server.config->connections;
-    connection->anonymous_until_ns = pf_deadline_in_ms(connection->excess ? EXCESS_MS : ANONYMOUS_MS).monotonic_ns;
-    server.connection_count += !connection->excess;
+    make_room(connection->address);
     connection->next = server.connections;
     connection->place = &server.connections;
     if (connection->next)
@@ -81,7 +110,6 @@ static api_connection *add_connection(struct MHD_Connection *http)
 static void remove_connection(api_connection *connection)
 {
     lock();
-    server.connection_count -= !connection->excess;
     *connection->place = connection->next;
     if (connection->next)
         connection->next->place = connection->place;
@@ -129,7 +157,8 @@ static sluice_status take_share(api_request *request, host_role role)
     for (const api_connection *each = server.connections; each; each = each->next)
         if (each != connection && each->graph[0])
             ++*(strcmp(each->graph, request->graph) == 0 ? &own : &others);
-    bool fits = own == 0 || own < (limit - others) / 2 || strcmp(connection->graph, request->graph) == 0;
+    bool full = own + others >= limit;
+    bool fits = !full && (own == 0 || own < (limit - others) / 2 || strcmp(connection->graph, request->graph) == 0);
     if (fits) {
         memcpy(connection->graph, request->graph, sizeof connection->graph);
         memcpy(connection->token, request->token, sizeof connection->token);
@@ -138,6 +167,9 @@ static sluice_status take_share(api_request *request, host_role role)
     }
     unlock();
     request->closes |= !fits;
+    if (full)
+        return api_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, SLUICE_QUEUE_FULL, "the host has %u connections",
+                          limit);
     return fits ? SLUICE_OK : pf_fail(&request->error, SLUICE_QUEUE_FULL, "the graph has %u connections already", own);
 }
 
@@ -188,9 +220,6 @@ static sluice_status count_body(api_request *request, size_t length)
 
 static sluice_status begin_request(api_request *request, const char *verb, const char *path, uint64_t announced)
 {
-    if (request->connection->excess)
-        return api_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, SLUICE_QUEUE_FULL, "the host has %u connections",
-                          server.config->connections);
     if (strcmp(path, API_OPENAPI) == 0 && strcmp(verb, "GET") == 0)
         return pf_buffer_append(&request->pending, server.openapi.data, server.openapi.length, &request->error);
     PF_TRY(api_find_route(request, verb, path));
@@ -311,7 +340,7 @@ static sluice_status start_daemon(const host_api_config *config, unsigned flags,
                                      {MHD_OPTION_END, 0, NULL}};
     server.daemon =
         mhd.start_daemon(config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL,
-                         MHD_OPTION_CONNECTION_LIMIT, config->connections + SPARE, MHD_OPTION_CONNECTION_TIMEOUT,
+                         MHD_OPTION_CONNECTION_LIMIT, 2 * config->connections + SPARE, MHD_OPTION_CONNECTION_TIMEOUT,
                          config->idle_seconds, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
                          MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
                          NULL, MHD_OPTION_ARRAY, place, MHD_OPTION_ARRAY, config->key ? tls : tls + 3, MHD_OPTION_END);
@@ -350,10 +379,10 @@ static bool tick(bool interrupted)
     int64_t now = pf_monotonic_ns();
     bool fresh = false;
     lock();
-    for (const api_connection *each = server.connections; each; each = each->next) {
-        if (now > each->anonymous_until_ns)
-            pf_socket_break(each->socket);
-        fresh |= now <= each->anonymous_until_ns && each->anonymous_until_ns != INT64_MAX;
+    for (api_connection *each = server.connections; each; each = each->next) {
+        if (is_anonymous(each) && now > each->anonymous_until_ns)
+            evict(each);
+        fresh |= is_anonymous(each);
     }
     bool goes_on = !server.stopping || server.request_count > 0 || fresh;
     server.stopping |= interrupted;

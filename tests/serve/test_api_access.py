@@ -103,17 +103,21 @@ class Access(ApiTest):
         new = {"schema": SCHEMA, "quota": "64M", "tokens": [entry("theirs", "write")]}
         tenant = {"graph": "new%20one", "token": "theirs"}
 
-        def operate(verb, body=None, name="new%20one"):
-            return self.ask(verb, "/v1/graphs/" + name, body and json.dumps(body), token="operator")
+        def operate(verb, body=None, name="new%20one", key=None):
+            headers = {"Idempotency-Key": key} if key else {}
+            return self.ask(verb, "/v1/graphs/" + name, body and json.dumps(body), headers, token="operator")
 
         for body in (None, {"quota": "1G"}, {**new, "path": "G"}, {**new, "quota": "x"}, {"schema": {"nodes": 1}}):
             self.assertEqual(operate("PUT", body).status, 400, body)
-        created = operate("PUT", new)
+        created = operate("PUT", new, key="first")
         self.assertEqual((created.status, created.document), (201, {"graph": "new one"}))
-        self.assertEqual(operate("PUT", new).outcome, (409, "ALREADY_EXISTS"))
+        for body, key in ((new, None), (new, "second"), ({**new, "quota": "1G"}, "first")):
+            self.assertEqual(operate("PUT", body, key=key).outcome, (409, "ALREADY_EXISTS"))
         self.ok("POST", "mutate", insert(1), **tenant)
         self.end(signal.SIGKILL, -signal.SIGKILL)
         self.serve()
+        retried = operate("PUT", new, key="first")
+        self.assertEqual((retried.status, retried.document), (201, {"graph": "new one", "repeated": True}))
         self.assertEqual(self.count(**tenant), 1)
         feed = self.send("GET", "changes", follow="true", **tenant).getresponse()
         self.assertEqual(operate("DELETE").status, 200)
@@ -173,7 +177,7 @@ class Access(ApiTest):
         self.end()
 
     def test_a_graph_leaves_connections_to_others(self):
-        self.host("G", "H", connections=4, idle_seconds=TIMEOUT)
+        self.host("G", "H", "I", connections=4, idle_seconds=TIMEOUT)
         kept = [self.http() for _ in range(4)]
         for connection in kept[:2]:
             self.ok("GET", "jobs", connection=connection)
@@ -181,8 +185,19 @@ class Access(ApiTest):
         self.assertEqual(self.ask("GET", "jobs").outcome, (429, "QUEUE_FULL"))
         self.until("the refused connection is gone", lambda: self.open_files() <= files)
         self.ok("GET", "jobs", graph="H", token="H-read", connection=kept[2])
-        kept[3].connect()
+        self.ok("GET", "jobs", graph="I", token="I-read", connection=kept[3])
         self.assertEqual(self.ask("GET", "jobs", graph="H", token="H-read").outcome, (503, "QUEUE_FULL"))
+        self.end()
+
+    def test_connections_without_a_token_make_way(self):
+        self.host("G", connections=4)
+        early = self.http()
+        early.connect()
+        silent = [socket.create_connection(("127.0.0.1", self.port), TIMEOUT, ("127.0.0.2", 0)) for _ in range(12)]
+        for each in silent:
+            self.addCleanup(each.close)
+        self.assertEqual([each.recv(1) for each in silent[:9]], [b""] * 9)
+        self.assertEqual((self.count(connection=early), self.count()), (0, 0))
         self.end()
 
     def test_tls(self):

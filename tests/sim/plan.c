@@ -44,7 +44,7 @@ static unsigned draw(uint64_t *random, unsigned bound)
 static const char spooled[] = "input is a file, which is read where it lies";
 static const char made[] = "the graph is there (tests/graph/test_init.c)";
 static const char pooled[] = "jobs run in one process (tests/pool)";
-static const char hosted[] = "there is no host (tests/serve/test_catalog.py)";
+static const char hosted[] = "a host's catalog has its own simulation (tests/serve/test_entries.c)";
 static const struct {
     pf_failpoint point;
     const char *why;
