@@ -1,25 +1,30 @@
 /*
  * Inputs are opened here, with the user's rights, and passed as descriptors, so a host reads nothing that its client
- * could not. The records of a small mutation travel in the request: one message each way.
+ * could not. Those beyond the number that one message carries are copied into a bundle. The records of a small mutation travel in the request: one message each way.
  */
 #include "cli/hosted.h"
 #include "cli/output.h"
 #include "host/copy.h"
-#include "host/serve.h"
+#include "host/files.h"
 #include "ops/remote/remote.h"
+#include "ops/remote/upload.h"
 #include "ops/table.h"
 #include "platform/local_socket.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define HINT_MAX 4096u
+#define SEPARATE_MAX                                                                                                   \
+    (PF_SOCKET_DESCRIPTORS_MAX - 4) /* inputs, besides the bundle, the output, the folder and "confirm" */
 
 typedef struct cli_handover { /* what goes over, and what has to be closed afterwards */
     co_call_job job;
-    pf_input *files[PF_SOCKET_DESCRIPTORS_MAX];
+    op_upload upload;
+    pf_input *files[SEPARATE_MAX]; /* opened besides the upload's */
     const char *names[PF_SOCKET_DESCRIPTORS_MAX];
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
-    pf_scratch *scratch; /* a large mutation, or a load's skipped rows */
+    pf_scratch *scratch; /* a large mutation, or the bundle */
+    pf_scratch *output;  /* HOST_OUTPUT */
 } cli_handover;
 
 char *cli_find_socket(const char *graph, bool *ret_hinted)
@@ -54,35 +59,77 @@ sluice_status cli_connect(const cli_run *run, const char *given, const char *gra
     return status;
 }
 
-static sluice_status add_descriptor(cli_handover *handover, const char *name, int descriptor, sluice_error *err)
+static void add_descriptor(cli_handover *handover, const char *name, int descriptor)
 {
-    if (handover->job.input_count + 1 >= PF_SOCKET_DESCRIPTORS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a hosted job has at most %u inputs", PF_SOCKET_DESCRIPTORS_MAX - 1);
     handover->names[handover->job.input_count] = name;
     handover->descriptors[handover->job.input_count++] = descriptor;
-    return SLUICE_OK;
+}
+
+static void add_open_input(cli_handover *handover, const char *path, const pf_input *input)
+{
+    handover->job.once |= !pf_input_is_regular(input);
+    add_descriptor(handover, path, pf_input_descriptor(input));
 }
 
 static sluice_status add_input(void *context, const char *path, sluice_error *err)
 {
     cli_handover *handover = context;
-    uint32_t at = handover->job.input_count;
-    for (uint32_t i = 0; i < at; i++) {
-        if (strcmp(handover->names[i], path) == 0 && pf_input_is_regular(handover->files[i]))
-            return SLUICE_OK; /* one descriptor is enough */
+    pf_input **input = &handover->files[handover->job.input_count];
+    PF_TRY(pf_input_open(path, input, err));
+    add_open_input(handover, path, *input);
+    return SLUICE_OK;
+}
+
+static sluice_status add_bundle(cli_handover *handover, uint32_t first, sluice_error *err)
+{
+    op_upload *upload = &handover->upload;
+    pf_input_part *parts;
+    IMP_NEW(&upload->job, parts, upload->count - first);
+    PF_TRY(pf_scratch_open(&handover->scratch, err));
+    for (uint32_t i = first; i < upload->count; i++) {
+        uint64_t offset = pf_scratch_bytes(handover->scratch);
+        PF_TRY(op_upload_copy(upload->files[i].input, handover->scratch, err));
+        parts[i - first] = (pf_input_part){upload->files[i].path, offset, pf_scratch_bytes(handover->scratch) - offset};
     }
-    if (at + 1 >= PF_SOCKET_DESCRIPTORS_MAX)
-        return add_descriptor(handover, path, -1, err);
-    PF_TRY(pf_input_open(path, &handover->files[at], err));
-    handover->job.once |= !pf_input_is_regular(handover->files[at]);
-    return add_descriptor(handover, path, pf_input_descriptor(handover->files[at]), err);
+    handover->job.parts = parts;
+    handover->job.part_count = upload->count - first;
+    add_descriptor(handover, HOST_BUNDLE, pf_scratch_descriptor(handover->scratch));
+    return SLUICE_OK;
+}
+
+/* Sets `inputs` to the words for the listed files. */
+static sluice_status add_upload(cli_handover *handover, op_value *inputs, sluice_error *err)
+{
+    op_upload *upload = &handover->upload;
+    uint32_t i = 0;
+    *inputs = (op_value){.given = true, .number = upload->count};
+    IMP_NEW(&upload->job, inputs->items, upload->count);
+    for (uint32_t k = 0; k < upload->count; k++) {
+        op_upload_file *file = &upload->files[k];
+        if (!file->type[0] && !op_is_untyped(file->path))
+            file->path = imp_format(&upload->job, "./%s", file->path);
+        inputs->items[k] = file->type[0] ? imp_format(&upload->job, "%s=%s", file->type, file->path) : file->path;
+    }
+    if (upload->job.out_of_memory)
+        return pf_fail_memory(err);
+    if (upload->plan.input)
+        add_open_input(handover, upload->plan.path, upload->plan.input);
+    for (; i < upload->count && handover->job.input_count < SEPARATE_MAX; i++) {
+        if (pf_input_descriptor(upload->files[i].input) < 0) /* parked */
+            PF_TRY(add_input(handover, upload->files[i].path, err));
+        else
+            add_open_input(handover, upload->files[i].path, upload->files[i].input);
+    }
+    return i < upload->count ? add_bundle(handover, i, err) : SLUICE_OK;
 }
 
 static void close_handover(cli_handover *handover)
 {
-    for (uint32_t i = 0; i < PF_SOCKET_DESCRIPTORS_MAX; i++)
+    for (uint32_t i = 0; i < SEPARATE_MAX; i++)
         pf_input_close(handover->files[i]);
+    op_upload_close(&handover->upload);
     pf_scratch_close(handover->scratch);
+    pf_scratch_close(handover->output);
     pf_descriptor_close(&handover->job.folder);
 }
 
@@ -96,7 +143,8 @@ static sluice_status add_mutation(cli_run *run, cli_handover *handover, sluice_e
     *op_set(&run->call, "text") = (op_value){0};
     PF_TRY(pf_scratch_open(&handover->scratch, err));
     PF_TRY(pf_scratch_append(handover->scratch, run->text.data, run->text.length, err));
-    return add_descriptor(handover, path, pf_scratch_descriptor(handover->scratch), err);
+    add_descriptor(handover, path, pf_scratch_descriptor(handover->scratch));
+    return SLUICE_OK;
 }
 
 /* Of an operation that can run on a copy of a hosted graph; else NULL. */
@@ -107,32 +155,16 @@ static const char *destination_of(const op_call *call)
                                         : NULL;
 }
 
-/* The host leaves the first byte as it is here, NUL, when it lists no rows: a repeated load must not empty the file. */
-static sluice_status open_rejects(cli_handover *handover, const char *path, pf_output **ret_output, sluice_error *err)
-{
-    if (strcmp(path, "-") == 0)
-        return pf_fail(err, SLUICE_USAGE,
-                       "--rejects needs a file; without it, bad rows are reported on standard error");
-    for (uint32_t i = 0; i < handover->job.input_count; i++) {
-        if (pf_input_is_file(handover->files[i], path))
-            return pf_fail_private(err, SLUICE_USAGE, "the rejects file is also an input",
-                                   "--rejects %s: this file is also an input", path);
-    }
-    PF_TRY(pf_scratch_open(&handover->scratch, err));
-    PF_TRY(pf_scratch_append(handover->scratch, "", 1, err));
-    PF_TRY(add_descriptor(handover, HOST_REJECTS, pf_scratch_descriptor(handover->scratch), err));
-    return pf_output_open(path, PF_OUTPUT_SWAP, ret_output, err);
-}
-
 /* Takes `output` over. */
-static sluice_status save_rejects(pf_scratch *rows, pf_output *output, sluice_error *err)
+static sluice_status save_output(pf_scratch *written, pf_output *output, sluice_error *err)
 {
     char piece[32768];
     size_t got = 1;
+    bool unwritten = false;
     sluice_status status = SLUICE_OK;
     for (uint64_t at = 0; got > 0; at += got) {
-        PF_GOTO(status, discard, pf_scratch_read_at(rows, at, piece, sizeof piece, &got, err));
-        if (at == 0 && got > 0 && piece[0] == '\0')
+        PF_GOTO(status, discard, host_output_read(written, at, piece, sizeof piece, &got, &unwritten, err));
+        if (unwritten)
             goto discard;
         PF_GOTO(status, discard, pf_output_write(output, piece, got, err));
     }
@@ -143,19 +175,36 @@ discard:
 }
 
 /* Another user's host opens no path for us: it writes to a temporary file, and we store that. */
-static sluice_status load_with_rejects(cli_run *run, co_call *connection, cli_handover *handover, bool *ret_hosted,
-                                       sluice_error *err)
+static sluice_status add_output(cli_handover *handover, co_call *connection, pf_output **ret_output, sluice_error *err)
 {
-    const char *path = op_text(&run->call, "rejects");
+    if (!op_output_path(handover->job.call))
+        return SLUICE_OK;
+    if (!co_call_is_foreign(connection))
+        return pf_working_folder(&handover->job.folder, err);
+    PF_TRY(host_output_open(&handover->output, err));
+    add_descriptor(handover, HOST_OUTPUT, pf_scratch_descriptor(handover->output));
+    return op_upload_open_output(&handover->upload, ret_output, err);
+}
+
+static sluice_status run_with_upload(cli_run *run, co_call *connection, cli_handover *handover, bool *ret_hosted,
+                                     sluice_error *err)
+{
+    op_value *inputs = &run->call.values[op_field_index(run->call.op, "inputs")], given = *inputs;
     pf_output *output = NULL;
-    PF_TRY(open_rejects(handover, path, &output, err));
-    op_set_text(&run->call, "rejects", HOST_REJECTS);
-    sluice_status status = co_call_run(connection, &handover->job, ret_hosted, err);
-    op_set_text(&run->call, "rejects", path);
-    run->served = status == SLUICE_OK;
-    if (status == SLUICE_OK)
-        return save_rejects(handover->scratch, output, err);
+    sluice_status status = co_call_find_graph(connection, &handover->job, err); /* before a pipe is read */
+    *ret_hosted = status != SLUICE_NOT_FOUND;
+    PF_TRY(status);
+    PF_TRY(op_upload_open(&run->call, &handover->upload, err));
+    PF_GOTO(status, done, add_upload(handover, inputs, err));
+    PF_GOTO(status, done, add_output(handover, connection, &output, err));
+    PF_GOTO(status, done, co_call_run(connection, &handover->job, &(bool){true}, err));
+    run->served = true;
+    if (output)
+        status = save_output(handover->output, output, err);
+    output = NULL;
+done:
     pf_output_discard(output);
+    *inputs = given;
     return status;
 }
 
@@ -166,11 +215,9 @@ static sluice_status hand_over(cli_run *run, co_call *connection, cli_handover *
     if (destination_of(&run->call))
         return host_run_on_copy(connection, &handover->job, destination_of(&run->call), ret_hosted, err);
     handover->job.streams = run->call.op != &op_mutate_def;
+    if (op_field_index(run->call.op, "inputs") >= 0)
+        return run_with_upload(run, connection, handover, ret_hosted, err);
     PF_TRY(mutates ? add_mutation(run, handover, err) : op_each_input(&run->call, add_input, handover, err));
-    if (run->call.op == &op_load_def && op_given(&run->call, "rejects") && co_call_is_foreign(connection))
-        return load_with_rejects(run, connection, handover, ret_hosted, err);
-    if (op_writes_files(&run->call))
-        PF_TRY(pf_working_folder(&handover->job.folder, err));
     sluice_status status = co_call_run(connection, &handover->job, ret_hosted, err);
     run->served = status == SLUICE_OK;
     if (mutates) /* for a local run: standard input cannot be read again */
@@ -178,10 +225,11 @@ static sluice_status hand_over(cli_run *run, co_call *connection, cli_handover *
     return status;
 }
 
-/* A read of a graph whose files are accessible bypasses the host, so it waits for nobody. */
+/* A read of a graph whose files are accessible bypasses the host, so it waits for nobody. So does an import. */
 static bool prefers_files(const op_call *call)
 {
-    return !(call->op->traits & OP_WRITES) || (call->op == &op_schema_apply_def && op_given(call, "dry-run"));
+    return !(call->op->traits & OP_WRITES) || call->op == &op_import_def ||
+           (call->op == &op_schema_apply_def && op_given(call, "dry-run"));
 }
 
 /* An operation that no host runs. A tenant may have given it a hosted graph's name, as for other commands. */
@@ -230,7 +278,7 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
         status = hand_over(run, connection, &handover, &hosted, err);
     free(socket);
     co_call_close(connection);
-    if (!hosted && visible) {
+    if (!hosted && (visible || call->op == &op_import_def)) { /* which creates the graph */
         pf_error_clear(err);
         status = op_run(call, err);
     }

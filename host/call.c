@@ -2,8 +2,10 @@
  * A client of a supervisor (see host/call.h). One request at a time.
  */
 #include "host/call.h"
+#include "host/files.h"
 #include "host/host.h"
 #include "ops/operation.h"
+#include "ops/remote/protocol.h"
 #include "platform/check.h"
 #include "store/schema/scalar.h"
 #include <stdlib.h>
@@ -92,26 +94,31 @@ static void put_flag(st_json *json, const char *name, bool value)
     st_json_bool(json, true);
 }
 
+static void put_graph(st_json *json, const co_call_job *job)
+{
+    if (job->inode != 0) {
+        op_put_number(json, "device", job->device);
+        op_put_number(json, "inode", job->inode);
+    } else {
+        st_json_name(json, "graph");
+        st_json_text(json, job->call->path);
+    }
+}
+
 static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_error *err)
 {
     st_json json;
     begin(&json, buffer, "submit");
     st_json_object(&json);
-    if (job->inode != 0) {
-        st_json_name(&json, "device");
-        st_json_unsigned(&json, job->device);
-        st_json_name(&json, "inode");
-        st_json_unsigned(&json, job->inode);
-    } else {
-        st_json_name(&json, "graph");
-        st_json_text(&json, job->call->path);
-    }
+    put_graph(&json, job);
     char name[OP_NAME_BYTES];
     op_put_text(&json, "operation", op_name(job->call->op, name));
     st_json_name(&json, "request");
     op_request_encode(job->call, &json);
     if (job->input_count > 0)
         put_names(&json, "inputs", job->inputs, job->input_count);
+    if (job->part_count > 0)
+        host_bundle_put(&json, job->parts, job->part_count);
     put_flag(&json, "folder", job->folder >= 0);
     put_flag(&json, "once", job->once);
     put_flag(&json, "confirm", job->once);
@@ -136,6 +143,8 @@ static sluice_status send_line(co_call *call, const pf_buffer *line, const int *
                                sluice_error *err)
 {
     size_t done = 0;
+    if (line->length >= HOST_LINE_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request has at most %u bytes as JSON", HOST_LINE_MAX);
     return pf_socket_send(call->fd, line->data, line->length, descriptors, count, &done, err);
 }
 
@@ -205,8 +214,6 @@ sluice_status co_call_send(co_call *call, const char *method, const char *params
     st_json_raw(&json, params, strlen(params));
     st_json_object_end(&json);
     sluice_status status = st_json_end(&json, true, err);
-    if (status == SLUICE_OK && line.length >= HOST_LINE_MAX)
-        status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request has at most %u bytes as JSON", HOST_LINE_MAX);
     if (status == SLUICE_OK)
         status = send_line(call, &line, descriptors, count, err);
     pf_buffer_free(&line);
@@ -245,6 +252,26 @@ sluice_status co_call_ask(co_call *call, const char *method, const char *params,
 }
 
 /* ---- a job ---- */
+
+sluice_status co_call_find_graph(co_call *call, const co_call_job *job, sluice_error *err)
+{
+    pf_buffer params = {0};
+    st_tree *tree = NULL;
+    const st_node *result = NULL;
+    st_json json;
+    sluice_status status;
+    st_json_begin(&json, &params);
+    st_json_object(&json);
+    put_graph(&json, job);
+    st_json_object_end(&json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
+    status = co_call_ask(call, "list", (const char *)params.data, &tree, &result, err);
+done:
+    st_tree_free(tree);
+    pf_buffer_free(&params);
+    return status;
+}
 
 typedef struct call_listener {
     op_call *call;
@@ -285,7 +312,7 @@ static sluice_status put(call_listener *to, unsigned stream, const st_node *text
 {
     if (!text || text->kind != ST_NODE_STRING || text->length == 0)
         return SLUICE_OK;
-    if (stream == 1 && !to->call->each)
+    if (stream == 1 && (!to->call->each || op_result_is_text(to->call)))
         return pf_output_write(to->call->out, text->text, text->length, err);
     for (const char *at = text->text, *end = at + text->length; at < end;) {
         const char *newline = memchr(at, '\n', (size_t)(end - at)), *next = newline ? newline + 1 : end;

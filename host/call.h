@@ -22,11 +22,15 @@ typedef struct co_call_job {
     const char *const *inputs; /* names, and what they are: the supervisor opens nothing */
     const int *descriptors;
     uint32_t input_count;
+    const pf_input_part *parts; /* of the input HOST_BUNDLE (host/files.h) */
+    uint32_t part_count;
     int folder;   /* the working folder, or -1 */
     bool once;    /* some input can be read once only */
     bool streams; /* output is wanted as it comes */
 } co_call_job;
 
+/* NOT_FOUND if the job's graph is not hosted there for this user. */
+sluice_status co_call_find_graph(co_call *call, const co_call_job *job, sluice_error *err);
 /* Would this request fit into one line? Else its text has to go as an input. */
 bool co_call_fits(const co_call_job *job);
 /* op_run, by the host. NOT_FOUND with *ret_hosted false: the graph is not hosted there. SIGINT asks for the job to be

@@ -22,7 +22,7 @@
  *   lineage.c  the newest commits of a branch
  *   page.c     the status page; draw.c its drawings, assets.c what does not change
  *   region.c   the shared regions of standing runners
- *   work.c     inside a runner; task.c, its operation
+ *   work.c     inside a runner; task.c, its operation; files.c, its inputs and output
  *   call.c     the client's side (host/call.h)
  *
  * One process, one thread; nothing here waits but for the next event. Everything that a client or a tenant can make

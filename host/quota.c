@@ -69,7 +69,7 @@ static bool frees_space(const op_call *call)
 static bool may_replace_by_less(const op_call *call)
 {
     return call->op == &op_schema_apply_def ||
-           (call->op == &op_load_def && op_number(call, "mode") == CO_LOAD_OVERWRITE);
+           ((call->op == &op_load_def || call->op == &op_import_def) && op_number(call, "mode") == CO_LOAD_OVERWRITE);
 }
 
 sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, pf_buffer *storage,

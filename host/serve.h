@@ -13,9 +13,6 @@
 #include "host/quota.h"
 #include "ops/op.h"
 
-/* As the value of --rejects and the name of an input: the skipped rows go to that descriptor, a regular file. */
-#define HOST_REJECTS "<rejects>"
-
 /* What became of a job whose process died, found by the next one. */
 typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
 
@@ -27,6 +24,7 @@ typedef struct co_host_task {
     const st_node *params;  /* of the submit request */
     bool terminal;          /* the client's standard error is one */
     bool foreign;           /* the client is another user than the supervisor: no path is opened for it */
+    int output;             /* the descriptor HOST_OUTPUT (host/files.h); -1: none */
     const char *actor;      /* for its commits; NULL: the default */
     pf_id operation;        /* for a job that brought none: the same one at each attempt */
     unsigned attempt;       /* from 1 */

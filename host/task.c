@@ -2,6 +2,7 @@
  * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
  */
 #include "coord/recovery/fate.h"
+#include "host/files.h"
 #include "host/serve.h"
 #include "ops/document.h"
 #include "ops/table.h"
@@ -37,6 +38,8 @@ static void apply_task(const co_host_task *task, op_call *call)
         op_set_content(call, text->text, text->length);
     if (has_field(call, "op-id") && !op_given(call, "op-id"))
         op_set(call, "op-id")->id = task->operation;
+    if (task->output >= 0)
+        pf_output_give(op_output_path(call), task->output);
     if (has_field(call, "workers"))
         op_set_number(call, "workers", task->workers);
     if (has_field(call, "memory") && (!op_given(call, "memory") || op_number(call, "memory") > task->memory))
@@ -60,27 +63,22 @@ static void find_fate(co_host_task *task, const op_call *call)
 
 static sluice_status require_descriptor(void *context, const char *path, sluice_error *err)
 {
-    const co_host_task *task = context;
-    const st_node *inputs = op_member(task->params, "inputs");
-    for (const st_node *name = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->first : NULL; name; name = name->next)
-        if (strcmp(name->text, path) == 0)
-            return SLUICE_OK;
+    (void)context;
+    if (pf_input_is_given(path))
+        return SLUICE_OK;
     pf_fail(err, SLUICE_PERMISSION, "a supervisor does not open files for other users");
     pf_hint(err, "name each file in \"inputs\" and send its descriptor");
     return SLUICE_PERMISSION;
 }
 
-static sluice_status check_files(co_host_task *task, const op_call *call, sluice_error *err)
+static sluice_status check_files(const co_host_task *task, const op_call *call, sluice_error *err)
 {
-    const char *rejects = has_field(call, "rejects") ? op_text(call, "rejects") : NULL;
-    if (rejects && strcmp(rejects, HOST_REJECTS) == 0)
-        PF_TRY(require_descriptor(task, rejects, err));
-    else if (op_writes_files(call)) {
+    if (op_output_path(call) && task->output < 0) {
         pf_fail(err, SLUICE_PERMISSION, "a supervisor does not write files for other users");
-        pf_hint(err, "without --rejects, skipped rows are reported on standard error");
+        pf_hint(err, "send a descriptor for the output, named \"" HOST_OUTPUT "\" in \"inputs\"");
         return SLUICE_PERMISSION;
     }
-    return op_each_input(call, require_descriptor, task, err);
+    return op_each_input(call, require_descriptor, NULL, err);
 }
 
 /* The retry of a write that has committed adds nothing, and must not be told that it failed. */

@@ -5,6 +5,7 @@
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
 #include "adapters/registry.h"
+#include "host/files.h"
 #include "host/host.h"
 #include "platform/check.h"
 #include "platform/confine.h"
@@ -34,6 +35,8 @@ typedef struct work_state {
     int64_t heap_told_ns;
     host_answer answer;
     char *line;
+    host_files files;
+    bool confined;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
 } work_state;
@@ -137,7 +140,6 @@ static int run(work_state *worker, const st_node *params)
     const op_def *op = worker->order.command;
     const st_node *inputs = st_node_member(params, "inputs");
     uint32_t input_count = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->count : 0;
-    const char **names = texts_of(input_count > 0 ? inputs : NULL);
     const char **list = texts_of(words);
     union { /* the program's own words are not const, and are not written to */
         const char **const_words;
@@ -151,6 +153,7 @@ static int run(work_state *worker, const st_node *params)
                          .looks = worker->order.looks != 0,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
+                         .output = worker->files.output,
                          .actor = worker->order.actor[0] ? worker->order.actor : NULL,
                          .operation = worker->order.operation,
                          .attempt = worker->order.attempt,
@@ -160,14 +163,9 @@ static int run(work_state *worker, const st_node *params)
                          .memory = worker->order.memory,
                          .stopped_seconds = worker->order.stopped_seconds};
     int exit = 1;
-    if (names && list) {
+    if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
-        pf_inputs_give(names, worker->descriptors, task.looks ? 0 : input_count);
-        for (uint32_t i = 0; i < input_count && !task.looks; i++) {
-            if (strcmp(names[i], HOST_REJECTS) == 0)
-                pf_output_give(HOST_REJECTS, worker->descriptors[i]);
-        }
         if (is_true(params, "confirm") && !task.looks)
             pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
         exit =
@@ -175,11 +173,8 @@ static int run(work_state *worker, const st_node *params)
         worker->answer.fate = (uint32_t)task.fate;
         worker->answer.commit = task.commit;
         note_failure(worker, &task.failure);
-        pf_output_give(NULL, -1);
-        pf_inputs_give(NULL, NULL, 0);
         pf_inputs_confirm_with(-1);
     }
-    free(names);
     free(list);
     return exit;
 }
@@ -194,35 +189,19 @@ static void doubt_graph(work_state *worker, int exit)
     worker->graph = NULL;
 }
 
-static bool has_folder(const work_state *worker)
-{
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t line = 0;
-    bool has = false;
-    if (worker->order.foreign == 0 && worker->order.looks == 0 &&
-        st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) == SLUICE_OK)
-        has = is_true(st_node_member(st_tree_root(tree), "params"), "folder");
-    st_tree_free(tree);
-    return has;
-}
-
 static bool may_need_duckdb(const work_state *worker)
 {
-    for (uint32_t i = 0; i < worker->descriptor_count; i++)
-        if (pf_descriptor_begins_with(worker->descriptors[i], "PAR1"))
-            return true;
-    return memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
+    return pf_given_input_begins_with("PAR1") || memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
            memmem(worker->line, worker->order.length, "parquet", 7);
 }
 
 /* For good, at the first order. Opening the graph once before leaves the evidence of its preflight, whose probe works
  * beside the graph. A command that writes a file for its user (the request has his folder with it) is not confined. */
-static bool confine(work_state *worker)
+static bool confine(work_state *worker, const st_node *params)
 {
     pf_confinement confinement;
     st_graph *graph = NULL;
-    if (!worker->place->stays && has_folder(worker))
+    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && is_true(params, "folder"))
         return true;
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
@@ -248,14 +227,21 @@ static int run_redirected(work_state *worker, const st_node *params)
     return exit;
 }
 
+/* Returns the exit status, or -1 if the runner cannot go on. */
 static int run_order(work_state *worker)
 {
     st_tree *tree = NULL;
     const char *problem = NULL;
     uint64_t line = 0;
     int exit = 1;
-    if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) == SLUICE_OK)
-        exit = run_redirected(worker, st_node_member(st_tree_root(tree), "params"));
+    if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) != SLUICE_OK)
+        return exit;
+    const st_node *params = st_node_member(st_tree_root(tree), "params");
+    if (host_files_begin(&worker->files, worker->order.looks ? NULL : params, worker->descriptors)) {
+        worker->confined = worker->confined || confine(worker, params);
+        exit = worker->confined ? run_redirected(worker, params) : -1;
+    }
+    host_files_end(&worker->files);
     st_tree_free(tree);
     return exit;
 }
@@ -306,7 +292,6 @@ int host_work(const host_place *place)
         worker.publisher = (shm_publisher){.region = place->region, .token = place->token};
     }
     open_graph(&worker);
-    bool confined = false;
     while (next_order(&worker)) {
         worker.answer = (host_answer){0};
         if (host_is_change(worker.order.command)) {
@@ -319,11 +304,10 @@ int host_work(const host_place *place)
             pf_memory_bound(worker.order.memory);
         bounded = true;
         open_graph(&worker);
-        if (!confined && !confine(&worker))
-            return 1;
-        confined = true;
         uint64_t share = pf_memory_share();
         int exit = run_order(&worker);
+        if (exit < 0)
+            return 1;
         pf_memory_bound_again(share);
         drop_order(&worker);
         tell_heap(&worker);

@@ -32,7 +32,7 @@ enum op_field_trait {
     OP_POSITIVE = 1 << 2,
     OP_BRANCH = 1 << 3, /* names an existing branch: NOT_FOUND suggests the nearest one */
     OP_INPUT = 1 << 4,  /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
-    OP_OUTPUT = 1 << 5  /* a file to write; a host refuses it to other users */
+    OP_OUTPUT = 1 << 5  /* a file to write; for other users, a host receives it as a descriptor */
 };
 
 typedef struct op_field {

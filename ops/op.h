@@ -133,7 +133,10 @@ void op_request_encode(const op_call *call, st_json *json);
 /* Each file that the request would read. */
 typedef sluice_status op_path_fn(void *context, const char *path, sluice_error *err);
 sluice_status op_each_input(const op_call *call, op_path_fn *each, void *context, sluice_error *err);
-bool op_writes_files(const op_call *call);
+bool op_takes_untyped(const op_call *call); /* may an input be a path without TYPE=? */
+bool op_is_untyped(const char *input);      /* if so, is this one? */
+/* The file that the request would write; NULL: none. Of several fields, an operation writes only the first. */
+const char *op_output_path(const op_call *call);
 
 void op_spell_error(sluice_error *err, sluice_spelling spelling);
 

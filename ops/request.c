@@ -178,6 +178,17 @@ void op_request_encode(const op_call *call, st_json *json)
 
 /* ---- files ---- */
 
+bool op_takes_untyped(const op_call *call)
+{
+    return op_field_index(call->op, "plan-out") >= 0 ||
+           (op_field_index(call->op, "plan") >= 0 && op_given(call, "plan"));
+}
+
+bool op_is_untyped(const char *input)
+{
+    return input[strcspn(input, "=/")] != '=';
+}
+
 sluice_status op_each_input(const op_call *call, op_path_fn *each, void *context, sluice_error *err)
 {
     bool has_content = op_field_index(call->op, "text") >= 0 && op_given(call, "text");
@@ -190,17 +201,22 @@ sluice_status op_each_input(const op_call *call, op_path_fn *each, void *context
             PF_TRY(each(context, value->text, err));
         for (uint64_t k = 0; field->kind == OP_LIST && k < value->number; k++) {
             const char *equals = strchr(value->items[k], '=');
-            if (equals && equals[1]) /* the operation refuses anything else */
+            if (op_takes_untyped(call) && op_is_untyped(value->items[k]))
+                PF_TRY(each(context, value->items[k], err));
+            else if (equals && equals[1]) /* the operation refuses anything else */
                 PF_TRY(each(context, equals + 1, err));
         }
     }
     return SLUICE_OK;
 }
 
-bool op_writes_files(const op_call *call)
+const char *op_output_path(const op_call *call)
 {
-    for (uint32_t i = 0; call->op->fields[i].name; i++)
-        if (call->op->fields[i].traits & OP_OUTPUT && call->values[i].given)
-            return true;
-    return false;
+    for (uint32_t i = 0; call->op->fields[i].name; i++) {
+        const op_value *value = &call->values[i];
+        if (call->op->fields[i].traits & OP_OUTPUT && value->given) /* "--plan-out -" makes the plan the result */
+            return strcmp(call->op->fields[i].name, "plan-out") == 0 && strcmp(value->text, "-") == 0 ? NULL
+                                                                                                      : value->text;
+    }
+    return NULL;
 }

@@ -28,7 +28,8 @@ struct pf_input {
     bool nameless;                    /* `name` is for messages only: no file has it */
     bool end_reported, end_confirmed; /* see pf_inputs_confirm_with */
     uint64_t device, inode;
-    uint64_t position; /* of pf_input_read on a regular file */
+    const pf_input_part *part; /* the range of `fd` that it is, and then `fd` is borrowed; or NULL */
+    uint64_t position;         /* of pf_input_read on a regular file */
     char *name;
 };
 
@@ -62,7 +63,9 @@ static struct {
     const char *const *names;
     const int *descriptors;
     uint32_t count;
-    int confirmer;
+    const pf_input_part *parts;
+    uint32_t part_count;
+    int parts_descriptor, confirmer;
 } given = {.confirmer = -1};
 
 void pf_inputs_confirm_with(int socket)
@@ -82,9 +85,27 @@ void pf_inputs_give(const char *const *names, const int *descriptors, uint32_t c
     given.count = count;
 }
 
+void pf_inputs_give_parts(const pf_input_part *parts, uint32_t count, int descriptor)
+{
+    given.parts = parts;
+    given.part_count = count;
+    given.parts_descriptor = descriptor;
+}
+
+static const pf_input_part *find_part(const char *path)
+{
+    for (uint32_t i = 0; i < given.part_count; i++) {
+        if (strcmp(given.parts[i].name, path) == 0)
+            return &given.parts[i];
+    }
+    return NULL;
+}
+
 /* The descriptor given for a name; -1: none. */
 static int find_given(const char *path)
 {
+    if (find_part(path))
+        return given.parts_descriptor;
     for (uint32_t i = 0; i < given.count; i++) {
         if (strcmp(given.names[i], path) == 0)
             return given.descriptors[i];
@@ -97,12 +118,23 @@ bool pf_input_is_given(const char *name)
     return find_given(name) >= 0;
 }
 
-bool pf_descriptor_begins_with(int descriptor, const char *text)
+static bool has_text_at(int descriptor, uint64_t offset, const char *text)
 {
     char head[16];
     size_t length = strnlen(text, sizeof head);
 
-    return pread(descriptor, head, length, 0) == (ssize_t)length && memcmp(head, text, length) == 0;
+    return pread(descriptor, head, length, (off_t)offset) == (ssize_t)length && memcmp(head, text, length) == 0;
+}
+
+bool pf_given_input_begins_with(const char *text)
+{
+    bool found = false;
+
+    for (uint32_t i = 0; i < given.count && !found; i++)
+        found = has_text_at(given.descriptors[i], 0, text);
+    for (uint32_t i = 0; i < given.part_count && !found; i++)
+        found = has_text_at(given.parts_descriptor, given.parts[i].offset, text);
+    return found;
 }
 
 /* A pipe on standard input is taken as it is: opened again by a name, one whose writer has gone would never end. */
@@ -146,7 +178,8 @@ sluice_status pf_input_open(const char *path, pf_input **ret_input, sluice_error
         status = pf_fail_memory(err);
         goto done;
     }
-    input->fd = open_input(path, has, standard);
+    input->part = find_part(path);
+    input->fd = input->part ? has : open_input(path, has, standard);
     if (input->fd < 0 || fstat(input->fd, &st) != 0) {
         status = fail_input(errno, input->name, err);
         goto done;
@@ -156,7 +189,8 @@ sluice_status pf_input_open(const char *path, pf_input **ret_input, sluice_error
         goto done;
     }
     /* Standard input is read from where it stands, by whatever came before us: never by ranges. */
-    input->regular = S_ISREG(st.st_mode) && !standard && (has < 0 || lseek(input->fd, 0, SEEK_CUR) == 0);
+    input->regular =
+        input->part || (S_ISREG(st.st_mode) && !standard && (has < 0 || lseek(input->fd, 0, SEEK_CUR) == 0));
     input->device = st.st_dev;
     input->inode = st.st_ino;
 done:
@@ -190,7 +224,7 @@ void pf_input_close(pf_input *input)
 {
     if (input == NULL)
         return;
-    if (input->fd >= 0)
+    if (input->fd >= 0 && !input->part)
         (void)close(input->fd);
     free(input->parked);
     free(input->name);
@@ -312,6 +346,8 @@ sluice_status pf_input_identify(pf_input *input, pf_input_identity *ret_identity
     if ((input->parked ? stat(input->parked, &st) : fstat(input->fd, &st)) != 0)
         return errno == ENOENT ? fail_changed(input, err) : fail_input(errno, input->name, err);
     *ret_identity = identity_of(&st);
+    if (input->part)
+        ret_identity->size = input->part->size;
     return SLUICE_OK;
 }
 
@@ -344,6 +380,11 @@ sluice_status pf_input_read_at(pf_input *input, uint64_t offset, void *bytes, si
     PF_ASSERT(input->regular);
     if (!pf_add_u64(offset, length, &end) || end > INT64_MAX)
         return pf_fail(err, SLUICE_INTERNAL, "an input is read beyond what a file can hold");
+    if (input->part) {
+        uint64_t start = offset < input->part->size ? offset : input->part->size;
+        length = end < input->part->size ? length : (size_t)(input->part->size - start);
+        offset = input->part->offset + start;
+    }
     PF_TRY(acquire(input, &fd, err));
     while (status == SLUICE_OK && got < length) {
         ssize_t n = pread(fd, to + got, length - got, (off_t)(offset + got));

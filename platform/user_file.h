@@ -36,9 +36,16 @@ void pf_input_park(pf_input *input);
  * call; a count of 0 ends it. What is given is known by its descriptor alone: whether its name means another file by
  * now is not asked. */
 void pf_inputs_give(const char *const *names, const int *descriptors, uint32_t count);
+typedef struct pf_input_part {
+    const char *name;
+    uint64_t offset, size; /* their sum is at most INT64_MAX */
+} pf_input_part;
+/* The same for inputs that are ranges of one regular file. They all use `descriptor` itself, so their number is not
+ * bound by the limit of open files. Their names take precedence. */
+void pf_inputs_give_parts(const pf_input_part *parts, uint32_t count, int descriptor);
 bool pf_input_is_given(const char *name);
-/* Is it a regular file that begins with this text (at most 16 bytes)? Its position stays. */
-bool pf_descriptor_begins_with(int descriptor, const char *text);
+/* Does a given regular input begin with this text (at most 16 bytes)? Its position stays. */
+bool pf_given_input_begins_with(const char *text);
 /* A pipe also ends when its pipeline is killed. From here on, the end of a stream counts only once the peer of this
  * socket has echoed a byte; if it has closed the socket instead, the read fails with CANCELLED. -1 turns that off.
  * The socket stays the caller's, and forked readers must keep it open. */
@@ -130,7 +137,8 @@ bool pf_output_is_unread(const pf_output *output);
 
 /* The folder that a path lies in, absolute and with a slash at its end, by the text alone (links are not resolved). */
 sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *err);
-/* Is the path, or else its nearest existing parent, this directory or below it? Links are resolved. */
+/* Is the path, or else its nearest existing parent, this directory or below it? Links are resolved. False for
+ * the name of pf_output_give. */
 bool pf_path_is_inside(const char *path, const char *folder);
 /* Is it known that no folder has this path? False also where that may not be seen. */
 bool pf_folder_is_missing(const char *path);

@@ -43,6 +43,22 @@ struct pf_output {
     uint8_t buffer[OUTPUT_BUFFER];
 };
 
+static struct {
+    const char *name;
+    int fd;
+} given;
+
+void pf_output_give(const char *name, int fd)
+{
+    given.name = name;
+    given.fd = fd;
+}
+
+static bool is_given(const char *path)
+{
+    return given.name && strcmp(path, given.name) == 0;
+}
+
 static sluice_status fail_output(int error_number, const char *name, sluice_error *err)
 {
     const char *why = pf_errno_text(error_number);
@@ -192,6 +208,8 @@ sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *
 
 bool pf_path_is_inside(const char *path, const char *folder)
 {
+    if (is_given(path))
+        return false;
     char *copy = strdup(path), *place = pf_adopt_text(realpath(path, NULL)),
          *outer = pf_adopt_text(realpath(folder, NULL));
     for (char *parent = copy; !place && parent && strcmp(parent, ".") != 0 && strcmp(parent, "/") != 0;) {
@@ -217,17 +235,6 @@ bool pf_folder_is_missing(const char *path)
 
 /* ---- all outputs ---- */
 
-static struct {
-    const char *name;
-    int fd;
-} given;
-
-void pf_output_give(const char *name, int fd)
-{
-    given.name = name;
-    given.fd = fd;
-}
-
 static int open_given(void)
 {
     return lseek(given.fd, 0, SEEK_SET) == 0 ? fcntl(given.fd, F_DUPFD_CLOEXEC, 3) : -1;
@@ -241,8 +248,8 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
 
     if (output == NULL)
         return pf_fail_memory(err);
-    output->standard = strcmp(path, "-") == 0;
-    output->given = given.name && strcmp(path, given.name) == 0;
+    output->given = is_given(path);
+    output->standard = !output->given && strcmp(path, "-") == 0;
     output->made = !output->standard && !output->given && mode == PF_OUTPUT_NEW;
     output->swap = !output->standard && !output->given && mode == PF_OUTPUT_SWAP;
     output->named = false;

@@ -15,6 +15,7 @@
 
 #include "host/access.h"
 #include "host/call.h"
+#include "host/files.h"
 #include "host/mhd.h"
 #include "ops/document.h"
 #include "ops/remote/protocol.h"
@@ -66,12 +67,6 @@ sluice_status api_put_openapi(pf_buffer *out, sluice_error *err);
 
 /* ---- a request ---- */
 
-typedef struct api_part {
-    char *word;       /* TYPE=NAME */
-    const char *name; /* in `word`: it labels the descriptor, and is never opened */
-    pf_scratch *file;
-} api_part;
-
 typedef struct api_request {
     struct api_connection *connection;
     struct MHD_Connection *http;
@@ -94,12 +89,18 @@ typedef struct api_request {
     pf_buffer text;
     st_tree *tree; /* of `text` */
     struct MHD_PostProcessor *multipart;
-    api_part parts[OP_UPLOADS_MAX];
+    pf_scratch *bundle;   /* all inputs, in a row */
+    pf_input_part *parts; /* of `bundle`; their names are labels, which are never opened */
+    char **words;         /* of each part: TYPE=NAME, or only the name */
     uint32_t part_count;
+    bool has_plan;       /* among the parts */
     pf_sha256 part_head; /* tells a repeated announcement of the last part from a new part */
 
     /* relay.c */
     bool running, explained;
+    pf_scratch *file; /* that the job writes as its output file; or NULL */
+    bool sends_file;  /* the job is done, and `running` means that `file` is being sent */
+    uint64_t file_sent;
     int pipe;          /* with the output of a read; -1: none */
     uint64_t attempt;  /* that `held` came from */
     pf_buffer held;    /* output that is sent only when the job has ended */

@@ -1,6 +1,6 @@
 /*
- * The body of a request. Inputs and large content go to temporary files without a name; the job gets their descriptors.
- * An input's name only labels it in errors and gives its format.
+ * The body of a request. Inputs and large content go to one temporary file without a name; the job gets its descriptor.
+ * An input's name is never opened. It labels the input in errors and plans, and gives its format and inferred type.
  */
 #include "host/api/api.h"
 #include "store/format/utf8.h"
@@ -29,47 +29,69 @@ static bool is_taken(const api_request *request, const char *name)
     return false;
 }
 
+static sluice_status grow_parts(api_request *request)
+{
+    size_t count = request->part_count;
+    if (count & (count - 1)) /* the arrays double at powers of two */
+        return SLUICE_OK;
+    pf_input_part *parts = realloc(request->parts, (2 * count + 1) * sizeof *parts);
+    if (!parts)
+        return pf_fail_memory(&request->error);
+    request->parts = parts;
+    char **words = realloc(request->words, (2 * count + 1) * sizeof *words);
+    if (!words)
+        return pf_fail_memory(&request->error);
+    request->words = words;
+    return request->bundle ? SLUICE_OK : pf_scratch_open(&request->bundle, &request->error);
+}
+
 static sluice_status add_part(api_request *request, const char *type, const char *name)
 {
-    char number[16] = "";
-    if (request->part_count == OP_UPLOADS_MAX)
+    bool plans = strcmp(type, OP_PART_PLAN) == 0, typed = !plans && strcmp(type, OP_PART_UNTYPED) != 0;
+    char prefix[16] = "";
+    if (request->part_count - request->has_plan == OP_UPLOADS_MAX && !plans)
         return pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "a request has at most %u inputs", OP_UPLOADS_MAX);
-    if (!*type || strchr(type, '=') || strlen(type) >= API_NAME_BYTES || !st_utf8_is_valid(type, strlen(type)))
+    if (!*type || strpbrk(type, "=/") || strlen(type) >= API_NAME_BYTES || !st_utf8_is_valid(type, strlen(type)))
         return pf_fail(&request->error, SLUICE_INVALID_NAME, "an input has an invalid type name");
-    if (is_taken(request, name)) /* no label begins with such a directory */
-        (void)snprintf(number, sizeof number, "%u/", request->part_count + 1);
-    api_part *part = &request->parts[request->part_count];
-    if (asprintf(&part->word, "%s=%s%s", type, number, name) < 0)
-        return pf_fail_memory(&request->error);
-    part->name = part->word + strlen(type) + 1;
-    request->part_count++;
-    return pf_scratch_open(&part->file, &request->error);
+    if (plans && (request->has_plan || op_field_index(request->call.op, "plan") < 0))
+        return pf_fail(&request->error, SLUICE_USAGE,
+                       "only load and import take a part " OP_PART_PLAN ", and only one");
+    PF_TRY(grow_parts(request));
+    char **word = &request->words[request->part_count];
+    if (!typed && !op_is_untyped(name))
+        (void)snprintf(prefix, sizeof prefix, "./");
+    for (uint32_t number = request->part_count + 1;; number += OP_UPLOADS_MAX) {
+        if (asprintf(word, "%s%s%s%s", typed ? type : "", typed ? "=" : "", prefix, name) < 0)
+            return pf_fail_memory(&request->error);
+        if (!is_taken(request, *word + (typed ? strlen(type) + 1 : 0)))
+            break;
+        free(*word);
+        (void)snprintf(prefix, sizeof prefix, "%u/", number);
+    }
+    request->parts[request->part_count++] = (pf_input_part){.name = *word + (typed ? strlen(type) + 1 : 0)};
+    request->has_plan |= plans;
+    if (plans)
+        op_set_text(&request->call, "plan", *word);
+    else if (request->route.body == API_BODY_INPUTS)
+        return op_append(op_set(&request->call, "inputs"), *word, &request->error);
+    return SLUICE_OK;
 }
 
 static sluice_status append_to_part(api_request *request, const void *bytes, size_t length)
 {
-    return pf_scratch_append(request->parts[request->part_count - 1].file, bytes, length, &request->error);
+    request->parts[request->part_count - 1].size += length;
+    return pf_scratch_append(request->bundle, bytes, length, &request->error);
 }
 
 /* ---- multipart/form-data ---- */
 
-/* The last component of a client's path, after the directories named COLUMN=VALUE that make columns of Parquet. */
-static const char *label_of(const char *file)
-{
-    const char *label = file;
-    for (const char *at = file, *slash; (slash = strchr(at, '/')); at = slash + 1)
-        if (!memchr(at, '=', (size_t)(slash - at)))
-            label = slash + 1;
-    return *label ? label : "part";
-}
-
 static sluice_status begin_part(api_request *request, const char *type, const char *file, const char *content_type)
 {
     char name[LABEL_BYTES + 16];
-    const char *base = label_of(file), *extension = extension_of(content_type);
+    const char *base = *file ? file : "part", *extension = extension_of(content_type);
     if (strlen(base) > LABEL_BYTES || !st_utf8_is_valid(base, strlen(base)))
         return pf_fail(&request->error, SLUICE_USAGE, "the file name of a part is too long or not UTF-8");
-    bool extends = extension && !strchr(base, '.');
+    bool extends = extension && !strchr(strrchr(base, '/') ? strrchr(base, '/') : base, '.');
     (void)snprintf(name, sizeof name, "%s%s%s", base, extends ? "." : "", extends ? extension : "");
     return add_part(request, type, name);
 }
@@ -91,8 +113,7 @@ static enum MHD_Result take_part(void *context, enum MHD_ValueKind kind, const c
         /* The library may announce a part without data first, and then again with it. */
         const pf_sha256 names[] = {pf_sha256_of(key, strlen(key)), pf_sha256_of(file, strlen(file))};
         pf_sha256 head = pf_sha256_of(names, sizeof names);
-        if (!pf_sha256_equal(&head, &request->part_head) ||
-            pf_scratch_bytes(request->parts[request->part_count - 1].file) > 0)
+        if (!pf_sha256_equal(&head, &request->part_head) || request->parts[request->part_count - 1].size > 0)
             status = begin_part(request, key, file, content_type);
         request->part_head = head;
     }
@@ -176,10 +197,8 @@ static sluice_status end_inputs(api_request *request)
         request->multipart = NULL;
         PF_TRY(check_multipart(request, result));
     }
-    if (request->part_count == 0)
-        return pf_fail(&request->error, SLUICE_USAGE, "the multipart body has no parts");
-    for (uint32_t i = 0; i < request->part_count; i++)
-        PF_TRY(op_append(op_set(&request->call, "inputs"), request->parts[i].word, &request->error));
+    if (!op_given(&request->call, "inputs"))
+        return pf_fail(&request->error, SLUICE_USAGE, "the multipart body has no inputs");
     return SLUICE_OK;
 }
 
@@ -231,10 +250,11 @@ void api_body_free(api_request *request)
 {
     if (request->multipart)
         (void)mhd.destroy_post_processor(request->multipart);
-    for (uint32_t i = 0; i < request->part_count; i++) {
-        pf_scratch_close(request->parts[i].file);
-        free(request->parts[i].word);
-    }
+    for (uint32_t i = 0; i < request->part_count; i++)
+        free(request->words[i]);
+    free(request->words);
+    free(request->parts);
+    pf_scratch_close(request->bundle);
     st_tree_free(request->tree);
     pf_buffer_free(&request->text);
 }

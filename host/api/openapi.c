@@ -107,7 +107,8 @@ static void put_body(st_json *json, const api_route *route)
             if (format->loads && strcmp(format->type, API_JSON) != 0)
                 put_constant(json, format->type, bytes);
         put_constant(json, "multipart/form-data",
-                     "{'schema':{'type':'object','description':'Each part is named by its type',"
+                     "{'schema':{'type':'object','description':'Each part is named by its type. _plan is a plan, "
+                     "and _file an input of import or of a plan that has no type',"
                      "'additionalProperties':{'type':'string','format':'binary'}}}");
     } else if (strcmp(route->op->name, "schema") == 0) {
         put_constant(json, API_JSON, "{'schema':{'type':'object'}}");

@@ -94,11 +94,10 @@ static void put_job(const api_request *request, st_json *json)
     op_put_text(json, "operation", op_name(call->op, name));
     st_json_name(json, "request");
     op_request_encode(call, json);
-    if (request->part_count > 0) {
-        op_put_array(json, "inputs");
-        for (uint32_t i = 0; i < request->part_count; i++)
-            st_json_text(json, request->parts[i].name);
-        st_json_array_end(json);
+    if (request->bundle) { /* every operation with an output file has inputs */
+        op_put_json(json, "inputs",
+                    request->file ? "[\"" HOST_BUNDLE "\",\"" HOST_OUTPUT "\"]" : "[\"" HOST_BUNDLE "\"]");
+        host_bundle_put(json, request->parts, request->part_count);
     }
     op_put_bool(json, "output", is_read(request));
     op_put_bool(json, "stream", is_read(request) || !(call->op->traits & OP_SHORT));
@@ -108,11 +107,13 @@ static void put_job(const api_request *request, st_json *json)
 
 sluice_status api_submit(api_request *request)
 {
-    int descriptors[OP_UPLOADS_MAX + 1], ends[2] = {-1, -1};
+    int descriptors[3], ends[2] = {-1, -1};
     uint32_t count = 0;
     pf_buffer params = {0};
     st_json json;
     sluice_status status;
+    if (op_output_path(&request->call))
+        PF_TRY(host_output_open(&request->file, &request->error));
     begin_params(request, &json, &params);
     if (request->call.op->run)
         put_job(request, &json);
@@ -121,8 +122,10 @@ sluice_status api_submit(api_request *request)
     else if (strcmp(request->route.verb, "PUT") == 0)
         PF_GOTO(status, done, put_new_graph(request, &json));
     PF_GOTO(status, done, end_params(&json, &request->error));
-    for (; count < request->part_count; count++)
-        descriptors[count] = pf_scratch_descriptor(request->parts[count].file);
+    if (request->bundle)
+        descriptors[count++] = pf_scratch_descriptor(request->bundle);
+    if (request->file)
+        descriptors[count++] = pf_scratch_descriptor(request->file);
     if (is_read(request)) {
         PF_GOTO(status, done, pf_pipe_make(ends, &request->error));
         request->pipe = ends[0];
@@ -252,7 +255,23 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
         pf_error_clear(&request->error);
     else if (request->error.code == SLUICE_OK)
         return pf_fail(err, SLUICE_INTERNAL, "the job failed, and its error was lost");
+    request->running = request->sends_file = request->file && request->error.code == SLUICE_OK;
     return SLUICE_OK;
+}
+
+static sluice_status send_file(api_request *request, sluice_error *err)
+{
+    char piece[FIRST_STEP];
+    size_t got = 0;
+    bool unwritten = false;
+    PF_TRY(host_output_read(request->file, request->file_sent, piece, sizeof piece, &got, &unwritten, err));
+    request->running = got > 0 && !unwritten;
+    if (unwritten)
+        return SLUICE_OK;
+    if (request->file_sent == 0)
+        PF_TRY(pf_buffer_append(&request->pending, OP_EVENT_FILE "\n", sizeof OP_EVENT_FILE, err));
+    request->file_sent += got;
+    return put_output(request, piece, got, err);
 }
 
 static sluice_status take_message(api_request *request, const st_node *message, sluice_error *err)
@@ -293,7 +312,7 @@ static sluice_status relay(api_request *request, int timeout_ms, sluice_error *e
         PF_TRY(read_pipe(request, &empty, err));
     if (ready[0] && co_call_receive(*request->link, NULL) != SLUICE_OK)
         return fail_lost(request, err);
-    while (ready[0] && request->running) {
+    while (ready[0] && request->running && !request->sends_file) {
         st_tree *tree = NULL;
         PF_TRY(co_call_next(*request->link, &tree, err));
         if (!tree)
@@ -308,7 +327,7 @@ static sluice_status relay(api_request *request, int timeout_ms, sluice_error *e
 void api_relay(api_request *request, int timeout_ms)
 {
     sluice_error error;
-    if (relay(request, timeout_ms, &error) == SLUICE_OK)
+    if ((request->sends_file ? send_file(request, &error) : relay(request, timeout_ms, &error)) == SLUICE_OK)
         return;
     drop_link(request);
     request->running = request->explained = false;
@@ -338,6 +357,7 @@ void api_relay_free(api_request *request)
     if (request->running)
         drop_link(request);
     pf_descriptor_close(&request->pipe);
+    pf_scratch_close(request->file);
     pf_buffer_free(&request->held);
     pf_buffer_free(&request->line);
     pf_buffer_free(&request->pending);

@@ -79,6 +79,12 @@ static bool is_named(const op_field *field, const char *name)
     return !*name && (!*own || (field->kind == OP_LIST && strcmp(own, "s") == 0));
 }
 
+/* A response with events can carry an output file, whose name is then only a label. */
+static bool is_returned(const api_request *request, const op_field *field)
+{
+    return field->traits & OP_OUTPUT && api_type_is(api_header(request, "Accept"), OP_EVENTS_TYPE);
+}
+
 static sluice_status find_field(api_request *request, const char *name, uint32_t *ret_index)
 {
     const op_field *fields = request->route.op->fields;
@@ -87,7 +93,7 @@ static sluice_status find_field(api_request *request, const char *name, uint32_t
     st_nearest_begin(&nearest, name);
     for (uint32_t i = 0; fields[i].name; i++) {
         *ret_index = i;
-        if (is_named(&fields[i], name) && api_is_parameter(&fields[i]))
+        if (is_named(&fields[i], name) && (api_is_parameter(&fields[i]) || is_returned(request, &fields[i])))
             return SLUICE_OK;
         if (is_named(&fields[i], name))
             return pf_fail(&request->error, SLUICE_USAGE,

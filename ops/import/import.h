@@ -102,6 +102,7 @@ struct imp_job {
     bool remapped;           /* a load without the plan would read the files differently */
     st_schema *base;         /* of the graph; NULL: there is none */
     pf_id base_commit;
+    pf_sha256 digest;  /* of an import that has an operation id */
     st_schema *schema; /* of the plan, with the graph's types */
     imp_table *tables;
     uint32_t table_count;

@@ -227,7 +227,7 @@ static void accept_json(imp_job *job, co_load_input *input)
 
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
 {
-    PF_TRY(imp_list_inputs(job, expand, expand, err));
+    PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand, err));
     job->options.dialect.infers = !job->schema_only || !job->options.dialect.no_header;
     if (imp_option(job, "plan")->given)
         PF_TRY(imp_plan_inputs(job, err));

@@ -3,9 +3,9 @@
  * A pipe is copied to a temporary file first, so a slow producer does not run into the host's idle limit.
  */
 #include "ops/remote/remote.h"
-#include "ops/import/import.h"
 #include "ops/operation.h"
 #include "ops/remote/response.h"
+#include "ops/remote/upload.h"
 #include "platform/watch.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -20,8 +20,7 @@ typedef struct remote_call {
     pf_http_post post;
     op_response response;
     pf_buffer url, body, authorization;
-    imp_job inputs;
-    pf_http_part parts[OP_UPLOADS_MAX];
+    op_upload upload;
     pf_watch *watch;
 } remote_call;
 
@@ -77,7 +76,7 @@ static sluice_status put_query(void *context, const st_node *request, sluice_err
 
 static sluice_status encode_fields(const op_call *call, pf_buffer *text, sluice_error *err)
 {
-    static const char *const in_body[] = {"inputs", "file", "text"};
+    static const char *const in_body[] = {"inputs", "plan", "file", "text"};
     op_call fields = {.op = call->op};
     st_json json;
     memcpy(fields.values, call->values, sizeof fields.values);
@@ -93,13 +92,11 @@ static sluice_status encode_fields(const op_call *call, pf_buffer *text, sluice_
 
 static sluice_status spool(pf_input **input, sluice_error *err)
 {
-    char block[65536];
     pf_scratch *scratch = NULL;
     pf_input *copy = NULL;
     sluice_status status = pf_scratch_open(&scratch, err);
-    for (size_t got = 1; status == SLUICE_OK && got > 0;)
-        if ((status = pf_input_read(*input, block, sizeof block, &got, err)) == SLUICE_OK)
-            status = pf_scratch_append(scratch, block, got, err);
+    if (status == SLUICE_OK)
+        status = op_upload_copy(*input, scratch, err);
     if (status == SLUICE_OK)
         status = pf_scratch_input(scratch, pf_input_name(*input), &copy, err);
     pf_scratch_close(scratch);
@@ -110,29 +107,19 @@ static sluice_status spool(pf_input **input, sluice_error *err)
 
 static sluice_status open_inputs(remote_call *remote, sluice_error *err)
 {
-    const co_load_options *listed = &remote->inputs.options;
-    if (has_field(remote->call, "plan") && op_given(remote->call, "plan"))
-        return pf_fail(err, SLUICE_USAGE, "--plan is not available over HTTP");
-    PF_TRY(imp_list_inputs(&remote->inputs, true, false, err));
-    if (listed->input_count == 0)
-        return pf_fail(err, SLUICE_USAGE, "there is no input to load");
-    if (listed->input_count > OP_UPLOADS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request to a host has at most %u inputs", OP_UPLOADS_MAX);
-    for (uint32_t i = 0; i < listed->input_count; i++) {
-        pf_http_part *part = &remote->parts[remote->post.part_count++];
-        const co_load_input *given = &listed->inputs[i];
-        PF_TRY(given->scratch ? pf_scratch_input(given->scratch, "stream.arrows", &part->input, err)
-                              : pf_input_open(given->path, &part->input, err));
-        for (uint32_t k = 0; k < i; k++)
-            if (pf_input_is_same_stream(remote->parts[k].input, part->input))
-                return pf_fail(err, SLUICE_USAGE, "one stream is given as two inputs");
-    }
-    for (uint32_t i = 0; i < listed->input_count; i++) {
-        pf_http_part *part = &remote->parts[i];
-        if (!pf_input_is_regular(part->input))
-            PF_TRY(spool(&part->input, err));
-        part->name = listed->inputs[i].type;
-        part->file = pf_input_name(part->input);
+    op_upload *upload = &remote->upload;
+    pf_http_part *parts;
+    PF_TRY(op_upload_open(remote->call, upload, err));
+    PF_TRY(op_upload_open_output(upload, &remote->response.file, err));
+    IMP_NEW(&upload->job, parts, upload->count + 1);
+    remote->post.parts = parts;
+    for (uint32_t i = 0; i < upload->count + (upload->plan.input != NULL); i++) {
+        op_upload_file *file = i < upload->count ? &upload->files[i] : &upload->plan;
+        if (!pf_input_is_regular(file->input))
+            PF_TRY(spool(&file->input, err));
+        parts[remote->post.part_count++] = (pf_http_part){.name = file->type[0] ? file->type : OP_PART_UNTYPED,
+                                                          .file = pf_input_name(file->input),
+                                                          .input = file->input};
     }
     return SLUICE_OK;
 }
@@ -238,21 +225,18 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
 
 sluice_status op_run_remote(op_call *call, sluice_error *err)
 {
-    remote_call remote = {.call = call, .inputs = {.call = call}};
+    remote_call remote = {.call = call};
     if (call->op->traits & OP_LOCAL) {
         pf_fail(err, SLUICE_USAGE, "%s needs the graph's directory, not a URL", call->op->name);
-        pf_hint(err,
-                "run it on the host's machine; over HTTP, load sends files, and the command's backup fetches a copy");
+        pf_hint(err, "run it on the host's machine, or on a copy from the command's backup; an operator creates graphs "
+                     "with PUT");
         return SLUICE_USAGE;
     }
-    remote.post =
-        (pf_http_post){.parts = remote.parts, .context = &remote, .receive = receive, .cancelled = is_cancelled};
+    remote.post = (pf_http_post){.context = &remote, .receive = receive, .cancelled = is_cancelled};
     remote.response = (op_response){.call = call, .post = &remote.post};
     sluice_status status = exchange(&remote, err);
     pf_watch_close(remote.watch);
-    for (uint32_t i = 0; i < remote.post.part_count; i++)
-        pf_input_close(remote.parts[i].input);
-    imp_close(&remote.inputs);
+    op_upload_close(&remote.upload);
     op_response_free(&remote.response);
     pf_buffer_free(&remote.url);
     pf_buffer_free(&remote.body);

@@ -1,6 +1,5 @@
 #include "ops/remote/response.h"
 #include "ops/document.h"
-#include "ops/table.h"
 #include "store/schema/scalar.h"
 #include <string.h>
 
@@ -27,7 +26,9 @@ static sluice_status put_output(op_response *response, const char *at, const cha
 {
     op_call *call = response->call;
     pf_buffer *line = &response->document;
-    if (!call->each || call->op == &op_infer_def) { /* which prints a schema file */
+    if (response->in_file)
+        return pf_output_write(response->file, at, (size_t)(end - at), err);
+    if (!call->each || op_result_is_text(call)) {
         PF_TRY(pf_output_write(call->out, at, (size_t)(end - at), err));
         return response->left == 0 ? pf_output_flush(call->out, err) : SLUICE_OK;
     }
@@ -67,6 +68,8 @@ static sluice_status take_frame(op_response *response, sluice_error *err)
         return op_with_document(text, length, take_failure, response, err);
     if (strcmp(text, OP_EVENT_END) == 0)
         response->ended = true;
+    else if (response->file && strcmp(text, OP_EVENT_FILE) == 0)
+        response->in_file = true;
     else if (response->call->event)
         response->call->event(response->call->context, text);
     return SLUICE_OK;
@@ -103,11 +106,18 @@ sluice_status op_response_end(op_response *response, sluice_error *err)
                        response->post->status);
     if (err && response->failure.code != SLUICE_OK)
         *err = response->failure;
-    return response->failure.code;
+    if (response->failure.code != SLUICE_OK || !response->in_file)
+        return response->failure.code;
+    pf_output *file = response->file;
+    response->file = NULL;
+    sluice_status status = pf_output_close(file, true, err);
+    response->ended = status == SLUICE_OK; /* else the error is ours, and lacks the outcome */
+    return status;
 }
 
 void op_response_free(op_response *response)
 {
+    pf_output_discard(response->file);
     pf_buffer_free(&response->head);
     pf_buffer_free(&response->document);
 }

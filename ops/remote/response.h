@@ -12,6 +12,8 @@ typedef struct op_response {
     const pf_http_post *post;
     pf_buffer head;     /* an unfinished frame, or a whole body that has no frames */
     pf_buffer document; /* unfinished, for call->each */
+    pf_output *file;    /* the call's output file, or NULL */
+    bool in_file;       /* the host has begun to send it */
     uint64_t left;      /* of the output in the current frame */
     bool ended;         /* the host has reported the outcome, which is `failure` */
     sluice_error failure;

@@ -3,16 +3,21 @@
  *
  * A schema becomes visible only together with its rows, so a wrong guess is never stored. A new graph is built as a
  * draft and renamed into place. New types of an existing graph are loaded on a temporary branch, which is then merged.
+ * That merge carries the operation id, with a digest of the import's request and inputs.
  * The exception is an existing empty directory, which may be a mount point and cannot be replaced: there, all rows are
  * checked before the graph is created.
  */
 #include "ops/import/import.h"
 #include "adapters/merge/merge.h"
 #include "adapters/schema/schema_change.h"
+#include "coord/recovery/fate.h"
 #include "ops/write/inputs.h"
 #include "platform/user_tree.h"
 #include "platform/watch.h"
 #include "store/state/init.h"
+#include <stdlib.h>
+
+#define DIGEST_STEP ((size_t)256 << 10)
 
 static const op_field fields[] = {
     {"plan-out", 0, OP_TEXT, "FILE", "write the decisions as an editable plan, and load nothing", OP_OUTPUT},
@@ -93,25 +98,99 @@ static sluice_status load_branch(imp_job *job, const char *branch, co_load_resul
     options.branch = branch;
     options.create_branch = false;
     options.from = NULL;
-    options.if_head = (pf_id){0};
+    options.if_head = options.operation = (pf_id){0};
     PF_TRY(co_schema_apply(job->call->graph, &schema, &receipt, err));
     return op_load_run(job->call, &options, result, err);
+}
+
+static sluice_status digest_source(pf_sha256_stream *stream, const wk_source *source, sluice_error *err)
+{
+    char *block = malloc(DIGEST_STEP);
+    sluice_status status = block ? SLUICE_OK : pf_fail_memory(err);
+
+    pf_sha256_add(stream, &source->size, sizeof source->size);
+    for (uint64_t at = 0; at < source->size && status == SLUICE_OK; at += DIGEST_STEP) {
+        size_t length = source->size - at < DIGEST_STEP ? (size_t)(source->size - at) : DIGEST_STEP;
+        status = wk_source_read(source, at, block, length, err);
+        pf_xxh128 digest = pf_xxh128_of(block, status == SLUICE_OK ? length : 0);
+        pf_sha256_add(stream, &digest, sizeof digest);
+    }
+    free(block);
+    return status;
+}
+
+/* Without an inferred plan, which depends on the types that the first attempt has added. */
+static sluice_status digest_request(const imp_job *job, pf_sha256 *ret_digest, sluice_error *err)
+{
+    static const char *const ignored[] = {"op-id", "workers", "memory", "message", "rejects"};
+    op_call request = {.op = job->call->op};
+    pf_sha256_stream *stream = NULL;
+    pf_buffer text = {0};
+    st_json json;
+
+    memcpy(request.values, job->call->values, sizeof request.values);
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
+        op_set(&request, ignored[i])->given = false;
+    PF_TRY(pf_sha256_begin(&stream, err));
+    st_json_begin(&json, &text);
+    op_request_encode(&request, &json);
+    sluice_status status = st_json_end(&json, true, err);
+    pf_sha256_add(stream, text.data, text.length);
+    pf_buffer_free(&text);
+    if (job->entries)
+        pf_sha256_add(stream, job->plan.data, job->plan.length);
+    for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)
+        status = digest_source(stream, &job->tables[i].input.source, err);
+    *ret_digest = pf_sha256_end(stream);
+    return status;
+}
+
+static sluice_status merge_branch(imp_job *job, const char *branch, co_merge_result *merged, sluice_error *err)
+{
+    const co_load_options *options = &job->options;
+    wk_executor executor = op_executor(job->call);
+    co_merge_options merge = {.source = branch,
+                              .into = options->branch,
+                              .operation = options->operation,
+                              .request = pf_id_is_nil(&options->operation) ? NULL : &job->digest,
+                              .if_head = options->if_head,
+                              .message = options->message};
+
+    return co_merge(job->call->graph, &merge, &executor, merged, err);
+}
+
+/* Finds the result of an earlier attempt that added types. One that added none was a load, which finds its own. */
+static sluice_status find_earlier_merge(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    co_merge_result merged = {0};
+    co_fate fate = {0};
+
+    if (!job->base || pf_id_is_nil(&job->options.operation) || job->options.create_branch || job->options.dry_run)
+        return SLUICE_OK;
+    PF_TRY(digest_request(job, &job->digest, err));
+    PF_TRY(op_open(job->call, PF_WRITE, err));
+    PF_TRY(co_find_fate(job->call->graph, op_branch(job->call), &job->options.operation, &fate, err));
+    sluice_status status = fate.committed ? merge_branch(job, "import-repeated", &merged, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        result->receipt = merged.receipt;
+    co_merge_result_free(&merged);
+    if (status != SLUICE_IDEMPOTENCY_CONFLICT)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
 }
 
 static sluice_status publish_branch(imp_job *job, const char *branch, co_load_result *result, sluice_error *err)
 {
     const co_load_options *options = &job->options;
-    co_merge_options merge = {
-        .source = branch, .into = options->branch, .if_head = options->if_head, .message = options->message};
     co_merge_result merged = {0};
     co_branch_receipt created;
-    wk_executor executor = op_executor(job->call);
 
     if (options->create_branch)
         return co_branch_create(job->call->graph,
                                 &(co_branch_request){.name = options->branch, .from = branch, .operation = pf_id_new()},
                                 &created, err);
-    sluice_status status = co_merge(job->call->graph, &merge, &executor, &merged, err);
+    sluice_status status = merge_branch(job, branch, &merged, err);
     merged.receipt.inserted = result->receipt.inserted;
     merged.receipt.updated = result->receipt.updated;
     merged.receipt.deleted = result->receipt.deleted;
@@ -128,10 +207,13 @@ static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice
     co_branch_receipt receipt;
     sluice_error error = {0};
 
-    if (op_given(call, "op-id") || (job->options.create_branch && op_given(call, "if-head")))
-        return pf_fail(
-            err, SLUICE_USAGE,
-            "this import adds types to the graph, which rules out --op-id, and --if-head with --create-branch");
+    if (job->options.create_branch && (op_given(call, "op-id") || op_given(call, "if-head"))) {
+        pf_fail(err, SLUICE_USAGE,
+                "this import adds types to the graph, which rules out --create-branch on a host or with --op-id or "
+                "--if-head");
+        pf_hint(err, "create the branch first");
+        return SLUICE_USAGE;
+    }
     pf_id_text(&branch.operation, name + 7);
     pf_id_text(&job->base_commit, head); /* the plan's schema would undo a later schema change */
     PF_TRY(op_open(call, PF_WRITE, err));
@@ -173,6 +255,9 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     /* With these options the load would skip what contradicts a sample, not fail. */
     bool sample =
         !job->options.skip_bad_rows && !job->options.ignore_unknown && (job->base || !pf_path_exists(call->path));
+    PF_TRY(find_earlier_merge(job, result, err));
+    if (result->receipt.repeated)
+        return op_load_report(call, result, err);
     sluice_status status = attempt(job, sample, result, err);
 
     if (job->sampled &&
@@ -226,5 +311,4 @@ static sluice_status run_import(op_call *call, sluice_error *err)
     return status;
 }
 
-const op_def op_import_def = {
-    .name = "import", .traits = OP_WRITES | OP_COMMITS | OP_LOCAL, .fields = fields, .run = run_import};
+const op_def op_import_def = {.name = "import", .traits = OP_WRITES | OP_COMMITS, .fields = fields, .run = run_import};

@@ -37,7 +37,7 @@ static sluice_status list_inputs(const op_call *call, bool untyped, co_load_opti
     options->input_count = (uint32_t)count;
     for (uint64_t i = 0; i < words->number; i++) {
         const char *word = words->items[i], *equals = strchr(word, '=');
-        if (untyped && (!equals || memchr(word, '/', (size_t)(equals - word)))) {
+        if (untyped && op_is_untyped(word)) {
             *input++ = (co_load_input){.type = "", .path = word};
             continue;
         }

@@ -105,7 +105,7 @@ static sluice_status read_inputs(imp_job *job, sluice_error *err)
 {
     if (!op_given(job->call, "plan"))
         return imp_list_inputs(job, !job->call->hosted, false, err);
-    PF_TRY(imp_open(job, !job->call->hosted, err));
+    PF_TRY(imp_open(job, true, err));
     PF_TRY(imp_plan_bind(job, err));
     return imp_split(job, err);
 }

@@ -10,7 +10,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from typing import IO, Iterator
+from typing import IO, Iterator, Mapping
 
 from . import _library
 from ._operation import Operation
@@ -44,11 +44,12 @@ def _spool(given: Input, file: IO[bytes]) -> None:
 
 
 @contextlib.contextmanager
-def _started(words: list[str], output: IO[bytes], descriptors: list[int]) -> Iterator[subprocess.Popen[bytes]]:
+def _started(words: list[str], output: IO[bytes], descriptors: list[int],
+             environment: Mapping[str, str] | None) -> Iterator[subprocess.Popen[bytes]]:
     """An exception in the block cancels the command and waits for it."""
     # In its own session, or the terminal's Ctrl-C and ours would make the two signals that kill without cleaning up.
     with subprocess.Popen(words, stdout=output, stderr=subprocess.PIPE, pass_fds=descriptors,
-                          start_new_session=True) as process:
+                          start_new_session=True, env=environment and {**os.environ, **environment}) as process:
         try:
             yield process
         except BaseException:
@@ -77,8 +78,12 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
                                       "hint": "log() shows whether the write was committed"})
 
 
-def run(operation: Operation, path: str) -> None:
+def run(operation: Operation, path: str, environment: Mapping[str, str] | None = None) -> None:
+    """`environment` has the credentials for a URL."""
     command = find()
+    if command is None and environment:
+        raise refusal("NOT_FOUND", f"this {operation.name} to a URL needs the sluice command",
+                      "install the package with pip")
     if command is None:
         raise refusal("NOT_FOUND", "worker processes need the sluice command, which is not installed with the library",
                       "install the package with pip, or pass workers=0")
@@ -96,7 +101,7 @@ def run(operation: Operation, path: str) -> None:
                 descriptors.append(file.fileno())
                 words += [given.type, "arrow", str(file.fileno())]
         output = files.enter_context(tempfile.TemporaryFile())
-        with _started(words, output, descriptors) as process:
+        with _started(words, output, descriptors, environment) as process:
             _follow(process, operation)
         output.seek(0)
         operation.output = output.read()

@@ -54,10 +54,11 @@ def infer_schema(data: Sources, **dialect: Any) -> Document:
     return operation.document
 
 
-def import_graph(path: Path, *data: Path | Sources, progress: Progress | None = None,
+def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
                  rejects: list[Reject] | None = None, workers: int | None = None, **flags: Any) -> Document:
     """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
 
+    `path` may also be an open or connected graph.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
     flags; repeatable ones take lists. workers=0 runs in this process. Returns the command's JSON result, with the
     lines of its report in "decisions".
@@ -67,11 +68,12 @@ def import_graph(path: Path, *data: Path | Sources, progress: Progress | None = 
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
                for name, value in _dialect(workers=workers or None, **flags).items()}
     operation = Operation("import", request, inputs, None, progress, rejects)
+    place, environment = (path.path, path._environment()) if isinstance(path, Graph) else (os.fspath(path), None)
     with rows_in_files(operation):
-        if workers == 0 or (workers is None and _command.find() is None):
-            call_library(operation, path=os.fspath(path))
+        if not environment and (workers == 0 or (workers is None and _command.find() is None)):
+            call_library(operation, path=place)
         else:
-            _command.run(operation, os.fspath(path))
+            _command.run(operation, place, environment)
     return {**operation.document, "decisions": operation.info}
 
 
@@ -113,6 +115,10 @@ class Graph:
              rejects: list[Reject] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
         return self._local.run(Operation(name, fields, resolve(data), actor, progress, rejects))
+
+    def _environment(self) -> dict[str, str] | None:
+        """What the command needs, besides `path`, to reach the graph."""
+        return None
 
     # ---- reading ----
 

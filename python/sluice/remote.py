@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Callable, Sequence
 
 from . import _command
 from ._call import Lock
+from ._local import rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Sources, resolve
 from ._values import Document, Path, Place, choice, from_timestamp, place
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
 
 _POLL_SECONDS = 0.25
 _READ_AHEAD = 1000
+_OPEN_INPUTS = 128
 
 
 def connect(url: str, *, token: str | None = None, ca_file: Path | None = None) -> Graph:
@@ -77,7 +79,18 @@ class RemoteGraph(Graph):
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
         if name == "export":
             return self._run_on_copy(name, fields.pop("directory"), fields)
-        return self._open_host().run(Operation(name, fields, resolve(data), actor, progress, rejects))
+        operation = Operation(name, fields, resolve(data), actor, progress, rejects)
+        if "plan" not in fields and len(operation.inputs) <= _OPEN_INPUTS:
+            return self._open_host().run(operation)
+        # The command finds the files of a plan, and does not hold all inputs open.
+        if fields.get("workers") == 0:
+            del fields["workers"]
+        with rows_in_files(operation):
+            _command.run(operation, self.path, self._environment())
+        return operation
+
+    def _environment(self) -> dict[str, str]:
+        return self._open_host().environment
 
     def _run_on_copy(self, name: str, destination: Path, fields: Document) -> Operation:
         """The command fetches a copy of the graph and works from that."""
@@ -87,7 +100,7 @@ class RemoteGraph(Graph):
         flags = ["--" + field.replace("_", "-") + ("" if value is True else f"={value}")
                  for field, value in fields.items() if value is not False]
         done = subprocess.run([command, name, "--json", *flags, "--", self.path, destination], capture_output=True,
-                              env={**os.environ, **self._open_host().environment})
+                              env={**os.environ, **self._environment()})
         if done.returncode == 0:
             return Operation(name, fields, output=done.stdout)
         error = json.loads(done.stdout)["error"] if done.stdout else {"code": "INTERNAL", "message": f"{name} failed"}

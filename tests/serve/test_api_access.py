@@ -24,7 +24,7 @@ WRITERS = {
     "checkpoint_create",
     "checkpoint_delete",
 }
-ADMINS = {"schema_apply", "optimize", "index", "gc", "recover"}
+ADMINS = {"import", "schema_apply", "optimize", "index", "gc", "recover"}
 
 
 class Access(ApiTest):
@@ -145,6 +145,15 @@ class Access(ApiTest):
         )
         self.ok("POST", "load", part, {"Content-Type": "multipart/form-data; boundary=edge"})
         self.assertEqual(self.keys(), [9])
+        head = '--edge\r\nContent-Disposition: form-data; name="%s"; filename="%s"\r\n\r\n%s\r\n'
+        plan = json.dumps({"inputs": [{"file": secret, "mappings": [{"type": "P", "columns": {"id": "id"}}]}]})
+        form = {"Content-Type": "multipart/form-data; boundary=edge"}
+        self.assertEqual(self.ask("POST", "load", head % ("_plan", "p", plan) + "--edge--\r\n", form).status, 400)
+        body = head % ("_plan", secret, plan) + head % ("_file", secret, "id\n8\nbad\n") + "--edge--\r\n"
+        form["Accept"] = "application/vnd.sluice.events"
+        reply = self.ok("POST", "load", body, form, on_error="skip", rejects=secret)
+        self.assertIn(b'"record":"bad"', reply.body.partition(b'{"event":"file"}')[2])
+        self.assertEqual((self.keys(), self.read("secret.csv")), ([8, 9], rows(1, 1)))
         for query in ("from read_csv('%s')" % secret, "copy (select 1) to '%s'" % self.path("out")):
             self.assertEqual(self.ask("POST", "sql", query).status // 100, 4, query)
         self.assertFalse(os.path.exists(self.path("out")))

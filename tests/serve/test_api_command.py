@@ -2,6 +2,8 @@
 
 import json
 import os
+import re
+import resource
 import signal
 import subprocess
 import unittest
@@ -78,6 +80,72 @@ class Command(ApiTest):
         self.assertEqual(self.sluice("get", url, "P", "--json", "--", "-7").document, {"id": -7, "v": "east"})
         job = self.sluice("jobs", url, "--json").lines[0]["job"]
         self.assertIn("done", self.sluice("cancel", url, job).out)
+        self.end()
+
+    def test_import_plans_and_output_files_work_as_on_a_directory(self):
+        self.host("G", "L")
+        os.makedirs(self.path("data/City"))
+        for part in (1, 2):
+            self.write("data/City/part-%d.csv" % part, "name;size\nc%d;1\nd%d;2\n" % (part, part))
+        self.write("data/roads.csv", "from,to,km\nc1,c2,1.5\n")
+        self.write("data/README", "no data")
+        self.write("bad.csv", "id,v\n1,a\nten,b\n")
+        self.write("more.csv", "name;size\ne;3\n")
+
+        def both(line, written=None):
+            found = []
+            for graph in ("L", self.url()):
+                result = self.sluice(*line.replace("@", graph).split())
+                said = re.sub(r"commit .*", "", result.out), result.err
+                found.append((said, written and self.read(written)))
+                if written and graph == "L":
+                    os.remove(self.path(written))
+            self.assertEqual(found[1], found[0], line)
+            return found[1]
+
+        self.assertIn("data/roads.csv", both("import @ data --plan-out -")[0][0])
+        self.assertIn("data/roads.csv", both("import @ data --plan-out plan.json", "plan.json")[1])
+        self.assertIn('"size"', both("load @ T=more.csv --infer --schema-out s.json", "s.json")[1])
+        self.assertIn("City: 4 rows", both("import @ data")[0][0])
+        both("load @ --plan plan.json --mode overwrite")
+        both("load @ --plan plan.json data/roads.csv")
+        skip = "load @ P=bad.csv --on-error skip --rejects out.jsonl --op-id 0190a000-0000-7000-8000-000000000001"
+        rejected = both(skip, "out.jsonl")[1]
+        self.assertEqual(json.loads(rejected)["record"], "ten,b")
+        self.sluice(*skip.replace("@", self.url()).split())
+        self.assertEqual(self.read("out.jsonl"), rejected)
+        self.assertEqual(both("count @ --json")[0][0], '{"P":1,"City":4,"roads":2}\n')
+        onto_input = ("load", self.url(), "P=bad.csv", "--on-error", "skip", "--rejects", "bad.csv")
+        self.assertIn("also an input", self.sluice(*onto_input, code=2).err)
+        self.assertIn("admin", self.sluice("import", self.url(), "data", code=2, env={"SLUICE_TOKEN": "G-write"}).err)
+        self.end()
+
+    def test_an_import_that_adds_types_is_retried_safely(self):
+        self.host("G", env={"SLUICE_FAILPOINT": "publish.after_log_record_sync=kill@3"})
+        words = ("import", self.url(), "Town=t.csv", "--json", "--op-id", "0190a000-0000-7000-8000-000000000001")
+        self.write("t.csv", "id,size\n1,5\n2,6\n")
+        first, second = (self.sluice(*words).document for _ in range(2))
+        self.assertGreater(self.jobs()[0]["attempts"], 1)
+        self.assertEqual((second["repeated"], second["commit"]), (True, first["commit"]))
+        self.write("t.csv", "id,size\n3,5\n4,6\n")
+        self.assertEqual(self.finish(self.start(*words)).error["code"], "IDEMPOTENCY_CONFLICT")
+        self.assertEqual(self.sluice("count", self.url(), "Town").out, "2\n")
+        self.end()
+
+    def test_a_load_takes_more_files_than_a_process_may_open(self):
+        self.host("G")
+        os.mkdir(self.path("parts"))
+        for key in range(300):
+            self.write("parts/%d.csv" % key, rows(key, 1))
+        with open(self.path("parts/z"), "wb") as file:
+            self.sluice("sql", "G", "select 300 as id", "--format", "parquet", stdout=file)
+        few = {"preexec_fn": lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))}
+        for graph in (self.url(), "G"):
+            self.sluice("load", graph, "P=parts", "--mode", "overwrite", **few)
+            self.assertEqual((self.keys(), self.jobs()[-1]["command"]), (list(range(301)), "load"))
+        self.assertEqual(len(self.jobs()), 2)
+        self.write("parts/99.csv", "id,v\nbad,x\n")
+        self.assertIn("parts/99.csv:2", self.sluice("load", self.url(), "P=parts", "--mode", "upsert", code=4).err)
         self.end()
 
     def test_changes_are_followed(self):

@@ -46,6 +46,18 @@ class Connect(ApiTest):
             function(*arguments, **options)
         return caught.exception.code
 
+    def test_import_plans_and_many_files(self):
+        remote, plan = self.open(), self.path("plan.json")
+        towns = self.path(self.write("towns.csv", "id;size\n1;5\n"))
+        sluice.import_graph(remote, towns, plan_out=plan)
+        self.assertEqual(sluice.import_graph(remote, towns)["rows"], {"towns": 1})
+        self.write("towns.csv", "id;size\n2;6\n")
+        self.assertEqual((remote.load({}, plan=plan).inserted, remote.count("towns")), (1, 2))
+        for count in (70, 200):
+            parts = [self.path(self.write("%d.csv" % key, rows(key, 1))) for key in range(count)]
+            remote.load({"P": parts}, mode="overwrite")
+            self.assertEqual(remote.count("P"), count)
+
     def test_methods_agree_with_a_local_graph(self):
         remote, rejects = self.open(), []
         remote.apply_schema(SCHEMA)

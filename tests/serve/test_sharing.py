@@ -313,6 +313,11 @@ class Sharing(ServeTest):
         self.assertIn("set SLUICE_SOCKET", self.as_tenant("count", "../G", socket=False).err)
         self.assertIn("not hosted here", self.as_tenant("export", "H", "other").err)
         self.assertEqual(sorted(os.listdir(self.home)), ["bad.jsonl", "out", "p.csv"])
+        self.write("home/towns.csv", "id,size\n1,5\n")
+        self.assertIn('"towns.csv"', self.as_tenant("import", "G", "towns.csv", "--plan-out", "-").out)
+        self.assertEqual(self.as_tenant("import", "G", "towns.csv", "--plan-out", "plan").code, 0)
+        self.assertEqual(self.as_tenant("import", "G", "--plan", "plan").code, 0)
+        self.assertEqual(self.as_tenant("count", "G", "towns").out, "1\n")
         self.end()
 
     def test_a_backup_through_the_host_is_incremental_and_intact(self):

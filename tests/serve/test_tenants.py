@@ -97,8 +97,12 @@ class Tenants(ServeTest):
         self.serve()
         inside = self.path(self.write("G/cache/inside.csv", "a,b\n1,x\n"))
         self.write("plan", {"inputs": [{"file": inside, "mappings": [{"type": "P", "columns": {"id": "a", "v": "b"}}]}]})
-        for inputs in ((), (inside,), ("P=" + self.path("G/cache"),), ("P=" + self.path("G/cache/*.csv"),)):
-            self.assertEqual(self.finish(self.start("load", "G", "--plan", "plan", *inputs)).code, 2, inputs)
+        connection = self.connect()
+        self.addCleanup(connection.close)
+        for inputs in ([], ["P=" + self.path("G/cache")], ["P=" + self.path("G/cache/*.csv")]):
+            with open(self.path("plan")) as plan:
+                connection.submit("G", "load", {"plan": "plan", "inputs": inputs}, [plan.fileno()], inputs=["plan"])
+            self.assertEqual(connection.receive()["result"]["exit"], 2, inputs)
         self.finish(self.start("load", "G", "--plan", "plan", "P=" + self.write("own.csv", "a,b\n2,y\n")))
         self.assertEqual(self.keys(), [2])
         self.end()

@@ -1,0 +1,95 @@
+/* See ops/remote/upload.h. */
+#include "ops/remote/upload.h"
+#include "ops/remote/protocol.h"
+#include <string.h>
+
+/* The plan has been read already, perhaps from a pipe. */
+static sluice_status open_plan(op_upload *upload, sluice_error *err)
+{
+    pf_scratch *copy = NULL;
+    upload->plan = (op_upload_file){.type = OP_PART_PLAN, .path = op_text(upload->job.call, "plan")};
+    PF_TRY(pf_scratch_open(&copy, err));
+    sluice_status status = pf_scratch_append(copy, upload->job.plan.data, upload->job.plan.length, err);
+    if (status == SLUICE_OK)
+        status = pf_scratch_input(copy, upload->plan.path, &upload->plan.input, err);
+    pf_scratch_close(copy);
+    return status;
+}
+
+static sluice_status open_file(op_upload *upload, const co_load_input *given, sluice_error *err)
+{
+    op_upload_file *file = &upload->files[upload->count];
+    *file = (op_upload_file){.type = given->type, .path = given->path};
+    PF_TRY(given->scratch ? pf_scratch_input(given->scratch, "stream.arrows", &file->input, err)
+                          : pf_input_open(given->path, &file->input, err));
+    if (upload->count++ >= OP_UPLOAD_OPEN)
+        pf_input_park(file->input);
+    for (const op_upload_file *other = upload->files; !pf_input_is_regular(file->input) && other < file; other++)
+        if (pf_input_is_same_stream(other->input, file->input))
+            return pf_fail_private(err, SLUICE_USAGE, "a stream is given as two inputs",
+                                   "%s: a stream can be one input only: it cannot be read twice",
+                                   pf_input_name(file->input));
+    return SLUICE_OK;
+}
+
+sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err)
+{
+    imp_job *job = &upload->job;
+    job->call = call;
+    PF_TRY(imp_list_inputs(job, true, op_takes_untyped(call), err));
+    if (imp_option(job, "plan")->given) {
+        PF_TRY(imp_plan_inputs(job, err));
+        PF_TRY(open_plan(upload, err));
+    }
+    const co_load_input *inputs = (const void *)job->inputs.data;
+    size_t count = job->inputs.length / sizeof *inputs;
+    if (count == 0) {
+        pf_fail(err, SLUICE_USAGE, "there is no input to load");
+        pf_hint(err, "usage: name each input as TYPE=FILE, or give --plan");
+        return SLUICE_USAGE;
+    }
+    if (count > OP_UPLOADS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request to a host has at most %u inputs", OP_UPLOADS_MAX);
+    IMP_NEW(job, upload->files, count);
+    for (size_t i = 0; i < count; i++)
+        PF_TRY(open_file(upload, &inputs[i], err));
+    return SLUICE_OK;
+}
+
+sluice_status op_upload_open_output(const op_upload *upload, pf_output **ret_output, sluice_error *err)
+{
+    const char *path = op_output_path(upload->job.call);
+    *ret_output = NULL;
+    if (!path)
+        return SLUICE_OK;
+    if (strcmp(path, "-") == 0 && imp_option(&upload->job, "rejects")->given)
+        return pf_fail(err, SLUICE_USAGE,
+                       "--rejects needs a file; without it, bad rows are reported on standard error");
+    bool is_input = upload->plan.input && pf_path_is_input(path, upload->plan.path);
+    for (uint32_t i = 0; i < upload->count; i++)
+        is_input |= pf_input_is_file(upload->files[i].input, path);
+    if (is_input)
+        return pf_fail_private(err, SLUICE_USAGE, "an output file is also an input", "%s: this file is also an input",
+                               path);
+    return pf_output_open(path, PF_OUTPUT_SWAP, ret_output, err);
+}
+
+void op_upload_close(op_upload *upload)
+{
+    for (uint32_t i = 0; i < upload->count; i++)
+        pf_input_close(upload->files[i].input);
+    pf_input_close(upload->plan.input);
+    imp_close(&upload->job);
+}
+
+sluice_status op_upload_copy(pf_input *input, pf_scratch *scratch, sluice_error *err)
+{
+    char block[65536];
+    pf_input_identity identity;
+    PF_TRY(pf_input_identify(input, &identity, err));
+    for (size_t got = 1; got > 0;) {
+        PF_TRY(pf_input_read(input, block, sizeof block, &got, err));
+        PF_TRY(pf_scratch_append(scratch, block, got, err));
+    }
+    return pf_input_check(input, &identity, err);
+}
