@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A quarter of the default vm.max_map_count. */
-#define PF_MAPPINGS_BUDGET 16384u
+/* Less than a fifth of the default vm.max_map_count. */
+#define PF_MAPPINGS_BUDGET 12288u
 
 /* Replaces the budget, which begins as PF_MAPPINGS_BUDGET files of any size. */
 void pf_mappings_budget(uint64_t files, uint64_t bytes);

@@ -26,7 +26,7 @@
 #define DIRECT_CHUNK (UINT64_C(1) << 20)
 #define ZERO_BLOCK   ((size_t)64 * 1024)
 /* Callers can hold mappings beyond the budget. From here on, small files are read into memory. */
-#define MAPPINGS_MAX (2 * PF_MAPPINGS_BUDGET)
+#define MAPPINGS_MAX 16384u
 #define SMALL_FILE   ((size_t)64 * 1024)
 
 /* ---- handles ---- */
