@@ -35,12 +35,17 @@ class Whole(unittest.TestCase):
             self.assertEqual(again.returncode, 0, again.stdout + again.stderr)
             with open(os.path.join(found, "rows.json")) as file:
                 self.others(said["rows"], json.load(file)["rows"], "limits")
+            scaled = subprocess.run([sys.executable, os.path.join(SOURCE, "scripts/bench"), "--tiny", "--only", "scale", "--peers", "none",
+                                     "--build", BUILD, "--folder", folder, "--results", found], capture_output=True, text=True)
+            self.assertEqual(scaled.returncode, 0, scaled.stdout + scaled.stderr)
+            self.assertRegex(scaled.stdout, r"\| merge of 1k \+ 5k, --memory 1G: time per edge \| 100 \+ 500 \| ≤ 1.5 \| [0-9.]+ ×")
             self.assertEqual(os.listdir(folder), ["results"])  # graphs and files are gone
         self.assertEqual(said["failures"], [])
-        self.assertEqual(set(said["left out"]) - {"sqlite"}, {"lmdb", "rocksdb", "duckdb", "kuzu", "ladybug", "lancedb", "postgresql"})
+        self.assertEqual(set(said["left out"]) - {"sqlite"}, {"lmdb", "rocksdb", "duckdb", "kuzu", "ladybug", "lancedb", "postgresql",
+                                                              "pylance", "deltalake", "graphforge"})
         parts = {row["part"] for row in said["rows"]}
         self.assertEqual(parts, {"limits", "load", "inputs", "commits", "history", "reads", "queries", "optimize", "gates", "command",
-                                 "tenants", "api"})
+                                 "tenants", "api", "social"})
         self.assertEqual(set(said["seconds of each part"]), parts)
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
         self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.25 | not measured |", table)

@@ -32,6 +32,7 @@ def of_load(case, *peers):
     yield Bar(work + ", --memory 256M", "without it", load("sluice --index --memory 256M"), load("sluice --index"), 2)
     yield Bar("peak memory of the load of %s, --memory 256M" % case, "", load("sluice --index --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
     yield Bar("bytes on disk after %s" % case, "kuzu", load("sluice --index", "disk"), load("kuzu", "disk"), 1)
+    yield Bar("bytes on disk after %s, --compress" % case, "kuzu", load("sluice --index --compress", "disk"), load("kuzu", "disk"), 0.7)
     yield Bar("bytes on disk after %s, --compress" % case, "duckdb, primary key", load("sluice --index --compress", "disk"), load("duckdb", "disk"), 1)
 
 
@@ -53,6 +54,13 @@ def of_queries(case):
         yield Bar("SQL %s, %s" % (work, case), "duckdb, its own tables", key("sluice", work), key("duckdb", work), 1.2)
     yield Bar("shortest path, " + case, "kuzu", key("sluice", "path"), key("kuzu", "path"), 0.2)
     yield Bar("full breadth-first search, " + case, "load --index", key("sluice", "search"), key("sluice", "load"), 1)
+
+
+def of_scale(small, large, steps):
+    for step in steps:
+        yield Bar("%s of %s, --memory 1G: time per edge" % (step, large), small, ("scale", large, step, "wall per edge"),
+                  ("scale", small, step, "wall per edge"), 1.5)
+        yield Bar("%s of %s, --memory 1G: peak memory" % (step, large), "", ("scale", large, step, "anonymous memory"), None, 1024, unit=" MiB")
 
 
 def all_bars(sizes, depth, commits, fragments):

@@ -18,16 +18,19 @@ PROGRAMS = ("bench_commits", "bench_kinds", "bench_gate", "peer_sluice")
 
 class Sizes:
     """How much is done. `graphs`: (name, nodes, edges) of what is loaded; reads go to the first of them. `writers`: how many
-    commit at once."""
+    commit at once. `persons`: of the social network. `scale`: the two graphs of that part."""
 
-    def __init__(self, graphs, seconds, writers, depth, commits, fragments, mebibytes, calls):
+    def __init__(self, graphs, seconds, writers, depth, commits, fragments, mebibytes, calls, persons, scale):
         self.graphs, self.seconds, self.writers, self.depth, self.commits = graphs, seconds, writers, depth, commits
         self.fragments, self.mebibytes, self.calls = fragments, mebibytes, calls
+        self.persons, self.scale = persons, scale
 
 
-WHOLE = Sizes([("1M + 5M", 1000000, 5000000), ("5M + 25M", 5000000, 25000000)], 2.0, (1, 4, 16, 64), 100000, 3000, 100, 1024, 20)
-QUICK = Sizes([("100k + 500k", 100000, 500000)], 0.5, (1, 4, 16, 64), 3000, 300, 20, 256, 10)
-TINY = Sizes([("1k + 5k", 1000, 5000)], 0.02, (1,), 20, 3, 2, 1, 1)
+WHOLE = Sizes([("1M + 5M", 1000000, 5000000), ("5M + 25M", 5000000, 25000000)], 2.0, (1, 4, 16, 64), 100000, 3000, 100, 1024, 20,
+              1500, [("5M + 25M", 5000000, 25000000), ("50M + 250M", 50000000, 250000000)])
+QUICK = Sizes([("100k + 500k", 100000, 500000)], 0.5, (1, 4, 16, 64), 3000, 300, 20, 256, 10,
+              200, [("100k + 500k", 100000, 500000), ("1M + 5M", 1000000, 5000000)])
+TINY = Sizes([("1k + 5k", 1000, 5000)], 0.02, (1,), 20, 3, 2, 1, 1, 5, [("100 + 500", 100, 500), ("1k + 5k", 1000, 5000)])
 
 
 class Bench:
@@ -58,14 +61,14 @@ class Bench:
         with open(self.path("schema.json"), "w") as file:
             json.dump(SCHEMA, file)
 
-    def files(self, name, nodes, edges):
+    def files(self, name, nodes, edges, seed=42):
         """nodes.csv and edges.csv of a graph, made once."""
         folder = self.path("files " + name)
         if not os.path.exists(folder):
             made = folder + ".part"
             shutil.rmtree(made, ignore_errors=True)
             os.mkdir(made)
-            subprocess.run([self.path("graph_files"), made, str(nodes), str(edges)], check=True)
+            subprocess.run([self.path("graph_files"), made, str(nodes), str(edges), str(seed)], check=True)
             os.rename(made, folder)
         return os.path.join(folder, "nodes.csv"), os.path.join(folder, "edges.csv")
 

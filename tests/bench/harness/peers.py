@@ -10,7 +10,8 @@ PROGRAMS = os.path.join(HERE, "peers")
 
 # What scripts/bench --install asks for.
 DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib")
-PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2")
+PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2",
+          "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2")
 
 
 class Missing(Exception):
@@ -65,8 +66,11 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        CPeer("rocksdb", "rocksdb", ("load", "commits", "history")),
        PythonPeer("duckdb", "duckdb", ("load", "commits", "history", "read")),
        PythonPeer("kuzu", "kuzu", ("load", "commits", "history", "read")),
-       PythonPeer("ladybug", "ladybug", ("load", "commits", "history", "read"), "kuzu_peer.py"),
+       PythonPeer("ladybug", "ladybug", ("load", "commits", "history", "read", "social"), "kuzu_peer.py"),
        PythonPeer("lancedb", "lancedb", ("load", "commits", "history", "optimize")),
+       PythonPeer("pylance", "lance", ("optimize", "pieces"), "table_peer.py"),
+       PythonPeer("deltalake", "deltalake", ("optimize", "pieces"), "table_peer.py"),
+       PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
        PostgresPeer())
 
 

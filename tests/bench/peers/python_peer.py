@@ -4,7 +4,8 @@
   PEER MODULE commits DATABASE 1 SECONDS           commits of one small row each, from an empty database
   PEER MODULE history DATABASE COMMITS             so many of them: what one costs at depth 100, and at the end
   PEER MODULE read DATABASE NODES                  scan, and 1-hop and 2-hop of many nodes as one query each
-  PEER MODULE optimize DATABASE                    what history left becomes one piece
+  PEER MODULE pieces DATABASE FILE.csv...          appends each file by itself
+  PEER MODULE optimize DATABASE                    what history or pieces left is compacted
 
 What is measured is printed as JSON, a line each, as by peer.c.
 """
@@ -29,6 +30,7 @@ class Peer:
     writer(database)    makes an empty table of nodes; gives what commits one of them, by id
     reader(database)    gives what makes, of some ids, {measure: (unit, factor of seconds, function)}; the functions answer
                         (result, sum or None)
+    pieces(database, files)
     optimize(database)
     """
 
@@ -90,6 +92,8 @@ def main(kind):
         do_history(peer, words[0], int(words[1]))
     elif what == "read":
         do_read(peer, words[0], int(words[1]))
+    elif what == "pieces":
+        peer.pieces(words[0], words[1:])
     elif what == "optimize":
         started = time.perf_counter()
         peer.optimize(words[0])

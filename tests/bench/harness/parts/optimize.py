@@ -1,4 +1,4 @@
-"""Maintenance: many one-row commits become one piece; a hundred fragments of edges become big ones, beside a bare copy."""
+"""Maintenance: many one-row commits become one piece; a hundred fragments of edges become big ones, beside a bare copy and table formats."""
 
 import glob
 import os
@@ -7,6 +7,22 @@ import os
 def run(bench):
     rows(bench)
     edges(bench)
+
+
+def peer_subjects(bench, case, ability, *words):
+    """Each peer's database is made once, by `words`, and copied for each run."""
+    def of(peer):
+        def once(number):
+            made = bench.path("before optimize/%s %s" % (peer.name, ability))
+            if number == 0:
+                os.makedirs(bench.path("before optimize"), exist_ok=True)
+                bench.run(*peer.words, words[0], made, *words[1:], env=peer.env)
+            bench.remove("rows")
+            bench.run("cp", "-a", made, bench.path("rows"))
+            ran = bench.run(*peer.words, "optimize", bench.path("rows"), env=peer.env)
+            bench.results.add_printed("optimize", case, peer.name, number, ran)
+        return once
+    return {peer.name: of(peer) for peer in bench.of(ability)}
 
 
 def rows(bench):
@@ -20,16 +36,8 @@ def rows(bench):
         bench.results.add("optimize", case, "sluice", "optimize", "s", number, ran.wall)
         bench.results.add("optimize", case, "sluice", "cpu", "s", number, ran.cpu)
 
-    def of(peer):
-        def once(number):
-            bench.remove("rows")
-            bench.run(*peer.words, "history", bench.path("rows"), commits, env=peer.env)
-            ran = bench.run(*peer.words, "optimize", bench.path("rows"), env=peer.env)
-            bench.results.add_printed("optimize", case, peer.name, number, ran)
-        return once
-
-    bench.in_turns("optimize", case, {"sluice": sluice, **{peer.name: of(peer) for peer in bench.of("optimize")}})
-    bench.remove("rows")
+    bench.in_turns("optimize", case, {"sluice": sluice, **peer_subjects(bench, case, "optimize", "history", commits)})
+    bench.remove("rows", "before optimize")
 
 
 def split(bench, path, pieces):
@@ -53,9 +61,9 @@ def edges(bench):
     nodes, edge_file = bench.files(*graph)
     bench.new_graph("fragments")
     bench.run(bench.program, "load", bench.path("fragments"), "N=" + nodes)
-    for piece in split(bench, edge_file, sizes.fragments):
+    pieces = split(bench, edge_file, sizes.fragments)
+    for piece in pieces:
         bench.run(bench.program, "load", bench.path("fragments"), "E=" + piece, "--workers", "1")
-        os.remove(piece)
 
     def files():
         tables = glob.glob(os.path.join(bench.path("fragments"), "tables/*/fragments"))
@@ -80,7 +88,7 @@ def edges(bench):
         ran = bench.run(bench.path("copy_files"), bench.path("copy"), *files())
         bench.results.add_printed("optimize", case, "bare copy", number, ran)
 
-    bench.in_turns("optimize", case, {"sluice": sluice, "bare copy": copy})
-    bench.remove("fragments", "optimized")
+    bench.in_turns("optimize", case, {"sluice": sluice, "bare copy": copy, **peer_subjects(bench, case, "pieces", "pieces", *pieces)})
+    bench.remove("fragments", "optimized", "rows", "before optimize", *pieces)
     for path in glob.glob(glob.escape(bench.path("copy")) + ".*"):
         os.remove(path)
