@@ -66,6 +66,7 @@ static sluice_status write_cover(const load_job *job, const cover *at, uint32_t 
     char attempt[PF_ID_TEXT];
     const st_edit_add **fragments = calloc(at->end - at->first, sizeof *fragments);
     wk_neighbourhood work = {.volume = job->spool.volume,
+                             .graph_format = st_graph_format(job->graph),
                              .spool = &job->spool,
                              .table = at->table,
                              .fragments = fragments,
@@ -132,7 +133,9 @@ static sluice_status name_in_fragments(load_job *job, const cover *at, sluice_er
     for (uint32_t item = at->first; item < at->end; item++) {
         if (edges_of(job, at, item) == 0)
             continue;
-        load_plan_rows(job)->items[item].add.index = index;
+        st_edit_add *add = &load_plan_rows(job)->items[item].add;
+        add->index = index;
+        PF_TRY(wk_neighbourhood_replace_runs(job->spool.volume, at->table, add, err));
         index.ordinal++;
     }
     return SLUICE_OK;
@@ -146,7 +149,7 @@ sluice_status load_index_run(load_job *job, sluice_error *err)
         tasks += 2;
     if (tasks == 0)
         return SLUICE_OK;
-    job->attempt.litter = true; /* a task may be tried twice, and all rows of a cover may be left out */
+    job->attempt.litter = true; /* replaced runs, a task that was tried twice, a cover whose rows are all left out */
     PF_TRY(job->executor->run(job->executor->context, LOAD_INDEX | WK_PHASE_ANEW, tasks, err));
     for (cover at = {0}; next_cover(job, &at);) {
         char folder[64];

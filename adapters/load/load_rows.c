@@ -236,6 +236,7 @@ static sluice_status stage(load_job *job, uint32_t task, uint32_t input, uint32_
                         .shape = &file->shape,
                         .has_header = job->spec->inputs[input].has_header,
                         .compress = job->spec->options->compress,
+                        .narrow = st_graph_format(job->graph) > 1,
                         .keep_lines = job->spec->options->skip_bad_rows,
                         .absent = load_completes(job) ? absent : NULL,
                         .advance = advance,

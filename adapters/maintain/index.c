@@ -187,6 +187,7 @@ static sluice_status build_adjacency(maintain_job *job, uint32_t number, const s
     st_run_info info = {0};
     const st_edit_add **fragments = calloc((size_t)item->count + 1, sizeof *fragments);
     wk_neighbourhood work = {.volume = job->spool.volume,
+                             .graph_format = st_graph_format(job->graph),
                              .spool = &job->spool,
                              .table = item->table,
                              .fragments = fragments,
@@ -274,7 +275,8 @@ static sluice_status read_results(maintain_job *job, uint32_t first, uint32_t en
 }
 
 /* The fragment by itself, with what is new. */
-static sluice_status renew(const st_edit_add *listed, const renewal *fresh, st_edit *edit, sluice_error *err)
+static sluice_status renew(pf_volume *volume, const st_edit_add *listed, const renewal *fresh, st_edit *edit,
+                           sluice_error *err)
 {
     st_edit_out *out = &edit->out[edit->out_count++];
     const st_edit_add *with_runs = fresh->runs.add_count ? &fresh->runs.adds[0] : listed;
@@ -294,7 +296,7 @@ static sluice_status renew(const st_edit_add *listed, const renewal *fresh, st_e
     add->dead = (st_dead_ref){0}; /* the list keeps its own, and the ids */
     if (fresh->index.present)
         add->index = fresh->index;
-    return SLUICE_OK;
+    return add->index.present ? wk_neighbourhood_replace_runs(volume, edit->table, add, err) : SLUICE_OK;
 }
 
 /* Lists mostly keep their order: the search goes on behind the last one that was found. */
@@ -312,8 +314,8 @@ static const renewal *find_renewal(const st_table_list *base, const renewal *ren
 }
 
 /* Of the fragments that stand in the list now. */
-static sluice_status make_edit(const st_table_list *base, const st_table_list *now, bool same, const renewal *renewals,
-                               st_edit *edit, sluice_error *err)
+static sluice_status make_edit(pf_volume *volume, const st_table_list *base, const st_table_list *now, bool same,
+                               const renewal *renewals, st_edit *edit, sluice_error *err)
 {
     edit->adds = calloc((size_t)now->count + 1, sizeof *edit->adds);
     edit->out = calloc((size_t)now->count + 1, sizeof *edit->out);
@@ -324,7 +326,7 @@ static sluice_status make_edit(const st_table_list *base, const st_table_list *n
         const renewal *fresh =
             same ? &renewals[i] : find_renewal(base, renewals, now->fragments[i].fragment.name, &next);
         if (fresh && fresh->present)
-            PF_TRY(renew(&now->fragments[i], fresh, edit, err));
+            PF_TRY(renew(volume, &now->fragments[i], fresh, edit, err));
     }
     return SLUICE_OK;
 }
@@ -343,7 +345,9 @@ sluice_status index_edit(maintain_job *job, co_write *write, uint32_t first, uin
         return pf_fail_memory(err);
     PF_GOTO(status, done, read_results(job, first, end, renewals, err));
     bool same = st_snapshot_view(write->base)->generation == job->work.generation;
-    PF_GOTO(status, done, make_edit(st_table_reader_list(base), st_table_reader_list(now), same, renewals, &edit, err));
+    PF_GOTO(status, done,
+            make_edit(job->spool.volume, st_table_reader_list(base), st_table_reader_list(now), same, renewals, &edit,
+                      err));
     *ret_edit = edit;
     edit = (st_edit){0};
 done:

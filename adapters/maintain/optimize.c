@@ -227,6 +227,7 @@ static sluice_status cover(const wk_compaction *compaction, st_edit_add *add, sl
 {
     const st_edit_add *fragments[] = {add};
     wk_neighbourhood work = {.volume = compaction->volume,
+                             .graph_format = compaction->graph_format,
                              .spool = compaction->spool,
                              .table = compaction->type->table,
                              .fragments = fragments,
@@ -243,7 +244,7 @@ static sluice_status cover(const wk_compaction *compaction, st_edit_add *add, sl
     work.direction = ST_ADJACENCY_IN;
     PF_TRY(wk_neighbourhood_write(&work, &index.in, err));
     add->index = index;
-    return SLUICE_OK;
+    return wk_neighbourhood_replace_runs(work.volume, work.table, add, err);
 }
 
 sluice_status optimize_task(maintain_job *job, uint32_t number, sluice_error *err)
@@ -251,6 +252,7 @@ sluice_status optimize_task(maintain_job *job, uint32_t number, sluice_error *er
     const maintain_item *item = &job->work.items[number];
     const st_schema *schema = st_snapshot_view(job->base)->schema;
     wk_compaction compaction = {.volume = job->spool.volume,
+                                .graph_format = st_graph_format(job->graph),
                                 .base = job->base,
                                 .type = st_schema_find_table(schema, item->table),
                                 .fragments = job->work.fragments + item->first,

@@ -299,9 +299,28 @@ static sluice_status append_slots(st_column_builder *builder, const st_column *f
     return st_append_values(builder, values + first * st_type_width(builder->type), count, err);
 }
 
+/* In steps of a fixed size, which compilers turn into vector instructions at every level. */
+static void widen(int64_t *restrict to, const int32_t *restrict from, uint64_t count)
+{
+    enum { STEP = 8 };
+    uint64_t i = 0;
+
+    for (; i + STEP <= count; i += STEP)
+        for (unsigned k = 0; k < STEP; k++)
+            to[i + k] = from[i + k];
+    for (; i < count; i++)
+        to[i] = from[i];
+}
+
 static sluice_status append_widened(st_column_builder *builder, const st_column *from, uint64_t first, uint64_t count,
                                     sluice_error *err)
 {
+    if (from->type == ST_INT32 && !from->validity && count > 0) { /* as endpoints are stored */
+        PF_TRY(st_builder_reserve(builder, count, 0, err));
+        widen((int64_t *)(void *)builder->values + builder->length, (const int32_t *)from->values + first, count);
+        builder->length += count;
+        return SLUICE_OK;
+    }
     for (uint64_t row = first; row < first + count; row++) {
         if (st_column_is_null(from, row))
             PF_TRY(st_append_null(builder, err));
@@ -371,6 +390,15 @@ sluice_status st_append_masked(st_column_builder *builder, const st_column *from
         uint8_t *to = builder->values + builder->length * width;
         builder->length += width == 4 ? keep_values(to, from->values, keep, from->length, 4)
                                       : keep_values(to, from->values, keep, from->length, 8);
+        return SLUICE_OK;
+    }
+    if (from->type == ST_INT32 && builder->type == ST_INT64 && !from->validity &&
+        from->length - kept > from->length / LONG_STRETCH) {
+        PF_TRY(st_builder_reserve(builder, from->length, 0, err));
+        int64_t *to = (int64_t *)(void *)builder->values + builder->length;
+        for (uint64_t row = 0; row < from->length; to += keep[row++])
+            *to = ((const int32_t *)from->values)[row];
+        builder->length += kept;
         return SLUICE_OK;
     }
     for (uint64_t end = 0; end < from->length;) {

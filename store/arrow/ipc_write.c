@@ -19,7 +19,7 @@
  * buffer needs. */
 #define ZSTD_LEVEL    1
 #define ZSTD_MATCH    4
-#define ZSTD_HASH_LOG 17
+#define ZSTD_HASH_LOG 18
 
 /* The bytes of one buffer: in the column, or in the writer's scratch at `scratch`. */
 typedef struct piece {

@@ -4,17 +4,20 @@
  */
 #include "platform/bytes.h"
 #include "platform/check.h"
+#include "store/arrow/bits.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
 #include "store/fragment/mix.h"
 #include "store/fragment/packed.h"
 #include "store/fragment/search.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 struct st_adjacency {
     pf_map map;
     st_adjacency_footer footer;
+    uint64_t marks_offset;
     const uint8_t *digests; /* of the blocks, in the map */
     st_adjacency_cover *covers;
     uint64_t *fences;
@@ -29,10 +32,11 @@ static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, 
     const st_adjacency_footer *found = &adjacency->footer;
     uint64_t covers = found->covers * sizeof(st_adjacency_cover), fences = found->fences * 8;
     uint64_t digests = ST_BLOCK_DIGEST * found->blocks;
-    size_t head = found->version == 1 ? offsetof(st_adjacency_footer, packing) : sizeof *found;
+    size_t head = st_adjacency_footer_size(found);
     if (length != head + digests + covers + fences + ST_ADJACENCY_TAIL)
         return st_sealed_damaged(err, adjacency->path, "its footer has the wrong length");
     adjacency->digests = bytes + head;
+    adjacency->marks_offset = st_adjacency_marks_offset(found);
     adjacency->covers = malloc(covers + 1);
     adjacency->fences = malloc(fences + 8);
     adjacency->checked = calloc(found->blocks + 1, 1);
@@ -48,8 +52,14 @@ static sluice_status take_footer(st_adjacency *adjacency, const uint8_t *bytes, 
 
 static bool is_possible(const st_adjacency_packing *packing)
 {
-    return packing->far_bits <= 64 && packing->ordinal_bits <= 32 && packing->position_bits >= 1 &&
-           packing->position_bits <= 32 && st_all_zero(packing->zeros, sizeof packing->zeros);
+    return packing->far_bits <= 64 && packing->near_bits <= 64 && packing->ordinal_bits <= 32 &&
+           packing->position_bits >= 1 && packing->position_bits <= 32 &&
+           st_all_zero(packing->zeros, sizeof packing->zeros);
+}
+
+static sluice_status contradicts(const st_adjacency *adjacency, sluice_error *err)
+{
+    return st_sealed_damaged(err, adjacency->path, "its footer contradicts itself or the list");
 }
 
 static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const st_run_info *info,
@@ -72,10 +82,14 @@ static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const 
     const st_adjacency_footer *found = &adjacency->footer;
     if (memcmp(found->magic, st_adjacency_footer_magic, 8) != 0)
         return st_sealed_damaged(err, adjacency->path, "its footer is invalid");
+    if (found->version < 1 || found->version > ST_ADJACENCY_VERSION)
+        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s has format version %u", adjacency->path, found->version);
     if (found->version == 1)
         adjacency->footer.packing = (st_adjacency_packing){.far_bits = 64, .ordinal_bits = 32, .position_bits = 32};
-    else if (found->version != ST_ADJACENCY_VERSION)
-        return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s has format version %u", adjacency->path, found->version);
+    if (!st_adjacency_is_marked(found)) {
+        adjacency->footer.packing.near_bits = 64;
+        adjacency->footer.packing.near_least = 0;
+    }
     if (found->edges > ST_ADJACENCY_EDGES_MAX || found->nodes > found->edges ||
         found->covers > ST_ADJACENCY_COVERS_MAX || !is_possible(&found->packing))
         return st_sealed_damaged(err, adjacency->path, "its counts are impossible");
@@ -83,13 +97,23 @@ static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const 
     expected.table = table;
     expected.direction = (uint32_t)direction;
     st_adjacency_lay_out(&expected);
-    if (memcmp(&expected, found, sizeof expected) != 0 || found->end != size - length || found->edges != info->entries)
-        return st_sealed_damaged(err, adjacency->path, "its footer contradicts itself or the list");
+    if (memcmp(&expected, found, sizeof expected) != 0 || found->end != size - length)
+        return contradicts(adjacency, err);
     return take_footer(adjacency, bytes, length, err);
 }
 
-sluice_status st_adjacency_open(pf_volume *volume, uint64_t table, const st_run_info *info,
-                                st_adjacency_direction direction, st_adjacency **ret_adjacency, sluice_error *err)
+/* Do the entries that the list gives agree? They are those of one ordinal, or with NULL all. */
+static bool has_entries(const st_adjacency *adjacency, const uint32_t *ordinal, uint64_t entries)
+{
+    if (!ordinal)
+        return adjacency->footer.edges == entries;
+    return st_adjacency_is_marked(&adjacency->footer) && *ordinal < adjacency->footer.covers &&
+           adjacency->covers[*ordinal].rows == entries;
+}
+
+static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_info *info,
+                               st_adjacency_direction direction, const uint32_t *ordinal, st_adjacency **ret_adjacency,
+                               sluice_error *err)
 {
     sluice_status status;
     st_adjacency *adjacency = calloc(1, sizeof *adjacency);
@@ -98,11 +122,21 @@ sluice_status st_adjacency_open(pf_volume *volume, uint64_t table, const st_run_
     PF_GOTO(status, failed, st_sealed_path(table, "indexes", info->name, adjacency->path, err));
     PF_GOTO(status, failed, st_sealed_map(volume, adjacency->path, info->bytes, &adjacency->map, err));
     PF_GOTO(status, failed, read_footer(adjacency, table, info, direction, err));
+    if (!has_entries(adjacency, ordinal, info->entries)) {
+        status = contradicts(adjacency, err);
+        goto failed;
+    }
     *ret_adjacency = adjacency;
     return SLUICE_OK;
 failed:
     st_adjacency_close(adjacency);
     return status;
+}
+
+sluice_status st_adjacency_open(pf_volume *volume, uint64_t table, const st_run_info *info,
+                                st_adjacency_direction direction, st_adjacency **ret_adjacency, sluice_error *err)
+{
+    return open_file(volume, table, info, direction, NULL, ret_adjacency, err);
 }
 
 void st_adjacency_close(st_adjacency *adjacency)
@@ -146,14 +180,81 @@ static inline sluice_status touch(st_adjacency *adjacency, uint64_t offset, uint
     return SLUICE_OK;
 }
 
-static inline uint64_t node_at(const st_adjacency *adjacency, uint64_t node)
+/* The nodes [first, end), of which there is one at least. */
+static inline sluice_status touch_nodes(st_adjacency *adjacency, uint64_t first, uint64_t end, sluice_error *err)
 {
-    return pf_get_u64(adjacency->map.data + adjacency->footer.nodes_offset + node * 8);
+    uint64_t bits = adjacency->footer.packing.near_bits, skipped = first * bits / 8;
+    return touch(adjacency, adjacency->footer.nodes_offset + skipped, (end * bits + 7) / 8 - skipped, err);
 }
 
-static inline uint32_t first_at(const st_adjacency *adjacency, uint64_t node)
+static inline uint64_t node_at(const void *context, uint64_t node)
 {
-    return pf_get_u32(adjacency->map.data + adjacency->footer.firsts_offset + node * 4);
+    const st_adjacency *adjacency = context;
+    const st_adjacency_packing *packing = &adjacency->footer.packing;
+    const uint8_t *nodes = adjacency->map.data + adjacency->footer.nodes_offset;
+
+    if (packing->near_bits == 64)
+        return pf_get_u64(nodes + node * 8);
+    return st_mix(st_bits_at(nodes, node * packing->near_bits, packing->near_bits) + packing->near_least);
+}
+
+/* Number `i` at O. */
+static inline sluice_status stored_first(st_adjacency *adjacency, uint64_t i, uint64_t *ret_entry, sluice_error *err)
+{
+    PF_TRY(touch(adjacency, adjacency->footer.firsts_offset + i * 4, 4, err));
+    *ret_entry = pf_get_u32(adjacency->map.data + adjacency->footer.firsts_offset + i * 4);
+    return SLUICE_OK;
+}
+
+static sluice_status out_of_order(const st_adjacency *adjacency, uint64_t node, sluice_error *err)
+{
+    return st_sealed_damaged(err, adjacency->path, "node %llu is out of order", (unsigned long long)node);
+}
+
+/* The marked entry at or behind `from` that has `skipped` others before it; UINT64_MAX when there is none. */
+static inline sluice_status find_mark(st_adjacency *adjacency, uint64_t from, unsigned skipped, uint64_t *ret_entry,
+                                      sluice_error *err)
+{
+    uint64_t wanted = UINT64_MAX << from % 64;
+
+    *ret_entry = UINT64_MAX;
+    for (uint64_t word = from / 64; word <= adjacency->footer.edges / 64; word++, wanted = UINT64_MAX) {
+        PF_TRY(touch(adjacency, adjacency->marks_offset + word * 8, 8, err));
+        uint64_t marks = pf_get_u64(adjacency->map.data + adjacency->marks_offset + word * 8) & wanted;
+        unsigned count = skipped == 0 ? marks != 0 : (unsigned)__builtin_popcountll(marks);
+        if (count > skipped) {
+            for (; skipped > 0; skipped--)
+                marks &= marks - 1;
+            *ret_entry = word * 64 + (unsigned)__builtin_ctzll(marks);
+            break;
+        }
+        skipped -= count;
+    }
+    return SLUICE_OK;
+}
+
+/* The first entry of a node; of the one behind the last, the number of entries. */
+static sluice_status first_of(st_adjacency *adjacency, uint64_t node, uint64_t *ret_entry, sluice_error *err)
+{
+    const st_adjacency_footer *layout = &adjacency->footer;
+
+    *ret_entry = layout->edges;
+    if (!st_adjacency_is_marked(layout)) {
+        PF_TRY(stored_first(adjacency, node, ret_entry, err));
+    } else if (node < layout->nodes) {
+        PF_TRY(stored_first(adjacency, node / ST_ADJACENCY_SAMPLE, ret_entry, err));
+        PF_TRY(find_mark(adjacency, *ret_entry, node % ST_ADJACENCY_SAMPLE, ret_entry, err));
+    }
+    return *ret_entry <= layout->edges ? SLUICE_OK : out_of_order(adjacency, node, err);
+}
+
+/* The entry behind those of a node that begin at `first`. */
+static inline sluice_status end_of(st_adjacency *adjacency, uint64_t node, uint64_t first, uint64_t *ret_entry,
+                                   sluice_error *err)
+{
+    PF_TRY(st_adjacency_is_marked(&adjacency->footer) ? find_mark(adjacency, first + 1, 0, ret_entry, err)
+                                                      : stored_first(adjacency, node + 1, ret_entry, err));
+    return first < *ret_entry && *ret_entry <= adjacency->footer.edges ? SLUICE_OK : out_of_order(adjacency, node, err);
 }
 
 /* The last stretch that begins at or below `hash`; false when all begin above it. */
@@ -171,30 +272,48 @@ static bool find_stretch(const st_adjacency *adjacency, uint64_t hash, uint64_t 
     return low > 0;
 }
 
-sluice_status st_adjacency_find(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_first, uint64_t *ret_end,
-                                sluice_error *err)
+/* The first node whose hash is at least this one, and whether it is the same. */
+static sluice_status find_node(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_node, bool *ret_same,
+                               sluice_error *err)
 {
     const st_adjacency_footer *layout = &adjacency->footer;
     uint64_t stretch = 0;
-    *ret_first = *ret_end = 0;
+    *ret_node = 0;
+    *ret_same = false;
     if (!find_stretch(adjacency, hash, &stretch))
         return SLUICE_OK;
     uint64_t low = stretch * ST_ADJACENCY_STRETCH,
              end = low + ST_ADJACENCY_STRETCH < layout->nodes ? low + ST_ADJACENCY_STRETCH : layout->nodes;
     uint64_t to = stretch + 1 < layout->fences ? adjacency->fences[stretch + 1] : UINT64_MAX;
-    PF_TRY(touch(adjacency, layout->nodes_offset + low * 8, (end - low) * 8, err));
-    low = st_search_hash(adjacency->map.data + layout->nodes_offset, sizeof(uint64_t), low, end,
-                         adjacency->fences[stretch], to, hash);
-    if (low == end || node_at(adjacency, low) != hash)
-        return SLUICE_OK;
-    PF_TRY(touch(adjacency, layout->firsts_offset + low * 4, 8, err));
-    uint64_t first = first_at(adjacency, low), behind = first_at(adjacency, low + 1);
-    if (first > behind || behind > layout->edges)
-        return st_sealed_damaged(err, adjacency->path, "the entries of node %llu are out of order",
-                                 (unsigned long long)low);
-    *ret_first = first;
-    *ret_end = behind;
+    PF_TRY(touch_nodes(adjacency, low, end, err));
+    *ret_node = st_search_hash(node_at, adjacency, low, end, adjacency->fences[stretch], to, hash);
+    *ret_same = *ret_node < end && node_at(adjacency, *ret_node) == hash;
     return SLUICE_OK;
+}
+
+sluice_status st_adjacency_range(st_adjacency *adjacency, uint64_t low, uint64_t high, uint64_t *ret_node,
+                                 uint64_t *ret_first, uint64_t *ret_end, sluice_error *err)
+{
+    uint64_t behind = 0;
+    bool same = false;
+
+    *ret_first = *ret_end = 0;
+    PF_TRY(find_node(adjacency, low, ret_node, &same, err));
+    if (low > high || (low == high && !same))
+        return SLUICE_OK;
+    PF_TRY(first_of(adjacency, *ret_node, ret_first, err));
+    if (low == high)
+        return end_of(adjacency, *ret_node, *ret_first, ret_end, err);
+    PF_TRY(find_node(adjacency, high, &behind, &same, err));
+    PF_TRY(first_of(adjacency, behind + same, ret_end, err));
+    return *ret_first <= *ret_end ? SLUICE_OK : out_of_order(adjacency, behind, err);
+}
+
+sluice_status st_adjacency_find(st_adjacency *adjacency, uint64_t hash, uint64_t *ret_first, uint64_t *ret_end,
+                                sluice_error *err)
+{
+    uint64_t node = 0;
+    return st_adjacency_range(adjacency, hash, hash, &node, ret_first, ret_end, err);
 }
 
 /* Bytes behind an entry are read with it, and none of their bits is used; behind the last lie nodes and footer. */
@@ -257,12 +376,110 @@ sluice_status st_adjacency_sum(st_adjacency *adjacency, uint64_t *ret_sums, slui
     const st_adjacency_footer *layout = &adjacency->footer;
     memset(ret_sums, 0, layout->covers * sizeof *ret_sums);
     PF_TRY(touch(adjacency, 0, layout->end, err));
-    for (uint64_t node = 0, entry = 0; node < layout->nodes; node++) {
-        for (uint64_t end = first_at(adjacency, node + 1); entry < end && entry < layout->edges; entry++) {
+    for (uint64_t node = 0, entry = 0, end = 0; node < layout->nodes; node++) {
+        uint64_t near = node_at(adjacency, node);
+        PF_TRY(end_of(adjacency, node, entry, &end, err));
+        for (; entry < end; entry++) {
             st_adjacent edge;
             PF_TRY(st_adjacency_get(adjacency, entry, &edge, err));
-            ret_sums[edge.ordinal] += st_adjacent_digest(node_at(adjacency, node), &edge);
+            ret_sums[edge.ordinal] += st_adjacent_digest(near, &edge);
         }
+    }
+    return SLUICE_OK;
+}
+
+/* ---- as a run ---- */
+
+/* Splits "<file>.<ordinal>", where the file ends in ".out" or ".in". */
+static bool parse_run(const st_run_info *run, st_run_info *ret_file, st_adjacency_direction *ret_direction,
+                      uint32_t *ret_ordinal)
+{
+    const char *dot = strrchr(run->name, '.');
+    size_t digits = dot ? strlen(dot + 1) : 0;
+
+    if (digits == 0 || digits > 7 || strspn(dot + 1, "0123456789") != digits)
+        return false;
+    *ret_ordinal = (uint32_t)strtoul(dot + 1, NULL, 10);
+    *ret_file = *run;
+    ret_file->name[dot - run->name] = 0;
+    dot = strrchr(ret_file->name, '.');
+    *ret_direction = dot && strcmp(dot, ".in") == 0 ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT;
+    return dot && (*ret_direction == ST_ADJACENCY_IN || strcmp(dot, ".out") == 0);
+}
+
+bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name])
+{
+    st_run_info file;
+    st_adjacency_direction direction;
+    uint32_t ordinal;
+
+    if (!parse_run(run, &file, &direction, &ordinal))
+        return false;
+    if (ret_file)
+        memcpy(ret_file, file.name, sizeof file.name);
+    return true;
+}
+
+bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal, st_run_info *ret_run)
+{
+    if (!st_adjacency_is_marked(&adjacency->footer) || ordinal >= adjacency->footer.covers)
+        return false;
+    *ret_run = (st_run_info){.entries = adjacency->covers[ordinal].rows, .bytes = file->bytes, .footer = file->footer};
+    int length = snprintf(ret_run->name, sizeof ret_run->name, "%s.%u", file->name, ordinal);
+    return length > 0 && (size_t)length < sizeof ret_run->name;
+}
+
+sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run,
+                                    st_adjacency **ret_adjacency, uint32_t *ret_ordinal, sluice_error *err)
+{
+    st_run_info file;
+    st_adjacency_direction direction;
+
+    PF_ALWAYS(parse_run(run, &file, &direction, ret_ordinal));
+    return open_file(volume, table, &file, direction, ret_ordinal, ret_adjacency, err);
+}
+
+/* Of the entries up to `end`, until the cursor is full; nodes stand in for their hashes. Without a branch: an entry of
+ * another fragment is written over. */
+static uint64_t select_entries(const st_adjacency *adjacency, uint32_t ordinal, uint64_t end, st_run_cursor *cursor)
+{
+    const st_adjacency_packing packing = adjacency->footer.packing;
+    const uint8_t *entries = adjacency->map.data + ST_ADJACENCY_HEADER;
+    const uint8_t *marks = adjacency->map.data + adjacency->marks_offset;
+    uint64_t entry = cursor->next, node = cursor->node, count = 0, step = st_adjacency_entry_bits(&packing);
+    uint64_t mask = (UINT64_C(1) << packing.ordinal_bits) - 1;
+
+    for (uint64_t bit = entry * step + packing.far_bits; entry < end && count < ST_RUN_AHEAD; entry++, bit += step) {
+        node += st_bit(marks, entry);
+        cursor->entries[count] = (st_run_entry){node - 1, bit + packing.ordinal_bits};
+        count += (pf_get_u64(entries + bit / 8) >> bit % 8 & mask) == ordinal;
+    }
+    for (uint64_t i = 0; i < count; i++)
+        cursor->entries[i].position = st_bits_at(entries, cursor->entries[i].position, packing.position_bits);
+    cursor->next = entry;
+    cursor->node = node;
+    return count;
+}
+
+sluice_status st_adjacency_select(st_adjacency *adjacency, uint32_t ordinal, st_run_cursor *cursor, sluice_error *err)
+{
+    enum { AT_ONCE = 2048 };
+
+    while (cursor->from == cursor->to && cursor->next < cursor->end) {
+        uint64_t first = cursor->next, end = cursor->end - first < AT_ONCE ? cursor->end : first + AT_ONCE;
+        PF_TRY(touch_entries(adjacency, first, end, err));
+        PF_TRY(touch(adjacency, adjacency->marks_offset + first / 8, (end + 7) / 8 - first / 8, err));
+        uint64_t count = select_entries(adjacency, ordinal, end, cursor);
+        if (count == 0)
+            continue;
+        uint64_t low = cursor->entries[0].hash, high = cursor->entries[count - 1].hash;
+        if (low > high || high >= adjacency->footer.nodes)
+            return out_of_order(adjacency, high, err);
+        PF_TRY(touch_nodes(adjacency, low, high + 1, err));
+        for (uint64_t i = 0; i < count; i++)
+            cursor->entries[i].hash = node_at(adjacency, cursor->entries[i].hash);
+        cursor->from = 0;
+        cursor->to = count;
     }
     return SLUICE_OK;
 }
@@ -281,18 +498,28 @@ static sluice_status verify_header(const st_adjacency *adjacency, sluice_error *
     return SLUICE_OK;
 }
 
-static sluice_status verify_nodes(const st_adjacency *adjacency, sluice_error *err)
+/* Hashes ascend, and the entries of each node begin where those of the one before end. */
+static sluice_status verify_nodes(st_adjacency *adjacency, sluice_error *err)
 {
     const st_adjacency_footer *layout = &adjacency->footer;
-    bool right = first_at(adjacency, layout->nodes) == layout->edges;
-    for (uint64_t i = 0; i < layout->nodes && right; i++) {
-        right = first_at(adjacency, i) < first_at(adjacency, i + 1) && (i > 0 || first_at(adjacency, i) == 0) &&
-                (i == 0 || node_at(adjacency, i - 1) < node_at(adjacency, i)) &&
-                (i % ST_ADJACENCY_STRETCH != 0 || adjacency->fences[i / ST_ADJACENCY_STRETCH] == node_at(adjacency, i));
-        if (!right)
-            return st_sealed_damaged(err, adjacency->path, "node %llu is out of order", (unsigned long long)i);
+    uint64_t entry = 0, first = 0, before = 0;
+    for (uint64_t i = 0; i < layout->nodes; i++) {
+        uint64_t hash = node_at(adjacency, i);
+        first = entry;
+        if (i % ST_ADJACENCY_SAMPLE == 0)
+            PF_TRY(stored_first(adjacency, st_adjacency_is_marked(layout) ? i / ST_ADJACENCY_SAMPLE : i, &first, err));
+        if (i == 0 && first == 0) /* the other marks are found by end_of */
+            PF_TRY(first_of(adjacency, 0, &first, err));
+        if (first != entry || (i > 0 && before >= hash) ||
+            (i % ST_ADJACENCY_STRETCH == 0 && adjacency->fences[i / ST_ADJACENCY_STRETCH] != hash))
+            return out_of_order(adjacency, i, err);
+        PF_TRY(end_of(adjacency, i, first, &entry, err));
+        before = hash;
     }
-    return right ? SLUICE_OK : st_sealed_damaged(err, adjacency->path, "its nodes do not end with its entries");
+    PF_TRY(first_of(adjacency, layout->nodes, &first, err));
+    return entry == layout->edges && first == entry
+               ? SLUICE_OK
+               : st_sealed_damaged(err, adjacency->path, "its nodes do not end with its entries");
 }
 
 /* Entries ascend within their node; each fragment has as many as rows. */
@@ -303,9 +530,9 @@ static sluice_status verify_entries(st_adjacency *adjacency, sluice_error *err)
     sluice_status status = SLUICE_OK;
     if (!rows)
         return pf_fail_memory(err);
-    for (uint64_t node = 0; node < layout->nodes && status == SLUICE_OK; node++) {
+    for (uint64_t node = 0, first = 0, end = 0; node < layout->nodes && status == SLUICE_OK; node++, first = end) {
         st_adjacent last = {0}, entry;
-        uint64_t first = first_at(adjacency, node), end = first_at(adjacency, node + 1);
+        status = end_of(adjacency, node, first, &end, err);
         for (uint64_t i = first; i < end && status == SLUICE_OK; i++, last = entry) {
             status = st_adjacency_get(adjacency, i, &entry, err);
             if (status != SLUICE_OK)
@@ -329,8 +556,8 @@ sluice_status st_adjacency_verify(st_adjacency *adjacency, sluice_error *err)
     const st_adjacency_footer *layout = &adjacency->footer;
     const uint8_t *map = adjacency->map.data;
     uint64_t entries_end = st_adjacency_entries_end(&layout->packing, layout->edges),
-             nodes_end = layout->nodes_offset + layout->nodes * 8;
-    uint64_t firsts_end = layout->firsts_offset + (layout->nodes + 1) * 4;
+             nodes_end = st_adjacency_nodes_end(layout);
+    uint64_t firsts_end = st_adjacency_firsts_end(layout), marks_end = st_adjacency_marks_end(layout);
     for (uint64_t block = 0; block < layout->blocks; block++)
         PF_TRY(check_block(adjacency, block, err));
     PF_TRY(verify_header(adjacency, err));
@@ -338,7 +565,9 @@ sluice_status st_adjacency_verify(st_adjacency *adjacency, sluice_error *err)
     PF_TRY(verify_entries(adjacency, err));
     if (!st_all_zero(map + entries_end, layout->nodes_offset - entries_end) ||
         !st_all_zero(map + nodes_end, layout->firsts_offset - nodes_end) ||
-        !st_all_zero(map + firsts_end, layout->end - firsts_end))
+        !st_all_zero(map + firsts_end, adjacency->marks_offset - firsts_end) ||
+        !st_all_zero(map + marks_end, layout->end - marks_end) ||
+        (st_adjacency_is_marked(layout) && map[marks_end - 1] >> layout->edges % 8 != 1))
         return st_sealed_damaged(err, adjacency->path, "its padding is not zero");
     return SLUICE_OK;
 }

@@ -30,10 +30,12 @@ typedef struct st_adjacency_cover { /* a covered fragment, by its number */
 } st_adjacency_cover;
 
 /* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted; far[ordinal]: the
- * far hashes by position. Writes exclusively and syncs the file, not the folder. */
-sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
-                                 const st_adjacency_cover *covers, uint32_t cover_count, const st_run_source *near,
-                                 uint64_t count, const uint64_t *const *far, st_run_info *ret_info, sluice_error *err);
+ * far hashes by position. Writes the newest version that a graph of this format may hold, exclusively, and syncs the
+ * file, not the folder. */
+sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
+                                 st_adjacency_direction direction, const st_adjacency_cover *covers,
+                                 uint32_t cover_count, const st_run_source *near, uint64_t count,
+                                 const uint64_t *const *far, st_run_info *ret_info, sluice_error *err);
 
 typedef struct st_adjacency st_adjacency;
 /* CORRUPT when it is missing, or not what the list says. */
@@ -59,5 +61,26 @@ static inline uint64_t st_adjacent_digest(uint64_t near, const st_adjacent *edge
 sluice_status st_adjacency_sum(st_adjacency *adjacency, uint64_t *ret_sums, sluice_error *err);
 /* Every byte, and the order of everything; that each fragment has as many entries as rows. */
 sluice_status st_adjacency_verify(st_adjacency *adjacency, sluice_error *err);
+
+/* ---- adjacency as a run ----
+ *
+ * The entries of one ordinal are the end run of that fragment, so from version 3 on a list may name the file in place
+ * of a run: "<file>.<ordinal>", with the file's bytes and footer and the fragment's rows as entries. Such a run is read
+ * through run.h like any other. */
+
+/* Is it one? Then *ret_file (NULL allowed) gets the name of its file below indexes/. */
+bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name]);
+/* The run of a covered fragment. False: the file cannot serve as one. */
+bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal,
+                         st_run_info *ret_run);
+
+/* For run.c. Opens the file of such a run. */
+sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run,
+                                    st_adjacency **ret_adjacency, uint32_t *ret_ordinal, sluice_error *err);
+/* The entries [*ret_first, *ret_end) have the near hashes in [low, high]; *ret_node nodes come before them. */
+sluice_status st_adjacency_range(st_adjacency *adjacency, uint64_t low, uint64_t high, uint64_t *ret_node,
+                                 uint64_t *ret_first, uint64_t *ret_end, sluice_error *err);
+/* Moves the cursor's `next` and `node` on until its entries [from, to) hold some of this ordinal, or to its end. */
+sluice_status st_adjacency_select(st_adjacency *adjacency, uint32_t ordinal, st_run_cursor *cursor, sluice_error *err);
 
 #endif

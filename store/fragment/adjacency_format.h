@@ -1,25 +1,30 @@
 /*
- * Adjacency files, format adjacency/2, all numbers little-endian (docs/internals/format.md has the same byte by byte):
+ * Adjacency files, format adjacency/3, all numbers little-endian (docs/internals/format.md has the same byte by byte).
+ * A node is a distinct near hash. Each part begins at the next multiple of 64.
  *
  *   0   header, 64 bytes: magic, u32 version, u32 direction, u64 table, u64 edges, u64 nodes, zeros
  *   64  entries, packed (packed.h): far end, ordinal, position; by near hash, then ordinal, then position
- *   N   near hashes, u64 each, ascending, at the next multiple of 64
- *   O   u32 per near hash: its first entry, and one more: the number of entries; at the next multiple of 64
- *   E   footer, at the next multiple of 64: the struct below, then XXH3-128 of each 64 KiB of [0, E), then the covered
+ *   N   nodes, packed as far ends are; ascending by hash
+ *   O   u32 per 64 nodes: the first entry of the first of them
+ *   M   marks: a bit per entry, set on the first of each node, and one more that is set
+ *   E   footer: the struct below, then XXH3-128 of each 64 KiB of [0, E), then the covered
  *       fragments (64 bytes of name, zero padded, u64 rows), then the first near hash of each stretch, then u64 footer
  *       length and the end magic
  *
- * Version 1 says no packing: its entries are a hash of 64 bits and twice 32. The footer is bound by its SHA-256, which
- * the list holds, and binds everything else.
+ * Version 2, which graphs of format 1 get, has nodes of 64 bits, no marks, and at O the first entry of every node and
+ * the number of entries. Version 1 also says no packing: its entries are a hash of 64 bits and twice 32. The footer is
+ * bound by its SHA-256, which the list holds, and binds everything else.
  */
 #ifndef STORE_FRAGMENT_ADJACENCY_FORMAT_H
 #define STORE_FRAGMENT_ADJACENCY_FORMAT_H
 
 #include "store/fragment/adjacency.h"
 
-#define ST_ADJACENCY_VERSION    2u
+#define ST_ADJACENCY_VERSION    3u
+#define ST_ADJACENCY_UNMARKED   2u  /* the last version without marks */
+#define ST_ADJACENCY_SAMPLE     64u /* nodes between two whose first entry is stored */
 #define ST_ADJACENCY_HEADER     64u
-#define ST_ADJACENCY_STRETCH    4096u /* near hashes between two fences: half a block */
+#define ST_ADJACENCY_STRETCH    4096u /* nodes between two fences: at most half a block */
 #define ST_ADJACENCY_TAIL       16u
 #define ST_ADJACENCY_COVERS_MAX (1u << 20)
 
@@ -30,7 +35,9 @@ typedef struct st_adjacency_packing {
     uint64_t least;
     uint8_t far_bits; /* 64: the hash; fewer: the word that it is the hash of (mix.h), less `least` */
     uint8_t ordinal_bits, position_bits;
-    uint8_t zeros[5];
+    uint8_t near_bits; /* as far_bits, with `near_least`; both from version 3 on */
+    uint8_t zeros[4];
+    uint64_t near_least;
 } st_adjacency_packing;
 
 typedef struct st_adjacency_footer {
@@ -43,7 +50,7 @@ typedef struct st_adjacency_footer {
     uint64_t blocks, fences;
     st_adjacency_packing packing;
 } st_adjacency_footer;
-_Static_assert(sizeof(st_adjacency_footer) == 104 && sizeof(st_adjacency_cover) == 72, "their layout is the format");
+_Static_assert(sizeof(st_adjacency_footer) == 112 && sizeof(st_adjacency_cover) == 72, "their layout is the format");
 
 static inline unsigned st_adjacency_entry_bits(const st_adjacency_packing *packing)
 {
@@ -56,7 +63,42 @@ static inline uint64_t st_adjacency_entries_end(const st_adjacency_packing *pack
     return ST_ADJACENCY_HEADER + (entries * st_adjacency_entry_bits(packing) + 7) / 8;
 }
 
-/* Fills in where everything lies, from edges, nodes and packing. */
+static inline bool st_adjacency_is_marked(const st_adjacency_footer *layout)
+{
+    return layout->version > ST_ADJACENCY_UNMARKED;
+}
+
+/* How much of the struct a file has. */
+static inline size_t st_adjacency_footer_size(const st_adjacency_footer *layout)
+{
+    return st_adjacency_is_marked(layout) ? sizeof *layout
+           : layout->version == 1         ? offsetof(st_adjacency_footer, packing)
+                                          : offsetof(st_adjacency_footer, packing.near_least);
+}
+
+/* The bytes behind the nodes, the first entries and the marks; and M. */
+static inline uint64_t st_adjacency_nodes_end(const st_adjacency_footer *layout)
+{
+    return layout->nodes_offset + (layout->nodes * layout->packing.near_bits + 7) / 8;
+}
+
+static inline uint64_t st_adjacency_firsts_end(const st_adjacency_footer *layout)
+{
+    uint64_t samples = (layout->nodes + ST_ADJACENCY_SAMPLE - 1) / ST_ADJACENCY_SAMPLE;
+    return layout->firsts_offset + 4 * (st_adjacency_is_marked(layout) ? samples : layout->nodes + 1);
+}
+
+static inline uint64_t st_adjacency_marks_offset(const st_adjacency_footer *layout)
+{
+    return (st_adjacency_firsts_end(layout) + 63) & ~(uint64_t)63;
+}
+
+static inline uint64_t st_adjacency_marks_end(const st_adjacency_footer *layout)
+{
+    return st_adjacency_marks_offset(layout) + (st_adjacency_is_marked(layout) ? layout->edges / 8 + 1 : 0);
+}
+
+/* Fills in where everything lies, from version, edges, nodes and packing. */
 void st_adjacency_lay_out(st_adjacency_footer *layout);
 
 #endif

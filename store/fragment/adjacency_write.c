@@ -4,6 +4,7 @@
  */
 #include "platform/bytes.h"
 #include "platform/check.h"
+#include "store/arrow/bits.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
 #include "store/fragment/mix.h"
@@ -23,31 +24,52 @@ void st_adjacency_lay_out(st_adjacency_footer *layout)
     memcpy(layout->magic, st_adjacency_footer_magic, sizeof layout->magic);
     layout->block_size = ST_BLOCK;
     layout->nodes_offset = aligned(st_adjacency_entries_end(&layout->packing, layout->edges));
-    layout->firsts_offset = aligned(layout->nodes_offset + layout->nodes * 8);
-    layout->end = aligned(layout->firsts_offset + (layout->nodes + 1) * 4);
+    layout->firsts_offset = aligned(st_adjacency_nodes_end(layout));
+    layout->end = aligned(st_adjacency_marks_end(layout));
     layout->blocks = (layout->end + ST_BLOCK - 1) / ST_BLOCK;
     layout->fences = (layout->nodes + ST_ADJACENCY_STRETCH - 1) / ST_ADJACENCY_STRETCH;
 }
 
-/* Keys are signed more often than they are huge, so the least word is that of signed numbers. */
+/* Keys are signed more often than they are huge, so words are compared as signed numbers. */
+typedef struct word_range {
+    int64_t least, greatest;
+} word_range;
+#define NO_WORDS ((word_range){INT64_MAX, INT64_MIN})
+
+static void take_words(word_range *range, const uint64_t *hashes, uint64_t count)
+{
+    word_range seen = *range;
+
+    for (uint64_t i = 0; i < count; i++) {
+        int64_t word = (int64_t)st_unmix(hashes[i]);
+        seen.least = word < seen.least ? word : seen.least;
+        seen.greatest = word > seen.greatest ? word : seen.greatest;
+    }
+    *range = seen;
+}
+
+static void choose_bits(word_range range, uint8_t *ret_bits, uint64_t *ret_least)
+{
+    bool any = range.least <= range.greatest;
+
+    *ret_bits = any ? (uint8_t)st_width_of((uint64_t)range.greatest - (uint64_t)range.least) : 64;
+    *ret_least = *ret_bits < 64 ? (uint64_t)range.least : 0;
+}
+
 static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uint32_t count, const uint64_t *const *far)
 {
-    int64_t least = INT64_MAX, greatest = INT64_MIN;
+    word_range range = NO_WORDS;
     uint64_t last = 1; /* position; an entry has a bit at least */
 
     for (uint32_t ordinal = 0; ordinal < count; ordinal++) {
-        for (uint64_t i = 0; i < covers[ordinal].rows; i++) {
-            int64_t word = (int64_t)st_unmix(far[ordinal][i]);
-            least = word < least ? word : least;
-            greatest = word > greatest ? word : greatest;
-        }
+        take_words(&range, far[ordinal], covers[ordinal].rows);
         last = covers[ordinal].rows > last ? covers[ordinal].rows - 1 : last;
     }
-    unsigned far_bits = least <= greatest ? st_width_of((uint64_t)greatest - (uint64_t)least) : 64;
-    return (st_adjacency_packing){.least = far_bits < 64 ? (uint64_t)least : 0,
-                                  .far_bits = (uint8_t)far_bits,
-                                  .ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
-                                  .position_bits = (uint8_t)st_width_of(last)};
+    st_adjacency_packing packing = {.ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
+                                    .position_bits = (uint8_t)st_width_of(last),
+                                    .near_bits = 64};
+    choose_bits(range, &packing.far_bits, &packing.least);
+    return packing;
 }
 
 typedef struct writing {
@@ -136,12 +158,51 @@ static sluice_status write_entries(writing *w, const st_run_source *near, const 
     return SLUICE_OK;
 }
 
+static sluice_status write_nodes(writing *w, sluice_error *err)
+{
+    st_adjacency_packing *packing = &w->layout.packing;
+    uint8_t bytes[(PIECE + 1) * 8];
+
+    if (st_adjacency_is_marked(&w->layout)) {
+        word_range range = NO_WORDS;
+        take_words(&range, w->nodes, w->layout.nodes);
+        choose_bits(range, &packing->near_bits, &packing->near_least);
+        st_adjacency_lay_out(&w->layout);
+    }
+    for (uint64_t at = 0; at < w->layout.nodes; at += PIECE) { /* a full piece ends with a byte */
+        st_bit_writer bits = {.at = bytes};
+        for (uint64_t i = at; i < at + PIECE && i < w->layout.nodes; i++)
+            st_put_bits(&bits, packing->near_bits < 64 ? st_unmix(w->nodes[i]) - packing->near_least : w->nodes[i],
+                        packing->near_bits);
+        st_end_bits(&bits);
+        PF_TRY(st_output_append(&w->output, bytes, (size_t)(bits.at - bytes), err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status write_marks(writing *w, sluice_error *err)
+{
+    size_t length = w->layout.edges / 8 + 1;
+
+    for (uint64_t node = 0; node < w->layout.nodes; node += ST_ADJACENCY_SAMPLE)
+        PF_TRY(st_output_append(&w->output, &w->firsts[node], 4, err));
+    PF_TRY(st_output_align(&w->output, 64, err));
+    uint8_t *marks = calloc(length, 1);
+    if (!marks)
+        return pf_fail_memory(err);
+    for (uint64_t node = 0; node <= w->layout.nodes; node++)
+        st_bit_set(marks, w->firsts[node]);
+    sluice_status status = st_output_append(&w->output, marks, length, err);
+    free(marks);
+    return status;
+}
+
 static sluice_status write_blocks(writing *w, const st_run_source *near, const uint64_t *const *far, sluice_error *err)
 {
     uint8_t header[ST_ADJACENCY_HEADER] = {0};
     const st_adjacency_footer *layout = &w->layout;
     memcpy(header, st_adjacency_magic, 8);
-    pf_put_u32(header + 8, ST_ADJACENCY_VERSION);
+    pf_put_u32(header + 8, layout->version);
     pf_put_u32(header + 12, layout->direction);
     pf_put_u64(header + 16, layout->table);
     pf_put_u64(header + 24, layout->edges);
@@ -149,9 +210,10 @@ static sluice_status write_blocks(writing *w, const st_run_source *near, const u
     PF_TRY(st_output_append(&w->output, header, sizeof header, err));
     PF_TRY(write_entries(w, near, far, err));
     PF_TRY(st_output_align(&w->output, 64, err));
-    PF_TRY(st_output_append(&w->output, w->nodes, layout->nodes * 8, err));
+    PF_TRY(write_nodes(w, err));
     PF_TRY(st_output_align(&w->output, 64, err));
-    PF_TRY(st_output_append(&w->output, w->firsts, (layout->nodes + 1) * 4, err));
+    PF_TRY(st_adjacency_is_marked(layout) ? write_marks(w, err)
+                                          : st_output_append(&w->output, w->firsts, (layout->nodes + 1) * 4, err));
     PF_TRY(st_output_align(&w->output, 64, err));
     return st_output_flush(&w->output, err);
 }
@@ -162,7 +224,10 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
     pf_buffer bytes = {0};
     sluice_status status;
     uint8_t word[8];
-    PF_GOTO(status, done, pf_buffer_append(&bytes, &w->layout, sizeof w->layout, err));
+    st_adjacency_footer stored = w->layout;
+    if (!st_adjacency_is_marked(&stored))
+        stored.packing.near_bits = 0;
+    PF_GOTO(status, done, pf_buffer_append(&bytes, &stored, st_adjacency_footer_size(&stored), err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, covers, w->layout.covers * sizeof *covers, err));
     for (uint64_t i = 0; i < w->layout.fences; i++) {
@@ -179,9 +244,10 @@ done:
     return status;
 }
 
-sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *name, st_adjacency_direction direction,
-                                 const st_adjacency_cover *covers, uint32_t cover_count, const st_run_source *near,
-                                 uint64_t count, const uint64_t *const *far, st_run_info *ret_info, sluice_error *err)
+sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
+                                 st_adjacency_direction direction, const st_adjacency_cover *covers,
+                                 uint32_t cover_count, const st_run_source *near, uint64_t count,
+                                 const uint64_t *const *far, st_run_info *ret_info, sluice_error *err)
 {
     char path[ST_PATH_MAX];
     writing w = {0};
@@ -195,14 +261,14 @@ sluice_status st_adjacency_write(pf_volume *volume, uint64_t table, const char *
     PF_TRY(st_sealed_path(table, "indexes", name, path, err));
     uint64_t nodes = 0;
     PF_TRY(count_nodes(near, &nodes, err));
-    w.layout = (st_adjacency_footer){.version = ST_ADJACENCY_VERSION,
+    w.layout = (st_adjacency_footer){.version = graph_format > 1 ? ST_ADJACENCY_VERSION : ST_ADJACENCY_UNMARKED,
                                      .direction = (uint32_t)direction,
                                      .covers = cover_count,
                                      .table = table,
                                      .edges = count,
                                      .nodes = nodes,
                                      .packing = choose_packing(covers, cover_count, far)};
-    st_adjacency_lay_out(&w.layout);
+    st_adjacency_lay_out(&w.layout); /* at its largest, until the nodes are packed */
     w.nodes = malloc(nodes * 8 + 8);
     w.firsts = malloc((nodes + 1) * 4);
     w.digests = malloc(ST_BLOCK_DIGEST * w.layout.blocks);

@@ -16,10 +16,13 @@
  *
  * A run that was mapped beyond the process's budget (platform/mappings.h) is mapped only during each call. Cursors
  * therefore hold copies of their entries.
+ *
+ * A run may also be one fragment's share of an adjacency file (adjacency.h). Its cursors count that file's entries.
  */
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/mappings.h"
+#include "store/fragment/adjacency.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"
 #include "store/fragment/search.h"
@@ -30,7 +33,11 @@
 struct st_run {
     pf_volume *volume;
     pf_map map;
-    uint64_t bytes;
+    uint64_t table;
+    st_run_info info;
+    bool shared; /* it is adjacency: no map, footer or fences */
+    st_adjacency *adjacency;
+    uint32_t ordinal;
     bool transient; /* mapped by the current call */
     run_footer footer;
     uint64_t footer_size;
@@ -156,17 +163,22 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
 
 static inline sluice_status map_run(st_run *run, sluice_error *err)
 {
-    if (run->map.data)
+    if (run->map.data || run->adjacency)
         return SLUICE_OK;
     run->transient = true;
-    return st_sealed_map(run->volume, run->path, run->bytes, &run->map, err);
+    if (run->shared)
+        return st_adjacency_open_run(run->volume, run->table, &run->info, &run->adjacency, &run->ordinal, err);
+    return st_sealed_map(run->volume, run->path, run->info.bytes, &run->map, err);
 }
 
 /* Ends a call that began with map_run, and returns its status. */
 static inline sluice_status release_run(st_run *run, sluice_status status)
 {
-    if (run->transient && pf_mappings_over_budget())
+    if (run->transient && pf_mappings_over_budget()) {
         pf_unmap(&run->map);
+        st_adjacency_close(run->adjacency);
+        run->adjacency = NULL;
+    }
     run->transient = false;
     return status;
 }
@@ -182,9 +194,12 @@ sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *
         return pf_fail_memory(err);
     PF_GOTO(status, failed, st_sealed_path(table, "keys", info->name, run->path, err));
     run->volume = volume;
-    run->bytes = info->bytes;
+    run->table = table;
+    run->info = *info;
+    run->shared = st_run_is_adjacency(info, NULL);
     PF_GOTO(status, failed, map_run(run, err));
-    PF_GOTO(status, failed, read_footer(run, table, info, err));
+    if (!run->shared)
+        PF_GOTO(status, failed, read_footer(run, table, info, err));
     *ret_run = run;
     return release_run(run, SLUICE_OK);
 failed:
@@ -197,15 +212,21 @@ void st_run_close(st_run *run)
     if (!run)
         return;
     pf_unmap(&run->map);
+    st_adjacency_close(run->adjacency);
     free(run->fences);
     free(run->offsets);
     free(run->checked);
     free(run);
 }
 
+bool st_run_is_shared(const st_run *run)
+{
+    return run->shared;
+}
+
 uint64_t st_run_entries(const st_run *run)
 {
-    return run->footer.entries;
+    return run->info.entries;
 }
 
 /* ---- reading ---- */
@@ -228,6 +249,11 @@ static inline sluice_status touch(st_run *run, uint64_t block, sluice_error *err
 static inline const st_run_entry *entry_at(const st_run *run, uint64_t index)
 {
     return (const st_run_entry *)(const void *)(run->map.data + RUN_HEADER) + index;
+}
+
+static uint64_t hash_at(const void *run, uint64_t index)
+{
+    return entry_at(run, index)->hash;
 }
 
 static bool has_words(const st_run *run)
@@ -281,8 +307,8 @@ static sluice_status lower_bound(st_run *run, uint64_t hash, uint64_t *ret_index
     }
     PF_TRY(touch(run, fence - 1, err));
     uint64_t to = fence < run->footer.fences ? run->fences[fence] : run->footer.last_hash;
-    *ret_index = st_search_hash(run->map.data + RUN_HEADER, RUN_PLAIN_ENTRY, first_entry_of(run, fence - 1),
-                                end_of(run, fence - 1), run->fences[fence - 1], to, hash);
+    *ret_index = st_search_hash(hash_at, run, first_entry_of(run, fence - 1), end_of(run, fence - 1),
+                                run->fences[fence - 1], to, hash);
     return SLUICE_OK;
 }
 
@@ -301,6 +327,8 @@ static bool end_is_near(const st_run *run, uint64_t from, uint64_t hash, uint64_
 
 static sluice_status find_range(st_run *run, uint64_t low, uint64_t high, st_run_cursor *cursor, sluice_error *err)
 {
+    if (run->shared)
+        return st_adjacency_range(run->adjacency, low, high, &cursor->node, &cursor->next, &cursor->end, err);
     PF_TRY(lower_bound(run, low, &cursor->next, err));
     cursor->end = run->footer.entries;
     if (high < run->footer.last_hash && (run->offsets || !end_is_near(run, cursor->next, high, &cursor->end)))
@@ -314,7 +342,7 @@ sluice_status st_run_seek(st_run *run, uint64_t low, uint64_t high, st_run_curso
 {
     ret_cursor->run = run;
     ret_cursor->next = ret_cursor->end = ret_cursor->from = ret_cursor->to = 0;
-    if (low > high || !run->footer.entries || low > run->footer.last_hash || high < run->fences[0])
+    if (low > high || !run->info.entries || (!run->shared && (low > run->footer.last_hash || high < run->fences[0])))
         return SLUICE_OK;
     PF_TRY(map_run(run, err));
     return release_run(run, find_range(run, low, high, ret_cursor, err));
@@ -353,11 +381,29 @@ static sluice_status look_ahead(st_run_cursor *cursor, const st_run_entry **ret_
     return SLUICE_OK;
 }
 
+/* Takes up to `most` entries of a run that is adjacency. */
+static sluice_status take_shared(st_run_cursor *cursor, uint64_t most, const st_run_entry **ret_entries,
+                                 uint64_t *ret_count, sluice_error *err)
+{
+    st_run *run = cursor->run;
+
+    if (cursor->from == cursor->to && cursor->next < cursor->end) {
+        PF_TRY(map_run(run, err));
+        PF_TRY(release_run(run, st_adjacency_select(run->adjacency, run->ordinal, cursor, err)));
+    }
+    *ret_count = cursor->to - cursor->from < most ? cursor->to - cursor->from : most;
+    *ret_entries = *ret_count > 0 ? cursor->entries + cursor->from : NULL;
+    cursor->from += *ret_count;
+    return SLUICE_OK;
+}
+
 sluice_status st_run_next(st_run_cursor *cursor, const st_run_entry **ret_entry, sluice_error *err)
 {
     uint64_t count;
 
     *ret_entry = NULL;
+    if (cursor->run->shared)
+        return take_shared(cursor, 1, ret_entry, &count, err);
     if (cursor->next >= cursor->end)
         return SLUICE_OK;
     PF_TRY(look_ahead(cursor, ret_entry, &count, err));
@@ -370,6 +416,8 @@ sluice_status st_run_next_many(st_run_cursor *cursor, const st_run_entry **ret_e
 {
     *ret_entries = NULL;
     *ret_count = 0;
+    if (cursor->run->shared)
+        return take_shared(cursor, ST_RUN_AHEAD, ret_entries, ret_count, err);
     if (cursor->next >= cursor->end)
         return SLUICE_OK;
     PF_TRY(look_ahead(cursor, ret_entries, ret_count, err));
@@ -388,8 +436,8 @@ sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, slui
 {
     uint64_t block;
 
-    *ret_may = false;
-    if (!run->footer.entries || hash < run->fences[0] || hash > run->footer.last_hash)
+    *ret_may = run->shared; /* it has no filter */
+    if (run->shared || !run->footer.entries || hash < run->fences[0] || hash > run->footer.last_hash)
         return SLUICE_OK;
     PF_TRY(map_run(run, err));
     const uint32_t *filter = filter_at(run, hash, &block);
@@ -463,6 +511,7 @@ sluice_status st_run_verify(st_run *run, sluice_error *err)
     const run_footer *layout = &run->footer;
     uint64_t end = entries_end(run), filter_end = layout->filter_offset + layout->filter_blocks * RUN_FILTER_BLOCK;
 
+    PF_ALWAYS(!run->shared);
     PF_TRY(map_run(run, err));
     run->transient = false; /* stays mapped until it is closed */
     for (uint64_t block = 0; block < layout->blocks; block++)

@@ -51,15 +51,17 @@ typedef struct st_run st_run;
 /* The volume must outlive the run, which may map its file again. */
 sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
                           sluice_error *err);
-void st_run_close(st_run *run); /* NULL allowed */
+void st_run_close(st_run *run);           /* NULL allowed */
+bool st_run_is_shared(const st_run *run); /* it is a share of an adjacency file (adjacency.h) */
 uint64_t st_run_entries(const st_run *run);
 /* A cursor over the entries with low <= hash <= high, in order. */
 #define ST_RUN_PACKET 256u /* entries that are packed together, */
 #define ST_RUN_AHEAD  64u  /* and that are unpacked at a time */
 typedef struct st_run_cursor {
     st_run *run;
-    uint64_t next, end;
-    uint64_t from, to; /* what is unpacked */
+    uint64_t next, end; /* after a seek, end - next is at least the number of entries */
+    uint64_t from, to;  /* what is unpacked */
+    uint64_t node;      /* in adjacency: how many nodes have begun before `next` */
     st_run_entry entries[ST_RUN_AHEAD];
 } st_run_cursor;
 sluice_status st_run_seek(st_run *run, uint64_t low, uint64_t high, st_run_cursor *ret_cursor, sluice_error *err);
@@ -70,6 +72,7 @@ sluice_status st_run_next_many(st_run_cursor *cursor, const st_run_entry **ret_e
                                sluice_error *err);
 /* False when no entry has this hash for sure (filter; no false negatives). */
 sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, sluice_error *err);
+/* Not for a shared run, whose file is verified as adjacency. */
 sluice_status st_run_verify(st_run *run, sluice_error *err);
 
 #endif

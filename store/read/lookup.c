@@ -17,6 +17,8 @@ typedef struct probe {
     uint32_t count;
     uint64_t row, hash;
     bool exact, stop;
+    bool in_callback; /* an error is not the run's */
+    uint64_t unseen;  /* positions below it were considered in the current fragment */
     st_match_fn *each;
     void *context;
 } probe;
@@ -61,12 +63,16 @@ static sluice_status look_in_run(probe *probe_, uint32_t i, st_run *run, sluice_
     if (!may)
         return SLUICE_OK;
     PF_TRY(st_run_seek(run, probe_->hash, probe_->hash, &cursor, err));
-    for (;;) {
+    while (!probe_->stop) {
         PF_TRY(st_run_next(&cursor, &entry, err));
-        if (!entry || probe_->stop)
+        if (!entry)
             return SLUICE_OK;
+        probe_->in_callback = true;
         PF_TRY(consider(probe_, i, entry->position, err));
+        probe_->in_callback = false;
+        probe_->unseen = entry->position + 1;
     }
+    return SLUICE_OK;
 }
 
 static sluice_status look_in_entries(probe *probe_, uint32_t i, const st_run_entry *entries, uint64_t count,
@@ -81,7 +87,8 @@ static sluice_status look_in_entries(probe *probe_, uint32_t i, const st_run_ent
             high = middle;
     }
     for (; low < count && entries[low].hash == probe_->hash && !probe_->stop; low++)
-        PF_TRY(consider(probe_, i, entries[low].position, err));
+        if (entries[low].position >= probe_->unseen)
+            PF_TRY(consider(probe_, i, entries[low].position, err));
     return SLUICE_OK;
 }
 
@@ -107,8 +114,12 @@ static sluice_status look_in(probe *probe_, uint32_t i, sluice_error *err)
     const st_run_entry *entries = NULL;
     uint64_t entry_count = 0;
     PF_TRY(st_table_reader_run(probe_->reader, i, probe_->use, probe_->unique, &run, err));
-    if (run)
-        return look_in_run(probe_, i, run, err);
+    probe_->unseen = 0;
+    if (run) {
+        sluice_status status = look_in_run(probe_, i, run, err);
+        if (status != SLUICE_CORRUPT || probe_->in_callback || !st_run_is_shared(run))
+            return status; /* else damaged adjacency, which is bypassed */
+    }
     PF_TRY(st_table_reader_entries(probe_->reader, i, probe_->use, probe_->unique, &entries, &entry_count, err));
     return look_in_entries(probe_, i, entries, entry_count, err);
 }

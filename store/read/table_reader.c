@@ -3,10 +3,11 @@
  *
  * A run answers "which positions may have this key"; a hit is confirmed on the key itself, unless equal hashes prove
  * equal keys. Runs are derived: one that is missing is made again in memory from its fragment; one that is damaged is
- * an error, since nothing is answered from it.
+ * an error, since nothing is answered from it. Damaged adjacency is bypassed, also where it serves as a run.
  */
 #include "platform/check.h"
 #include "platform/mappings.h"
+#include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
 #include <stdio.h>
@@ -270,9 +271,10 @@ static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use us
     opened->use = use;
     opened->unique = unique;
     const st_run_ref *named = named_run(&reader->list.fragments[i], use, unique);
-    if (named && !runs_are_off() && !is_missing(volume, reader->table, named->info.name)) {
+    bool is_adjacency = named && st_run_is_adjacency(&named->info, NULL);
+    if (named && !runs_are_off() && (is_adjacency || !is_missing(volume, reader->table, named->info.name))) {
         sluice_status status = st_run_open(volume, reader->table, &named->info, &opened->run, err);
-        if (status != SLUICE_OK) {
+        if (status != SLUICE_OK && (status != SLUICE_CORRUPT || !is_adjacency)) {
             free(opened);
             return status;
         }

@@ -2,6 +2,7 @@
  * Verify: objects below tables/ (verify.h). Each is checked once, however many generations name it.
  */
 #include "platform/check.h"
+#include "store/fragment/adjacency.h"
 #include "store/read/verify.h"
 #include "store/state/list.h"
 #include <stdio.h>
@@ -115,6 +116,20 @@ static sluice_status check_run(const st_verify *verify, uint64_t table, const st
     return status;
 }
 
+/* It is the fragment's own share of its own adjacency, which st_verify_index compares with the edges. */
+static sluice_status check_shared_run(const st_edit_add *add, const st_run_ref *run, const char *path,
+                                      sluice_error *err)
+{
+    const st_run_info *file = run->use == ST_RUN_TO ? &add->index.in : &add->index.out;
+    char name[sizeof file->name + 16];
+    (void)snprintf(name, sizeof name, "%s.%u", file->name, add->index.ordinal);
+    if (add->index.present && (run->use == ST_RUN_FROM || run->use == ST_RUN_TO) && strcmp(name, run->info.name) == 0 &&
+        run->info.entries == add->fragment.rows && run->info.bytes == file->bytes &&
+        pf_sha256_equal(&run->info.footer, &file->footer))
+        return SLUICE_OK;
+    return pf_fail(err, SLUICE_CORRUPT, "%s is not the adjacency of fragment %s", path, add->fragment.name);
+}
+
 static sluice_status check_dead(const st_verify *verify, uint64_t table, const st_dead_ref *ref, uint64_t rows,
                                 const char *path, sluice_error *err)
 {
@@ -150,6 +165,11 @@ sluice_status st_verify_add(st_verify *verify, uint64_t table, const st_edit_add
     if (first)
         PF_TRY(st_verify_judge(verify, path, check_fragment(verify, table, &add->fragment, path, &found), &found, err));
     for (uint32_t i = 0; i < add->run_count; i++) {
+        if (st_run_is_adjacency(&add->runs[i].info, NULL)) {
+            object_path(table, "indexes", add->runs[i].info.name, path);
+            PF_TRY(st_verify_judge(verify, path, check_shared_run(add, &add->runs[i], path, &found), &found, err));
+            continue;
+        }
         object_path(table, "keys", add->runs[i].info.name, path);
         PF_TRY(st_verify_first(verify, path, &first, err));
         if (!first)

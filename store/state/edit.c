@@ -6,6 +6,7 @@
  * of it ("given").
  */
 #include "platform/check.h"
+#include "store/fragment/adjacency.h"
 #include "store/state/codec.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -289,8 +290,12 @@ sluice_status st_edit_objects(const st_edit *edit, st_object_fn *each, void *con
         const st_edit_add *add = &edit->adds[i];
         if (!add->fragment.attached)
             PF_TRY(name_object(edit->table, "fragments", add->fragment.name, each, context, err));
-        for (uint32_t r = 0; r < add->run_count; r++)
-            PF_TRY(name_object(edit->table, "keys", add->runs[r].info.name, each, context, err));
+        for (uint32_t r = 0; r < add->run_count; r++) {
+            char file[sizeof add->runs->info.name];
+            bool shared = st_run_is_adjacency(&add->runs[r].info, file);
+            PF_TRY(name_object(edit->table, shared ? "indexes" : "keys", shared ? file : add->runs[r].info.name, each,
+                               context, err));
+        }
         if (add->index.present) {
             PF_TRY(name_object(edit->table, "indexes", add->index.out.name, each, context, err));
             PF_TRY(name_object(edit->table, "indexes", add->index.in.name, each, context, err));

@@ -16,6 +16,8 @@
 #define NAME   "0190-1.out"
 #define COVERS 3u
 
+static unsigned graph_format; /* every test runs for both */
+
 typedef struct graph { /* edges by ordinal and position */
     uint64_t count;
     uint64_t *near, *far;
@@ -66,8 +68,8 @@ static sluice_status graph_write(const graph *g, pf_volume *volume, const char *
     st_run_array array = {.entries = near, .count = g->count};
     st_run_source sorted = st_run_source_of(&array);
     assert_int_equal(st_run_sort(near, g->count, err), SLUICE_OK);
-    sluice_status status = st_adjacency_write(volume, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS, &sorted, g->count,
-                                              far, ret_info, err);
+    sluice_status status = st_adjacency_write(volume, graph_format, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS,
+                                              &sorted, g->count, far, ret_info, err);
     free(near);
     return status;
 }
@@ -146,13 +148,120 @@ static void far_ends_take_the_bits_that_their_keys_need(void **state)
         for (uint64_t i = 0; i < EDGES; i++) /* some are below zero */
             g.far[i] = st_mix((bits > 0 ? g.far[i] >> (64 - bits) : 0) - 5);
         ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
-        assert_in_range(info.bytes, EDGES / 8 * (bits + PLACE_BITS), EDGES / 8 * (bits + PLACE_BITS) + 1024);
+        assert_in_range(info.bytes, EDGES / 8 * (bits + PLACE_BITS),
+                        EDGES / 8 * (bits + PLACE_BITS + (graph_format > 1)) + 1024);
         ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
         ASSERT_OK(st_adjacency_far_words(adjacency, 0, EDGES, words, &err));
         for (uint64_t i = 0; i < EDGES; i++)
             assert_true(st_mix(words[i]) == g.far[i]);
         expect_edges(&g, adjacency, g.near[0]);
         ASSERT_OK(st_adjacency_verify(adjacency, &err));
+        st_adjacency_close(adjacency);
+        graph_free(&g);
+        table_dir_remove(&dir);
+    }
+}
+
+static void nodes_take_the_bits_that_their_keys_need(void **state)
+{
+    (void)state;
+    enum { EDGES = 3 * 4096, ENTRY_BITS = 64 + 2 + 12 };
+    sluice_error err = {0};
+    for (unsigned bits = 0; bits <= 64 && graph_format > 1; bits++) {
+        table_dir dir = table_dir_simulate();
+        graph g = graph_make(EDGES, 0);
+        st_run_info info = {0};
+        st_adjacency *adjacency = NULL;
+        for (uint64_t i = 0; i < EDGES; i++)
+            g.near[i] = st_mix((bits > 0 ? g.near[i] >> (64 - bits) : 0) - 5);
+        ASSERT_OK(graph_write(&g, dir.volume, NAME, &info, &err));
+        assert_true(info.bytes < EDGES / 8 * (ENTRY_BITS + bits + 2) + 1024);
+        ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &info, ST_ADJACENCY_OUT, &adjacency, &err));
+        for (uint64_t i = 0; i<EDGES; i += bits> 4 ? 1000 : EDGES)
+            expect_edges(&g, adjacency, g.near[i]);
+        ASSERT_OK(st_adjacency_verify(adjacency, &err));
+        st_adjacency_close(adjacency);
+        graph_free(&g);
+        table_dir_remove(&dir);
+    }
+}
+
+/* `sorted`: all that the run should hold. */
+static void expect_range(st_run *run, const st_run_entry *sorted, uint64_t count, uint64_t low, uint64_t high)
+{
+    sluice_error err = {0};
+    st_run_cursor cursor;
+    const st_run_entry *found = NULL;
+    uint64_t left = 0;
+    ASSERT_OK(st_run_seek(run, low, high, &cursor, &err));
+    for (uint64_t i = 0; i < count; i++) {
+        if (sorted[i].hash < low || sorted[i].hash > high)
+            continue;
+        if (left == 0 && i % 3 == 0) {
+            ASSERT_OK(st_run_next_many(&cursor, &found, &left, &err));
+        } else if (left == 0) {
+            ASSERT_OK(st_run_next(&cursor, &found, &err));
+            left = found != NULL;
+        }
+        assert_true(left > 0 && found->hash == sorted[i].hash && found->position == sorted[i].position);
+        found++;
+        left--;
+    }
+    ASSERT_OK(st_run_next(&cursor, &found, &err));
+    assert_true(left == 0 && found == NULL);
+}
+
+static void expect_run(const graph *g, pf_volume *volume, st_run_info info, uint32_t ordinal)
+{
+    sluice_error err = {0};
+    uint64_t count = g->rows[ordinal];
+    st_run_entry *sorted = calloc(count + 1, sizeof *sorted);
+    st_run *run = NULL;
+    assert_non_null(sorted);
+    for (uint64_t i = 0; i < count; i++)
+        sorted[i] = (st_run_entry){g->near[g->first[ordinal] + i], i};
+    ASSERT_OK(st_run_sort(sorted, count, &err));
+    ASSERT_OK(st_run_open(volume, TABLE, &info, &run, &err));
+    assert_int_equal(st_run_entries(run), count);
+    expect_range(run, sorted, count, 0, UINT64_MAX);
+    for (uint64_t i = 0; i < g->count; i += 1 + g->count / 8) { /* also nodes of the other fragments */
+        uint64_t hash = g->near[i];
+        bool may = false;
+        ASSERT_OK(st_run_may_contain(run, hash, &may, &err));
+        assert_true(may);
+        expect_range(run, sorted, count, hash, hash);
+        expect_range(run, sorted, count, hash + 1, g->near[i / 2]);
+        expect_range(run, sorted, count, g->near[i / 2], hash - 1);
+    }
+    st_run_close(run);
+    free(sorted);
+    info.entries++;
+    assert_int_equal(st_run_open(volume, TABLE, &info, &run, &err), SLUICE_CORRUPT);
+}
+
+static void the_entries_of_a_fragment_are_its_run(void **state)
+{
+    (void)state;
+    static const uint64_t counts[] = {1, 7, 192, 20000}, nodes[] = {0, 1, 5, 3000};
+    sluice_error err = {0};
+    for (size_t i = 0; i < 16; i++) {
+        table_dir dir = table_dir_simulate();
+        graph g = graph_make(counts[i / 4], nodes[i % 4]);
+        st_run_info file = {0}, run;
+        st_adjacency *adjacency = NULL;
+        char name[sizeof run.name];
+        ASSERT_OK(graph_write(&g, dir.volume, NAME, &file, &err));
+        ASSERT_OK(st_adjacency_open(dir.volume, TABLE, &file, ST_ADJACENCY_OUT, &adjacency, &err));
+        assert_false(st_run_is_adjacency(&file, NULL));
+        for (uint32_t ordinal = 0; ordinal <= COVERS; ordinal++) {
+            bool serves = st_adjacency_as_run(adjacency, &file, ordinal, &run);
+            assert_int_equal(serves, graph_format > 1 && ordinal < COVERS);
+            if (!serves)
+                continue;
+            assert_true(st_run_is_adjacency(&run, name));
+            assert_string_equal(name, NAME);
+            expect_run(&g, dir.volume, run, ordinal);
+        }
         st_adjacency_close(adjacency);
         graph_free(&g);
         table_dir_remove(&dir);
@@ -218,17 +327,19 @@ static void wrong_content_is_told_by_verify(void **state)
     pf_buffer whole = table_dir_read(&dir, "indexes/" NAME);
     uint64_t length = pf_get_u64(whole.data + whole.length - 16), footer = whole.length - length;
     uint64_t nodes = pf_get_u64(whole.data + footer + 48), firsts = pf_get_u64(whole.data + footer + 56);
-    const uint64_t places[] = {0,     12,     32,         40,          64 + 8,    64 + 9 * 50 + 8,
-                               nodes, firsts, firsts + 4, firsts + 40, footer - 1};
+    uint64_t digests = footer + (graph_format > 1 ? 112 : 104), marks = graph_format > 1 ? firsts + 64 : firsts;
+    const uint64_t places[] = {0,         12,         32,         40,          64 + 8,     64 + 9 * 50 + 8,
+                               nodes,     firsts,     firsts + 4, firsts + 40, footer - 1, marks,
+                               marks + 6, marks + 12, marks + 13};
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
         whole.data[places[i]] ^= 1;
-        (void)st_blocks_digest(whole.data, footer, whole.data + footer + 104);
+        (void)st_blocks_digest(whole.data, footer, whole.data + digests);
         info.footer = pf_sha256_of(whole.data + footer, length);
         table_dir_write(&dir, "indexes/" NAME, whole.data, whole.length);
         assert_int_equal(use_all(dir.volume, &info, true, &err), SLUICE_CORRUPT);
         whole.data[places[i]] ^= 1;
     }
-    (void)st_blocks_digest(whole.data, footer, whole.data + footer + 104);
+    (void)st_blocks_digest(whole.data, footer, whole.data + digests);
     info.footer = pf_sha256_of(whole.data + footer, length);
     table_dir_write(&dir, "indexes/" NAME, whole.data, whole.length);
     ASSERT_OK(use_all(dir.volume, &info, true, &err));
@@ -242,8 +353,13 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_edge_is_found_at_its_near_end),
         cmocka_unit_test(far_ends_take_the_bits_that_their_keys_need),
+        cmocka_unit_test(nodes_take_the_bits_that_their_keys_need),
+        cmocka_unit_test(the_entries_of_a_fragment_are_its_run),
         cmocka_unit_test(no_damage_goes_unseen),
         cmocka_unit_test(wrong_content_is_told_by_verify),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = 0;
+    for (graph_format = 1; graph_format <= 2; graph_format++)
+        failed += cmocka_run_group_tests(tests, NULL, NULL);
+    return failed;
 }

@@ -1,5 +1,5 @@
 /*
- * Adjacency of any bytes: it is refused, or any node can be sought in it and its entries read.
+ * Adjacency of any bytes: it is refused, or any node can be sought in it and its entries read, also as runs.
  */
 #include "store/fragment/adjacency.h"
 #include "support.h"
@@ -27,6 +27,21 @@ static void read_adjacency(st_adjacency *adjacency, uint64_t probe)
     fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
 }
 
+static void read_run(pf_volume *volume, const st_run_info *info, uint64_t low)
+{
+    st_run *run = NULL;
+    st_run_cursor cursor;
+    const st_run_entry *entries = NULL;
+    uint64_t count = 1;
+    sluice_status status = st_run_open(volume, FUZZ_TABLE, info, &run, NULL);
+    if (status == SLUICE_OK)
+        status = st_run_seek(run, low, UINT64_MAX, &cursor, NULL);
+    while (status == SLUICE_OK && count > 0)
+        status = st_run_next_many(&cursor, &entries, &count, NULL);
+    fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
+    st_run_close(run);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     st_run_info info = {.name = FUZZ_NAME, .bytes = size};
@@ -47,6 +62,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
     if (status == SLUICE_OK)
         read_adjacency(adjacency, info.entries * 0x9E3779B97F4A7C15u);
+    st_run_info run;
+    for (uint32_t i = 0; status == SLUICE_OK && i < 4 && st_adjacency_as_run(adjacency, &info, i, &run); i++)
+        read_run(volume, &run, i * (UINT64_MAX / 4));
     st_adjacency_close(adjacency);
     fuzz_disk_free(disk, volume);
     return 0;

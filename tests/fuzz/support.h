@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #define FUZZ_TABLE 70u
-#define FUZZ_NAME  "input"
+#define FUZZ_NAME  "input.out" /* so that adjacency can be named as a run */
 
 /* Makes a disk with tables/70/<folder>/input. */
 pf_sim_disk *fuzz_disk(const char *folder, const uint8_t *data, size_t size, pf_volume **ret_volume);

@@ -69,6 +69,11 @@ void wk_directory_close(wk_directory *directory)
     pf_unmap(&directory->map);
 }
 
+static uint64_t hash_at(const void *entries, uint64_t i)
+{
+    return ((const entry *)entries)[i].hash;
+}
+
 sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_places *places, sluice_error *err)
 {
     const entry *entries = (const entry *)(const void *)directory->map.data;
@@ -77,7 +82,7 @@ sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_place
     if (at > 0 && entries[at - 1].hash >= hash)
         at = 0;
     if (at < count && entries[at].hash < hash)
-        at = st_search_hash(directory->map.data, sizeof *entries, at, count, entries[at].hash, UINT64_MAX, hash);
+        at = st_search_hash(hash_at, entries, at, count, entries[at].hash, UINT64_MAX, hash);
     for (directory->at = at; at < count && entries[at].hash == hash; at++) {
         wk_place place = {directory->side, (uint32_t)(entries[at].row >> 32), (uint32_t)entries[at].row};
         if (place.fragment >= wk_side_count(place.side))

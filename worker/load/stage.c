@@ -207,6 +207,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .type = stage->view.columns->type,
                            .number = stage->number,
                            .compress = stage->compress,
+                           .narrow = stage->narrow,
                            .spool = stage->spool,
                            .expected = s->out->records};
 

@@ -324,7 +324,8 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
                            .number = compaction->number,
                            .spool = compaction->spool,
                            .expected = living_rows(m),
-                           .compress = compaction->compress};
+                           .compress = compaction->compress,
+                           .narrow = compaction->graph_format > 1};
     memcpy(setup.prefix, compaction->prefix, sizeof setup.prefix);
     PF_TRY(find_bound(m, err));
     PF_TRY(make_columns(m, err));

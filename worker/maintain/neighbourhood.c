@@ -78,6 +78,16 @@ static sluice_status hash_fragment(building *b, uint32_t ordinal, sluice_error *
     return status;
 }
 
+/* A handle may be older than an upgrade; a run that is adjacency proves one, and needs a successor. */
+static unsigned format_of(const wk_neighbourhood *work)
+{
+    for (uint32_t i = 0; i < work->count && work->graph_format < 2; i++)
+        for (uint32_t r = 0; r < work->fragments[i]->run_count; r++)
+            if (st_run_is_adjacency(&work->fragments[i]->runs[r].info, NULL))
+                return 2;
+    return work->graph_format;
+}
+
 /* Under the first name that no earlier try has taken. */
 static sluice_status write_file(void *context, const st_run_source *near, uint64_t edges, sluice_error *err)
 {
@@ -89,8 +99,8 @@ static sluice_status write_file(void *context, const st_run_source *near, uint64
         char name[sizeof b->info->name];
         (void)snprintf(name, sizeof name, "%s%" PRIu64 ".%s", work->prefix, work->number + i,
                        work->direction == ST_ADJACENCY_OUT ? "out" : "in");
-        status = st_adjacency_write(work->volume, work->table, name, work->direction, b->covers, work->count, near,
-                                    edges, (const uint64_t *const *)b->far, b->info, &error);
+        status = st_adjacency_write(work->volume, format_of(work), work->table, name, work->direction, b->covers,
+                                    work->count, near, edges, (const uint64_t *const *)b->far, b->info, &error);
     }
     if (status == SLUICE_ALREADY_EXISTS)
         return pf_fail(err, SLUICE_INTERNAL, "an adjacency file was tried %u times without success", work->tries);
@@ -126,4 +136,33 @@ done:
     free(b.covers);
     wk_sorter_close(b.near);
     return status;
+}
+
+static uint64_t least_rows_without_runs(void)
+{
+#if SLUICE_FAILPOINTS
+    const char *text = getenv("SLUICE_TEST_ADJACENCY_RUNS");
+    if (text && strcmp(text, "1") == 0)
+        return 1;
+#endif
+    return WK_COVER_EDGES / 16;
+}
+
+sluice_status wk_neighbourhood_replace_runs(pf_volume *volume, uint64_t table, st_edit_add *add, sluice_error *err)
+{
+    for (uint32_t i = 0; i < add->run_count; i++) {
+        st_run_ref *run = &add->runs[i];
+        bool in = run->use == ST_RUN_TO;
+        const st_run_info *file = in ? &add->index.in : &add->index.out;
+        st_adjacency *adjacency = NULL;
+        st_run_info shared;
+        if ((!in && run->use != ST_RUN_FROM) ||
+            (add->fragment.rows < least_rows_without_runs() && !st_run_is_adjacency(&run->info, NULL)))
+            continue;
+        PF_TRY(st_adjacency_open(volume, table, file, in ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT, &adjacency, err));
+        if (st_adjacency_as_run(adjacency, file, add->index.ordinal, &shared))
+            run->info = shared;
+        st_adjacency_close(adjacency);
+    }
+    return SLUICE_OK;
 }

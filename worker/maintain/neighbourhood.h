@@ -14,6 +14,7 @@
 
 typedef struct wk_neighbourhood {
     pf_volume *volume;
+    unsigned graph_format;
     const wk_spool *spool; /* where near ends go that do not fit into memory; NULL: nowhere */
     uint64_t table;
     const st_edit_add *const *fragments; /* staged ones */
@@ -30,5 +31,9 @@ typedef struct wk_neighbourhood {
 uint64_t wk_neighbourhood_edges(uint64_t most);
 /* Writes and syncs the file, not the folder. */
 sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *ret_info, sluice_error *err);
+/* After add->index was set: the adjacency becomes the fragment's end runs too, if its files can serve as runs and the
+ * fragment is large. Reading such a run passes over the entries of the other fragments, which are then at most fifteen
+ * times as many. The rule is about the fragment alone, so it holds again when the fragment is covered anew. */
+sluice_status wk_neighbourhood_replace_runs(pf_volume *volume, uint64_t table, st_edit_add *add, sluice_error *err);
 
 #endif

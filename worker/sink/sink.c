@@ -19,6 +19,9 @@ struct wk_sink {
     uint32_t plan_count;
     wk_sorter *sorter;
     uint64_t *hashes;
+    st_column_spec *specs; /* as they are stored; their insides are the setup's */
+    st_column *stored;     /* one batch of them */
+    int32_t *narrow[2];    /* the values of a narrow endpoint */
 };
 
 /* ---- the runs of a type ---- */
@@ -128,13 +131,13 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
     sluice_error error;
 
     PF_TRY(PF_FAILPOINT(LOAD_BEFORE_FRAGMENT, err));
-    for (uint32_t i = 0; i < WK_SINK_NAMES && status == SLUICE_ALREADY_EXISTS; i++) {
+    for (uint32_t i = s->tries; i < WK_SINK_NAMES && status == SLUICE_ALREADY_EXISTS; i++) {
         s->number = setup->number + i;
         s->tries = i;
         int length = snprintf(name, sizeof name, "%s%" PRIu64 ".arrow", setup->prefix, s->number);
         PF_ALWAYS(length > 0 && (size_t)length < sizeof name);
-        status = st_fragment_create(setup->volume, setup->type->table, name, setup->specs, setup->count,
-                                    setup->compress, &s->writer, &error);
+        status = st_fragment_create(setup->volume, setup->type->table, name, s->specs, setup->count, setup->compress,
+                                    &s->writer, &error);
     }
     if (status == SLUICE_ALREADY_EXISTS)
         return pf_fail(err, SLUICE_INTERNAL, "a fragment was tried %u times without success", WK_SINK_NAMES);
@@ -143,15 +146,92 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
     return status;
 }
 
+/* Puts an int64 column without nulls into `to`. False: it does not fit. */
+static bool narrow_values(const st_column *column, int32_t *restrict to)
+{
+    const int64_t *restrict values = column->values;
+    uint64_t lost = 0;
+
+    for (uint64_t i = 0; i < column->length; i++) {
+        to[i] = (int32_t)values[i];
+        lost |= (uint64_t)values[i] + (UINT64_C(1) << 31);
+    }
+    return lost >> 32 == 0;
+}
+
+/* Fills s->stored. False: an endpoint that was narrow is so no more. */
+static bool narrow_batch(wk_sink *s, const st_column *columns)
+{
+    bool fits = true;
+
+    for (uint32_t i = 0; i < s->setup.count; i++)
+        s->stored[i] = columns[i];
+    for (unsigned i = 0; i < 2; i++) {
+        if (!s->narrow[i] || s->specs[i].type != ST_INT32)
+            continue;
+        if (columns[i].type == ST_INT64 && columns[i].nulls == 0 && narrow_values(&columns[i], s->narrow[i])) {
+            s->stored[i] = (st_column){.type = ST_INT32, .length = columns[i].length, .values = s->narrow[i]};
+        } else {
+            s->specs[i].type = ST_INT64;
+            fits = false;
+        }
+    }
+    return fits;
+}
+
+static sluice_status copy_wide(wk_sink *s, st_fragment *fragment, uint32_t batch, sluice_error *err)
+{
+    st_column_builder *wide[2] = {0};
+    sluice_status status;
+
+    for (uint32_t i = 0; i < s->setup.count; i++) {
+        PF_GOTO(status, done, st_fragment_column(fragment, batch, i, &s->stored[i], err));
+        if (i >= 2 || s->stored[i].type == s->specs[i].type)
+            continue;
+        PF_GOTO(status, done, st_column_builder_new(&s->specs[i], &wide[i], err));
+        PF_GOTO(status, done, st_append_slice(wide[i], &s->stored[i], 0, s->stored[i].length, err));
+        st_builder_view(wide[i], &s->stored[i]);
+    }
+    status = st_fragment_write(s->writer, s->stored, st_fragment_batch_rows(fragment, batch), err);
+done:
+    st_column_builder_free(wide[0]);
+    st_column_builder_free(wide[1]);
+    st_fragment_drop_unpacked(fragment);
+    return status;
+}
+
+/* Writes the rows so far again, with the setup's types. */
+static sluice_status begin_again(wk_sink *s, sluice_error *err)
+{
+    st_fragment_writer *writer = s->writer;
+    st_fragment_info info;
+    st_fragment *fragment = NULL;
+
+    s->writer = NULL;
+    PF_TRY(st_fragment_finish(writer, &info, err));
+    memcpy(s->specs, s->setup.specs, s->setup.count * sizeof *s->specs);
+    s->tries++;
+    PF_TRY(create_fragment(s, err));
+    sluice_status status = st_fragment_open(s->setup.volume, s->setup.type->table, &info, &fragment, err);
+    for (uint32_t batch = 0; status == SLUICE_OK && batch < st_fragment_batches(fragment); batch++)
+        status = copy_wide(s, fragment, batch, err);
+    st_fragment_close(fragment);
+    return status;
+}
+
 sluice_status wk_sink_write(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
 {
     PF_ASSERT(rows <= WK_SINK_ROWS);
     if (rows == 0)
         return SLUICE_OK;
+    if (!narrow_batch(s, columns) && s->writer != NULL) {
+        PF_TRY(begin_again(s, err));
+        (void)narrow_batch(s, columns);
+    }
     if (s->writer == NULL)
         PF_TRY(create_fragment(s, err));
     PF_TRY(add_entries(s, columns, rows, err));
-    PF_TRY(st_fragment_write(s->writer, columns, rows, err));
+    PF_TRY(st_fragment_write(s->writer, s->stored, rows, err));
     s->written += rows;
     return SLUICE_OK;
 }
@@ -213,6 +293,27 @@ sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err
 
 /* ---- making ---- */
 
+static sluice_status make_buffers(wk_sink *s, sluice_error *err)
+{
+    const wk_sink_setup *setup = &s->setup;
+
+    s->hashes = malloc(WK_SINK_ROWS * sizeof *s->hashes);
+    s->specs = calloc((size_t)setup->count + 1, sizeof *s->specs);
+    s->stored = calloc((size_t)setup->count + 1, sizeof *s->stored);
+    if (!s->hashes || !s->specs || !s->stored)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < setup->count; i++) {
+        s->specs[i] = setup->specs[i];
+        if (i >= 2 || !setup->narrow || !setup->type->edge || s->specs[i].type != ST_INT64)
+            continue;
+        s->specs[i].type = ST_INT32;
+        s->narrow[i] = malloc(WK_SINK_ROWS * sizeof *s->narrow[i]);
+        if (!s->narrow[i])
+            return pf_fail_memory(err);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluice_error *err)
 {
     sluice_status status;
@@ -223,11 +324,7 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
     s->setup = *setup;
     PF_GOTO(status, failed, wk_run_plans(setup->type, &s->plans, &s->plan_count, err));
     PF_GOTO(status, failed, wk_sorter_open(setup->spool, s->plan_count, setup->expected, &s->sorter, err));
-    s->hashes = malloc(WK_SINK_ROWS * sizeof *s->hashes);
-    if (s->hashes == NULL) {
-        status = pf_fail_memory(err);
-        goto failed;
-    }
+    PF_GOTO(status, failed, make_buffers(s, err));
     *ret_sink = s;
     return SLUICE_OK;
 failed:
@@ -241,6 +338,10 @@ void wk_sink_close(wk_sink *s)
         return;
     wk_sorter_close(s->sorter);
     free(s->hashes);
+    free(s->specs);
+    free(s->stored);
+    free(s->narrow[0]);
+    free(s->narrow[1]);
     free(s->plans);
     st_fragment_abandon(s->writer);
     free(s);

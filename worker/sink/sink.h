@@ -2,6 +2,9 @@
  * A fragment and its runs, written batch by batch by one process and synced by it: the files of one task's output.
  * Nothing is made before the first row. Names are those of the task alone: a try that died leaves its names taken, and
  * the next one goes on behind them. The bytes depend on the rows alone.
+ *
+ * Whether an endpoint is narrow is decided by the first batch. Should a later one not fit, the fragment begins again
+ * under the next name with both endpoints wide, as if an earlier try had died.
  */
 #ifndef WORKER_SINK_SINK_H
 #define WORKER_SINK_SINK_H
@@ -37,6 +40,7 @@ typedef struct wk_sink_setup {
     const wk_spool *spool; /* where entries of runs go that do not fit into memory; NULL: they have to fit */
     uint64_t expected;     /* about how many rows; 0: not known */
     bool compress;
+    bool narrow; /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */
 } wk_sink_setup;
 
 typedef struct wk_sink wk_sink;
