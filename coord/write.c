@@ -9,7 +9,6 @@
 #include "coord/epoch.h"
 #include "coord/events.h"
 #include "coord/kept_files.h"
-#include "coord/news.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
@@ -168,7 +167,6 @@ static sluice_status open_branch(co_run *run, uint64_t incarnation, sluice_error
     (void)snprintf(path, sizeof path, "%s/locks", folder);
     PF_TRY(co_locks_open(run->write.graph, path, &run->locks, err));
     PF_TRY(st_graph_log(run->write.graph, incarnation, &run->log, err));
-    co_news_witness(run->write.graph, run->log);
     return SLUICE_OK;
 }
 
@@ -451,7 +449,6 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         run.request.actor = default_actor;
     if (executor->allowed)
         pf_volume_set_fence(run.volume, executor->allowed, executor->context);
-    co_news_join(graph, executor->publisher);
     /* Staged names carry the plan's number; a conductor that takes over from a dead one must not meet its names. */
     run.write.plan_number = attempt ? (uint32_t)pf_random_u64() & 0x7fffff00u : 0;
 

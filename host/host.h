@@ -243,8 +243,8 @@ struct host_graph {
     bool seat_taken[SHM_WORKERS_MAX];
     pf_id given_up[HOST_GIVEN_UP_MAX]; /* epochs of damaged regions, the newest */
     uint32_t given_up_count;
-    co_latch_watch latches[2];
-    host_job *queue; /* waiting, first in first out */
+    co_latch_watch latch; /* of its gates */
+    host_job *queue;      /* waiting, first in first out */
     uint32_t queued, running;
     uint32_t writing; /* of those that run, the ones that may change something */
     host_mode mode;   /* of its jobs: the configuration's, else the graph's own */

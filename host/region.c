@@ -1,6 +1,6 @@
 /*
- * The shared region of a graph's standing runners (see host/host.h): their gates and their publish queue, so that
- * small writes of one graph order themselves and share flushes. Each graph has its own, which no runner of another
+ * The shared region of a graph's standing runners (see host/host.h): their owner tokens and gates.
+ * Each graph has its own, which no runner of another
  * graph has mapped.
  *
  * A runner's seat is its slot in the region: given before its fork, taken back once it is reaped, and given again only
@@ -10,7 +10,6 @@
 #include "host/host.h"
 #include "platform/check.h"
 #include "shm/gate_table.h"
-#include "shm/publish_queue.h"
 #include <string.h>
 
 #define SEATS_LEAST 4u
@@ -18,21 +17,18 @@
 #define TASKS       1u /* standing runners have no pool */
 #define GATES       256u
 #define HOLDS       128u
-#define SLICE       32768u
 
 static sluice_status make(host_graph *graph, sluice_error *err)
 {
     uint32_t seats = graph->config.max_jobs * 2; /* a runner that leaves keeps its seat until it is gone */
     seats = seats < SEATS_LEAST ? SEATS_LEAST : seats > SEATS_MOST ? SEATS_MOST : seats;
-    const shm_config config = {
-        .workers = seats, .tasks = TASKS, .gates = GATES, .holds = HOLDS, .slice = SLICE, .news = SHM_NEWS_DEFAULT};
+    const shm_config config = {.workers = seats, .tasks = TASKS, .gates = GATES, .holds = HOLDS};
     PF_TRY(shm_region_make(&config, &graph->region, err));
     pf_descriptor_close(&graph->region.memory.fd); /* runners inherit the mapping */
     graph->seats = seats;
     for (uint32_t i = 0; i < seats; i++)
         graph->seat_taken[i] = false;
-    graph->latches[0] = (co_latch_watch){.latch = &graph->region.gates->latch};
-    graph->latches[1] = (co_latch_watch){.latch = &graph->region.publish->latch};
+    graph->latch = (co_latch_watch){.latch = &graph->region.gates->latch};
     return SLUICE_OK;
 }
 
@@ -75,8 +71,7 @@ bool host_region_bury(host_runner *runner)
     uint32_t slot = runner->token.slot;
     if (!runner->seated)
         return true;
-    bool buried = shm_gates_bury(&graph->region, slot, NULL) == SLUICE_OK &&
-                  shm_publish_bury(&graph->region, slot, NULL) == SLUICE_OK;
+    bool buried = shm_gates_bury(&graph->region, slot, NULL) == SLUICE_OK;
     if (!buried && !host_region_is_damaged(graph))
         return false; /* a latch is busy: at the next turn */
     shm_progress_drop(&graph->region, slot);
@@ -134,10 +129,8 @@ void host_regions_tick(host_server *host, int64_t now)
             continue;
         }
         /* A holder that is stopped: everybody of the graph waits for it. */
-        for (unsigned i = 0; i < sizeof graph->latches / sizeof graph->latches[0]; i++) {
-            if (co_latch_is_stuck(&graph->latches[i], now))
-                kill_by_pid(host, graph, graph->latches[i].owner);
-        }
+        if (co_latch_is_stuck(&graph->latch, now))
+            kill_by_pid(host, graph, graph->latch.owner);
     }
 }
 

@@ -75,8 +75,6 @@
     X(PUBLISH_AFTER_LOG_RECORD_WRITE, "publish.after_log_record_write")                                                \
     X(PUBLISH_AFTER_LOG_RECORD_SYNC, "publish.after_log_record_sync")                                                  \
     X(PUBLISH_AFTER_MARK, "publish.after_mark")                                                                        \
-    X(PUBLISH_BEFORE_DECIDE, "publish.before_decide")                                                                  \
-    X(PUBLISH_AFTER_DECIDE, "publish.after_decide")                                                                    \
     X(SEGMENT_AFTER_OPENING_SYNC, "segment.after_opening_sync")                                                        \
     X(SEGMENT_AFTER_CURRENT_WRITE, "segment.after_current_write")                                                      \
     X(SEGMENT_AFTER_CURRENT_SYNC, "segment.after_current_sync")                                                        \

@@ -18,12 +18,8 @@ typedef struct shm_config {
     uint32_t tasks;   /* of one run */
     uint32_t gates;   /* held or waited for at one time */
     uint32_t holds;   /* gates that one worker holds */
-    uint32_t slice;   /* bytes that one worker can hand to a publisher; a larger write publishes by itself */
-    uint32_t news;    /* slots of news (shm/news.h), 64 KiB each; 0: none is told */
 } shm_config;
-#define SHM_NEWS_DEFAULT 16u
-#define SHM_CONFIG_DEFAULT(worker_count)                                                                               \
-    ((shm_config){(worker_count), 65536, 1024, 512, 32768, (worker_count) > 1 ? SHM_NEWS_DEFAULT : 0})
+#define SHM_CONFIG_DEFAULT(worker_count) ((shm_config){(worker_count), 65536, 1024, 512})
 
 typedef struct shm_region {
     pf_shared_memory memory;
@@ -39,9 +35,6 @@ typedef struct shm_region {
     shm_gates *gates;
     uint8_t *holders; /* shm_holder_of */
     size_t holder_stride;
-    shm_publish *publish;
-    uint8_t *arena;           /* for each worker an answer and a slice, in whole lines */
-    uint8_t *news;            /* config.news of shm_news */
     int64_t latch_wait_ms;    /* how long this process waits for a latch: workers long, the supervisor never */
     uint64_t last_generation; /* the supervisor's: the last token given out */
     uint64_t last_obituary;   /* the supervisor's */

@@ -111,13 +111,11 @@ void wk_make_executor(wk_worker *worker)
 {
     worker->gate_user = (shm_gate_user){.region = worker->region, .token = worker->place->token};
     worker->gates = shm_gate_hooks(&worker->gate_user);
-    worker->publisher = (shm_publisher){.region = worker->region, .token = worker->place->token};
     worker->executor = (wk_executor){.context = worker,
                                      .workers = worker->place->workers,
                                      .run = run_phase,
                                      .advance = advance,
                                      .gates = &worker->gates,
-                                     .publisher = &worker->publisher,
                                      .epoch = worker->region->header->epoch,
                                      .given_up = worker->place->given_up,
                                      .given_up_count = worker->place->given_up_count,

@@ -40,10 +40,9 @@ typedef struct wk_executor {
     sluice_status (*run)(void *context, uint32_t phase, uint32_t count, sluice_error *err);
     void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* progress of this process */
     const lk_gate_hooks *gates;                                    /* NULL without a region */
-    const struct shm_publisher *publisher; /* this worker at the region's publish queue; NULL: publishes alone */
-    pf_id epoch;                           /* the region's random id; a fresh one without a region */
-    bool own_epoch;                        /* it is such a fresh one: nobody else knows it, or voids it */
-    const pf_id *given_up;                 /* of the damaged regions before this one: to be voided */
+    pf_id epoch;           /* the region's random id; a fresh one without a region */
+    bool own_epoch;        /* it is such a fresh one: nobody else knows it, or voids it */
+    const pf_id *given_up; /* of the damaged regions before this one: to be voided */
     uint32_t given_up_count;
     bool (*allowed)(void *context); /* the fence check of this process's owner token; NULL: always */
     /* Has the user taken the job back (SIGINT)? Asked between steps until the write is armed or enters its publish; a

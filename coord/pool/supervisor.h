@@ -10,7 +10,6 @@
 #include "coord/pool/pool.h"
 #include "platform/watch.h"
 #include "shm/gate_table.h"
-#include "shm/publish_queue.h"
 #include "shm/tasks.h"
 #include "worker/loop.h"
 
@@ -75,7 +74,7 @@ typedef struct co_supervisor {
     int64_t next_tick_ns;
     wk_progress shown;
     uint64_t memory_peak;
-    co_latch_watch latches[3];
+    co_latch_watch latches[2];
     pf_id given_up[CO_REGIONS_MAX]; /* the epochs of damaged regions */
     uint32_t given_up_count;
     co_seat seats[SHM_WORKERS_MAX];

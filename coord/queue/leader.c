@@ -159,7 +159,7 @@ static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer 
                                         .generation = answer->generation,
                                         .index = answer->index,
                                         .commit = commit->id,
-                                        .time_us = answer->time_us,
+                                        .time_us = commit->time_us,
                                         .inserted = commit->inserted,
                                         .updated = commit->updated,
                                         .deleted = commit->deleted});
@@ -183,9 +183,7 @@ static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_
     co_combiner *combiner = run->leading;
     pf_id checked = {0};
     for (uint32_t i = 0; i < combiner->guest_count; i++) {
-        co_run *guest = &combiner->guests[i]->run;
-        members[i + 1] =
-            (co_member){.claim = guest->claim, .delta = &guest->write.delta, .digest = guest->digest, .is_guest = true};
+        members[i + 1] = (co_member){.run = &combiner->guests[i]->run};
         if (!co_queue_is_offered(&combiner->queue, combiner->guests[i]->token) ||
             !has_valid_epoch(combiner->guests[i], &checked))
             members[i + 1].answer.status = SLUICE_CANCELLED;

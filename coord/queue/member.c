@@ -188,12 +188,11 @@ static bool attach(const co_run *run)
     return true;
 }
 
-/* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. A host's runner
- * can wait for that, since it shares flushes in its region meanwhile. */
+/* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. */
 static bool starts_among_writers(co_run *run)
 {
     bool alone = true;
-    return !run->write.executor->publisher && st_records_witnessed(run->write.graph) == 0 &&
+    return st_records_published(run->write.graph) == 0 &&
            lk_is_free(run->locks, LK_BYTE_ADMISSION, 1, &alone, NULL) == SLUICE_OK && !alone;
 }
 
@@ -211,7 +210,7 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;
     PF_TRY(co_run_check(run, err));
-    if (!run->write.executor->publisher)
+    if (!run->write.executor->gates)
         note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
     bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
     bool posted = combiner->queue.token != 0;
@@ -235,7 +234,7 @@ void co_combine_resign(co_run *run)
         return;
     run->leading = NULL;
     combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
-    if (run->write.executor->publisher)
+    if (run->write.executor->gates)
         note_prospect(combiner, combiner->guest_count >= CROWD);
     bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX;
     if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||

@@ -29,12 +29,6 @@ static sluice_status encode_opening(void *context, pf_buffer *manifest, pf_buffe
     return st_opening_build(opening->graph, opening->log, opening->head, manifest, attachments, err);
 }
 
-static void note_encoded(void *context, const pf_sha256 *digest)
-{
-    const opening_context *opening = context;
-    st_head_encoded(opening->graph, opening->log, digest);
-}
-
 /* Healing may find another end than this handle knew (a record that fell out of the cache): the state is read there. */
 static sluice_status encode_healed(void *context, pf_buffer *manifest, pf_buffer *attachments, sluice_error *err)
 {
@@ -172,7 +166,7 @@ static sluice_status build_and_append(co_append *append, const st_view *head, st
     pf_sha256 digest;
     sluice_status status;
     opening_context context = {append->graph, append->log, head};
-    st_opening_source opening = {.context = &context, .encode = encode_opening, .encoded = note_encoded};
+    st_opening_source opening = {.context = &context, .encode = encode_opening};
     PF_GOTO(
         status, done,
         st_generation_build(append->graph, head, deltas, append->count, append->row_block, manifest, attachments, err));

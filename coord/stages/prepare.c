@@ -403,7 +403,7 @@ static bool take_folder(void *context, uint64_t table)
     if (run->folder_count == CO_FOLDERS_MAX ||
         lk_take(run->locks, LK_FOLDER + table, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) != SLUICE_OK)
         return false;
-    if (run->write.executor->publisher && was_folded(run, table)) {
+    if (run->write.executor->gates && was_folded(run, table)) {
         lk_release(run->locks, LK_FOLDER + table);
         return false;
     }

@@ -3,8 +3,8 @@
  *
  * One critical section of the branch's publish lock: read the branch's end anew, settle it, look for each member's own
  * commit and operation, judge what came since its D and what goes before it in the group, check that everything named
- * exists, append one record and flush it. A group is what a leader took from the pool's queue (publish_group.c); a
- * write without a queue, or that does not fit there, is a group of one. What takes long (more to judge than the
+ * exists, append one record and flush it. A group is what a leader took from the commit queue; any other
+ * write is a group of one. What takes long (more to judge than the
  * horizon, a new block of row ids) is done outside and the section is entered again.
  *
  * A member's own failure (its arbitration, a staged object that is gone) is its answer and nobody else's. When the
@@ -41,7 +41,8 @@ static sluice_status check_identity(co_run *run, sluice_error *err)
 static void fail_member(co_member *member, sluice_status status, const sluice_error *error)
 {
     member->answer.status = status;
-    member->answer.error = *error;
+    if (member->answer.error && status != SLUICE_OK)
+        *member->answer.error = *error;
 }
 
 typedef struct candidates { /* the members that hold so far, in order */
@@ -49,7 +50,6 @@ typedef struct candidates { /* the members that hold so far, in order */
     co_member *members[CO_GROUP_MAX];
     uint32_t count;
 } candidates;
-_Static_assert(SHM_WORKERS_MAX <= CO_GROUP_MAX, "each worker of a pool may be in a group");
 
 static void drop_candidate(candidates *group, uint32_t at)
 {
@@ -62,20 +62,18 @@ static void judge_member(co_member *member, candidates *group)
 {
     co_answer *answer = &member->answer;
     sluice_error error = {0};
-    sluice_status status = PF_SABOTAGE(verdict_not_renewed)
-                               ? SLUICE_OK
-                               : co_arbitrate(&member->claim, CO_HORIZON, &answer->finding, &answer->found, &error);
+    sluice_status status = PF_SABOTAGE(verdict_not_renewed) ? SLUICE_OK
+                                                            : co_arbitrate(&member->run->claim, CO_HORIZON,
+                                                                           &answer->finding, &answer->found, &error);
     if (status == SLUICE_OK && answer->finding == CO_HOLDS) {
-        status =
-            co_arbitrate_behind(&member->claim, group->parts, group->count, &answer->finding, &answer->found, &error);
+        status = co_arbitrate_behind(&member->run->claim, group->parts, group->count, &answer->finding, &answer->found,
+                                     &error);
         member->again = status == SLUICE_OK && answer->finding == CO_REPEATED;
     }
-    answer->verdict = member->claim.verdict;
-    answer->seen = member->claim.seen;
     if (status != SLUICE_OK) {
         fail_member(member, status, &error);
     } else if (answer->finding == CO_HOLDS) {
-        group->parts[group->count] = (co_append_part){member->delta, &member->digest};
+        group->parts[group->count] = (co_append_part){&member->run->write.delta, &member->run->digest};
         group->members[group->count++] = member;
     }
 }
@@ -89,8 +87,6 @@ static void answer_group(const candidates *group, const co_append *append, sluic
         answer->outcome = append->outcome;
         answer->generation = append->generation;
         answer->index = i;
-        answer->time_us = group->members[i]->delta->commit.time_us;
-        answer->folded = group->members[i]->delta->folded;
         fail_member(group->members[i], status, error);
     }
 }
@@ -117,7 +113,7 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
                             .row_block = run->row_block,
                             .deadline = co_run_deadline(run)};
         for (uint32_t i = 0; i < group->count; i++)
-            append.guests += group->members[i]->is_guest;
+            append.guests += group->members[i]->run->is_guest;
         sluice_status status = co_append_deltas(&append, &error);
         if (append.tried) {
             answer_group(group, &append, status, &error);
@@ -162,7 +158,7 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
                                 .incarnation = run->incarnation,
                                 .generation = answer->generation,
                                 .index = answer->index,
-                                .time_us = answer->time_us,
+                                .time_us = commit->time_us,
                                 .inserted = commit->inserted,
                                 .updated = commit->updated,
                                 .deleted = commit->deleted,
@@ -171,12 +167,14 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
     case ST_APPEND_ACKNOWLEDGED:
         run->committed = run->acknowledged = SLUICE_TRUE;
         run->receipt.committed = run->receipt.acknowledged = true;
-        if (run->only_folds && answer->folded == run->fold_count) /* all that was staged is named now */
+        if (run->only_folds && run->write.delta.folded == run->fold_count) /* all that was staged is named now */
             run->folds.litter = false;
         run->done = true;
         return SLUICE_OK;
     case ST_APPEND_VISIBLE:
         run->committed = SLUICE_TRUE;
+        if (answer->status == SLUICE_FENCED)
+            return pf_fail(err, SLUICE_FENCED, "this process was fenced after it wrote its commit");
         return pf_fail(err, SLUICE_SUSPECT, "the commit is visible, but its final sync failed");
     case ST_APPEND_UNKNOWN:
         run->committed = run->acknowledged = SLUICE_UNKNOWN;
@@ -186,14 +184,12 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
     }
     PF_ASSERT(answer->status != SLUICE_OK);
     if (err)
-        *err = answer->error;
+        *err = *answer->error;
     return answer->status;
 }
 
-sluice_status co_publish_take_answer(co_run *run, const co_answer *answer, co_next *ret_next, sluice_error *err)
+static sluice_status take_answer(co_run *run, const co_answer *answer, co_next *ret_next, sluice_error *err)
 {
-    run->claim.verdict = answer->verdict;
-    run->claim.seen = answer->seen;
     run->finding = answer->finding;
     run->found = answer->found;
     *ret_next = CO_GO_ON;
@@ -202,7 +198,7 @@ sluice_status co_publish_take_answer(co_run *run, const co_answer *answer, co_ne
         return answer_append(run, answer, err);
     }
     if (answer->status != SLUICE_OK && err)
-        *err = answer->error;
+        *err = *answer->error;
     return answer->status;
 }
 
@@ -217,7 +213,7 @@ static bool judge_meanwhile(void *context)
            co_arbitrate(&run->claim, 0, &finding, &found, NULL) == SLUICE_OK && finding == CO_HOLDS;
 }
 
-sluice_status co_publish_lock(co_run *run, sluice_error *err)
+static sluice_status lock_publishing(co_run *run, sluice_error *err)
 {
     lk_while_waiting(run->locks, judge_meanwhile, run);
     sluice_status status = lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err);
@@ -228,17 +224,18 @@ sluice_status co_publish_lock(co_run *run, sluice_error *err)
 /* *ret_block: nothing was decided. */
 static sluice_status publish_once(co_run *run, co_next *ret_next, bool *ret_block, sluice_error *err)
 {
-    co_member own = {.claim = run->claim, .delta = &run->write.delta, .digest = run->digest};
+    sluice_error error; /* set if the answer is a failure */
+    co_member own = {.run = run, .answer.error = &error};
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_LOCK, err));
     PF_TRY(run->leading ? co_guests_publish(run, &own, ret_block, err)
                         : co_publish_members(run, &own, 1, ret_block, err));
-    return *ret_block ? SLUICE_OK : co_publish_take_answer(run, &own.answer, ret_next, err);
+    return *ret_block ? SLUICE_OK : take_answer(run, &own.answer, ret_next, err);
 }
 
-sluice_status co_publish_alone(co_run *run, co_next *ret_next, sluice_error *err)
+static sluice_status publish(co_run *run, co_next *ret_next, sluice_error *err)
 {
     for (bool block = true; block;) {
-        PF_TRY(co_publish_lock(run, err));
+        PF_TRY(lock_publishing(run, err));
         sluice_status status = publish_once(run, ret_next, &block, err);
         lk_release(run->locks, LK_BYTE_PUBLISH);
         co_combine_resign(run);
@@ -255,17 +252,13 @@ sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err
     PF_TRY(st_delta_render(&run->write.delta, err));
     PF_TRY(st_workspace_prepare(run->write.graph, run->log, &run->write.delta, err));
     for (;;) {
-        bool in_line = false;
         *ret_next = CO_GO_ON;
         co_run_enter(run, SLUICE_PHASE_PUBLISH);
         if (executor->allowed && !executor->allowed(executor->context))
             return pf_fail(err, SLUICE_FENCED, "this process was fenced");
         if (run->armed && PF_SABOTAGE(retired_before_publish))
             PF_TRY(co_slot_retire(&run->slot, err));
-        if (executor->publisher && !run->leading)
-            PF_TRY(co_publish_in_line(run, executor->publisher, &in_line, ret_next, err));
-        if (!in_line)
-            PF_TRY(co_publish_alone(run, ret_next, err));
+        PF_TRY(publish(run, ret_next, err));
         if (*ret_next == CO_DONE)
             return SLUICE_OK;
         if (run->finding != CO_FAR)

@@ -78,7 +78,6 @@ typedef enum st_kept_kind {
     ST_KEPT_BOARD,      /* coord/intent/board.c */
     ST_KEPT_FILES,      /* coord/kept_files.c */
     ST_KEPT_PINS,       /* store/read/snapshot.c */
-    ST_KEPT_NEWS,       /* store/state/news.h; coord/news.c */
     ST_KEPT_RECEIPTS,   /* store/state/receipt.c */
     ST_KEPT_OPERATIONS, /* store/state/receipt.c */
     ST_KEPT_WORKSPACE,  /* store/state/workspace.h */

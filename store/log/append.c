@@ -302,8 +302,6 @@ static sluice_status prepare(st_log *log, const pf_buffer *manifest, const pf_bu
         st_record_resalt(bytes->data, log->active.salt);
     }
     PF_TRY(st_segment_reserve(&log->active, err));
-    if (opening && opening->encoded)
-        opening->encoded(opening->context, ret_digest);
     return PF_FAILPOINT(PUBLISH_BEFORE_APPEND, err);
 }
 

@@ -100,11 +100,10 @@ typedef struct st_segment {
     uint32_t earlier_count;
     st_entry *entries; /* without gaps up to the end; of a segment opened from the mark on, not from the first */
     size_t entry_count, entry_capacity;
-    pf_sha256 before;              /* then: the parent of the first entry */
-    bool from_mark;                /* it was opened so: what lies before the mark was not looked at */
-    uint64_t end;                  /* offset behind the last whole record */
-    const st_log_witness *witness; /* the log's, while it is followed */
-    bool capped;                   /* it is followed up to generation `cap` and no further, whatever stands there */
+    pf_sha256 before; /* then: the parent of the first entry */
+    bool from_mark;   /* it was opened so: what lies before the mark was not looked at */
+    uint64_t end;     /* offset behind the last whole record */
+    bool capped;      /* it is followed up to generation `cap` and no further, whatever stands there */
     uint64_t cap;
     struct st_followed { /* small records that were followed last, whole, until they are asked for */
         uint8_t *bytes;  /* NULL: none */
@@ -163,8 +162,8 @@ sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t nu
 /* For who has followed the one before to its end: reads the opening record (its manifest only, where `check`, the
  * mark's of it, is not 0), and then what follows it, one record after the other. */
 sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
-                                   const pf_sha256 *opening, pf_access access, uint64_t check,
-                                   const st_log_witness *witness, st_segment *ret_segment, sluice_error *err);
+                                   const pf_sha256 *opening, pf_access access, uint64_t check, st_segment *ret_segment,
+                                   sluice_error *err);
 /* As st_segment_open, up to generation `cap` and no further. */
 sluice_status st_segment_open_until(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                     const pf_sha256 *opening, uint64_t cap, pf_access access, st_segment *ret_segment,
@@ -289,9 +288,8 @@ struct st_log {
     st_mark mark;
     bool mark_unsynced; /* this handle wrote it since its last sync */
     bool suspect;       /* found by this handle; the file may not have been made */
-    const st_log_witness *witness;
-    bool salvage; /* records that the chain does not reach are searched for */
-    bool cut;     /* opened as of `until`: neither CURRENT nor the mark is read */
+    bool salvage;       /* records that the chain does not reach are searched for */
+    bool cut;           /* opened as of `until`: neither CURRENT nor the mark is read */
     st_log_cut until;
     pf_buffer record; /* that is being appended */
     st_segment active;

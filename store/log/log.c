@@ -59,7 +59,7 @@ static sluice_status open_named(st_log *log, st_segment *ret_segment, sluice_err
         uint64_t check = log->mark.segment == log->current.segment ? log->mark.place.opening_check : 0;
         sluice_status status =
             next ? st_segment_open_next(log->volume, log->folder, log->current.segment, log->incarnation,
-                                        &log->current.opening, log->access, check, log->witness, ret_segment, &local)
+                                        &log->current.opening, log->access, check, ret_segment, &local)
                  : st_segment_open(log->volume, log->folder, log->current.segment, log->incarnation,
                                    &log->current.opening, log->access, ST_FROM_CACHE, ret_segment, &local);
         if (status == SLUICE_OK)
@@ -113,11 +113,9 @@ static void finish_index(st_log *log, const st_segment *next)
     if (log->access != PF_WRITE || last->number == 0 || next->number != last->number + 1 || next->repeats ||
         next->base <= st_segment_end_number(last))
         return;
-    last->witness = log->witness;
     last->capped = true;
     last->cap = next->base;
     sluice_status status = st_segment_follow(last, NULL);
-    last->witness = NULL;
     if (status != SLUICE_OK || !pf_sha256_equal(st_segment_end_digest(last), &next->base_digest))
         st_segment_close(last);
 }
@@ -134,10 +132,7 @@ static sluice_status look(st_log *log, sluice_error *err)
     if (log->active.number == log->current.segment) {
         if (!pf_sha256_equal(&log->active.opening, &log->current.opening))
             return log_corrupt(log, "CURRENT names another opening record of the same segment", err);
-        log->active.witness = log->witness;
-        sluice_status followed = st_segment_follow(&log->active, err);
-        log->active.witness = NULL;
-        PF_TRY(followed);
+        PF_TRY(st_segment_follow(&log->active, err));
     } else {
         st_segment next = {0};
         if (log->current.segment < log->active.number)
@@ -155,11 +150,6 @@ static sluice_status look(st_log *log, sluice_error *err)
     if (log->active.number < log->mark.segment)
         return log_corrupt(log, "CURRENT names an older segment than was acknowledged", err);
     return SLUICE_OK;
-}
-
-void st_log_set_witness(st_log *log, const st_log_witness *witness)
-{
-    log->witness = witness;
 }
 
 sluice_status st_log_refresh(st_log *log, sluice_error *err)

@@ -61,9 +61,6 @@ void st_record_free(st_record *record); /* safe on a zeroed one */
 typedef struct st_opening_source {
     void *context;
     sluice_status (*encode)(void *context, pf_buffer *manifest, pf_buffer *attachments, sluice_error *err);
-    /* Of an append: the record's digest and its segment are known, and nothing of it is written yet. NULL: not asked.
-     */
-    void (*encoded)(void *context, const pf_sha256 *digest);
 } st_opening_source;
 
 /* Makes a log in the existing, empty folder: first segment with its opening record (which continues `number` and
@@ -111,13 +108,6 @@ sluice_status st_log_walk_openings(st_log *log, st_opening_fn *each, void *conte
 const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number);
 /* The first generation number that can still be read. */
 uint64_t st_log_first(const st_log *log);
-
-/* Somebody who may know that the record of this digest was found whole and acknowledged: its head is enough then, and
- * what stands behind it is not read. NULL: nobody. */
-typedef struct st_log_witness {
-    bool (*knows)(const struct st_log_witness *witness, uint64_t incarnation, uint64_t number, const pf_sha256 *digest);
-} st_log_witness;
-void st_log_set_witness(st_log *log, const st_log_witness *witness);
 
 /* ---- a log as it stood (copy.c) ---- */
 

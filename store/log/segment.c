@@ -194,19 +194,6 @@ static sluice_status block_stays(const st_segment *segment, uint64_t offset, con
     return SLUICE_OK;
 }
 
-/* Takes the record at the end by its head alone, when the witness knows it. */
-static sluice_status take_known(st_segment *segment, const st_head *head, bool *ret_taken, sluice_error *err)
-{
-    const st_log_witness *witness = segment->witness;
-    *ret_taken = false;
-    if (!witness || !head_continues(segment, head) ||
-        !witness->knows(witness, segment->incarnation, head->number, &head->own))
-        return SLUICE_OK;
-    PF_TRY(st_segment_note(segment, head, err));
-    *ret_taken = true;
-    return SLUICE_OK;
-}
-
 /* Reads the record at the end, as long as its head says, and takes it when it is whole. */
 static sluice_status read_record(st_segment *segment, bool *ret_taken, bool *ret_zero, sluice_error *err)
 {
@@ -226,9 +213,6 @@ static sluice_status read_record(st_segment *segment, bool *ret_taken, bool *ret
     if (state == ST_HEAD_NEWER) /* not a torn record: the next append must not overwrite it */
         return newer(err);
     if (state != ST_HEAD_VALID || st_head_record_size(&head) > left)
-        return SLUICE_OK;
-    PF_TRY(take_known(segment, &head, ret_taken, err));
-    if (*ret_taken)
         return SLUICE_OK;
     uint64_t size = st_head_record_size(&head);
     PF_TRY(st_segment_allocate(size, &bytes, err));
@@ -445,10 +429,10 @@ static sluice_status read_opening_bytes(st_segment *segment, uint8_t **ret_bytes
 }
 
 sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
-                                   const pf_sha256 *opening, pf_access access, uint64_t check,
-                                   const st_log_witness *witness, st_segment *ret_segment, sluice_error *err)
+                                   const pf_sha256 *opening, pf_access access, uint64_t check, st_segment *ret_segment,
+                                   sluice_error *err)
 {
-    st_segment segment = {.number = number, .incarnation = incarnation, .witness = witness};
+    st_segment segment = {.number = number, .incarnation = incarnation};
     uint8_t *bytes = NULL;
     uint64_t size = 0;
     bool vouched = false;
@@ -462,7 +446,6 @@ sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64
         PF_GOTO(status, done, take_opening(&segment, bytes, size, opening, err));
     }
     PF_GOTO(status, done, st_segment_follow(&segment, err));
-    segment.witness = NULL;
     *ret_segment = segment;
     segment = (st_segment){0};
 done:

@@ -52,10 +52,7 @@ static sluice_status add_fragment(st_attached_index *index, st_table_reader *rea
 
     if (!add->fragment.attached)
         return pf_buffer_append(&index->staged, &fragment, sizeof fragment, err);
-    if (index->use == ST_RUN_KEY && add->key_known)
-        put(index, add->key_hash, fragment);
-    else
-        PF_TRY(st_table_reader_entries(reader, fragment, index->use, index->unique, &entries, &count, err));
+    PF_TRY(st_table_reader_entries(reader, fragment, index->use, index->unique, &entries, &count, err));
     for (uint64_t i = 0; i < count; i++)
         if (i == 0 || entries[i].hash != entries[i - 1].hash)
             put(index, entries[i].hash, fragment);

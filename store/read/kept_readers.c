@@ -264,8 +264,6 @@ void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
         return;
     uint32_t at = 0;
     for (uint32_t i = 0; i < reader->list.count && at < old->list.count; i++) {
-        if (reader->list.fragments[i].key_known) /* nothing need be opened of it */
-            continue;
         uint32_t k = at, end = old->list.count - at > WINDOW ? at + WINDOW : old->list.count;
         while (k < end && !same_fragment(&reader->list.fragments[i], &old->list.fragments[k]))
             k++;

@@ -280,7 +280,7 @@ static sluice_status place_pages(generation_build *build, uint64_t segment, slui
 /* ---- the whole ---- */
 
 /* What was built, as a view; moves it out of the build. Without memory it is read when it is wanted. */
-static void keep_built(generation_build *build, st_graph *graph, st_delta *const *deltas)
+static void keep_built(generation_build *build, st_graph *graph)
 {
     st_generation *generation = &build->generation;
     st_view *view = malloc(sizeof(*view));
@@ -309,8 +309,7 @@ static void keep_built(generation_build *build, st_graph *graph, st_delta *const
     generation->skips = NULL;
     generation->skip_count = 0;
     st_head_built(graph, view);
-    build->space->scratch.length = 0;
-    st_record_built(graph, generation, deltas, &build->space->scratch);
+    st_record_built(graph, generation, &build->space->listed, build->bytes);
 }
 
 static sluice_status start(generation_build *build, uint32_t deltas, sluice_error *err)
@@ -391,7 +390,7 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
     PF_GOTO(status, done,
             st_manifest_encode(&build.generation, (const void *)build.space->texts.data, &build.space->listed,
                                ret_manifest, err));
-    keep_built(&build, graph, deltas);
+    keep_built(&build, graph);
 done:
     st_edit_reader_close(&reader);
     build_free(&build);

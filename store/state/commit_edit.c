@@ -4,7 +4,6 @@
 #include "store/state/commit_edit.h"
 #include "platform/check.h"
 #include "store/state/change.h"
-#include "store/state/news.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -83,26 +82,17 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 #define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
 
-static void free_parts(st_edit_record *read)
-{
-    for (uint32_t i = 0; read->parts && i < read->generation.commit_count; i++) {
-        st_commit_parts *parts = &read->parts[i];
-        for (uint32_t at = 0; parts->edits && at < read->generation.commits[i].edit_count; at++)
-            st_edit_free(&parts->edits[at]);
-        free(parts->edits);
-        st_changes_free(&parts->changes);
-    }
-    free(read->parts);
-}
+struct st_decoded_changes {
+    st_changes changes;
+    bool decoded;
+};
 
 void st_record_forget(st_edit_record *read)
 {
-    if (read->within) {
-        st_shared_bytes_release(read->within);
-    } else {
-        free_parts(read);
-        st_generation_free(&read->generation);
-    }
+    for (uint32_t i = 0; read->changes && i < read->generation.commit_count; i++)
+        st_changes_free(&read->changes[i].changes);
+    free(read->changes);
+    st_generation_free(&read->generation);
     st_record_free(&read->record);
     st_attachments_free(&read->attachments);
     *read = (st_edit_record){0};
@@ -112,14 +102,15 @@ typedef struct kept_records {
     st_edit_record *ring[KEPT_RECORDS];
     size_t bytes;         /* of these */
     st_edit_record built; /* and not published */
-    uint64_t witnessed;
+    uint64_t published;
     st_edit_record manifest; /* see st_manifest_cached */
     pf_xxh128 manifest_hash;
 } kept_records;
 
 static size_t bytes_of(const st_edit_record *read)
 {
-    return read->within ? read->within->bytes.capacity : read->record.manifest_length + read->record.attachments_length;
+    return read->record.manifest_length + read->record.attachments_length +
+           read->generation.commit_count * sizeof(st_commit);
 }
 
 static void drop(kept_records *kept, uint64_t at)
@@ -184,7 +175,7 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
 {
     kept_records *kept = kept_of(graph);
     uint64_t at = read->incarnation + read->number;
-    st_edit_record *place = kept && (read->within || bytes_of(read) <= KEPT_BYTES) ? malloc(sizeof(*place)) : NULL;
+    st_edit_record *place = kept && bytes_of(read) <= KEPT_BYTES ? malloc(sizeof(*place)) : NULL;
     if (!place)
         return read;
     drop(kept, at);
@@ -198,22 +189,10 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
     return kept->ring[at % KEPT_RECORDS] = place;
 }
 
-uint64_t st_records_witnessed(st_graph *graph)
+uint64_t st_records_published(st_graph *graph)
 {
     const kept_records *kept = st_graph_kept(graph, ST_KEPT_RECORDS)->data;
-    return kept ? kept->witnessed : 0;
-}
-
-/* Takes over a generation that the handle has published or heard of. False: without memory. */
-static bool witness(st_graph *graph, st_edit_record *read)
-{
-    st_edit_record *place = keep(graph, read);
-    if (place == read)
-        return false;
-    place->record.kind = ST_RECORD_GENERATION;
-    place->record.number = place->number;
-    kept_of(graph)->witnessed++;
-    return true;
+    return kept ? kept->published : 0;
 }
 
 /* The oldest generation from `from` on that has an edit which is not folded, or is one of the newest. */
@@ -245,136 +224,41 @@ void st_edit_reader_close(st_edit_reader *reader)
     st_record_forget(&reader->own);
 }
 
-/* ---- parts ---- */
-
-/* A commit that has inserted one key into a table, in one row: what that row's key hashes to need not be computed
- * from the row. */
-static void note_keys(const st_commit_parts *parts, uint32_t edits)
-{
-    for (uint32_t i = 0; i < parts->changes.count; i++) {
-        const st_change *change = &parts->changes.items[i];
-        if (change->space != ST_SPACE_KEY_INSERTED || change->whole || change->run_count > 0 || change->hash_count != 1)
-            continue;
-        for (uint32_t at = 0; at < edits; at++) {
-            st_edit *edit = &parts->edits[at];
-            st_edit_add *add = edit->add_count == 1 ? edit->adds : NULL;
-            if (!add || edit->table != change->table || edit->out_count > 0 || add->fragment.rows != 1 ||
-                add->fragment.explicit_ids || !add->fragment.attached)
-                continue;
-            add->key_hash = change->hashes[0];
-            add->key_known = true;
-        }
-    }
-}
-
-static void wire_parts(st_wire *wire, const st_generation *generation, st_commit_parts *parts)
-{
-    for (uint32_t i = 0; i < generation->commit_count; i++) {
-        uint32_t count = generation->commits[i].edit_count;
-        ST_WIRE_ARRAY(wire, parts[i].edits, count);
-        for (uint32_t at = 0; at < count; at++)
-            st_wire_edit(wire, &parts[i].edits[at]);
-        st_wire_changes(wire, &parts[i].changes);
-        parts[i].has_changes = true;
-        if (!wire->into)
-            note_keys(&parts[i], count);
-    }
-}
-
-/* The deltas' own; only the lists are to be freed. */
-static sluice_status parts_of(st_delta *const *deltas, uint32_t count, st_commit_parts *parts, sluice_error *err)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        parts[i].changes = deltas[i]->changes;
-        parts[i].edits = calloc((size_t)deltas[i]->edit_count + 1, sizeof(*parts[i].edits));
-        if (!parts[i].edits)
-            return pf_fail_memory(err);
-        for (uint32_t at = 0; at < deltas[i]->edit_count; at++)
-            if (!deltas[i]->edits[at].staged)
-                parts[i].edits[at] = deltas[i]->edits[at].edit;
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status write_built(const st_generation *generation, st_delta *const *deltas, pf_buffer *bytes,
-                                 sluice_error *err)
-{
-    st_wire to = st_wire_writer(bytes);
-    st_commit_parts *parts = calloc((size_t)generation->commit_count + 1, sizeof(*parts));
-    if (!parts)
-        return pf_fail_memory(err);
-    sluice_status status = parts_of(deltas, generation->commit_count, parts, err);
-    if (status == SLUICE_OK) {
-        st_record_wire(&to, &(st_edit_record){.generation = *generation, .parts = parts});
-        status = st_wire_end(&to, err);
-    }
-    for (uint32_t i = 0; i < generation->commit_count; i++)
-        free(parts[i].edits);
-    free(parts);
-    return status;
-}
-
-void st_record_built(st_graph *graph, const st_generation *generation, st_delta *const *deltas, pf_buffer *scratch)
+void st_record_built(st_graph *graph, st_generation *generation, const st_attachments *listed, const pf_buffer *bytes)
 {
     kept_records *kept = kept_of(graph);
     if (!kept)
         return;
     st_edit_record *built = &kept->built;
     st_record_forget(built);
-    st_shared_bytes *shared = st_shared_bytes_new();
-    if (shared && write_built(generation, deltas, scratch, NULL) == SLUICE_OK && scratch->length <= KEPT_BYTES &&
-        pf_buffer_append(&shared->bytes, scratch->data, scratch->length, NULL) == SLUICE_OK) {
-        st_wire from = st_wire_reader_in_place(shared);
-        st_record_wire(&from, built);
-        PF_ALWAYS(from.status == SLUICE_OK);
-    }
-    st_shared_bytes_release(shared);
+    if (bytes->length > KEPT_BYTES)
+        return;
+    built->record.storage = malloc(bytes->length + 1);
+    built->attachments = *listed;
+    built->attachments.capacity = listed->count;
+    built->attachments.items = malloc((listed->count + 1) * sizeof *listed->items);
+    if (!built->record.storage || !built->attachments.items) /* it is read when it is wanted */
+        return;
+    built->record.attachments = memcpy(built->record.storage, bytes->data, bytes->length);
+    built->record.attachments_length = bytes->length;
+    memcpy(built->attachments.items, listed->items, listed->count * sizeof *listed->items);
+    built->record.kind = ST_RECORD_GENERATION;
+    built->record.number = built->number = generation->number;
+    built->incarnation = generation->incarnation;
+    built->generation = *generation;
+    *generation = (st_generation){0};
 }
 
-/* The built one, if it is this. */
-static st_edit_record *find_built(st_graph *graph, uint64_t incarnation, uint64_t number)
-{
-    kept_records *kept = kept_of(graph);
-    return kept && number > 0 && is_it(&kept->built, incarnation, number) ? &kept->built : NULL;
-}
-
-st_edit_record *st_record_encoded(st_graph *graph, uint64_t incarnation, uint64_t number, const pf_sha256 *digest)
-{
-    st_edit_record *built = find_built(graph, incarnation, number);
-    if (built)
-        built->record.own = *digest;
-    return built;
-}
-
-void st_record_published(st_graph *graph, uint64_t incarnation, uint64_t number)
+void st_record_published(st_graph *graph, const st_view *view)
 {
     kept_records *kept = kept_of(graph);
     if (!kept)
         return;
-    if (find_built(graph, incarnation, number))
-        (void)witness(graph, &kept->built);
+    kept->published++;
+    kept->built.record.own = view->digest;
+    if (is_it(&kept->built, view->incarnation, view->generation))
+        (void)keep(graph, &kept->built);
     st_record_forget(&kept->built);
-}
-
-void st_record_wire(st_wire *wire, st_edit_record *record)
-{
-    st_generation *generation = &record->generation;
-    st_wire_value(wire, generation, sizeof(*generation));
-    st_wire_generation(wire, generation);
-    record->incarnation = generation->incarnation;
-    record->number = generation->number;
-    if (!wire->into) {
-        record->within = wire->in_place;
-        record->within->owners++;
-    }
-    ST_WIRE_ARRAY(wire, record->parts, generation->commit_count);
-    wire_parts(wire, generation, record->parts);
-}
-
-bool st_record_keep(st_graph *graph, st_edit_record *read, const pf_sha256 *digest)
-{
-    read->record.own = *digest;
-    return witness(graph, read);
 }
 
 const st_generation *st_record_kept(st_graph *graph, st_log *log, uint64_t number)
@@ -404,11 +288,6 @@ sluice_status st_record_fetch(st_graph *graph, st_log *log, uint64_t number, st_
     return SLUICE_OK;
 }
 
-static st_edit_record *take_news(st_graph *graph, st_log *log, uint64_t number)
-{
-    return st_news_take(graph, log, number) ? find_kept(graph, st_log_incarnation(log), number) : NULL;
-}
-
 /* What a whole record says never changes: a kept one is as good as read again. *ret_read is good until the next call.
  */
 static sluice_status open_place(st_edit_reader *reader, const st_edit_place *place, const st_edit_record **ret_read,
@@ -421,11 +300,6 @@ static sluice_status open_place(st_edit_reader *reader, const st_edit_place *pla
         return SLUICE_OK;
     st_record_forget(&reader->own);
     PF_TRY(st_graph_log(reader->graph, place->incarnation, &log, err));
-    kept = take_news(reader->graph, log, place->generation);
-    if (kept) {
-        *ret_read = kept;
-        return SLUICE_OK;
-    }
     if (!st_log_take_followed(log, place->generation, &reader->own.record))
         PF_TRY(st_log_read(log, place->generation, &reader->own.record, err));
     PF_TRY(st_manifest_decode(&reader->own.record, &reader->own.generation, &reader->own.attachments, err));
@@ -435,21 +309,11 @@ static sluice_status open_place(st_edit_reader *reader, const st_edit_place *pla
     return SLUICE_OK;
 }
 
-/* An edit of a record that is decoded with it; NULL: it is not. */
-static const st_edit *decoded_of(const st_edit_record *read, uint32_t commit, uint32_t at)
-{
-    const st_edit *edits = read->parts ? read->parts[commit].edits : NULL;
-    return edits && read->generation.commits[commit].edits[at].attached ? &edits[at] : NULL;
-}
-
-/* One edit of a record that was opened: a copy of what is decoded, or read. */
 static sluice_status edit_of(st_graph *graph, const st_edit_record *read, uint32_t commit, uint32_t at,
                              st_edit *ret_edit, sluice_error *err)
 {
-    const st_edit *decoded = decoded_of(read, commit, at);
-    return decoded ? st_edit_copy(decoded, ret_edit, err)
-                   : read_edit(graph, &read->record, &read->attachments, &read->generation.commits[commit].edits[at],
-                               ret_edit, err);
+    return read_edit(graph, &read->record, &read->attachments, &read->generation.commits[commit].edits[at], ret_edit,
+                     err);
 }
 
 /* The record of this place, which names an edit of this table there. */
@@ -481,20 +345,6 @@ sluice_status st_edit_reader_read(st_edit_reader *reader, const st_edit_place *p
     const st_edit_record *read = NULL;
     PF_TRY(find_edit(reader, place, table, &read, ret_bound, err));
     return edit_of(reader->graph, read, place->index, place->at, &ret_bound->edit, err);
-}
-
-sluice_status st_edit_reader_lend(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
-                                  st_bound_edit *ret_bound, bool *ret_lent, sluice_error *err)
-{
-    const st_edit_record *read = NULL;
-    *ret_lent = false;
-    PF_TRY(find_edit(reader, place, table, &read, ret_bound, err));
-    const st_edit *decoded = decoded_of(read, place->index, place->at);
-    *ret_lent = decoded != NULL;
-    if (!decoded)
-        return edit_of(reader->graph, read, place->index, place->at, &ret_bound->edit, err);
-    ret_bound->edit = *decoded;
-    return SLUICE_OK;
 }
 
 /* ---- change sets ---- */
@@ -589,8 +439,6 @@ sluice_status st_judged_open(st_graph *graph, st_log *log, uint64_t number, st_j
 {
     st_edit_record *read = find_kept(graph, st_log_incarnation(log), number);
     *ret_judged = (st_judged){0};
-    if (!read)
-        read = take_news(graph, log, number);
     if (!read) {
         ret_judged->own_ = calloc(1, sizeof(*ret_judged->own_));
         if (!ret_judged->own_)
@@ -609,15 +457,15 @@ sluice_status st_judged_changes(st_graph *graph, st_judged *judged, uint32_t com
 {
     st_edit_record *read = judged->read_;
     PF_ASSERT(!read->record.collected && commit < read->generation.commit_count);
-    if (!read->parts)
-        read->parts = calloc((size_t)read->generation.commit_count + 1, sizeof(*read->parts));
-    if (!read->parts)
+    if (!read->changes)
+        read->changes = calloc((size_t)read->generation.commit_count + 1, sizeof(*read->changes));
+    if (!read->changes)
         return pf_fail_memory(err);
-    st_commit_parts *parts = &read->parts[commit];
-    if (!parts->has_changes)
-        PF_TRY(changes_of(graph, &read->record, &read->generation, &read->attachments, commit, &parts->changes, err));
-    parts->has_changes = true;
-    *ret_changes = &parts->changes;
+    struct st_decoded_changes *kept = &read->changes[commit];
+    if (!kept->decoded)
+        PF_TRY(changes_of(graph, &read->record, &read->generation, &read->attachments, commit, &kept->changes, err));
+    kept->decoded = true;
+    *ret_changes = &kept->changes;
     return SLUICE_OK;
 }
 

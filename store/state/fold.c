@@ -101,7 +101,7 @@ static const fold_bounds usual = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
 
 static fold_bounds bounds_of(st_graph *graph)
 {
-    if (st_records_witnessed(graph) >= ST_STREAM)
+    if (st_records_published(graph) >= ST_STREAM)
         return (fold_bounds){ST_STREAM_FOLD_AT, ST_STREAM_FOLD_EDITS, ST_STREAM_FOLD_MUST};
     return usual;
 }

@@ -2,7 +2,7 @@
  * Kept heads (store/state/head.h): one for each of a few branches.
  */
 #include "store/state/head.h"
-#include "store/state/news.h"
+#include "store/state/commit_edit.h"
 #include <stdlib.h>
 
 #define HEADS 4u
@@ -78,19 +78,6 @@ void st_head_built(st_graph *graph, st_view *view)
     kept->built = view;
 }
 
-void st_head_encoded(st_graph *graph, st_log *log, const pf_sha256 *digest)
-{
-    kept_heads *kept = of(graph);
-    st_view *view = kept ? kept->built : NULL;
-    if (!view)
-        return;
-    view->digest = *digest;
-    for (uint32_t i = 0; i < view->page_count; i++)
-        if (view->pages[i].incarnation == view->incarnation && view->pages[i].generation == view->generation)
-            view->pages[i].segment = st_log_end(log).segment;
-    st_news_post(graph, st_record_encoded(graph, view->incarnation, view->generation, digest), view);
-}
-
 void st_head_published(st_graph *graph, st_log *log, const pf_sha256 *digest)
 {
     kept_heads *kept = of(graph);
@@ -99,12 +86,14 @@ void st_head_published(st_graph *graph, st_log *log, const pf_sha256 *digest)
     if (!view)
         return;
     kept->built = NULL;
-    bool stands = view->incarnation == st_log_incarnation(log) && view->generation == end.number &&
-                  pf_sha256_equal(&end.digest, digest) && pf_sha256_equal(&view->digest, digest);
-    if (stands)
+    if (view->incarnation == st_log_incarnation(log) && view->generation == end.number &&
+        pf_sha256_equal(&end.digest, digest)) {
+        view->digest = *digest;
+        for (uint32_t i = 0; i < view->page_count; i++)
+            if (view->pages[i].incarnation == view->incarnation && view->pages[i].generation == view->generation)
+                view->pages[i].segment = end.segment;
         st_head_keep(graph, view);
-    st_record_published(graph, view->incarnation, stands ? view->generation : 0);
-    if (stands)
-        st_news_acknowledge(graph, view);
+        st_record_published(graph, view);
+    }
     st_view_free(view);
 }

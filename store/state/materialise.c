@@ -48,12 +48,10 @@ sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, u
     list->open = &open;
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         st_bound_edit bound = {0};
-        bool lent = false;
-        status = st_edit_reader_lend(&reader, &places[i], list->table, &bound, &lent, err);
+        status = st_edit_reader_read(&reader, &places[i], list->table, &bound, err);
         if (status == SLUICE_OK)
             status = apply_published(list, &bound, err);
-        if (!lent)
-            st_edit_free(&bound.edit);
+        st_edit_free(&bound.edit);
     }
     list->open = NULL;
     st_open_ids_close(&open);
@@ -192,16 +190,14 @@ sluice_status st_table_extend(st_graph *graph, uint64_t table, const st_edit_pla
     *ret_extended = true;
     for (uint32_t i = 0; i < count && *ret_extended; i++) {
         st_bound_edit bound = {0};
-        bool lent = false;
-        status = st_edit_reader_lend(&reader, &places[i], table, &bound, &lent, err);
+        status = st_edit_reader_read(&reader, &places[i], table, &bound, err);
         *ret_extended = status == SLUICE_OK && extends(&bound.edit);
         if (*ret_extended)
             status = delete_listed(&bound.edit, find, context, list, err);
         if (*ret_extended && status == SLUICE_OK)
             status = extend_by(&shell, &bound, list, err);
         *ret_extended = *ret_extended && status == SLUICE_OK;
-        if (!lent)
-            st_edit_free(&bound.edit);
+        st_edit_free(&bound.edit);
     }
     st_edit_reader_close(&reader);
     return status;

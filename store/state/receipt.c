@@ -8,7 +8,6 @@
 #include "platform/clock.h"
 #include "store/state/commit_edit.h"
 #include "store/state/manifest.h"
-#include "store/state/news.h"
 #include "store/state/receipt_window.h"
 #include <stdlib.h>
 #include <string.h>
@@ -208,8 +207,6 @@ static sluice_status filter_add_next(operation_filter *filter, st_graph *graph, 
     st_record record = {0};
     pf_id operation;
 
-    if (!noted && st_news_take(graph, log, number))
-        noted = find_noted(graph, log, number);
     if (noted) {
         for (uint32_t i = 0; i < noted->count; i++)
             filter_add(filter, &noted->items[i].operation);

@@ -43,11 +43,8 @@ typedef struct st_edit_add {
      */
     uint64_t first_row;
     bool first_row_given;
-    pf_id commit;      /* the commit that wrote its rows, where no column says so: bound in G ... */
-    bool commit_given; /* ... or of an older one, whose fragment is listed again */
-    /* The hash of its one row's key, where the commit's change set told it: no part of the edit. */
-    uint64_t key_hash;
-    bool key_known;
+    pf_id commit;       /* the commit that wrote its rows, where no column says so: bound in G ... */
+    bool commit_given;  /* ... or of an older one, whose fragment is listed again */
     uint64_t low, high; /* in a materialised list: its row ids lie in [low, high]; high 0: not known */
 } st_edit_add;
 
@@ -289,7 +286,7 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b);
 #define ST_FOLD_AT    32u
 #define ST_FOLD_EDITS 160u
 #define ST_FOLD_MUST  384u
-/* A handle that has published so many generations, or heard of them in its pool, has their edits at hand and commits in
+/* A handle that has published so many generations has their edits at hand and commits in
  * a stream, where folds are much of the cost: for it the three are these. */
 #define ST_STREAM            256u
 #define ST_STREAM_FOLD_AT    128u
@@ -465,9 +462,7 @@ sluice_status st_generation_needs_block(const st_view *head, st_delta *const *de
 sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta *const *deltas, uint32_t count,
                                   uint64_t new_row_block, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                   sluice_error *err);
-/* The generation that was built last on this handle is about to be written behind the end of the log. */
-void st_head_encoded(st_graph *graph, st_log *log, const pf_sha256 *digest);
-/* It stands at the end of the log now: its state is known. */
+/* The generation that was built last on this handle stands at the end of the log now: its state is known. */
 void st_head_published(st_graph *graph, st_log *log, const pf_sha256 *digest);
 /* The opening record for a new segment that continues `head` (for st_opening_source.encode). */
 sluice_status st_opening_build(st_graph *graph, st_log *log, const st_view *head, pf_buffer *ret_manifest,

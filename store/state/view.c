@@ -11,7 +11,6 @@
 #include "store/state/commit_edit.h"
 #include "store/state/head.h"
 #include "store/state/manifest.h"
-#include "store/state/news.h"
 #include "store/state/page.h"
 #include <stdlib.h>
 #include <string.h>
@@ -355,8 +354,6 @@ sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view *
     if (refresh)
         PF_TRY(st_log_refresh(log, err));
     *ret_view = st_head_kept(graph, log);
-    if (!*ret_view && st_news_take(graph, log, st_log_end(log).number))
-        *ret_view = st_head_kept(graph, log);
     if (*ret_view)
         return SLUICE_OK;
     source.known = st_head_last(graph, st_log_incarnation(log));

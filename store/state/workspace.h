@@ -21,7 +21,7 @@ typedef struct st_workspace {
     st_attachments listed;                      /* where these stand */
     pf_buffer changed;                          /* ids of the tables whose entry is another now */
     pf_buffer texts;                            /* an st_commit_text for each commit */
-    pf_buffer scratch;                          /* a state page; news */
+    pf_buffer scratch;                          /* a state page */
     st_kept_encoder encoders[ST_KEPT_ENCODERS]; /* of attached fragments; kept between uses */
 } st_workspace;
 

@@ -137,13 +137,13 @@ static void run(const char *folder, shared_state *shared)
     pf_volume_close(volume);
     job one = {shared, path, st_schema_find(schema, "P")->table};
     while (shared->handed == 0) {
-        crew_make(&all, 2, 32768);
+        crew_make(&all, 2);
         crew_start(&all, 0, take_turns, &one, NULL);
         crew_start(&all, 1, take_turns, &one, NULL);
         crew_end_all(&all);
         crew_free(&all);
     }
-    crew_make(&all, 2, 32768);
+    crew_make(&all, 2);
     crew_start(&all, 0, hold, &one, NULL);
     crew_start(&all, 1, write_next, &one, NULL);
     test_wait_for(&shared->waits, 1);

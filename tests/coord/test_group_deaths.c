@@ -1,97 +1,51 @@
 /*
- * A leader that publishes a group of three, killed before and after each of its calls that change or sync something
- * (P-10, O-03). The other two members stand in line, alive; their offers are made as stage G makes them.
+ * A leader that publishes a group of three, killed before and after each of its calls that change or sync something.
+ * The other two members are alive and have posted their offers.
  *
- * When the leader alone dies, the next writer settles what it had taken: each member is answered, each commit is in the
- * chain once. When the power goes, the three are there together or not at all, and what was answered is there.
+ * When the leader alone dies, the next leader leaves each member's commit in the chain exactly
+ * once. When the power goes, the three are there together or not at all, and what was answered is there.
  */
-#include "coord/stages/publish.h"
+#include "adapters/mutate/mutate.h"
+#include "coord/queue/queue.h"
 #include "die.h"
 #include "tests/support/aftermath.h"
-#include "tests/support/crew.h"
 #include "tests/support/test.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define MEMBERS 2u /* beside the leader */
-#define LEADER  2u
-#define NEXT    3u
 
-static const co_adapter authority_first = {
-    .kind = "mutate", .version = 1, .arms = false, .replays = true, .retry_budget = 3};
-
-typedef struct waiting { /* a member whose process stands in line */
-    shm_publisher me;
+typedef struct waiting {
     st_graph *graph;
-    co_attempt attempt;
-    toy_writer toy;
-    bool stands;
-    pf_id commit;
+    lk_lockfile *locks; /* holds admission, so that other writers join the queue */
+    co_queue queue;
+    pf_id operation;
+    int64_t key;
 } waiting;
 
 typedef struct scene {
     pf_sim_disk *disk;
-    crew all;
     waiting members[MEMBERS];
 } scene;
 
-/* What stages B to F would have set, and the first half of G; then the write stops where it is. */
-static void stand_in_line(void *context)
+static uint32_t insert_text(int64_t key, char text[64])
 {
-    waiting *member = context;
-    sluice_error err = {0};
-    shm_offer offer = {0};
-    uint64_t ticket = 0;
-    co_run *run = (co_run *)member->toy.write;
-    run->digest = st_delta_digest(&run->write.delta);
-    run->claim = (co_claim){.graph = run->write.graph,
-                            .log = run->log,
-                            .reads = &run->write.reads,
-                            .commit = run->write.delta.commit.id,
-                            .operation = run->request.operation,
-                            .delta = run->digest,
-                            .request = run->request.request,
-                            .verdict = st_snapshot_view(run->write.base)->generation,
-                            .seen = st_snapshot_view(run->write.base)->generation};
-    ASSERT_OK(st_delta_render(&run->write.delta, &err));
-    ASSERT_OK(co_offer_put(run, &member->me, &offer, &err));
-    assert_true(offer.length > 0);
-    ASSERT_OK(shm_publish_enter(&member->me, &offer, &ticket, &err));
-    member->commit = run->claim.commit;
-    member->stands = true;
-}
-
-static bool it_stands(void *context)
-{
-    return ((waiting *)context)->stands;
-}
-
-static toy_writer toy_with(int64_t key)
-{
-    toy_writer toy = toy_of("A", key, 1);
-    toy.adapter = &authority_first;
-    toy.attached = true;
-    return toy;
+    return (uint32_t)snprintf(text, 64, "{\"op\":\"insert\",\"node\":\"A\",\"set\":{\"id\":%d}}", (int)key);
 }
 
 static void make_member(scene *of, uint32_t slot)
 {
+    static co_queue_offer offer = {.since = 2, .kind = "mutate", .actor = "cli"};
     sluice_error err = {0};
     waiting *member = &of->members[slot];
-    of->all.tokens[slot] = shm_slot_assign(&of->all.region, slot);
-    *member = (waiting){.me = {&of->all.region, of->all.tokens[slot]}, .toy = toy_with(10 * ((int64_t)slot + 1))};
-    member->toy.after_plan = stand_in_line;
-    member->toy.context = member;
-    member->graph = toy_open(of->disk);
-    wk_executor executor = toy_executor();
-    executor.context = member;
-    executor.cancelled = it_stands;
-    const toy_options options = {.executor = &executor};
-    ASSERT_OK(co_attempt_make(member->graph, &member->attempt, &err));
-    co_receipt receipt;
-    ASSERT_FAILS(SLUICE_CANCELLED,
-                 toy_conduct(member->graph, &member->toy, &options, &member->attempt, &receipt, &err));
-    assert_true(member->stands);
+    *member = (waiting){.graph = toy_open(of->disk), .operation = pf_id_new(), .key = 10 * ((int64_t)slot + 1)};
+    offer.operation = member->operation;
+    offer.length = insert_text(member->key, offer.text);
+    ASSERT_OK(lk_lockfile_open(st_graph_volume(member->graph), "branches/1/locks", &member->locks, &err));
+    ASSERT_OK(lk_take(member->locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, PF_AT_ONCE, &err));
+    ASSERT_OK(co_queue_open(st_graph_volume(member->graph), ST_MAIN_INCARNATION, &member->queue, &err));
+    ASSERT_OK(co_queue_post(&member->queue, &offer, &err));
 }
 
 static scene scene_make(const pf_sim_disk *origin, uint64_t seed)
@@ -99,17 +53,16 @@ static scene scene_make(const pf_sim_disk *origin, uint64_t seed)
     sluice_error err = {0};
     scene made = {0};
     ASSERT_OK(pf_sim_disk_clone(origin, seed, &made.disk, &err));
-    crew_make(&made.all, NEXT + 1, 16384);
     return made;
 }
 
 static void scene_end(scene *of)
 {
     for (uint32_t i = 0; i < MEMBERS; i++) {
-        co_attempt_leave(&of->members[i].attempt);
+        co_queue_close(&of->members[i].queue);
+        lk_lockfile_close(of->members[i].locks);
         st_graph_close(of->members[i].graph);
     }
-    crew_free(&of->all);
     pf_sim_disk_free(of->disk);
 }
 
@@ -119,16 +72,15 @@ typedef struct outcome {
     co_receipt receipt;
 } outcome;
 
-static outcome write_from(scene *of, uint32_t slot, st_graph *graph, int64_t key)
+static outcome insert(st_graph *graph, int64_t key)
 {
+    char text[64];
     outcome found = {0};
-    toy_writer toy = toy_with(key);
-    of->all.tokens[slot] = shm_slot_assign(&of->all.region, slot);
-    const shm_publisher me = {&of->all.region, of->all.tokens[slot]};
+    co_mutate_result result;
     wk_executor executor = toy_executor();
-    executor.publisher = &me;
-    const toy_options options = {.executor = &executor};
-    found.status = toy_write(graph, &toy, &options, &found.receipt, &found.error);
+    found.status =
+        co_mutate_text(graph, &(co_mutate_options){0}, &executor, text, insert_text(key, text), &result, &found.error);
+    found.receipt = result.receipt;
     return found;
 }
 
@@ -140,21 +92,17 @@ static uint64_t lead_struck(scene *of, uint64_t k, bool before, pf_sim_fate fate
     uint64_t start = pf_sim_calls(volume);
     if (k)
         pf_sim_crash_at(volume, k, before, fate, loss);
-    *ret_outcome = write_from(of, LEADER, graph, 30);
+    *ret_outcome = insert(graph, 30);
     uint64_t calls = pf_sim_calls(volume) - start;
     st_graph_close(graph);
     return calls;
 }
 
-static bool was_told(const waiting *member)
+static bool was_told(waiting *member)
 {
-    co_answer answer;
-    if (shm_publish_own(&member->me) != SHM_PUBLISH_DECIDED)
-        return false;
-    memcpy(&answer, shm_publish_answer_of(&member->me, member->me.token.slot), sizeof answer);
-    if (answer.tried)
-        return answer.outcome == ST_APPEND_ACKNOWLEDGED;
-    return answer.status == SLUICE_OK && answer.finding == CO_PUBLISHED;
+    const co_queue_reply *reply =
+        co_queue_read(&member->queue, NULL) == SLUICE_OK ? co_queue_own_reply(&member->queue) : NULL;
+    return reply && reply->generation;
 }
 
 static bool holds(scene *of, int64_t key)
@@ -171,34 +119,15 @@ static bool holds(scene *of, int64_t key)
     return there;
 }
 
-static void expect_commit(scene *of, const pf_id *commit)
-{
-    sluice_error err = {0};
-    st_log *log = NULL;
-    uint64_t generation;
-    uint32_t index;
-    st_graph *graph = toy_open(of->disk);
-    ASSERT_OK(st_graph_log(graph, ST_MAIN_INCARNATION, &log, &err));
-    ASSERT_OK(st_commit_find(graph, log, commit, &generation, &index, &err));
-    st_graph_close(graph);
-}
-
-/* The leader died; the others of its pool go on. */
+/* The leader died; the others go on. */
 static void survive_the_leader(scene *of, const outcome *leader)
 {
-    sluice_error err = {0};
-    shm_slot_revoke(&of->all.region, LEADER);
-    ASSERT_OK(shm_publish_bury(&of->all.region, LEADER, &err));
     st_graph *graph = toy_open(of->disk);
-    outcome next = write_from(of, NEXT, graph, 40);
+    outcome next = insert(graph, 40);
     if (next.status != SLUICE_OK)
         fail_msg("the next writer: %s", next.error.text);
     st_graph_close(graph);
-    for (uint32_t i = 0; i < MEMBERS; i++) {
-        assert_true(was_told(&of->members[i]));
-        expect_commit(of, &of->members[i].commit);
-        assert_true(holds(of, of->members[i].toy.keys[0]));
-    }
+    assert_true(holds(of, 10) && holds(of, 20));
     assert_true(holds(of, 40) && holds(of, 1));
     assert_true(leader->status != SLUICE_OK || holds(of, 30));
 }
@@ -238,19 +167,16 @@ static void strike(const pf_sim_disk *origin, uint64_t k, bool before, pf_sim_fa
 static void a_leader_of_three_that_dies_at_any_call_leaves_all_or_none(void **state)
 {
     (void)state;
-    sluice_error err = {0};
-    toy_writer old = toy_with(1);
     outcome leader;
     pf_sim_disk *origin = toy_disk(11);
     st_graph *graph = toy_open(origin);
-    ASSERT_OK(toy_write(graph, &old, NULL, NULL, &err));
+    assert_int_equal(insert(graph, 1).status, SLUICE_OK);
     st_graph_close(graph);
     scene made = scene_make(origin, 1);
     for (uint32_t i = 0; i < MEMBERS; i++)
         make_member(&made, i);
     uint64_t calls = lead_struck(&made, 0, false, PF_SIM_DIE, PF_SIM_KEEP_ALL, &leader);
     assert_int_equal(leader.status, SLUICE_OK);
-    assert_int_equal(leader.receipt.index, MEMBERS);
     for (uint32_t i = 0; i < MEMBERS; i++)
         assert_true(was_told(&made.members[i]));
     scene_end(&made);
@@ -304,14 +230,12 @@ static void a_leader_of_three_that_loses_power_leaves_all_or_none_on_every_disk(
     (void)state;
     const aftermath_bounds bounds = {
         .disks = getenv("SLUICE_LONG") ? 4096 : 32, .singles = true, .pairs = getenv("SLUICE_LONG"), .samples = 8};
-    sluice_error err = {0};
-    toy_writer old = toy_with(1);
     pf_sim_disk *origin = toy_disk(13);
     recording record = {0};
     seen_disks seen = {0};
     aftermath_counts counts = {0};
     st_graph *graph = toy_open(origin);
-    ASSERT_OK(toy_write(graph, &old, NULL, NULL, &err));
+    assert_int_equal(insert(graph, 1).status, SLUICE_OK);
     st_graph_close(graph);
     scene made = scene_make(origin, 1);
     moment m = {.of = &made, .leader.status = SLUICE_FENCED};
@@ -323,7 +247,7 @@ static void a_leader_of_three_that_loses_power_leaves_all_or_none_on_every_disk(
     recording_begin(&record, made.disk);
     (void)lead_struck(&made, 0, false, PF_SIM_DIE, PF_SIM_KEEP_ALL, &leader);
     recording_end(&record);
-    assert_int_equal(leader.receipt.index, MEMBERS);
+    assert_true(was_told(&made.members[0]));
     for (; m.number < record.count; m.number++)
         aftermath_each(record.disks[m.number], &bounds, m.told[m.number][0], &seen, survive_disk, &m, &counts);
     note_told(&m, m.number);

@@ -18,6 +18,7 @@ from support.program import main, seed_of_run
 # The ledger: failpoints that neither a writer of the table nor init passes, and why. Checked both ways.
 DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/test_gc.py strikes here",
         "gc.after_segment": "likewise",
+        **dict.fromkeys(("publish.after_line", "publish.after_take"), "needs a commit queue: tests/coord/test_group.c strikes here"),
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"), "needs an old graph: tests/compat/test_upgrade.py strikes here"),
         **dict.fromkeys(("catalog.before_publish", "catalog.after_publish", "catalog.after_retire", "catalog.after_delete"),
                         "only a host passes it: tests/serve/test_catalog.py strikes here")}

@@ -14,8 +14,8 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from support.program import ProgramTest, main
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "note": "string?"}}}, "edges": {}}
-GROUPS, MEMBERS, KEEP = 16, 3, 4
-NOTE = 20000  # some segments of the log are full
+GROUPS, MEMBERS, KEEP = 16, 4, 4
+NOTE = 14000  # some segments of the log are full
 
 
 class GroupCollect(ProgramTest):

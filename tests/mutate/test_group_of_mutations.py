@@ -88,8 +88,8 @@ class GroupOfMutations(ProgramTest):
         answers = self.together([{"op": "update", "node": "P", "key": 1, "set": {"age": 2}}],
                                 [{"op": "update", "node": "P", "key": 1, "set": {"n": 2}}],
                                 [{"op": "update", "node": "P", "key": 1, "set": {"age": 3}}])
-        self.expect(answers, (3, 0), (4, 0), "WRITE_CONFLICT")
-        self.assertEqual(self.rows("P"), [{"id": 1, "email": None, "age": 2, "n": 2}])
+        self.expect(answers, (3, 0), (4, 0), (5, 0))  # a declined member starts again, on the new state
+        self.assertEqual(self.rows("P"), [{"id": 1, "email": None, "age": 3, "n": 2}])
         self.clean()
 
     def test_who_looked_where_the_other_wrote_is_planned_anew(self):

@@ -43,6 +43,7 @@ static unsigned draw(uint64_t *random, unsigned bound)
 
 static const char spooled[] = "input is a file, which is read where it lies";
 static const char made[] = "the graph is there (tests/graph/test_init.c)";
+static const char queued[] = "few writers meet in the commit queue (tests/sim/test_queue.c)";
 static const char pooled[] = "jobs run in one process (tests/pool)";
 static const char hosted[] = "a host's catalog has its own simulation (tests/serve/test_entries.c)";
 static const struct {
@@ -57,6 +58,8 @@ static const struct {
     {PF_FP_INIT_AFTER_LAYOUT, made},
     {PF_FP_INIT_BEFORE_PUBLISH, made},
     {PF_FP_INIT_AFTER_PUBLISH, made},
+    {PF_FP_PUBLISH_AFTER_LINE, queued},
+    {PF_FP_PUBLISH_AFTER_TAKE, queued},
     {PF_FP_WORKER_AFTER_START, pooled},
     {PF_FP_WORKER_AFTER_TAKE, pooled},
     {PF_FP_WORKER_BEFORE_DONE, pooled},
@@ -179,7 +182,7 @@ static const lead leads[] = {
     {PF_FP_MAINTAIN_AFTER_LIST, PF_FP_MAINTAIN_AFTER_EDITS, SIM_OP_OPTIMIZE, 0, 1},
     {PF_FP_PREPARE_AFTER_PLAN, PF_FP_REVALIDATE_AFTER, SIM_OP_LOAD, 0, 1},
     {PF_FP_ARM_BEFORE_SIDE_FILE, PF_FP_ARM_AFTER_SIDE_FILE, SIM_OP_WIDE, 0, 1},
-    {PF_FP_ARM_BEFORE_FRAME_SYNC, PF_FP_PUBLISH_AFTER_DECIDE, SIM_OP_LOAD, 0, 1},
+    {PF_FP_ARM_BEFORE_FRAME_SYNC, PF_FP_PUBLISH_AFTER_MARK, SIM_OP_LOAD, 0, 1},
     {PF_FP_SEGMENT_AFTER_OPENING_SYNC, PF_FP_SEGMENT_AFTER_CURRENT_SYNC, SIM_OP_MUTATE, 0, 1},
     {PF_FP_FINALIZE_BEFORE_AUDIT, PF_FP_FINALIZE_AFTER_RETIRE, SIM_OP_MERGE_DELETE, 0, 1},
     {PF_FP_RECOVER_BEFORE_PUBLISH, PF_FP_RECOVER_AFTER_RETIRE, SIM_OP_LOAD, 0, 1},
@@ -204,24 +207,15 @@ static void add_op(uint64_t *random, sim_plan *plan, sim_op op)
     plan->ops[plan->op_count++] = op;
 }
 
-static bool is_of_groups(pf_failpoint point)
-{
-    return point == PF_FP_PUBLISH_AFTER_LINE || point == PF_FP_PUBLISH_AFTER_TAKE ||
-           point == PF_FP_PUBLISH_BEFORE_DECIDE || point == PF_FP_PUBLISH_AFTER_DECIDE;
-}
-
 /* A process or everything ends there; and before that whatever it takes to come there. */
 static void lead_to(uint64_t *random, const lead *to, pf_failpoint point, sim_plan *plan)
 {
     static const sim_fault_kind ends[] = {SIM_FAULT_DIE,         SIM_FAULT_DIE_AFTER, SIM_FAULT_POWER,
                                           SIM_FAULT_POWER_AFTER, SIM_FAULT_DIE,       SIM_FAULT_POWER};
-    bool groups = is_of_groups(point);
     bool recovers = to->first == PF_FP_RECOVER_BEFORE_PUBLISH;
     bool expires = point == PF_FP_GC_AFTER_LINEAGE || point == PF_FP_GC_AFTER_SEGMENT;
     bool segments = to->first == PF_FP_SEGMENT_AFTER_OPENING_SYNC || expires;
-    sim_op op = {.kind = groups ? SIM_OP_TOY : to->kind, .branch = to->branch, .other = to->other};
-    plan->pool = groups || (plan->pool && !plan->single);
-    plan->single = plan->single && !groups;
+    sim_op op = {.kind = to->kind, .branch = to->branch, .other = to->other};
     if (segments) { /* an error in the log makes its next writer open another segment */
         add_fault(plan, (sim_fault){.kind = SIM_FAULT_FAIL,
                                     .point = PF_FP_PUBLISH_AFTER_LOG_RECORD_WRITE,

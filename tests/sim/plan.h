@@ -35,7 +35,7 @@
     X(BACKUP, "backup")                                                                                                \
     X(TOY, "toy")         /* a small writer with an effect that is visible by itself (tests/coord/toy.h) */            \
     X(WIDE, "wide")       /* the same, its plan too large for its intent's slot */                                     \
-    X(ROW, "row")         /* one without an effect, which is not armed: it may be one of a group */                    \
+    X(ROW, "row")         /* one without an effect, which is not armed */                                              \
     X(BLIND, "blind")     /* one without an effect, which reads nothing: only its operation says that it is there */   \
     X(READ_AT, "read-at") /* an older commit, held while others go on */                                               \
     X(READ, "read")                                                                                                    \
@@ -96,7 +96,7 @@ typedef struct sim_plan {
     uint64_t seed;
     uint32_t actors;
     bool single; /* the graph's write mode, else optimistic */
-    bool pool;   /* the processes are workers of one pool, with a region: gates, and publishing in groups */
+    bool pool;   /* the processes are workers of one pool, with a region and its gates */
     sim_op ops[SIM_OPS_MAX];
     uint32_t op_count;
     sim_fault faults[SIM_FAULTS_MAX];

@@ -1,5 +1,5 @@
 /*
- * The pool of a history: a region in ordinary memory, whose workers are the actors' processes. Gates and publish queue
+ * The pool of a history: a region in ordinary memory, whose workers are the actors' processes. Gates
  * are the real ones; who waits there lets others run. The supervisor is the simulation: a process that dies is buried
  * at once, as one that was reaped, and its successor has another place. A power loss ends the region with everybody.
  *
@@ -9,11 +9,9 @@
 #include "run.h"
 #include <stdlib.h>
 
-#define SLICE 16384u
-
 void sim_pool_begin(sim_run *run)
 {
-    const shm_config config = {SIM_WORKERS_MAX, 4, 64, 16, SLICE, 3};
+    const shm_config config = {SIM_WORKERS_MAX, 4, 64, 16};
     if (!run->plan->pool)
         return;
     PF_ALWAYS(run->pool_count < SIM_POOLS_MAX);
@@ -25,7 +23,7 @@ void sim_pool_begin(sim_run *run)
 void sim_pool_free(sim_run *run)
 {
     for (uint32_t i = 0; i < run->pool_count; i++) {
-        PF_ALWAYS(shm_publish_check(&run->pools[i]->region) && shm_gates_check(&run->pools[i]->region));
+        PF_ALWAYS(shm_gates_check(&run->pools[i]->region));
         shm_region_free(&run->pools[i]->region);
         free(run->pools[i]);
     }
@@ -34,7 +32,7 @@ void sim_pool_free(sim_run *run)
 static bool is_allowed(void *context)
 {
     sim_worker *worker = context;
-    return shm_token_allowed(worker->publisher.region, &worker->publisher.token);
+    return shm_token_allowed(worker->user.region, &worker->user.token);
 }
 
 sim_worker *sim_pool_join(sim_run *run)
@@ -44,13 +42,11 @@ sim_worker *sim_pool_join(sim_run *run)
         return NULL;
     sim_worker *worker = &pool->workers[pool->count];
     shm_token token = shm_slot_assign(&pool->region, pool->count);
-    *worker = (sim_worker){
-        .run = run, .slot = pool->count++, .user = {&pool->region, token}, .publisher = {&pool->region, token}};
+    *worker = (sim_worker){.run = run, .slot = pool->count++, .user = {&pool->region, token}};
     worker->hooks = shm_gate_hooks(&worker->user);
     worker->executor = (wk_executor){.context = worker,
                                      .workers = 1,
                                      .gates = &worker->hooks,
-                                     .publisher = &worker->publisher,
                                      .epoch = pool->region.header->epoch,
                                      .allowed = is_allowed};
     return worker;
@@ -58,7 +54,7 @@ sim_worker *sim_pool_join(sim_run *run)
 
 void sim_pool_fence(sim_worker *worker)
 {
-    shm_slot_revoke(worker->publisher.region, worker->slot);
+    shm_slot_revoke(worker->user.region, worker->slot);
 }
 
 void sim_pool_bury(sim_worker *worker)
@@ -66,10 +62,9 @@ void sim_pool_bury(sim_worker *worker)
     bool quiet = worker->run->quiet;
     worker->run->quiet = true;
     sim_pool_fence(worker);
-    PF_ALWAYS(shm_gates_bury(worker->publisher.region, worker->slot, NULL) == SLUICE_OK);
-    PF_ALWAYS(shm_publish_bury(worker->publisher.region, worker->slot, NULL) == SLUICE_OK);
+    PF_ALWAYS(shm_gates_bury(worker->user.region, worker->slot, NULL) == SLUICE_OK);
     worker->run->quiet = quiet;
-    shm_wake_all(worker->publisher.region);
+    shm_wake_all(worker->user.region);
 }
 
 wk_executor sim_pool_executor(const sim_actor_state *actor)

@@ -10,7 +10,6 @@
 #include "plan.h"
 #include "platform/buffer.h"
 #include "shm/gate_table.h"
-#include "shm/publish_queue.h"
 #include "store/read/snapshot.h"
 #include "worker/task.h"
 
@@ -77,7 +76,6 @@ typedef struct sim_worker { /* as a worker of a pool has it */
     sim_run *run;
     uint32_t slot;
     shm_gate_user user;
-    shm_publisher publisher;
     lk_gate_hooks hooks;
     wk_executor executor;
 } sim_worker;

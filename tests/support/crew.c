@@ -6,9 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <unistd.h>
-
-#define LOOK_US 200
 
 typedef struct crew_member {
     crew *all;
@@ -17,14 +14,13 @@ typedef struct crew_member {
     void *context;
     const char *failpoint;
     shm_gate_user user;
-    shm_publisher publisher;
     wk_executor executor;
 } crew_member;
 
-void crew_make(crew *all, uint32_t count, uint32_t slice)
+void crew_make(crew *all, uint32_t count)
 {
     sluice_error err = {0};
-    const shm_config config = {count, 4, 64, 16, slice, SHM_NEWS_DEFAULT};
+    const shm_config config = {count, 4, 64, 16};
     *all = (crew){.count = count};
     assert_true(count <= CREW_MAX);
     ASSERT_OK(shm_region_make(&config, &all->region, &err));
@@ -35,7 +31,6 @@ void crew_free(crew *all)
 {
     for (uint32_t i = 0; i < all->count; i++)
         assert_int_equal(all->pids[i], 0);
-    assert_true(shm_publish_check(&all->region));
     assert_true(shm_gates_check(&all->region));
     shm_region_free(&all->region);
 }
@@ -43,7 +38,7 @@ void crew_free(crew *all)
 static bool is_allowed(void *context)
 {
     crew_member *me = context;
-    return shm_token_allowed(&me->all->region, &me->publisher.token);
+    return shm_token_allowed(&me->all->region, &me->user.token);
 }
 
 static int work(void *context)
@@ -56,14 +51,9 @@ static int work(void *context)
         return 121;
     shm_token token = me->all->tokens[me->seat];
     me->user = (shm_gate_user){&me->all->region, token};
-    me->publisher = (shm_publisher){&me->all->region, token};
     lk_gate_hooks hooks = shm_gate_hooks(&me->user);
-    me->executor = (wk_executor){.context = me,
-                                 .workers = 1,
-                                 .gates = &hooks,
-                                 .publisher = &me->publisher,
-                                 .epoch = me->all->region.header->epoch,
-                                 .allowed = is_allowed};
+    me->executor = (wk_executor){
+        .context = me, .workers = 1, .gates = &hooks, .epoch = me->all->region.header->epoch, .allowed = is_allowed};
     return me->run(me->context, &me->executor);
 }
 
@@ -81,7 +71,6 @@ static void bury(crew *all, uint32_t seat)
     all->pids[seat] = 0;
     shm_slot_revoke(&all->region, seat);
     ASSERT_OK(shm_gates_bury(&all->region, seat, &err));
-    ASSERT_OK(shm_publish_bury(&all->region, seat, &err));
     shm_wake_all(&all->region);
 }
 
@@ -105,50 +94,9 @@ void crew_kill(crew *all, uint32_t seat)
     bury(all, seat);
 }
 
-static bool give_up(unsigned turn)
+bool crew_wait_stopped(const crew *all, uint32_t seat)
 {
-    return turn > TEST_WAIT_MS * 1000u / LOOK_US;
-}
-
-void crew_wait_for(const crew *all, uint32_t seat, shm_publish_state state)
-{
-    for (unsigned turn = 0; all->region.publish->entries[seat].state != (uint64_t)state; turn++) {
-        assert_false(give_up(turn));
-        (void)usleep(LOOK_US);
-    }
-}
-
-void crew_wait_in_line_or_ended(const crew *all, uint32_t seat, const unsigned *ended)
-{
-    for (unsigned turn = 0; all->region.publish->entries[seat].state == SHM_PUBLISH_FREE; turn++) {
-        if (__atomic_load_n(ended, __ATOMIC_ACQUIRE))
-            return;
-        assert_false(give_up(turn));
-        (void)usleep(LOOK_US);
-    }
-}
-
-void crew_wait_in_line(const crew *all, uint32_t count)
-{
-    for (unsigned turn = 0;; turn++) {
-        uint32_t there = 0;
-        for (uint32_t i = 0; i < all->count; i++) {
-            uint64_t state = all->region.publish->entries[i].state;
-            there += state == SHM_PUBLISH_READY || state == SHM_PUBLISH_TAKEN;
-        }
-        if (there >= count)
-            return;
-        assert_false(give_up(turn));
-        (void)usleep(LOOK_US);
-    }
-}
-
-void crew_wait_stopped(const crew *all, uint32_t seat)
-{
-    int status = 0;
-    for (unsigned turn = 0; waitpid(all->pids[seat], &status, WUNTRACED | WNOHANG) == 0; turn++) {
-        assert_false(give_up(turn));
-        (void)usleep(LOOK_US);
-    }
-    assert_true(WIFSTOPPED(status));
+    siginfo_t info = {0};
+    assert_int_equal(waitid(P_PID, (id_t)all->pids[seat], &info, WSTOPPED | WEXITED | WNOWAIT), 0);
+    return info.si_code == CLD_STOPPED;
 }

@@ -7,7 +7,6 @@
 #define TESTS_SUPPORT_CREW_H
 
 #include "shm/gate_table.h"
-#include "shm/publish_queue.h"
 #include "worker/task.h"
 
 #define CREW_MAX 64u
@@ -19,8 +18,8 @@ typedef struct crew {
     pid_t pids[CREW_MAX]; /* 0: nobody there */
 } crew;
 
-/* A region for `count` workers whose slices have so many bytes. */
-void crew_make(crew *all, uint32_t count, uint32_t slice);
+/* A region for `count` workers. */
+void crew_make(crew *all, uint32_t count);
 void crew_free(crew *all); /* everybody has ended */
 /* Starts a worker in a seat: `run` in a child, with an executor as a pool's worker has it. `failpoint`: as
  * SLUICE_FAILPOINT, for this child alone; NULL: none. */
@@ -32,13 +31,7 @@ int crew_end(crew *all, uint32_t seat);
 void crew_end_all(crew *all);
 /* SIGKILL, and then as crew_end. */
 void crew_kill(crew *all, uint32_t seat);
-/* Waits until the seat's entry in the publish queue is in this state. */
-void crew_wait_for(const crew *all, uint32_t seat, shm_publish_state state);
-/* Waits until the seat's entry is ready, or *ended is set. */
-void crew_wait_in_line_or_ended(const crew *all, uint32_t seat, const unsigned *ended);
-/* Waits until so many entries of the queue are ready or taken. */
-void crew_wait_in_line(const crew *all, uint32_t count);
-/* Waits until the process in the seat has stopped itself. */
-void crew_wait_stopped(const crew *all, uint32_t seat);
+/* Waits until the process in the seat has stopped itself (true) or ended (false). */
+bool crew_wait_stopped(const crew *all, uint32_t seat);
 
 #endif

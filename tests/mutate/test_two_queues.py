@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Mutations of two pools, each with a line of its own, let go at the same moment: each pool publishes its group, and between the groups
-the same is refused as inside one (P-04 to P-06, OW-079). Whose group is first nobody says; the others of it are never touched.
+"""Two leaders of one branch, as after its queue file was deleted: both plan on one base, and between their groups the same is refused
+as inside one (OW-079).
 
 tests/coord/test_group.c runs the files; what happens inside one group is in test_group_of_mutations.
 """
@@ -23,7 +23,7 @@ def update(number, **what):
     return {"op": "update", "node": "P", "key": number, "set": what}
 
 
-class TwoPools(ProgramTest):
+class TwoQueues(ProgramTest):
     def setUp(self):
         super().setUp()
         self.init(SCHEMA)
@@ -97,15 +97,17 @@ class TwoPools(ProgramTest):
     def test_an_edge_and_the_deletion_of_its_end_are_not_both_published(self):
         self.one_wins([edge("K", 1, 2)], [delete(2)], "CONSTRAINT_ENDPOINT", "WRITE_CONFLICT")
 
-    def test_cardinality_holds_between_pools(self):
+    def test_cardinality_holds_between_queues(self):
         self.one_wins([edge("ONE", 1, 1)], [edge("ONE", 1, 2)], "CONSTRAINT_CARDINALITY")
 
-    def test_of_two_of_one_property_one_wins(self):
-        self.one_wins([update(1, n=1)], [update(1, n=2)], "WRITE_CONFLICT")
+    def test_two_of_one_property_are_applied_in_turn(self):
+        a, b = self.among_others([update(1, n=1)], [update(1, n=2)])
+        self.assertEqual((a["generation"], b["generation"]), (3, 5))
+        self.assertEqual(self.done("get", "G", "P", "1", "--json").lines[0]["n"], 2)
 
     def test_different_properties_of_one_object_are_both_changed(self):
         a, b = self.among_others([update(1, n=7)], [update(1, age=8)])
-        self.assertEqual((a["status"], b["status"], a["restarts"] + b["restarts"]), ("OK", "OK", 1))
+        self.assertEqual((a["status"], b["status"]), ("OK", "OK"))
         row = self.done("get", "G", "P", "1", "--json").lines[0]
         self.assertEqual((row["n"], row["age"]), (7, 8))
 
