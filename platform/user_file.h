@@ -87,6 +87,8 @@ sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err);
 /* Takes over such a file from the parent process. */
 sluice_status pf_scratch_adopt(int descriptor, pf_scratch **ret_scratch, sluice_error *err);
 sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err);
+/* Advises that so many more bytes will be appended. Allocating their blocks at once makes the appends cheaper. */
+void pf_scratch_expect(pf_scratch *scratch, uint64_t bytes);
 /* As pf_input_read_at. */
 sluice_status pf_scratch_read_at(pf_scratch *scratch, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                  sluice_error *err);

@@ -110,6 +110,12 @@ sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t l
     return SLUICE_OK;
 }
 
+void pf_scratch_expect(pf_scratch *scratch, uint64_t bytes)
+{
+    (void)fallocate(scratch->fd, FALLOC_FL_KEEP_SIZE, (off_t)scratch->bytes,
+                    (off_t)bytes); /* an append reports any problem */
+}
+
 sluice_status pf_scratch_read_at(pf_scratch *scratch, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                  sluice_error *err)
 {

@@ -90,6 +90,7 @@ typedef struct api_request {
     st_tree *tree; /* of `text` */
     struct MHD_PostProcessor *multipart;
     pf_scratch *bundle;   /* all inputs, in a row */
+    pf_buffer block;      /* the end of `bundle`, not written yet */
     pf_input_part *parts; /* of `bundle`; their names are labels, which are never opened */
     char **words;         /* of each part: TYPE=NAME, or only the name */
     uint32_t part_count;

@@ -10,6 +10,8 @@
 #include <strings.h>
 
 #define MULTIPART_BUFFER (UINT32_C(256) << 10)
+#define BLOCK_BYTES      ((size_t)256 << 10) /* large, aligned writes into allocated space take a third of the time */
+#define AHEAD_BYTES      (UINT64_C(4) << 20)
 #define NODES_MAX        60000u /* fewer than the supervisor takes */
 #define LABEL_BYTES      1024u
 
@@ -77,10 +79,26 @@ static sluice_status add_part(api_request *request, const char *type, const char
     return SLUICE_OK;
 }
 
+static sluice_status write_block(api_request *request)
+{
+    uint64_t written = pf_scratch_bytes(request->bundle);
+    size_t length = request->block.length;
+    if (written > 0 && written % AHEAD_BYTES == 0)
+        pf_scratch_expect(request->bundle, AHEAD_BYTES);
+    request->block.length = 0;
+    return pf_scratch_append(request->bundle, request->block.data, length, &request->error);
+}
+
 static sluice_status append_to_part(api_request *request, const void *bytes, size_t length)
 {
     request->parts[request->part_count - 1].size += length;
-    return pf_scratch_append(request->bundle, bytes, length, &request->error);
+    for (size_t at = 0, piece; at < length; at += piece) {
+        piece = BLOCK_BYTES - request->block.length < length - at ? BLOCK_BYTES - request->block.length : length - at;
+        PF_TRY(pf_buffer_append(&request->block, (const char *)bytes + at, piece, &request->error));
+        if (request->block.length == BLOCK_BYTES)
+            PF_TRY(write_block(request));
+    }
+    return SLUICE_OK;
 }
 
 /* ---- multipart/form-data ---- */
@@ -241,9 +259,10 @@ static sluice_status end_request(api_request *request)
 
 sluice_status api_body_end(api_request *request)
 {
-    if (request->route.body == API_BODY_INPUTS)
-        return end_inputs(request);
-    return request->route.body == API_BODY_CONTENT ? end_content(request) : end_request(request);
+    if (request->route.body == API_BODY_REQUEST)
+        return end_request(request);
+    PF_TRY(request->route.body == API_BODY_INPUTS ? end_inputs(request) : end_content(request));
+    return request->bundle ? write_block(request) : SLUICE_OK;
 }
 
 void api_body_free(api_request *request)
@@ -252,6 +271,7 @@ void api_body_free(api_request *request)
         (void)mhd.destroy_post_processor(request->multipart);
     for (uint32_t i = 0; i < request->part_count; i++)
         free(request->words[i]);
+    pf_buffer_free(&request->block);
     free(request->words);
     free(request->parts);
     pf_scratch_close(request->bundle);

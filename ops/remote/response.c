@@ -3,7 +3,8 @@
 #include "store/schema/scalar.h"
 #include <string.h>
 
-#define HEAD_MAX (UINT32_C(1) << 20)
+#define BLOCK_BYTES ((size_t)256 << 10)
+#define HEAD_MAX    (UINT32_C(1) << 20)
 
 static bool is_framed(const op_response *response)
 {
@@ -22,6 +23,17 @@ static sluice_status take_line(pf_buffer *line, const char **at, const char *end
     return SLUICE_OK;
 }
 
+/* Fills the output's buffer exactly: a file takes aligned writes much faster than those of the network's sizes. */
+static sluice_status write_blocks(pf_output *out, const char *at, const char *end, sluice_error *err)
+{
+    for (size_t piece; at < end; at += piece) {
+        piece = BLOCK_BYTES - pf_output_bytes(out) % BLOCK_BYTES;
+        piece = piece < (size_t)(end - at) ? piece : (size_t)(end - at);
+        PF_TRY(pf_output_write(out, at, piece, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status put_output(op_response *response, const char *at, const char *end, sluice_error *err)
 {
     op_call *call = response->call;
@@ -29,8 +41,9 @@ static sluice_status put_output(op_response *response, const char *at, const cha
     if (response->in_file)
         return pf_output_write(response->file, at, (size_t)(end - at), err);
     if (!call->each || op_result_is_text(call)) {
-        PF_TRY(pf_output_write(call->out, at, (size_t)(end - at), err));
-        return response->left == 0 ? pf_output_flush(call->out, err) : SLUICE_OK;
+        bool live = op_field_index(call->op, "follow") >= 0;
+        PF_TRY(write_blocks(call->out, at, end, err));
+        return live && response->left == 0 ? pf_output_flush(call->out, err) : SLUICE_OK;
     }
     for (bool whole = false; at < end;) {
         PF_TRY(take_line(line, &at, end, &whole, err));
