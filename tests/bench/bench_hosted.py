@@ -16,7 +16,7 @@ from harness.parts.api import TOKEN, hosting
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int32"}}}}
 REQUEST = (json.dumps({"jsonrpc": "2.0", "id": 1, "method": "submit", "params": {
-    "graph": "G", "command": "mutate", "words": ["G", "--json"], "text": '{"op":"insert","node":"P","set":{"id":%d,"n":1}}\n'}}) + "\n").encode()
+    "graph": "G", "operation": "mutate", "request": {"text": '{"op":"insert","node":"P","set":{"id":%d,"n":1}}\n'}}}) + "\n").encode()
 RECORD = b'{"op":"insert","node":"P","set":{"id":%d,"n":1}}\n'
 POST = b"POST /v1/graphs/G/mutate HTTP/1.1\r\nHost: bench\r\nAuthorization: Bearer " + TOKEN.encode()
 POST += b"\r\nContent-Length: %d\r\n\r\n%s"
