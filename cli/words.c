@@ -111,7 +111,7 @@ static sluice_status run_operation(cli_run *run, sluice_error *err)
     PF_TRY(cli_bind(run, err));
     cli_render_begin(run);
     run->call.owns_process = true;
-    run->call.progress = !(run->call.op->traits & OP_SHORT) &&
+    run->call.progress = (!(run->call.op->traits & OP_SHORT) || (run->call.op == &op_mutate_def && !run->hosted)) &&
                          (run->arguments.json || (run->hosted ? run->hosted->terminal : pf_is_terminal(2)));
     sluice_status status = run->hosted ? host_task_run(run->hosted, &run->call, err) : cli_dispatch(run, err);
     cli_progress_clear(&run->progress);

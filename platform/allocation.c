@@ -5,8 +5,10 @@
  * where it came from.
  */
 #include "platform/allocation.h"
+#include "platform/spill.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdatomic.h>
 #include <stddef.h>
 
@@ -46,26 +48,53 @@ static void *take(size_t size, size_t alignment)
     return block ? block : no_memory();
 }
 
+static void *spill(size_t size)
+{
+    return size >= PF_SPILL_LEAST ? pf_spill_take(size) : NULL;
+}
+
 void *pf_malloc(size_t size)
 {
-    return by_program() ? take(size, _Alignof(max_align_t)) : malloc(size);
+    if (by_program())
+        return take(size, _Alignof(max_align_t));
+    void *block = spill(size);
+    return block ? block : malloc(size);
 }
 
 void *pf_calloc(size_t count, size_t size)
 {
     size_t bytes;
-    if (!by_program())
-        return calloc(count, size);
     if (__builtin_mul_overflow(count, size, &bytes))
         return no_memory();
+    if (!by_program()) {
+        void *spilled = spill(bytes);
+        return spilled ? spilled : calloc(count, size);
+    }
     void *block = take(bytes, _Alignof(max_align_t));
     return block ? memset(block, 0, bytes) : NULL;
+}
+
+/* Either block may be one that has spilled. */
+static void *resize(void *block, size_t size)
+{
+    size_t before = pf_spilled_blocks > 0 ? pf_spill_size(block) : 0;
+    void *moved = spill(size);
+    if (!moved && before == 0)
+        return realloc(block, size);
+    if (!moved && !(moved = malloc(size)))
+        return NULL;
+    if (block) {
+        before = before > 0 ? before : malloc_usable_size(block);
+        memcpy(moved, block, before < size ? before : size);
+    }
+    pf_free(block);
+    return moved;
 }
 
 void *pf_realloc(void *block, size_t size)
 {
     if (!by_program())
-        return realloc(block, size);
+        return resize(block, size);
     if (!block)
         return take(size, _Alignof(max_align_t));
     void *larger = given.reallocate(given.context, block, size > 0 ? size : 1);
@@ -80,7 +109,10 @@ void *pf_reallocarray(void *block, size_t count, size_t size)
 
 void *pf_aligned_alloc(size_t alignment, size_t size)
 {
-    return by_program() ? take(size, alignment) : aligned_alloc(alignment, size);
+    if (by_program())
+        return take(size, alignment);
+    void *block = alignment <= 4096 ? spill(size) : NULL;
+    return block ? block : aligned_alloc(alignment, size);
 }
 
 static char *copy_text(const char *text, size_t length)
@@ -123,6 +155,8 @@ int pf_asprintf(char **ret_text, const char *fmt, ...)
 
 void pf_free(void *block)
 {
+    if (pf_spilled_blocks > 0 && pf_spill_free(block))
+        return;
     if (!given.allocate)
         free(block);
     else if (block)

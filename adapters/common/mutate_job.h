@@ -97,6 +97,7 @@ typedef struct mut_job {
         *rows; /* the base, or the base under the schema below where the write changes it (merge); NULL: the base */
     const st_schema *schema;
     mut_type *types;
+    struct mut_chunk *chunks; /* hold the objects; the newest first */
     uint32_t type_count;
     uint64_t *lines; /* of each record, from 1 */
     uint32_t line_room;

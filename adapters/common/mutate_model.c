@@ -12,6 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CHUNK_FIRST 128u /* words */
+#define CHUNK_MOST  (1u << 20)
+
 /* ---- types ---- */
 
 static sluice_status make_key(mut_type *type, sluice_error *err)
@@ -70,19 +73,31 @@ sluice_status mut_model_make(mut_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-static void free_object(mut_object *object)
+typedef struct mut_chunk {
+    struct mut_chunk *older;
+    size_t used, room;
+    uint64_t words[];
+} mut_chunk;
+
+/* Zeroed, until the model is freed; NULL without memory. Large chunks can spill (platform/spill.h), single objects
+ * could not. */
+static void *allocate(mut_job *job, size_t bytes)
 {
-    free(object->base);
-    free(object->values);
-    free(object->records);
-    free(object->reads_property);
-    free(object);
+    size_t words = (bytes + sizeof(uint64_t) - 1) / sizeof(uint64_t);
+    mut_chunk *chunk = job->chunks;
+    if (!chunk || chunk->room - chunk->used < words) {
+        size_t room = words + (!chunk ? CHUNK_FIRST : chunk->room < CHUNK_MOST ? 2 * chunk->room : CHUNK_MOST);
+        if (!(chunk = calloc(1, sizeof *chunk + room * sizeof(uint64_t))))
+            return NULL;
+        *chunk = (mut_chunk){.older = job->chunks, .room = room};
+        job->chunks = chunk;
+    }
+    chunk->used += words;
+    return chunk->words + chunk->used - words;
 }
 
 static void free_type(mut_type *type)
 {
-    for (uint32_t i = 0; i < type->object_count; i++)
-        free_object(type->objects[i]);
     free(type->objects);
     pf_buffer_free(&type->detaching);
     st_row_set_free(type->loaded);
@@ -106,6 +121,8 @@ void mut_model_free(mut_job *job)
 {
     for (uint32_t i = 0; job->types && i < job->type_count; i++)
         free_type(&job->types[i]);
+    for (mut_chunk *chunk; (chunk = job->chunks) != NULL; free(chunk))
+        job->chunks = chunk->older;
     free(job->types);
     free(job->lines);
     job->types = NULL;
@@ -225,17 +242,15 @@ static sluice_status make_object(mut_job *job, mut_type *type, mut_object **ret_
         type->objects = objects;
         type->object_room = room;
     }
-    mut_object *object = calloc(1, sizeof(*object));
+    mut_object *object = allocate(job, sizeof(*object));
     if (!object)
         return pf_fail_memory(err);
     *object = (mut_object){.type = type};
-    object->records = calloc((size_t)type->count + 1, sizeof(*object->records));
-    object->values = malloc(((size_t)type->count + 1) * sizeof(*object->values));
-    object->reads_property = calloc((size_t)type->count + 1, sizeof(*object->reads_property));
-    if (!object->records || !object->values || !object->reads_property) {
-        free_object(object);
+    object->records = allocate(job, type->count * sizeof(*object->records));
+    object->values = allocate(job, type->count * sizeof(*object->values));
+    object->reads_property = allocate(job, type->count * sizeof(*object->reads_property));
+    if (!object->records || !object->values || !object->reads_property)
         return pf_fail_memory(err);
-    }
     for (uint32_t i = 0; i < type->count; i++)
         object->values[i] = MUT_NO_VALUE;
     type->objects[type->object_count++] = object;
@@ -247,7 +262,7 @@ static sluice_status make_object(mut_job *job, mut_type *type, mut_object **ret_
 static sluice_status load_row(mut_job *job, mut_object *object, uint32_t fragment, uint64_t position, sluice_error *err)
 {
     mut_type *type = object->type;
-    object->base = malloc(((size_t)type->count + 1) * sizeof(*object->base));
+    object->base = allocate(job, type->count * sizeof(*object->base));
     if (!object->base)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < type->count; i++)

@@ -79,10 +79,16 @@ sluice_status mut_plan_text(co_write *write, sluice_error *err)
     return status;
 }
 
-static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error *err)
+typedef struct observers {
+    const wk_executor *executor;
+    st_watch watch;
+} observers;
+
+static sluice_status observe(void *context, uint64_t rows, sluice_error *err)
 {
-    const wk_executor *executor = context;
-    (void)rows;
+    const observers *all = context;
+    const wk_executor *executor = all->executor;
+    PF_TRY(st_watch_step(all->watch, rows, err));
     if (executor->cancelled && executor->cancelled(executor->context))
         return pf_fail(err, SLUICE_CANCELLED, "the operation was cancelled");
     return SLUICE_OK;
@@ -91,10 +97,9 @@ static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error 
 sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, wk_executor *executor, const char *text,
                              size_t length, co_mutate_result *ret_result, sluice_error *err)
 {
-    mut_input input = {.job = {.graph = graph, .watch = {check_cancelled, executor}},
-                       .options = options,
-                       .text = text,
-                       .length = length};
+    observers all = {executor, options->watch};
+    mut_input input = {
+        .job = {.graph = graph, .watch = {observe, &all}}, .options = options, .text = text, .length = length};
     co_request request = {.branch = options->branch ? options->branch : "main",
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),

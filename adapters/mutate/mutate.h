@@ -9,6 +9,7 @@
 #define ADAPTERS_MUTATE_MUTATE_H
 
 #include "coord/write.h"
+#include "store/read/watch.h"
 
 #define CO_MUTATE_BYTES_MAX   (UINT64_C(1) << 30)
 #define CO_MUTATE_RECORDS_MAX 1000000u
@@ -26,6 +27,7 @@ typedef struct co_mutate_options {
     size_t length;
     st_graph *graph;       /* open for writing, and kept; NULL: opened by its path */
     wk_executor *executor; /* with `graph`: whose process this is */
+    st_watch watch;        /* of the rows that it reads or names */
 } co_mutate_options;
 
 typedef struct co_mutate_result {

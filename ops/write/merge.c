@@ -3,6 +3,7 @@
  */
 #include "adapters/merge/merge.h"
 #include "ops/operation.h"
+#include "platform/spill.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -90,10 +91,14 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     co_merge_result result = {0};
     wk_executor executor = op_executor(call);
     op_limit_memory(call);
+    if (call->owns_process && !call->hosted) /* no quota would count the temporary files */
+        pf_spill_allow();
     PF_TRY(op_open(call, PF_WRITE, err));
     sluice_status status = op_hint_at_memory(
         co_merge(call->graph, &options, &executor, &result, err),
-        "rows that both sides changed are compared in memory: increase --memory, or merge more often", err);
+        call->hosted ? "rows that both sides changed are compared in memory: increase --memory, or merge more often"
+                     : PF_SPILL_HINT,
+        err);
     if (status == SLUICE_MERGE_CONFLICT)
         status = report_conflicts(call, &result, err);
     else if (status == SLUICE_OK)

@@ -3,6 +3,7 @@
  */
 #include "adapters/mutate/mutate.h"
 #include "ops/operation.h"
+#include "platform/spill.h"
 
 static const op_field fields[] = {
     {"file", 0, OP_TEXT, "FILE", "the records, as JSON Lines", OP_OPERAND | OP_INPUT},
@@ -22,13 +23,16 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     co_mutate_result result = {0};
     if (!file && !text->given)
         return pf_fail(err, SLUICE_USAGE, "mutate needs \"file\" or \"text\"");
-    if (call->owns_process && !call->hosted) /* a host's runner outlives the call */
-        op_limit_memory_if_given(call);
+    if (call->owns_process && !call->hosted && op_given(call, "memory")) { /* a host's runner outlives the call */
+        op_limit_memory(call);
+        pf_spill_allow();
+    }
     if (!call->owns_process) /* co_mutate handles signals when it opens the graph itself */
         PF_TRY(op_open(call, PF_WRITE, err));
     co_mutate_options options = {.graph_path = call->path,
                                  .graph = call->graph,
                                  .executor = &executor,
+                                 .watch = op_watch_rows(call),
                                  .actor = call->actor,
                                  .path = file ? file : "batch",
                                  .text = text->text,
@@ -38,9 +42,11 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
                                  .operation = op_arg(call, "op-id")->id,
                                  .if_head = op_arg(call, "if-head")->id,
                                  .message = op_text(call, "message")};
-    PF_TRY(op_hint_at_memory(co_mutate(&options, &result, err),
-                             "a mutation holds the rows that it names in memory: increase --memory, or load them with "
-                             "--mode upsert or delete",
+    sluice_status status = co_mutate(&options, &result, err);
+    PF_TRY(op_hint_at_memory(status,
+                             call->hosted
+                                 ? "a host holds a mutation's rows in memory: load them with --mode upsert or delete"
+                                 : PF_SPILL_HINT,
                              err));
     call->receipt = result.receipt;
     call->receipt.inserted = result.inserted;

@@ -116,7 +116,8 @@ class Merging(ProgramTest):
         self.done("branch", "create", "G", "same", "--from", "main")
         self.done("load", "G", "P=many.csv", "--branch", "same")  # the same keys on both sides: row by row
         before = self.done("log", "G", "--json", "--branch", "same").out
-        said = self.refused(10, "merge", "G", "b", "--into", "same", "--memory", "24M", "--json")
+        said = self.refused(10, "merge", "G", "b", "--into", "same", "--memory", "24M", "--json",
+                            env={"TMPDIR": self.path("missing")})  # nowhere to spill
         self.assertEqual((said.error["code"], said.error["committed"]), ("RESOURCE_LIMIT", False))
         self.assertIn("--memory", said.err)
         self.assertEqual(self.done("log", "G", "--json", "--branch", "same").out, before)

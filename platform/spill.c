@@ -1,0 +1,77 @@
+/*
+ * See spill.h. A file's space is allocated before it is mapped, so a full disk fails the allocation instead of raising
+ * SIGBUS later. In builds with failpoints, SLUICE_TEST_BULK spills every block that may.
+ */
+#include "platform/spill.h"
+#include "platform/memory.h"
+#include "platform/user_file.h"
+#include <fcntl.h>
+#include <sys/mman.h>
+
+#define BLOCKS_MAX  4096u
+#define PAGE        4096u
+#define RESERVE_MAX (UINT64_C(128) << 20) /* of the bound, for blocks that cannot spill */
+
+static struct spilled {
+    void *data;
+    size_t bytes;
+} blocks[BLOCKS_MAX];
+unsigned pf_spilled_blocks;
+static bool spills;
+
+void pf_spill_allow(void)
+{
+    spills = true;
+}
+
+/* Asks the kernel, which enforces the bound. */
+static bool heap_has_room(size_t bytes)
+{
+    size_t wanted = bytes + pf_memory_part(2, 0, RESERVE_MAX);
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_BULK"))
+        return false;
+#endif
+    void *probe = mmap(NULL, wanted, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return probe != MAP_FAILED && munmap(probe, wanted) == 0;
+}
+
+void *pf_spill_take(size_t bytes)
+{
+    pf_scratch *file = NULL;
+    void *data = MAP_FAILED;
+    if (!spills || bytes > INT64_MAX || pf_spilled_blocks == BLOCKS_MAX || heap_has_room(bytes) ||
+        pf_scratch_open(&file, NULL) != SLUICE_OK)
+        return NULL;
+    if (posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
+        data = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(file), 0);
+    pf_scratch_close(file);
+    if (data == MAP_FAILED)
+        return NULL;
+    blocks[pf_spilled_blocks++] = (struct spilled){data, bytes};
+    return data;
+}
+
+static struct spilled *find(const void *block)
+{
+    for (unsigned i = (uintptr_t)block % PAGE == 0 ? pf_spilled_blocks : 0; i-- > 0;)
+        if (blocks[i].data == block)
+            return &blocks[i];
+    return NULL;
+}
+
+size_t pf_spill_size(const void *block)
+{
+    const struct spilled *found = find(block);
+    return found ? found->bytes : 0;
+}
+
+bool pf_spill_free(void *block)
+{
+    struct spilled *found = find(block);
+    if (!found)
+        return false;
+    (void)munmap(found->data, found->bytes);
+    *found = blocks[--pf_spilled_blocks];
+    return true;
+}

@@ -1,0 +1,29 @@
+/*
+ * Spilling the heap: large blocks that would use up the process's memory bound (memory.h) become mappings of unnamed
+ * temporary files, which the kernel pages in and out. It is for jobs whose data is small as a rule, and is accessed at
+ * random. Callers use malloc and free as always.
+ *
+ * Only a process of one thread that does not fork may allow it.
+ */
+#ifndef PLATFORM_SPILL_H
+#define PLATFORM_SPILL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define PF_SPILL_LEAST ((size_t)64 << 10) /* smaller blocks never spill */
+
+#define PF_SPILL_HINT "increase --memory, or make room for temporary files in TMPDIR (default /var/tmp)"
+
+void pf_spill_allow(void); /* for the rest of the process */
+
+/* For allocation.c. */
+extern unsigned pf_spilled_blocks;
+/* Zeroed and aligned to a page. NULL: the heap has room, or no file could be made. */
+void *pf_spill_take(size_t bytes);
+/* The bytes of a block, if it has spilled; else 0. */
+size_t pf_spill_size(const void *block);
+/* False: it is a block of the heap. */
+bool pf_spill_free(void *block);
+
+#endif
