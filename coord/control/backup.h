@@ -16,7 +16,7 @@ typedef struct co_backup_report {
                                           * call of progress on */
     uint32_t branches;
 } co_backup_report;
-/* Called after each file; false ends the backup (CANCELLED). */
+/* Called after each file, and before each that is verified; false ends the backup (CANCELLED). */
 typedef bool co_backup_progress_fn(void *context, const co_backup_report *so_far);
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

@@ -22,6 +22,11 @@ static sluice_status hand_on(const sluice_error *from, sluice_error *err)
     return from->code;
 }
 
+static sluice_status fail_cancelled(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_CANCELLED, "cancelled; the copy is unchanged");
+}
+
 static sluice_status copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
@@ -80,7 +85,7 @@ static sluice_status copy_file(co_backup_job *job, const char *path, sluice_erro
     job->report->files++;
     job->report->bytes += here.size;
     if (job->progress && !job->progress(job->context, job->report))
-        return pf_fail(err, SLUICE_CANCELLED, "cancelled; the copy is unchanged");
+        return fail_cancelled(err);
     return SLUICE_OK;
 }
 
@@ -194,13 +199,18 @@ typedef struct checking {
     co_backup_job *job;
     uint64_t problems;
     sluice_error first;
+    bool cancelled;
 } checking;
 
 static bool is_known(void *context, const char *path)
 {
-    const checking *check = context;
-    const co_objects *old = &check->job->old;
+    checking *check = context;
+    const co_backup_job *job = check->job;
+    const co_objects *old = &job->old;
     size_t low = 0, high = old->count;
+    check->cancelled = check->cancelled || (job->progress && !job->progress(job->context, job->report));
+    if (check->cancelled) /* skipping the rest ends the check */
+        return true;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         int order = strcmp(old->items[middle].path, path);
@@ -240,5 +250,7 @@ sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
     PF_TRY(st_graph_at(job->to, &job->cut, &copy, err));
     sluice_status status = st_graph_verify_new(copy, is_known, on_problem, &check, &checked, err);
     st_graph_close(copy);
+    if (check.cancelled)
+        return fail_cancelled(err);
     return status == SLUICE_OK && check.problems ? hand_on(&check.first, err) : status;
 }

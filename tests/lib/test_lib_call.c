@@ -219,6 +219,37 @@ static void a_merge_can_be_cancelled_while_it_compares_rows(void **state)
     assert_int_equal(lib_count(graph, "Person"), 2);
 }
 
+static void long_calls_can_be_cancelled_until_their_last_pass(void **state)
+{
+    static const char *const cases[][2] = {
+        {"diff", "{\"from\":\"main\",\"to\":\"many\"}"},
+        {"verify", NULL},
+        {"scan", "{\"type\":\"Person\",\"branch\":\"many\",\"order_by\":\"key\",\"limit\":1}"},
+        {"export", "{\"directory\":\"out\",\"force\":true,\"branch\":\"many\"}"},
+        {"mutate", "{\"file\":\"many.jsonl\",\"dry_run\":true}"},
+    };
+    sluice_graph *graph = filled(state);
+    unsigned polls = 0;
+    FILE *file = fopen("many.jsonl", "w");
+    assert_non_null(file);
+    for (unsigned i = 0; i < 4000; i++)
+        assert_true(fprintf(file, "{\"op\":\"insert\",\"node\":\"Person\",\"set\":{\"id\":%u}}\n", 100 + i) > 0);
+    assert_int_equal(fclose(file), 0);
+    diverge(graph, "many", 100, 4000);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        ASSERT_OK(call(graph, cases[i][0], cases[i][1], OPTIONS(.cancelled = count_polls, .context = &polls)));
+        assert_true(polls-- >= 2); /* delivering the result may poll once more */
+        ASSERT_FAILS(SLUICE_CANCELLED,
+                     call(graph, cases[i][0], cases[i][1], OPTIONS(.cancelled = is_last_poll, .context = &polls)));
+    }
+    /* A backup polls for each file that it copies, and again while it verifies them. */
+    ASSERT_OK(call(graph, "backup", "{\"destination\":\"one\"}", OPTIONS(.cancelled = count_polls, .context = &polls)));
+    assert_true(--polls > strtoul(strstr(result, "\"files\":") + strlen("\"files\":"), NULL, 10));
+    ASSERT_FAILS(SLUICE_CANCELLED, call(graph, "backup", "{\"destination\":\"two\"}",
+                                        OPTIONS(.cancelled = is_last_poll, .context = &polls)));
+    assert_int_equal(access("two/FORMAT", F_OK), -1);
+}
+
 static bool always(void *context)
 {
     (void)context;
@@ -292,6 +323,7 @@ int main(void)
         IN_GRAPH(verify_reports_damage_that_the_handle_has_cached_over),
         IN_GRAPH(a_branch_deleted_during_verify_is_not_damage),
         IN_GRAPH(a_merge_can_be_cancelled_while_it_compares_rows),
+        IN_GRAPH(long_calls_can_be_cancelled_until_their_last_pass),
         IN_GRAPH(a_cancelled_call_says_whether_it_committed),
         cmocka_unit_test(fields_are_spelled_for_each_front_end),
     };
