@@ -5,6 +5,7 @@
 #include "ops/operation.h"
 #include "ops/output/graphml.h"
 #include "ops/output/rows.h"
+#include "ops/pool.h"
 #include "ops/query/sql.h"
 #include <stdlib.h>
 
@@ -13,6 +14,7 @@ static const op_field fields[] = {
     {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
+    OP_READ_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
@@ -20,9 +22,18 @@ static const op_field fields[] = {
 static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet", "graphml"};
 static const op_format formats[] = {OP_FORMAT_CSV, OP_FORMAT_JSONL, OP_FORMAT_ARROW_FILE};
 
+#define WORKER_BYTES (UINT64_C(16) << 20) /* stored bytes that are worth a worker */
+
+typedef struct exported {
+    uint64_t rows, bytes;
+    bool has_formula;
+} exported;
+
 typedef struct export_job {
     op_call *call;
-    op_work count; /* rows of all types, and bytes of the files that are whole */
+    pf_output_mode mode;
+    st_watch watch; /* of a task */
+    op_work count;  /* rows of all types, and bytes of the files that are whole */
     op_csv csv;
 } export_job;
 
@@ -84,6 +95,7 @@ static sluice_status write_rows(export_job *job, const st_type_def *type, op_for
             columns[i] = &batch->columns[i];
         PF_GOTO(status, done, op_rows_add_batch(&rows, columns, batch, err));
         *ret_rows += batch->rows;
+        PF_GOTO(status, done, st_watch_step(job->watch, batch->rows, err));
         PF_GOTO(status, done, show_progress(job, *ret_rows, out, err));
     }
     status = op_rows_end(&rows, err);
@@ -96,43 +108,127 @@ done:
 }
 
 /* `type` NULL: all types, as GraphML. */
-static sluice_status export_type(op_call *call, export_job *job, const st_type_def *type, uint64_t *ret_rows,
-                                 uint64_t *ret_bytes, sluice_error *err)
+static sluice_status open_file(const export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
 {
-    uint64_t which = op_number(call, "format");
-    pf_output_mode mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW;
     pf_buffer path = {0};
-    pf_output *out = NULL;
-    sluice_status status;
-    PF_GOTO(status, done,
-            pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(call, "directory"), type ? type->name : "graph",
-                                    extensions[which], '\0'));
-    PF_GOTO(status, done, pf_output_open((const char *)path.data, mode, &out, err));
-    *ret_rows = job->count.total;
-    if (!type)
-        status = op_write_graphml(call, *ret_rows, out, err);
-    else if (which < sizeof formats / sizeof *formats)
-        status = write_rows(job, type, formats[which], out, ret_rows, err);
-    else if ((status = st_snapshot_count(call->snapshot, type, ret_rows, err)) == SLUICE_OK)
-        status = op_write_parquet(call, type, out, err);
-    *ret_bytes = pf_output_bytes(out);
-    job->count.done += *ret_rows;
-    job->count.bytes += *ret_bytes;
+    sluice_status status =
+        pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(job->call, "directory"), type ? type->name : "graph",
+                                extensions[op_number(job->call, "format")], '\0');
     if (status == SLUICE_OK)
-        status = pf_output_close(out, true, err);
-    else
-        pf_output_discard(out);
-done:
+        status = pf_output_open((const char *)path.data, job->mode, ret_out, err);
     if (status == SLUICE_ALREADY_EXISTS)
         pf_hint(err, "--force replaces existing files");
     pf_buffer_free(&path);
     return status;
 }
 
+static sluice_status export_type(export_job *job, const st_type_def *type, exported *ret_file, sluice_error *err)
+{
+    op_call *call = job->call;
+    uint64_t which = op_number(call, "format");
+    pf_output *out = NULL;
+    sluice_status status;
+    PF_TRY(open_file(job, type, &out, err));
+    ret_file->rows = job->count.total;
+    if (!type)
+        status = op_write_graphml(call, ret_file->rows, out, err);
+    else if (which < sizeof formats / sizeof *formats)
+        status = write_rows(job, type, formats[which], out, &ret_file->rows, err);
+    else if ((status = st_snapshot_count(call->snapshot, type, &ret_file->rows, err)) == SLUICE_OK)
+        status = op_write_parquet(call, type, out, err);
+    ret_file->bytes = pf_output_bytes(out);
+    ret_file->has_formula = job->csv.has_formula;
+    job->count.done += ret_file->rows;
+    job->count.bytes += ret_file->bytes;
+    if (status == SLUICE_OK)
+        return pf_output_close(out, true, err);
+    pf_output_discard(out);
+    return status;
+}
+
+/* A file gets its name when it is complete, so a dead worker leaves no part of one. */
+static sluice_status export_task(const op_task *task, void *context, sluice_error *err)
+{
+    export_job job = *(const export_job *)context;
+    job.call = task->call;
+    job.mode = PF_OUTPUT_SWAP;
+    job.watch = task->watch;
+    return export_type(&job, &st_snapshot_view(job.call->snapshot)->schema->types[task->index], task->result, err);
+}
+
+/* A worker writes whole types, so the largest one limits what more of them gain. DuckDB has its own threads. */
+static sluice_status count_workers(const op_call *call, unsigned *ret_workers, sluice_error *err)
+{
+    const st_view *view = st_snapshot_view(call->snapshot);
+    uint64_t bytes = 0, largest = 0;
+    for (uint32_t i = 0; op_number(call, "format") < sizeof formats / sizeof *formats && i < view->table_count; i++) {
+        bytes += view->tables[i].bytes;
+        largest = view->tables[i].bytes > largest ? view->tables[i].bytes : largest;
+    }
+    PF_TRY(op_pool_workers(call, 2 * (bytes - largest), WORKER_BYTES, ret_workers, err));
+    *ret_workers = *ret_workers < view->schema->type_count ? *ret_workers : view->schema->type_count;
+    return SLUICE_OK;
+}
+
+static sluice_status export_all(export_job *job, bool one_file, exported *files, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(job->call->snapshot)->schema;
+    op_pool pool = {.run = export_task,
+                    .context = job,
+                    .tasks = schema->type_count,
+                    .results = files,
+                    .result_size = sizeof *files,
+                    .work = job->count};
+    if (one_file)
+        return export_type(job, NULL, files, err);
+    PF_TRY(count_workers(job->call, &pool.workers, err));
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        pf_output *out = NULL;
+        if (pool.workers < 2)
+            PF_TRY(export_type(job, &schema->types[i], &files[i], err));
+        else if (job->mode == PF_OUTPUT_NEW) /* workers would replace it */
+            PF_TRY(open_file(job, &schema->types[i], &out, err));
+        pf_output_discard(out);
+    }
+    return pool.workers < 2 ? SLUICE_OK : op_pool_run(job->call, &pool, err);
+}
+
+static sluice_status report_files(op_call *call, bool one_file, const exported *files, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    uint64_t bytes = 0;
+    bool has_formula = false;
+    st_json *json = op_begin(call);
+    op_put_object(json, "rows");
+    for (uint32_t i = 0; i < (one_file ? 1 : schema->type_count); i++) {
+        const char *name = one_file ? "graph" : schema->types[i].name;
+        bytes += files[i].bytes;
+        has_formula |= files[i].has_formula;
+        if (!call->detail) {
+            op_put_number(json, name, files[i].rows);
+            continue;
+        }
+        op_put_object(json, name);
+        op_put_text(json, "extension", extensions[op_number(call, "format")]);
+        op_put_number(json, "rows", files[i].rows);
+        op_put_number(json, "bytes", files[i].bytes);
+        st_json_object_end(json);
+    }
+    st_json_object_end(json);
+    op_put_number(json, "bytes", bytes);
+    PF_TRY(op_end(call, err));
+    if (has_formula)
+        op_note(call, OP_FORMULA_WARNING);
+    return SLUICE_OK;
+}
+
 static sluice_status run_export(op_call *call, sluice_error *err)
 {
-    export_job job = {.call = call, .count = {.unit = "rows"}, .csv = {.spreadsheet = op_given(call, "spreadsheet")}};
-    uint64_t rows = 0, bytes = 0;
+    export_job job = {.call = call,
+                      .mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW,
+                      .count = {.unit = "rows"},
+                      .csv = {.spreadsheet = op_given(call, "spreadsheet")}};
+    uint64_t rows = 0;
     bool one_file = strcmp(extensions[op_number(call, "format")], "graphml") == 0;
     if (job.csv.spreadsheet && op_number(call, "format") != 0)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
@@ -151,27 +247,12 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
         job.count.total += rows;
     }
-    st_json *json = op_begin(call);
-    op_put_object(json, "rows");
-    for (uint32_t i = 0; i < (one_file ? 1 : schema->type_count); i++) {
-        const char *name = one_file ? "graph" : schema->types[i].name;
-        PF_TRY(export_type(call, &job, one_file ? NULL : &schema->types[i], &rows, &bytes, err));
-        if (!call->detail) {
-            op_put_number(json, name, rows);
-            continue;
-        }
-        op_put_object(json, name);
-        op_put_text(json, "extension", extensions[op_number(call, "format")]);
-        op_put_number(json, "rows", rows);
-        op_put_number(json, "bytes", bytes);
-        st_json_object_end(json);
-    }
-    st_json_object_end(json);
-    op_put_number(json, "bytes", job.count.bytes);
-    PF_TRY(op_end(call, err));
-    if (job.csv.has_formula)
-        op_note(call, OP_FORMULA_WARNING);
-    return SLUICE_OK;
+    exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);
+    status = files ? export_all(&job, one_file, files, err) : pf_fail_memory(err);
+    if (status == SLUICE_OK)
+        status = report_files(call, one_file, files, err);
+    free(files);
+    return status;
 }
 
 const op_def op_export_def = {.name = "export", .traits = OP_LOCAL, .fields = fields, .run = run_export};

@@ -3,12 +3,15 @@
  */
 #include "ops/operation.h"
 #include "ops/output/rows.h"
+#include "ops/pool.h"
 #include "store/read/filter.h"
 #include "store/read/row_sort.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define WORKER_ROWS (UINT64_C(1) << 19) /* whose sorting is worth a worker */
 
 static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
@@ -19,6 +22,7 @@ static const op_field fields[] = {
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
      "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
     OP_SPREADSHEET_FIELD,
+    OP_READ_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
@@ -40,7 +44,8 @@ typedef struct scan_plan {
     const st_column **printed_columns; /* the same, as printed */
     st_filter *filter;
     op_rows rows;
-    uint64_t left; /* of the limit */
+    uint64_t left;  /* of the limit */
+    st_watch watch; /* of a sort, which reads for long without output */
 } scan_plan;
 
 static void free_scan(scan_plan *scan)
@@ -156,6 +161,7 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
         if (scan->needed[i])
             scan->scanned[scan->scanned_count++] = i;
     }
+    scan->watch = op_watch_rows(call);
     scan->left = limit->given ? limit->number : UINT64_MAX;
     return SLUICE_OK;
 }
@@ -185,21 +191,27 @@ static sluice_status print_row(scan_plan *scan, uint64_t row, uint64_t row_id, s
 
 typedef sluice_status row_fn(void *context, scan_plan *scan, uint64_t row, uint64_t row_id, sluice_error *err);
 
+#define ALL_FRAGMENTS UINT32_MAX
+
 /* Hands every row that meets the filter to `each`, until the limit when `limited`. */
-static sluice_status walk(op_call *call, scan_plan *scan, bool limited, row_fn *each, void *context, sluice_error *err)
+static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, bool limited, row_fn *each, void *context,
+                          sluice_error *err)
 {
     st_scan *source = NULL;
     const st_batch *batch;
     sluice_status status;
-    PF_GOTO(status, done, st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err));
-    PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
+    if (fragment == ALL_FRAGMENTS) {
+        PF_TRY(st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err));
+        PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
+    } else {
+        PF_TRY(st_scan_open_fragment(call->snapshot, scan->type, scan->scanned, scan->scanned_count, fragment, &source,
+                                     err));
+    }
     for (;;) {
         PF_GOTO(status, done, st_scan_next(source, &batch, err));
         if (!batch)
             break;
-        /* Only a sort reads for long without output. */
-        PF_GOTO(status, done,
-                limited ? op_check_cancelled(call, err) : st_watch_step(op_watch_rows(call), batch->rows, err));
+        PF_GOTO(status, done, limited ? op_check_cancelled(call, err) : st_watch_step(scan->watch, batch->rows, err));
         bind_columns(scan, batch);
         if (limited && !scan->filter) {
             PF_GOTO(status, done, print_batch(scan, batch, err));
@@ -228,7 +240,9 @@ static sluice_status print_each(void *context, scan_plan *scan, uint64_t row, ui
 /* ---- sorted ---- */
 
 typedef struct sorted_scan {
+    scan_plan *scan;
     st_row_sort *sort;
+    pf_scratch *files[OP_READ_WORKERS_MAX]; /* of the tasks */
     uint32_t key[ST_KEY_MEMBERS_MAX + 2], key_count;
     st_column_builder **builders; /* one row of each printed column */
     st_column *views;
@@ -242,6 +256,55 @@ static sluice_status sort_each(void *context, scan_plan *scan, uint64_t row, uin
         key[i] = scan->columns[sorted->key[i]];
     key[sorted->key_count] = NULL;
     return st_row_sort_add(sorted->sort, key, scan->printed_columns, row, row_id, err);
+}
+
+/* Sorts a share of the fragments into the task's file, over whatever an earlier try wrote there. */
+static sluice_status sort_task(const op_task *task, void *context, sluice_error *err)
+{
+    sorted_scan sorted = *(const sorted_scan *)context;
+    scan_plan scan = *sorted.scan;
+    st_table_reader *reader = NULL;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_table_reader_get(task->call->snapshot, scan.type->table, &reader, err));
+    scan.watch = task->watch;
+    if (!(sorted.sort = st_row_sort_new(scan.left)))
+        return pf_fail_memory(err);
+    st_row_sort_spill_to(sorted.sort, sorted.files[task->index]);
+    for (uint32_t i = task->index; i < st_table_reader_fragments(reader) && status == SLUICE_OK; i += task->count)
+        status = walk(task->call, &scan, i, false, sort_each, &sorted, err);
+    if (status == SLUICE_OK)
+        status = st_row_sort_flush(sorted.sort, err);
+    st_row_sort_close(sorted.sort);
+    *(uint64_t *)task->result = pf_scratch_bytes(sorted.files[task->index]);
+    return status;
+}
+
+static sluice_status sort_rows(op_call *call, sorted_scan *sorted, sluice_error *err)
+{
+    scan_plan *scan = sorted->scan;
+    uint64_t bytes[OP_READ_WORKERS_MAX];
+    int descriptors[OP_READ_WORKERS_MAX];
+    st_filter_key key;
+    op_pool pool = {.run = sort_task,
+                    .context = sorted,
+                    .results = bytes,
+                    .result_size = sizeof *bytes,
+                    .work.unit = "rows",
+                    .descriptors = descriptors};
+    if (!scan->filter || !st_filter_find_key(scan->filter, scan->type, &key)) /* else few rows are read */
+        PF_TRY(st_snapshot_count(call->snapshot, scan->type, &pool.work.total, err));
+    PF_TRY(op_pool_workers(call, pool.work.total, WORKER_ROWS, &pool.workers, err));
+    /* Without temporary files, one process may still sort in memory. */
+    for (; pool.workers > 1 && pool.tasks < pool.workers &&
+           pf_scratch_open(&sorted->files[pool.tasks], NULL) == SLUICE_OK;
+         pool.tasks++)
+        descriptors[pool.descriptor_count++] = pf_scratch_descriptor(sorted->files[pool.tasks]);
+    if (pool.tasks < 2)
+        return walk(call, scan, ALL_FRAGMENTS, false, sort_each, sorted, err);
+    PF_TRY(op_pool_run(call, &pool, err));
+    for (uint32_t i = 0; i < pool.tasks; i++)
+        PF_TRY(st_row_sort_adopt(sorted->sort, sorted->files[i], bytes[i], err));
+    return SLUICE_OK;
 }
 
 static sluice_status print_sorted(op_call *call, scan_plan *scan, sorted_scan *sorted, sluice_error *err)
@@ -266,7 +329,8 @@ static sluice_status print_sorted(op_call *call, scan_plan *scan, sorted_scan *s
 
 static sluice_status scan_sorted(op_call *call, scan_plan *scan, sluice_error *err)
 {
-    sorted_scan sorted = {.sort = st_row_sort_new(scan->left),
+    sorted_scan sorted = {.scan = scan,
+                          .sort = st_row_sort_new(scan->left),
                           .builders = calloc((size_t)scan->printed_count + 1, sizeof(void *)),
                           .views = calloc((size_t)scan->printed_count + 1, sizeof(st_column))};
     sluice_status status = SLUICE_OK;
@@ -279,7 +343,7 @@ static sluice_status scan_sorted(op_call *call, scan_plan *scan, sluice_error *e
             sorted.key[sorted.key_count++] = i;
     for (uint32_t i = 0; i < scan->printed_count; i++)
         PF_GOTO(status, done, st_column_builder_new(scan->printed_specs[i], &sorted.builders[i], err));
-    PF_GOTO(status, done, walk(call, scan, false, sort_each, &sorted, err));
+    PF_GOTO(status, done, sort_rows(call, &sorted, err));
     status = print_sorted(call, scan, &sorted, err);
 done:
     for (uint32_t i = 0; sorted.builders && i < scan->printed_count; i++)
@@ -287,6 +351,8 @@ done:
     free(sorted.builders);
     free(sorted.views);
     st_row_sort_close(sorted.sort);
+    for (uint32_t i = 0; i < OP_READ_WORKERS_MAX; i++)
+        pf_scratch_close(sorted.files[i]);
     return status;
 }
 
@@ -305,7 +371,7 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
         op_rows_begin(&scan.rows, format, call->out, scan.printed_specs, scan.printed_count, scan.row_id, &csv, err));
     PF_GOTO(status, done,
             op_given(call, "order-by") ? scan_sorted(call, &scan, err)
-                                       : walk(call, &scan, true, print_each, NULL, err));
+                                       : walk(call, &scan, ALL_FRAGMENTS, true, print_each, NULL, err));
     status = op_rows_end(&scan.rows, err);
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);

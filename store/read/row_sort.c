@@ -3,11 +3,11 @@
  *
  * Keys are encoded so that memcmp orders them, and none is a prefix of another. They end with the row id. A value is
  * u32 length + 1 (0: null), then its bytes. Full buffers are sorted and spilled as runs, which one pass merges.
+ * In a file, a run is followed by the u64 offset at which it begins.
  */
 #include "store/read/row_sort.h"
 #include "platform/bytes.h"
 #include "platform/memory.h"
-#include "platform/user_file.h"
 #include "store/fragment/heap.h"
 #include <stdlib.h>
 
@@ -21,6 +21,7 @@ typedef struct entry {
 } entry;
 
 typedef struct run {
+    pf_scratch *file;
     uint64_t next, end; /* its unread bytes in the file */
     pf_buffer block;
     size_t at; /* its first record in `block` */
@@ -31,7 +32,7 @@ struct st_row_sort {
     pf_buffer records, entries, runs;
     pf_buffer cutoff; /* a record: later ones are beyond the limit */
     pf_scratch *file;
-    bool reading;
+    bool borrows_file, reading;
 };
 
 st_row_sort *st_row_sort_new(uint64_t limit)
@@ -53,7 +54,8 @@ void st_row_sort_close(st_row_sort *sort)
     pf_buffer_free(&sort->records);
     pf_buffer_free(&sort->entries);
     pf_buffer_free(&sort->cutoff);
-    pf_scratch_close(sort->file);
+    if (!sort->borrows_file)
+        pf_scratch_close(sort->file);
     free(sort);
 }
 
@@ -196,8 +198,37 @@ static sluice_status sort_buffer(st_row_sort *sort, bool spill, sluice_error *er
     sort->entries.length = spill ? 0 : count * sizeof *entries;
     if (status != SLUICE_OK || !spill)
         return status;
-    run spilled = {.next = start, .end = pf_scratch_bytes(sort->file)};
-    return pf_buffer_append(&sort->runs, &spilled, sizeof spilled, err);
+    return pf_scratch_append(sort->file, &start, sizeof start, err);
+}
+
+void st_row_sort_spill_to(st_row_sort *sort, pf_scratch *file)
+{
+    sort->file = file;
+    sort->borrows_file = true;
+}
+
+sluice_status st_row_sort_flush(st_row_sort *sort, sluice_error *err)
+{
+    return sort_buffer(sort, true, err);
+}
+
+static sluice_status fail_truncated(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_INTERNAL, "the temporary file of a sort is truncated");
+}
+
+sluice_status st_row_sort_adopt(st_row_sort *sort, pf_scratch *file, uint64_t bytes, sluice_error *err)
+{
+    while (bytes > 0) {
+        run spilled = {.file = file, .end = bytes - sizeof bytes};
+        size_t got = 0;
+        PF_TRY(pf_scratch_read_at(file, spilled.end, &spilled.next, sizeof spilled.next, &got, err));
+        if (got < sizeof spilled.next || spilled.next >= spilled.end)
+            return fail_truncated(err);
+        PF_TRY(pf_buffer_append(&sort->runs, &spilled, sizeof spilled, err));
+        bytes = spilled.next;
+    }
+    return SLUICE_OK;
 }
 
 sluice_status st_row_sort_add(st_row_sort *sort, const st_column *const *key, const st_column *const *values,
@@ -240,7 +271,7 @@ static bool run_before(const run *a, const run *b)
 ST_DEFINE_HEAP(heap, run, run_before)
 
 /* Reads until the run's first record is complete, or the run is at its end. */
-static sluice_status refill(st_row_sort *sort, run *from, sluice_error *err)
+static sluice_status refill(run *from, sluice_error *err)
 {
     pf_buffer *block = &from->block;
     while (from->next < from->end) {
@@ -254,9 +285,9 @@ static sluice_status refill(st_row_sort *sort, run *from, sluice_error *err)
         if (wanted > from->end - from->next)
             wanted = from->end - from->next;
         PF_TRY(pf_buffer_reserve(block, wanted, err));
-        PF_TRY(pf_scratch_read_at(sort->file, from->next, block->data + held, wanted, &got, err));
+        PF_TRY(pf_scratch_read_at(from->file, from->next, block->data + held, wanted, &got, err));
         if (got == 0)
-            return pf_fail(err, SLUICE_INTERNAL, "the temporary file of a sort is truncated");
+            return fail_truncated(err);
         block->length += got;
         from->next += got;
     }
@@ -268,6 +299,8 @@ static sluice_status begin_merge(st_row_sort *sort, sluice_error *err)
     sort->reading = true;
     PF_TRY(sort_buffer(sort, false, err));
     pf_buffer_free(&sort->entries);
+    if (sort->file)
+        PF_TRY(st_row_sort_adopt(sort, sort->file, pf_scratch_bytes(sort->file), err));
     if (sort->records.length > 0) {
         run last = {.block = sort->records};
         PF_TRY(pf_buffer_append(&sort->runs, &last, sizeof last, err));
@@ -276,7 +309,7 @@ static sluice_status begin_merge(st_row_sort *sort, sluice_error *err)
     run *runs = (void *)sort->runs.data;
     size_t count = sort->runs.length / sizeof *runs;
     for (size_t i = 0; i < count; i++)
-        PF_TRY(refill(sort, &runs[i], err));
+        PF_TRY(refill(&runs[i], err));
     heap_build(runs, count);
     return SLUICE_OK;
 }
@@ -296,7 +329,7 @@ sluice_status st_row_sort_next(st_row_sort *sort, st_column_builder *const *buil
     for (; *builders; builders++)
         PF_TRY(get_value(&values, *builders, err));
     runs->at += pf_get_u32(record);
-    PF_TRY(refill(sort, runs, err));
+    PF_TRY(refill(runs, err));
     if (runs->at == runs->block.length) {
         pf_buffer_free(&runs->block);
         runs[0] = runs[--count];

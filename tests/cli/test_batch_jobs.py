@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""Merge, diff, mutate, verify, export, backup and ordered scans: workers, deaths, progress, interrupts and memory."""
+
+import json
+import os
+import shutil
+import signal
+
+from support.program import SANITIZED, ProgramTest, main
+
+SCHEMA = {
+    "nodes": {"N": {"key": "id", "properties": {"id": "string", "u": "int64?", "v": "string?"}, "unique": [["u"]]}},
+    "edges": {"E": {"from": "N", "to": "N", "properties": {"w": "int32"}}},
+}
+BULK = {"SLUICE_TEST_BULK": "1"}  # small graphs take the paths of large ones
+POOLED = (
+    ("export", "G", "out", "--force", "--json"),
+    ("export", "G", "out", "--force", "--json", "--format", "arrow", "--at", "3"),
+    ("scan", "G", "E", "--order-by", "key", "--json"),
+    ("scan", "G", "N", "--order-by", "key", "--where", "u > 50", "--limit", "70", "--format", "csv"),
+)
+
+
+class BatchJobs(ProgramTest):
+    def fill(self, rows=3000):
+        self.init(SCHEMA)
+        for first in range(3):
+            part = range(first, rows, 3)
+            self.write("n.csv", "id,u,v\n" + "".join("k%d,%d,=%d\n" % (i, i, i) for i in part))
+            self.write("e.csv", "from,to,w\n" + "".join("k%d,k0,%d\n" % (i % 99 * 3, i) for i in part))
+            self.load("N=n.csv", "E=e.csv")
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "N", "key": "k3", "detach": True}))
+
+    def updates(self, rows, **values):
+        """A mutation that gives each row but k3 values made from its number."""
+        records = (
+            {"op": "update", "node": "N", "key": "k%d" % i, "set": {name: make(i) for name, make in values.items()}}
+            for i in range(rows)
+            if i != 3
+        )
+        return self.write("m.jsonl", "".join(json.dumps(record) + "\n" for record in records))
+
+    def outcome(self, words, workers, failpoint=""):
+        """What a command prints and writes, and the failpoints that it passes."""
+        shutil.rmtree(self.path("out"), ignore_errors=True)
+        os.mkdir(self.path("out"))
+        env = {**BULK, "SLUICE_FAILPOINT": failpoint, "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+        said = self.done(*words, "--workers", str(workers), env=env)
+        files = {}
+        for name in os.listdir(self.path("out")):
+            with open(self.path("out/" + name), "rb") as file:
+                files[name] = file.read()
+        return (said.out, "formula" in said.err, files), self.read("trace")
+
+    def test_workers_change_no_result_even_if_they_are_killed(self):
+        self.fill()
+        for words in POOLED:
+            expected, trace = self.outcome(words, 1)
+            self.assertNotIn("worker.", trace)
+            for failpoint in "worker.after_take=kill@2", "worker.before_done=kill@1", "worker.before_done=kill@3":
+                with self.subTest(words=words, failpoint=failpoint):
+                    found, trace = self.outcome(words, 2, failpoint)
+                    self.assertIn(" kill", trace)
+                    self.assertTrue(found == expected)
+
+    def test_workers_do_not_replace_files_unasked(self):
+        self.fill()
+        self.done("export", "G", "out", "--workers", "2", env=BULK)
+        os.remove(self.path("out/N.csv"))
+        self.write("out/E.csv", "mine")
+        self.assertIn("--force", self.run_program("export", "G", "out", "--workers", "2", env=BULK).err)
+        self.assertEqual((os.listdir(self.path("out")), self.read("out/E.csv")), (["E.csv"], "mine"))
+
+    def test_an_interrupt_cancels_the_workers(self):
+        self.fill()
+        for words in POOLED:
+            env = {**BULK, "SLUICE_FAILPOINT": "worker.after_take=stop@1"}
+            process = self.start(*words, "--workers", "2", env=env)
+            stopped = self.stopped_worker(process)
+            self.interrupt(process)
+            os.kill(stopped, signal.SIGCONT)
+            said = self.finish(process)
+            self.assertIn("the operation was cancelled (CANCELLED)", said.err, words)
+        self.assertEqual(os.listdir(self.path("out")), [])
+
+    def test_long_jobs_report_progress(self):
+        self.fill()
+        self.done("branch", "create", "G", "b")
+        self.done("mutate", "G", self.updates(1, u=lambda i: -1))
+        for words in (
+            ("mutate", "G", self.updates(3000, v=str), "--branch", "b", "--json"),
+            ("diff", "G", "main", "b", "--json"),
+            ("merge", "G", "b", "--json"),
+            ("scan", "G", "N", "--order-by", "key", "--json", "--workers", "1"),
+            ("scan", "G", "N", "--order-by", "key", "--json", "--workers", "2"),
+        ):
+            said = self.done(*words, env={**BULK, "SLUICE_PROGRESS_MS": "0"})
+            done = [json.loads(line)["done"] for line in said.err.splitlines()]
+            self.assertEqual(done, sorted(done))
+            self.assertGreater(max(done, default=0), 1000, words)
+
+    def test_a_killed_merge_or_mutation_leaves_all_or_nothing(self):
+        self.fill()
+        self.done("branch", "create", "G", "b")
+        self.done("mutate", "G", self.updates(3000, v=str), "--branch", "b")
+        self.done("mutate", "G", self.updates(100, u=lambda i: -i))
+        self.updates(3000, u=lambda i: i + 1)
+        for verb, operand in ("merge", "b"), ("mutate", "m.jsonl"):
+            before = self.content()
+            shutil.copytree(self.path("G"), self.path(verb))
+            self.done(verb, verb, operand)
+            after = self.content(verb)
+            for failpoint in "load.before_fragment", "arm.after":
+                words = (verb, "G", operand, "--memory", "256M")
+                said = self.run_program(*words, env={**BULK, "SLUICE_FAILPOINT": failpoint + "=kill"})
+                self.assertEqual(said.code, -signal.SIGKILL)
+                self.done("recover", "G")
+                self.assertIn(self.content(), (before, after))
+            self.done(*words, env=BULK)
+            self.assertTrue(self.content() == after)
+        self.clean()
+
+    def test_mutations_and_merges_spill(self):
+        rows, little, nowhere = 3000 if SANITIZED else 90000, ("--memory", "24M"), {"TMPDIR": self.path("missing")}
+        self.fill(rows)
+        self.done("branch", "create", "G", "b")
+        self.done("mutate", "G", self.updates(rows, v=str), "--branch", "b", *little)
+        for words in ("mutate", "G", self.updates(rows, u=lambda i: i + 1)), ("merge", "G", "b"):
+            log = self.done("log", "G").out
+            if not SANITIZED:  # which enforces no bound
+                self.assertIn("TMPDIR", self.refused(10, *words, *little, env=nowhere).err)
+            self.assertEqual(self.done("log", "G").out, log)
+            self.assertEqual(self.done(*words, *little, "--json").document["updated"], rows - 1)
+        expected = ["k%d,%d,%d" % (i, i + 1, i) for i in range(rows) if i != 3]
+        self.assertTrue(sorted(self.done("scan", "G", "N", "--format", "csv").out.split()[1:]) == sorted(expected))
+        for words in ("verify", "G"), ("export", "G", "out"), ("backup", "G", "copy"), ("diff", "G", "1", "main"):
+            self.done(*words, *little)
+
+
+if __name__ == "__main__":
+    main()
