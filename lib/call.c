@@ -138,8 +138,10 @@ static sluice_status decode_request(op_call *call, const char *operation, const 
 {
     const char *problem = NULL;
     uint64_t line = 0;
-    PF_TRY(lib_need(operation, "the operation", err));
-    call->op = op_find(operation);
+    if (!call->op) {
+        PF_TRY(lib_need(operation, "the operation", err));
+        call->op = op_find(operation);
+    }
     if (!call->op) {
         pf_fail_private(err, SLUICE_USAGE, "unknown operation", "unknown operation \"%s\"", operation);
         pf_hint(err, "the operation \"operations\" lists them");
@@ -154,45 +156,44 @@ static sluice_status decode_request(op_call *call, const char *operation, const 
     return op_request_decode(call, st_tree_root(*ret_tree), err);
 }
 
-static sluice_status run_request(sluice_graph *graph, const char *operation, const char *request, call_result *result,
-                                 sluice_error *err)
+static sluice_status run_request(sluice_graph *graph, op_call *call, const char *operation, const char *request,
+                                 call_result *result, sluice_error *err)
 {
     const sluice_call_options *options = result->options;
-    op_call call = {.path = options->path,
-                    .snapshot = options->snapshot ? options->snapshot->snapshot : NULL,
-                    .actor = options->actor,
-                    .context = options->context,
-                    .event = options->event,
-                    .progress = options->event != NULL,
-                    .cancelled = options->cancelled};
     st_tree *tree = NULL;
     sluice_status status;
+    call->path = options->path;
+    call->snapshot = options->snapshot ? options->snapshot->snapshot : NULL;
+    call->actor = options->actor;
+    call->context = options->context;
+    call->event = options->event;
+    call->progress = options->event != NULL;
+    call->cancelled = options->cancelled;
     if (graph && options->path)
         return pf_fail(err, SLUICE_USAGE, "a call has either a graph handle or a path");
     if (options->snapshot && options->snapshot->graph != graph)
         return pf_fail(err, SLUICE_USAGE, "the snapshot belongs to another graph handle");
-    PF_GOTO(status, done, decode_request(&call, operation, request, &tree, err));
-    if (graph && options->cancelled && (call.op == &op_path_def || call.op == &op_neighbors_def)) {
+    PF_GOTO(status, done, decode_request(call, operation, request, &tree, err));
+    if (graph && options->cancelled && (call->op == &op_path_def || call->op == &op_neighbors_def)) {
         result->guard = &graph->guard;
-        call.context = result;
-        call.cancelled = poll_traversal;
-        call.event = NULL; /* they send none */
-        call.progress = false;
+        call->context = result;
+        call->cancelled = poll_traversal;
+        call->event = NULL; /* they send none */
+        call->progress = false;
     }
-    PF_GOTO(status, done, pf_output_open_sink(take_output, result, &call.out, err));
-    PF_GOTO(status, done, lib_run_with(graph, &call, options->inputs, options->input_count, err));
-    status = pf_output_flush(call.out, err);
+    PF_GOTO(status, done, pf_output_open_sink(take_output, result, &call->out, err));
+    PF_GOTO(status, done, lib_run_with(graph, call, options->inputs, options->input_count, err));
+    status = pf_output_flush(call->out, err);
     if (status != SLUICE_OK)
-        op_mark_committed(&call, err);
+        op_mark_committed(call, err);
 done:
-    (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the call has failed */
-    op_request_free(&call);
+    (void)pf_output_close(call->out, false, NULL); /* flushed already, unless the call has failed */
     st_tree_free(tree);
     return status;
 }
 
-sluice_status sluice_call(sluice_graph *graph, const char *operation, const char *request,
-                          const sluice_call_options *options, char **ret_result, size_t *ret_length, sluice_error *err)
+sluice_status lib_call(sluice_graph *graph, op_call *call, const char *operation, const char *request,
+                       const sluice_call_options *options, char **ret_result, size_t *ret_length, sluice_error *err)
 {
     static const sluice_call_options defaults = {.size = sizeof defaults};
     pf_buffer kept = {0};
@@ -203,11 +204,12 @@ sluice_status sluice_call(sluice_graph *graph, const char *operation, const char
         status = run_request(graph                      ? graph
                              : result.options->snapshot ? result.options->snapshot->graph
                                                         : NULL,
-                             operation, request, &result, &failure);
+                             call, operation, request, &result, &failure);
         lib_release_inputs(result.options->inputs, result.options->input_count);
     } else {
         status = pf_fail(&failure, SLUICE_USAGE, "options->size must be sizeof(sluice_call_options)");
     }
+    op_request_free(call);
     if (kept.data)
         kept.data[kept.length] = '\0';
     if (ret_result)
@@ -217,6 +219,21 @@ sluice_status sluice_call(sluice_graph *graph, const char *operation, const char
     if (status != SLUICE_OK && err)
         *err = failure;
     return status;
+}
+
+sluice_status lib_call_refused(sluice_status status, const sluice_call_options *options, char **ret_result)
+{
+    if (options && options->size == sizeof *options)
+        lib_release_inputs(options->inputs, options->input_count);
+    if (ret_result)
+        *ret_result = NULL;
+    return status;
+}
+
+sluice_status sluice_call(sluice_graph *graph, const char *operation, const char *request,
+                          const sluice_call_options *options, char **ret_result, size_t *ret_length, sluice_error *err)
+{
+    return lib_call(graph, &(op_call){0}, operation, request, options, ret_result, ret_length, err);
 }
 
 void sluice_error_spell(sluice_error *err, sluice_spelling spelling)

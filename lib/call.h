@@ -15,6 +15,12 @@ sluice_status lib_run_with(sluice_graph *graph, op_call *call, const sluice_inpu
                            sluice_error *err);
 void lib_release_inputs(const sluice_input *inputs, size_t count);
 
+/* sluice_call on a call that may have its operation and some fields already. Frees the call's request. */
+sluice_status lib_call(sluice_graph *graph, op_call *call, const char *operation, const char *request,
+                       const sluice_call_options *options, char **ret_result, size_t *ret_length, sluice_error *err);
+/* Ends a call that failed before lib_call: releases its streams, and returns `status`. */
+sluice_status lib_call_refused(sluice_status status, const sluice_call_options *options, char **ret_result);
+
 /* Runs a call and passes each document to `each`, until that returns false. */
 typedef bool lib_each_fn(void *context, const st_node *document);
 sluice_status lib_each(sluice_graph *graph, op_call *call, lib_each_fn *each, void *context, sluice_error *err);

@@ -8,6 +8,7 @@
 
 #include "platform/check.h"
 #include "platform/kernel.h"
+#include "platform/s3.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -40,6 +41,9 @@ static sluice_status fail_input(int error_number, const char *name, sluice_error
     switch (error_number) {
     case ENOENT:
     case ENOTDIR:
+        if (pf_is_s3_url(name))
+            return pf_fail(err, SLUICE_USAGE,
+                           "only the data files of a load or import can be s3:// addresses, and a host fetches none");
         (void)pf_fail_private(err, SLUICE_USAGE, "an input file does not exist", "%s: no such file", name);
         pf_hint(err, "check the path; it is relative to the current directory");
         return SLUICE_USAGE;

@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/kernel.h"
+#include "platform/s3_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -66,6 +67,8 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
     switch (error_number) {
     case ENOENT:
     case ENOTDIR:
+        if (pf_is_s3_url(name))
+            return pf_fail(err, SLUICE_USAGE, "this output must be a local file, not an s3:// address");
         return pf_fail_private(err, SLUICE_USAGE, "the directory of an output does not exist",
                                "%s: its directory does not exist", name);
     case EISDIR:
@@ -210,6 +213,8 @@ bool pf_path_is_inside(const char *path, const char *folder)
 {
     if (is_given(path))
         return false;
+    if (pf_is_s3_url(path) || pf_is_s3_url(folder))
+        return pf_s3_is_inside(path, folder);
     char *copy = strdup(path), *place = pf_adopt_text(realpath(path, NULL)),
          *outer = pf_adopt_text(realpath(folder, NULL));
     for (char *parent = copy; !place && parent && strcmp(parent, ".") != 0 && strcmp(parent, "/") != 0;) {

@@ -66,6 +66,7 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
 
     input->type = given->type;
     input->path = given->path;
+    input->is_copy = given->scratch != NULL;
     if (given->format)
         dialect.format = given->format;
     PF_TRY(wk_dialect_resolve(&dialect, given->path, &input->dialect, &input->format, &input->packing, err));
@@ -124,7 +125,7 @@ static sluice_status check_flags(const load_spec *spec, sluice_error *err)
                    "input is CSV");
 }
 
-static co_job job_of(const co_load_options *options)
+co_job load_job_of(const co_load_options *options)
 {
     co_request request = co_job_request(options->branch, &options->operation);
 
@@ -163,7 +164,7 @@ static sluice_status fit_workers(load_spec *spec, sluice_error *err)
 
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err)
 {
-    *spec = (load_spec){.options = options, .job = job_of(options)};
+    *spec = (load_spec){.options = options, .job = load_job_of(options)};
     if (options->input_count == 0)
         return pf_fail(err, SLUICE_USAGE, "there is no input to load");
     PF_TRY(find_piece(&spec->piece, err));
@@ -222,7 +223,7 @@ static bool takes_blank_rows(const st_type_def *type)
 }
 
 /* Unknown types, before any work. */
-static sluice_status find_types(st_graph *graph, load_spec *spec, sluice_error *err)
+sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
     const st_type_def *type = NULL;
@@ -373,7 +374,7 @@ static sluice_status make_empty_branch(st_graph *graph, const load_spec *spec, c
     return co_branch_create(graph, &request, &receipt, err);
 }
 
-static sluice_status run_load(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err)
+sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err)
 {
     load_answer answer = {0};
     wk_job tasks = load_job_template;
@@ -386,7 +387,7 @@ static sluice_status run_load(st_graph *graph, load_spec *spec, co_load_result *
     tasks.spec = spec;
     tasks.descriptors = spec->descriptors;
     tasks.descriptor_count = spec->input_count;
-    PF_GOTO(status, done, find_types(graph, spec, &error));
+    PF_GOTO(status, done, load_find_types(graph, spec, &error));
     PF_GOTO(status, done, load_rejects_open(spec, &rejects, &error));
     status = co_job_run(&spec->job, &tasks, &answer.job, &error);
     if (status == SLUICE_OK)
@@ -412,7 +413,7 @@ sluice_status co_load_inline(st_graph *graph, const co_load_options *options, co
     sluice_status status;
 
     PF_GOTO(status, done, load_spec_open(options, &spec, err));
-    status = run_load(graph, &spec, ret_result, err);
+    status = load_run(graph, &spec, ret_result, err);
 done:
     load_spec_close(&spec);
     return status;
@@ -427,7 +428,7 @@ sluice_status co_load(const co_load_options *options, co_load_result *ret_result
     PF_GOTO(status, done, load_spec_open(options, &spec, err));
     PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
     spec.job.graph_path = options->graph_path;
-    status = run_load(graph, &spec, ret_result, err);
+    status = load_run(graph, &spec, ret_result, err);
 done:
     st_graph_close(graph);
     load_spec_close(&spec);

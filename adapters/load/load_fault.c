@@ -200,6 +200,70 @@ static sluice_status take_fault(void *context, wk_record *record, sluice_error *
     return load_fault_of_record(at->job, at->event, record, at->fault, err);
 }
 
+/* ---- rows of parts, whose inputs are on other machines: the key is read from the fragment ---- */
+
+/* Among the data rows of its input, from 1. Lines are not known here. */
+static uint64_t row_number(const load_job *job, uint32_t item, uint64_t position)
+{
+    const wk_staged *staged = &job->catalogue.items[item];
+    uint64_t before = 0;
+
+    for (uint32_t i = item; i-- > 0 && job->catalogue.items[i].argument == staged->argument;)
+        before += job->catalogue.items[i].records;
+    return before + position + 1;
+}
+
+static sluice_status take_stored_words(key_words *words, const wk_probe *probe, const wk_event *event,
+                                       sluice_error *err)
+{
+    const load_job *job = words->job;
+    st_column_spec *specs = NULL;
+    uint32_t spec_count = 0, fragment = 0;
+    wk_side *side = NULL;
+    pf_buffer text = {0};
+    wk_key key;
+    sluice_status status;
+
+    PF_GOTO(status, done, st_type_columns(job->payload.schema, probe->type, &specs, &spec_count, err));
+    for (uint32_t i = 0; i < probe->plan.count; i++)
+        add_word(words->names, sizeof words->names, specs[probe->plan.columns[i]].name);
+    words->fields = probe->plan.count;
+    PF_GOTO(status, done, wk_side_of_load(job->spool.volume, probe->type, &job->catalogue, &side, err));
+    while (wk_side_item(side, fragment) != event->item)
+        fragment++;
+    PF_GOTO(status, done, wk_side_key(side, &probe->plan, fragment, event->position, &key, err));
+    for (uint32_t i = 0; i < key.count; i++) {
+        char shown[WK_SHOWN_ROOM];
+        text.length = 0;
+        PF_GOTO(status, done, st_value_text(key.columns[i], key.row, &text, err));
+        add_word(words->values, sizeof words->values, wk_shown(text.data, text.length, shown));
+    }
+done:
+    pf_buffer_free(&text);
+    wk_side_close(side);
+    st_type_columns_free(specs, spec_count);
+    return status;
+}
+
+static sluice_status fault_of_part(const load_job *job, const wk_event *event, wk_fault *fault, sluice_error *err)
+{
+    const wk_probe *probe = &job->plan.probes[event->probe];
+    key_words words = {.job = job};
+    wk_fault said = {0};
+    char other[WK_FAULT_TEXT] = "";
+
+    PF_TRY(take_stored_words(&words, probe, event, err));
+    if (event->has_other && !event->other_in_base)
+        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s",
+                       row_number(job, event->other_item, event->other_position),
+                       job->spec->inputs[job->catalogue.items[event->other_item].argument].path);
+    say(job, probe, event, &words, other, &said);
+    *fault = (wk_fault){.argument = event->argument, .record = event->record, .rule = probe->rule};
+    wk_fault_set(fault, said.code, "row %" PRIu64 ": %s", row_number(job, event->item, event->position), said.text);
+    wk_hint(fault, "correct the input and stage that part again");
+    return SLUICE_OK;
+}
+
 sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
 {
     event_visit at = {.job = job, .event = event, .fault = ret_fault};
@@ -207,6 +271,8 @@ sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault
     *ret_fault = (wk_fault){0};
     if (job->plan.probes[event->probe].rule == WK_RULE_STRANDED)
         return load_fault_of_stranded(job, event, ret_fault, err);
+    if (job->spec->parts)
+        return fault_of_part(job, event, ret_fault, err);
     return visit(job, load_probe_rows(job, &job->plan.probes[event->probe]), event->item, event->position, take_fault,
                  &at, err);
 }
@@ -223,7 +289,7 @@ static const char *hint_of_rule(const load_job *job, const wk_fault *fault)
         [WK_RULE_COUNTS] = "--on-error skip skips the excess edges",
     };
 
-    if (job->spec->options->skip_bad_rows || fault->rule >= WK_RULE_END)
+    if (job->spec->options->skip_bad_rows || job->spec->parts || fault->rule >= WK_RULE_END)
         return NULL;
     return hints[fault->rule];
 }

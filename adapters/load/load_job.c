@@ -78,36 +78,46 @@ static sluice_status run_task(void *context, uint32_t phase, uint32_t index, slu
 
 /* ---- the payload half ---- */
 
-sluice_status load_payload_make(void *context, co_write *write, sluice_error *err)
+sluice_status load_boundaries_run(load_job *job, wk_executor *executor, sluice_error *err)
 {
-    load_job *job = context;
-    wk_executor *executor = write->executor;
-    pf_sha256 digest;
-    bool done = false;
-
-    load_plan_drop(job);
     if (job->spec->spooled_count > 0)
         PF_TRY(executor->run(executor->context, LOAD_SPOOL, job->spec->spooled_count, err));
     PF_TRY(load_chunks_get(job, err));
     PF_TRY(executor->run(executor->context, LOAD_BOUNDARIES, job->chunk_count, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_BOUNDARIES, err));
     PF_TRY(load_inputs_check(job, err));
-    PF_TRY(load_places_get(job, err));
-    PF_TRY(load_request_digest(job, &digest, err));
-    job->request = digest;
-    PF_TRY(co_write_set_request(write, &digest, &done, err));
-    if (done)
-        return SLUICE_OK;
-    PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
+    return load_places_get(job, err);
+}
+
+sluice_status load_rows_run(load_job *job, wk_executor *executor, sluice_error *err)
+{
     PF_TRY(load_names_run(job, executor, err));
     PF_TRY(executor->run(executor->context, LOAD_ROWS + job->payload.number, job->chunk_count, err));
     PF_TRY(load_inputs_check(job, err));
     load_catalogue_drop(job);
     PF_TRY(load_catalogue_get(job, err));
+    return load_sync_folders(job, &job->catalogue, err);
+}
+
+sluice_status load_payload_make(void *context, co_write *write, sluice_error *err)
+{
+    load_job *job = context;
+    bool done = false;
+
+    load_plan_drop(job);
+    if (job->spec->parts)
+        return load_parts_payload(job, write, err);
+    PF_TRY(load_boundaries_run(job, write->executor, err));
+    PF_TRY(load_request_digest(job, &job->request, err));
+    PF_TRY(co_write_set_request(write, &job->request, &done, err));
+    if (done)
+        return SLUICE_OK;
+    PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
+    PF_TRY(load_rows_run(job, write->executor, err));
     write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
     for (uint32_t i = 0; i < job->catalogue.count; i++)
         write->attempt->litter |= job->catalogue.items[i].tries > 0;
-    return load_sync_folders(job, &job->catalogue, err);
+    return SLUICE_OK;
 }
 
 /* ---- conducting ---- */

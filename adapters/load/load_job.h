@@ -52,6 +52,7 @@ typedef struct load_input {
     wk_packing packing;
     bool spooled;               /* its plain bytes are copied into the attempt first */
     pf_input *file;             /* NULL: the caller gave a source */
+    bool is_copy;               /* `file` is a temporary file */
     pf_input_identity identity; /* when it was opened */
 } load_input;
 wk_source load_file_source(const load_input *input); /* of a regular file, as it is */
@@ -64,6 +65,9 @@ typedef struct load_spec {
     co_job job;
     co_source source; /* of a load that makes its branch; else its name is `branch` and its place the head */
     size_t piece;     /* bytes per read: SLUICE_SPLIT */
+    /* Of a load in parts (load_parts.h): */
+    const struct load_parts *parts; /* NULL: an ordinary load */
+    uint64_t first_number;          /* of the files that it stages */
 } load_spec;
 
 typedef struct load_file { /* an input, once its chunks are known */
@@ -175,6 +179,16 @@ extern const wk_job load_job_template; /* without spec */
 /* load.c: the request, its inputs open. Freed by load_spec_close, also when this fails. */
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err);
 void load_spec_close(load_spec *spec);
+co_job load_job_of(const co_load_options *options);
+sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err);
+sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err);
+
+/* load_job.c: the payload half, before and after the columns are mapped */
+sluice_status load_boundaries_run(load_job *job, wk_executor *executor, sluice_error *err);
+sluice_status load_rows_run(load_job *job, wk_executor *executor, sluice_error *err);
+
+/* load_parts.c: the payload half of a commit of parts */
+sluice_status load_parts_payload(load_job *job, co_write *write, sluice_error *err);
 
 /* load_spool.c: compressed inputs and streams */
 sluice_status load_spool_task(load_job *job, uint32_t task, sluice_error *err);

@@ -229,7 +229,8 @@ static sluice_status stage(load_job *job, uint32_t task, uint32_t input, uint32_
         return SLUICE_OK;
     load_absent_name(job, task, absent);
     wk_stage request = {.spool = &job->spool,
-                        .number = ((uint64_t)job->payload.number << 40) + (uint64_t)task * WK_SINK_NAMES,
+                        .number = job->spec->first_number + ((uint64_t)job->payload.number << 40) +
+                                  (uint64_t)task * WK_SINK_NAMES,
                         .view = load_chunk_view(job, input, chunk),
                         .argument = input,
                         .chunk = chunk,

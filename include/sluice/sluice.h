@@ -7,6 +7,7 @@
  *   sluice_rows_get, _links_get      the same thousands of times, values as they lie (sluice/lookup.h)
  *   sluice_batch_new, sluice_commit  changes, collected and committed as one        sluice_batch
  *   sluice_load                      files, or Arrow C streams, as one commit
+ *   sluice_parts_begin               one load from many machines (sluice/parts.h)   sluice_parts
  *   sluice_call                      any operation of the command, with JSON (sluice/call.h)
  *
  * Errors. Every function that can fail returns a sluice_status and, unless that is SLUICE_OK, fills `err` (NULL
@@ -286,4 +287,5 @@ sluice_status sluice_load(sluice_graph *graph, const sluice_input *inputs, size_
 #include <sluice/call.h>
 #include <sluice/lookup.h>
 #include <sluice/manage.h>
+#include <sluice/parts.h>
 #endif

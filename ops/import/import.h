@@ -14,6 +14,7 @@
 
 #include "adapters/load/load_job.h"
 #include "ops/operation.h"
+#include "platform/s3_files.h"
 #include "store/fragment/key.h"
 
 #define IMP_COLUMNS_MAX (2 * ST_SCHEMA_PROPERTIES_MAX) /* of a table */
@@ -112,6 +113,7 @@ struct imp_job {
     const st_node **entries; /* of a given plan, per table */
 
     pf_buffer request, inputs, key;
+    pf_s3_files s3;
     load_spec spec;
     st_graph *graph; /* for reading */
     pf_scratch *scratch;
@@ -148,6 +150,12 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
 sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err);
 sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err);
 sluice_status imp_streams_flush(imp_job *job, sluice_error *err);
+
+/* ---- fetch.c ---- */
+
+sluice_status imp_expand(imp_job *job, const char *path, pf_path_fn *each, void *context, sluice_error *err);
+/* Gives each s3:// input in job->inputs its copy, unless it has one. */
+sluice_status imp_fetch_inputs(imp_job *job, sluice_error *err);
 
 /* ---- table.c, json.c ---- */
 

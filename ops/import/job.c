@@ -170,7 +170,7 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
             return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
                                    input->type);
         if (expand && !input->scratch)
-            PF_TRY(pf_path_expand(input->path, job->call->path, add_file, &(listing){job, input->type}, err));
+            PF_TRY(imp_expand(job, input->path, add_file, &(listing){job, input->type}, err));
         else
             PF_TRY(pf_buffer_append(&job->inputs, input, sizeof *input, err));
         if (job->inputs.length == before)
@@ -179,7 +179,7 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
     }
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof(co_load_input));
-    return SLUICE_OK;
+    return imp_fetch_inputs(job, err);
 }
 
 sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err)
@@ -267,6 +267,7 @@ void imp_close(imp_job *job)
     imp_keys_clear(job);
     load_spec_close(&job->spec);
     pf_scratch_close(job->scratch);
+    pf_s3_files_close(&job->s3);
     st_tree_free(job->tree);
     st_schema_free(job->schema);
     st_schema_free(job->base);

@@ -231,7 +231,7 @@ sluice_status imp_plan_inputs(imp_job *job, sluice_error *err)
         inputs[i].dialect = dialect;
         job->entries[i] = entry;
     }
-    return SLUICE_OK;
+    return imp_fetch_inputs(job, err);
 }
 
 /* ---- schema and mappings ---- */

@@ -20,8 +20,9 @@ static sluice_status open_file(op_upload *upload, const co_load_input *given, sl
 {
     op_upload_file *file = &upload->files[upload->count];
     *file = (op_upload_file){.type = given->type, .path = given->path};
-    PF_TRY(given->scratch ? pf_scratch_input(given->scratch, "stream.arrows", &file->input, err)
-                          : pf_input_open(given->path, &file->input, err));
+    PF_TRY(given->scratch
+               ? pf_scratch_input(given->scratch, given->format ? "stream.arrows" : given->path, &file->input, err)
+               : pf_input_open(given->path, &file->input, err));
     if (upload->count++ >= OP_UPLOAD_OPEN)
         pf_input_park(file->input);
     for (const op_upload_file *other = upload->files; !pf_input_is_regular(file->input) && other < file; other++)

@@ -19,6 +19,7 @@ from .errors import _unpickled as _unpickled  # pickles of version 0.1.0 name it
 from .feed import Feed
 from .graph import Graph, import_graph, infer_schema
 from .parquet import to_parquet
+from .parts import DistributedLoad, stage
 from .remote import connect
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Finding, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject, Salvaged)
@@ -26,6 +27,6 @@ from .snapshot import Snapshot
 from .table import Table
 
 __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", "Copied", "Feed", "Finding", "GapError",
-           "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "Place", "Receipt", "Reject", "Salvaged",
-           "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph", "infer_schema",
-           "salvage", "to_parquet", "version"]
+           "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
+           "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
+           "infer_schema", "salvage", "stage", "to_parquet", "version"]

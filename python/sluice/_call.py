@@ -41,7 +41,7 @@ os.register_at_fork(after_in_child=_renew_locks)
 
 
 class Handle:
-    """Owns a sluice_graph, sluice_snapshot or sluice_feed."""
+    """Owns a sluice_graph, sluice_snapshot, sluice_feed or sluice_parts."""
 
     def __init__(self, kind: str, lock: Lock | None = None) -> None:
         self.kind = kind

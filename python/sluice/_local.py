@@ -142,7 +142,8 @@ def _export(reader: pyarrow.RecordBatchReader, call: Call) -> Any:
 
 
 def call_library(operation: Operation, graph: Handle | None = None, path: str | None = None,
-                 snapshot: Any = ffi.NULL) -> None:
+                 snapshot: Any = ffi.NULL, instead: tuple[Any, ...] = ()) -> None:
+    """Runs sluice_call, or `instead`: a C function and its arguments before the request."""
     call, result, length = Call(), ffi.new("char **"), ffi.new("size_t *")
     inputs = ffi.new("sluice_input[]", len(operation.inputs))
     options = ffi.new("sluice_call_options *", {
@@ -161,9 +162,13 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
                 slot.path = call.text(given.rows)
             else:
                 slot.stream = _export(given.rows, call)
-        call.run(lib.sluice_call, graph or ffi.NULL, c_text(operation.name), c_text(to_json(operation.request)),
-                 options, result, length)
-        operation.output = ffi.buffer(result[0], length[0])[:]
+        request = c_text(to_json(operation.request))
+        if instead:
+            call.run(*instead, request, options, result)
+            operation.output = ffi.string(result[0])
+        else:
+            call.run(lib.sluice_call, graph or ffi.NULL, c_text(operation.name), request, options, result, length)
+            operation.output = ffi.buffer(result[0], length[0])[:]
     except SluiceError as error:
         if result[0] and operation.name in ("merge", "verify"):
             error.report = json.loads(string(result[0]))

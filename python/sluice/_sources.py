@@ -123,6 +123,9 @@ def _walk(path: str) -> Iterator[str]:
 
 def _files(pattern: str) -> Iterator[tuple[Any, int]]:
     """A pattern without a match is passed on as a path, which the library then reports."""
+    if pattern.startswith("s3://"):  # the library lists and fetches it
+        yield pattern, 0
+        return
     root, matches = pattern, [pattern]
     if not os.path.lexists(pattern):
         root = os.path.dirname(re.split(r"[*?[]", pattern)[0]) or "."

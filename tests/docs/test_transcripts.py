@@ -8,6 +8,7 @@ shown cannot be the same twice it is matched by its form: ids, digests, times, d
 any lines (`test_transcripts.py --write DOCUMENT` puts what is printed in its place). ```python blocks run in the same folder, ```sh blocks in a test that is named behind them. Other commands of sluice, in the text and in blocks, are held against `sluice help`.
 """
 
+import functools
 import glob
 import os
 import re
@@ -17,6 +18,8 @@ import subprocess
 import sys
 import tempfile
 import unittest
+
+from support import s3
 
 SOURCE, BUILD, PROGRAM = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"], os.environ["SLUICE"]
 with open(os.path.join(SOURCE, "cmake/layers.txt"), encoding="utf-8") as _file:
@@ -78,11 +81,22 @@ def commands_of(block):
 
 
 def environment_of(folder):
-    kept = {name: value for name, value in os.environ.items() if not name.startswith("SLUICE_")}
+    kept = {name: value for name, value in os.environ.items() if not name.startswith(("SLUICE_", "AWS_"))}
     venv = os.path.join(SOURCE, "build/venv/bin")
     return {**kept, "PATH": ":".join([os.path.dirname(PROGRAM), venv, kept["PATH"]]), "NO_COLOR": "1", "LC_ALL": "C.UTF-8", "TZ": "UTC",
             "COLUMNS": "140", "SLUICE_WORKERS": "2", "SLUICE_LIBRARY": os.path.join(BUILD, "libsluice.so"), "PYTHONDONTWRITEBYTECODE": "1",
             "PYTHONPATH": os.path.join(SOURCE, "python"), "HOME": folder, "TMPDIR": folder}
+
+
+@functools.cache
+def object_store():
+    """The settings of a server whose bucket "graphs" has the example files below data/."""
+    server = s3.shared_server()
+    server.checked("PUT", "/graphs")
+    for name in os.listdir(os.path.join(SOURCE, "examples/social")):
+        with open(os.path.join(SOURCE, "examples/social", name), "rb") as file:
+            server.put("graphs", "data/" + name, file.read())
+    return server.environment
 
 
 def blocks_of(document):
@@ -112,7 +126,8 @@ def run(document):
     with tempfile.TemporaryDirectory(prefix="sluice-docs-", dir=os.environ.get("SLUICE_TEST_DIR") or BUILD) as folder:
         for name in ("examples", "scripts"):
             shutil.copytree(os.path.join(SOURCE, name), os.path.join(folder, name))
-        shell = subprocess.Popen(["bash", "-c", script], cwd=folder, env=environment_of(folder), stdin=subprocess.DEVNULL, text=True,
+        variables = {**environment_of(folder), **(object_store() if "s3://" in script else {})}
+        shell = subprocess.Popen(["bash", "-c", script], cwd=folder, env=variables, stdin=subprocess.DEVNULL, text=True,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
         try:
             printed, _ = shell.communicate(timeout=TIMEOUT)

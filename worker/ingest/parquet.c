@@ -15,6 +15,7 @@
 struct wk_parquet {
     st_arrow_input input;
     const char *path;
+    int descriptor;          /* of the source's copy or of ours; 0: the path is opened */
     pf_scratch *copy;        /* of a source that DuckDB cannot open: a pipe, a compressed file, another user's file */
     wk_parquet_rows *schema; /* owns the leaves' names and fields */
     pf_buffer partition;     /* the rest of the select list */
@@ -74,13 +75,13 @@ static sluice_status select_from(const wk_parquet *file, bool metadata, const ch
     sluice_error cause;
     if (!rows)
         return pf_fail_memory(err);
-    if (!file->copy)
+    if (!file->descriptor)
         PF_TRY(pf_input_open(file->path, &rows->file, err));
     PF_TRY(pf_buffer_append_format(
         &sql, err, "%s%.*s FROM %s('" PF_DESCRIPTOR_PATH "') %s%c", metadata ? "SELECT row_group_num_rows" : ROWS,
         metadata ? 0 : (int)file->partition.length, file->partition.length ? (const char *)file->partition.data : "",
         metadata ? "parquet_metadata" : "read_parquet",
-        file->copy ? pf_scratch_descriptor(file->copy) : pf_input_descriptor(rows->file), tail, '\0'));
+        file->descriptor ? file->descriptor : pf_input_descriptor(rows->file), tail, '\0'));
     sluice_status status = pf_duck_stream(&database, (const char *)sql.data, &stream, &cause);
     pf_buffer_free(&sql);
     return status == SLUICE_OK ? st_c_input_open(&stream, &rows->batches, err) : explain(&cause, err);
@@ -216,8 +217,11 @@ sluice_status wk_parquet_open(const wk_source *source, wk_parquet **ret_file, st
         PF_TRY(pf_duck_execute(database.connection, "SET GLOBAL disable_parquet_prefetching = true", err));
     }
     file->path = source->path;
-    if (!can_reopen(file->path))
+    file->descriptor = source->descriptor;
+    if (!file->descriptor && !can_reopen(file->path)) {
         PF_TRY(copy_source(source, &file->copy, err));
+        file->descriptor = pf_scratch_descriptor(file->copy);
+    }
     PF_TRY(read_leaves(file, err));
     if (file->path && strchr(file->path, '/'))
         PF_TRY(add_partition(file, strrchr(file->path, '/'), err));

@@ -17,6 +17,7 @@ typedef struct wk_source {
     sluice_status (*read)(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                           sluice_error *err);
     const char *path; /* of the user's file, if these are exactly its bytes; else NULL */
+    int descriptor;   /* of a copy of that file, which cannot be opened by its path; else 0 */
 } wk_source;
 
 /* Reads exactly `length` bytes; an input that ends before is INPUT_CHANGED (its size was known). */

@@ -1,0 +1,435 @@
+#include "adapters/load/load_parts.h"
+#include "adapters/load/load_job.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TICKET_FORMAT "sluice-load-ticket/1"
+#define RESULT_FORMAT "sluice-load-part/1"
+#define NUMBER_BITS   59 /* of a try's first file number: 18 digits fit in a file's name */
+
+typedef struct load_parts {
+    /* The ticket */
+    cJSON *document;
+    const char *branch;
+    pf_id attempt, operation;
+    uint64_t incarnation, count;
+    pf_sha256 schema;
+    /* Staging */
+    uint64_t part;
+    pf_buffer *result;
+    /* Committing */
+    cJSON **results; /* by part */
+} load_parts;
+
+/* ---- tickets ---- */
+
+static void put_u64(st_json *json, const char *name, uint64_t value)
+{
+    st_json_name(json, name);
+    st_json_u64(json, value);
+}
+
+static void put_id(st_json *json, const char *name, const pf_id *id)
+{
+    st_json_name(json, name);
+    st_json_id(json, id);
+}
+
+sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
+                             co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err)
+{
+    const co_request request = co_job_request(branch, operation);
+    st_snapshot *snapshot = NULL;
+    st_json json;
+
+    if (part_count < 1 || part_count > CO_PARTS_MAX)
+        return pf_fail(err, SLUICE_USAGE, "a load has from 1 to %u parts", CO_PARTS_MAX);
+    PF_TRY(st_snapshot_open(graph, request.branch, NULL, &snapshot, err));
+    sluice_status status = co_attempt_make(graph, ret_attempt, err);
+    if (status == SLUICE_OK) {
+        st_json_begin(&json, ticket);
+        st_json_object(&json);
+        st_json_named_text(&json, "format", TICKET_FORMAT);
+        put_id(&json, "graph", st_graph_id(graph));
+        st_json_named_text(&json, "branch", request.branch);
+        put_u64(&json, "incarnation", st_snapshot_view(snapshot)->incarnation);
+        put_id(&json, "attempt", &ret_attempt->id);
+        put_id(&json, "operation", &request.operation);
+        put_u64(&json, "parts", part_count);
+        st_json_name(&json, "schema");
+        st_json_sha256(&json, &st_snapshot_view(snapshot)->schema_identity);
+        st_json_object_end(&json);
+        status = st_json_end(&json, false, err);
+        if (status != SLUICE_OK)
+            co_parts_end(graph, ret_attempt, false);
+    }
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+void co_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
+{
+    attempt->litter = !maybe_committed;
+    (void)co_attempt_finish(graph, attempt, NULL);
+}
+
+static sluice_status decode_ticket(const char *text, load_parts *parts, pf_id *ret_graph, sluice_error *err)
+{
+    PF_TRY(st_json_parse(text, strlen(text), &parts->document, err));
+    PF_TRY(st_json_check_format(parts->document, TICKET_FORMAT, err));
+    PF_TRY(st_json_get_id(parts->document, "graph", ret_graph, err));
+    PF_TRY(st_json_get_text(parts->document, "branch", &parts->branch, err));
+    PF_TRY(st_json_get_u64(parts->document, "incarnation", &parts->incarnation, err));
+    PF_TRY(st_json_get_id(parts->document, "attempt", &parts->attempt, err));
+    PF_TRY(st_json_get_id(parts->document, "operation", &parts->operation, err));
+    PF_TRY(st_json_get_u64(parts->document, "parts", &parts->count, err));
+    return st_json_get_sha256(parts->document, "schema", &parts->schema, err);
+}
+
+/* Text that the caller passed is wrong input, not damage to the graph. */
+static sluice_status blame_caller(sluice_status status, const char *what, sluice_error *err)
+{
+    return status == SLUICE_CORRUPT ? pf_fail(err, SLUICE_USAGE, "%s", what) : status;
+}
+
+static sluice_status read_ticket(st_graph *graph, const char *text, load_parts *parts, sluice_error *err)
+{
+    pf_id id;
+    PF_TRY(blame_caller(decode_ticket(text, parts, &id, err), "this is not the ticket of a load", err));
+    return pf_id_equal(&id, st_graph_id(graph)) ? SLUICE_OK
+                                                : pf_fail(err, SLUICE_USAGE, "the ticket is for another graph");
+}
+
+static sluice_status check_base(const load_parts *parts, const st_view *base, sluice_error *err)
+{
+    if (base->incarnation == parts->incarnation && pf_sha256_equal(&base->schema_identity, &parts->schema))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_READ_SET_CHANGED, "the %s since the load began",
+            base->incarnation == parts->incarnation ? "schema changed" : "branch was deleted and created again");
+    pf_hint(err, "begin the load again, and stage all of its parts");
+    return SLUICE_READ_SET_CHANGED;
+}
+
+/* ---- staging ---- */
+
+static sluice_status put_chunks(const load_job *job, st_json *json, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = SLUICE_OK;
+
+    st_json_name(json, "chunks");
+    st_json_array(json);
+    for (uint32_t i = 0; i < job->catalogue.count && status == SLUICE_OK; i++) {
+        text.length = 0;
+        status = wk_staged_encode(&job->catalogue.items[i], &text, err); /* only text, without bad rows */
+        st_json_bytes_text(json, text.data, text.length);
+    }
+    st_json_array_end(json);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static sluice_status encode_result(load_job *job, sluice_error *err)
+{
+    const load_parts *parts = job->spec->parts;
+    pf_sha256 digest;
+    st_json json;
+
+    PF_TRY(load_request_digest(job, &digest, err));
+    st_json_begin(&json, parts->result);
+    st_json_object(&json);
+    st_json_named_text(&json, "format", RESULT_FORMAT);
+    put_id(&json, "attempt", &parts->attempt);
+    put_u64(&json, "part", parts->part);
+    st_json_name(&json, "digest");
+    st_json_sha256(&json, &digest);
+    st_json_name(&json, "inputs");
+    st_json_array(&json);
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        st_json_object(&json);
+        st_json_named_text(&json, "type", job->spec->inputs[i].type);
+        st_json_named_text(&json, "name", job->spec->inputs[i].path);
+        st_json_object_end(&json);
+    }
+    st_json_array_end(&json);
+    PF_TRY(put_chunks(job, &json, err));
+    st_json_object_end(&json);
+    return st_json_end(&json, false, err);
+}
+
+static sluice_status begin_payload(load_job *job, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+
+    PF_TRY(st_snapshot_open(job->graph, job->spec->parts->branch, NULL, &snapshot, err));
+    sluice_status status = check_base(job->spec->parts, st_snapshot_view(snapshot), err);
+    if (status == SLUICE_OK)
+        status = load_payload_begin(job, st_snapshot_view(snapshot), err);
+    st_snapshot_close(snapshot);
+    if (status != SLUICE_OK || job->names.set_count == 0)
+        return status;
+    /* An edge of another part would take such a name for the row id of an existing node. */
+    pf_fail_private(err, SLUICE_USAGE, "a load in parts cannot name nodes that have no key",
+                    "type %s has no key, and a load in parts cannot name its rows by _row_id or :ID",
+                    job->names.sets[0].node->name);
+    pf_hint(err, "give the type a key, or load it with its edges in an ordinary load");
+    return SLUICE_USAGE;
+}
+
+/* The job's own attempt only holds its task results; the files for the graph are named after the ticket's. */
+static sluice_status conduct_stage(void *context, wk_executor *executor, void *answer, sluice_error *err)
+{
+    load_job *job = context;
+    wk_fault fault;
+
+    (void)answer;
+    job->executor = executor;
+    job->spool.attempt = job->spec->parts->attempt;
+    PF_TRY(load_boundaries_run(job, executor, err));
+    PF_TRY(begin_payload(job, err));
+    PF_TRY(load_rows_run(job, executor, err));
+    load_rows_least(job, &fault);
+    return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
+}
+
+static sluice_status join(st_graph *graph, const load_parts *parts, co_attempt *ret_attempt, sluice_error *err)
+{
+    sluice_status status = co_attempt_join(graph, &parts->attempt, ret_attempt, err);
+    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended") : status;
+}
+
+static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_load_options options, load_spec *spec,
+                                sluice_error *err)
+{
+    load_answer answer = {0};
+    wk_job tasks = load_job_template;
+
+    if (parts->part >= parts->count)
+        return pf_fail(err, SLUICE_USAGE, "the load's parts are numbered from 0 to %" PRIu64, parts->count - 1);
+    options.branch = parts->branch;
+    PF_TRY(load_spec_open(&options, spec, err));
+    PF_TRY(load_find_types(graph, spec, err));
+    spec->parts = parts;
+    spec->first_number = pf_random_u64() >> (64 - NUMBER_BITS);
+    spec->job.graph = graph;
+    tasks.spec = spec;
+    tasks.conduct = conduct_stage;
+    sluice_status status = co_job_run(&spec->job, &tasks, &answer.job, err);
+    (void)co_attempt_finish(graph, &spec->job.attempt, NULL); /* gc removes what this leaves */
+    return status;
+}
+
+sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, const co_load_options *options,
+                             pf_buffer *result, sluice_error *err)
+{
+    load_parts parts = {.part = part, .result = result};
+    load_spec spec = {0};
+    co_attempt attempt = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
+    PF_GOTO(status, done, join(graph, &parts, &attempt, err));
+    status = stage_part(graph, &parts, *options, &spec, err);
+done:
+    co_attempt_leave(&attempt);
+    load_spec_close(&spec);
+    st_json_free(parts.document);
+    return status;
+}
+
+/* ---- committing ---- */
+
+static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error *err)
+{
+    const cJSON *list = NULL;
+    uint64_t part = 0;
+    pf_id attempt;
+
+    PF_TRY(st_json_check_format(*result, RESULT_FORMAT, err));
+    PF_TRY(st_json_get_id(*result, "attempt", &attempt, err));
+    PF_TRY(st_json_get_u64(*result, "part", &part, err));
+    PF_TRY(st_json_get_array(*result, "inputs", &list, err));
+    if (!list->child)
+        return SLUICE_CORRUPT;
+    PF_TRY(st_json_get_array(*result, "chunks", &list, err));
+    if (!pf_id_equal(&attempt, &parts->attempt) || part >= parts->count)
+        return pf_fail(err, SLUICE_USAGE, "a result is from another load");
+    if (parts->results[part])
+        return pf_fail(err, SLUICE_USAGE, "part %" PRIu64 " has two results; give exactly one", part);
+    parts->results[part] = *result;
+    *result = NULL;
+    return SLUICE_OK;
+}
+
+static sluice_status read_results(load_parts *parts, const char *const *texts, uint64_t count, sluice_error *err)
+{
+    parts->results = calloc(parts->count, sizeof(void *));
+    if (!parts->results)
+        return pf_fail_memory(err);
+    for (uint64_t i = 0; i < count; i++) {
+        cJSON *result = NULL;
+        sluice_status status = st_json_parse(texts[i], strlen(texts[i]), &result, err);
+        if (status == SLUICE_OK)
+            status = take_result(parts, &result, err);
+        st_json_free(result);
+        PF_TRY(status);
+    }
+    for (uint64_t part = 0; part < parts->count; part++)
+        if (!parts->results[part])
+            return pf_fail(err, SLUICE_USAGE, "part %" PRIu64 " of %" PRIu64 " has no result", part, parts->count);
+    return SLUICE_OK;
+}
+
+/* Stands in for load_spec_open: the inputs of all parts, known only by type and name. */
+static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_load_input **ret_given, load_spec *spec,
+                                 sluice_error *err)
+{
+    uint32_t count = 0;
+
+    for (uint64_t part = 0; part < parts->count; part++)
+        for (const cJSON *input = st_json_field(parts->results[part], "inputs")->child; input; input = input->next) {
+            const char *type = NULL, *name = NULL;
+            PF_TRY(st_json_get_text(input, "type", &type, err));
+            PF_TRY(st_json_get_text(input, "name", &name, err));
+            PF_TRY(pf_buffer_append_format(names, err, "%s%cpart %" PRIu64 ": %s%c", type, 0, part, name, 0));
+            count++;
+        }
+    spec->inputs = calloc((size_t)count + 1, sizeof *spec->inputs);
+    *ret_given = calloc((size_t)count + 1, sizeof **ret_given);
+    if (!spec->inputs || !*ret_given)
+        return pf_fail_memory(err);
+    for (const char *type = (const char *)names->data; spec->input_count < count;) {
+        const char *path = type + strlen(type) + 1;
+        spec->inputs[spec->input_count++] = (load_input){.type = type, .path = path};
+        type = path + strlen(path) + 1;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
+                              const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
+                              sluice_error *err)
+{
+    static const char invalid[] = "this is not the result of staging a part";
+    load_parts parts = {0};
+    co_load_options own = *options;
+    co_load_input *given = NULL;
+    load_spec spec = {.options = &own, .parts = &parts};
+    sluice_status status;
+
+    PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
+    PF_GOTO(status, done, blame_caller(read_results(&parts, results, count, err), invalid, err));
+    PF_GOTO(status, done, blame_caller(list_inputs(&parts, names, &given, &spec, err), invalid, err));
+    if (strcmp(options->branch, parts.branch) != 0)
+        PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
+    own.inputs = given;
+    own.operation = parts.operation;
+    spec.job = load_job_of(&own);
+    spec.job.attempt.id = parts.attempt;
+    status = load_run(graph, &spec, ret_result, err);
+done:
+    load_spec_close(&spec);
+    for (uint64_t part = 0; parts.results && part < parts.count; part++)
+        st_json_free(parts.results[part]);
+    free(parts.results);
+    free(given);
+    st_json_free(parts.document);
+    return status;
+}
+
+/* The inputs' digests and the options that decide the outcome; not the files' names, which differ in every try. */
+static sluice_status request_digest(const load_job *job, pf_sha256 *ret_digest, sluice_error *err)
+{
+    const load_parts *parts = job->spec->parts;
+    const co_load_options *options = job->spec->options;
+    pf_buffer bytes = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, pf_buffer_append_format(&bytes, err, RESULT_FORMAT " %d\n", (int)options->mode));
+    PF_GOTO(status, done, pf_buffer_append(&bytes, &options->if_head, sizeof options->if_head, err));
+    for (uint64_t part = 0; part < parts->count; part++) {
+        PF_GOTO(status, done, st_json_get_sha256(parts->results[part], "digest", ret_digest, err));
+        PF_GOTO(status, done, pf_buffer_append(&bytes, ret_digest, sizeof *ret_digest, err));
+    }
+    *ret_digest = pf_sha256_of(bytes.data, bytes.length);
+done:
+    pf_buffer_free(&bytes);
+    return status;
+}
+
+/* A part may have been staged in another copy of the graph, which has the same id. */
+static sluice_status check_fragment(const load_job *job, const wk_staged *staged, sluice_error *err)
+{
+    char path[128];
+    bool there = false;
+
+    (void)snprintf(path, sizeof path, "tables/%" PRIu64 "/fragments/%s", staged->table, staged->add.fragment.name);
+    PF_TRY(pf_is_there(job->spool.volume, path, &there, err));
+    if (there)
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_NOT_FOUND, "a staged file is not in the graph", "%s: its file %s is not in the graph",
+                    job->spec->inputs[staged->argument].path, path);
+    pf_hint(err, "stage every part in the graph that the load began in");
+    return SLUICE_NOT_FOUND;
+}
+
+static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t first_input, sluice_error *err)
+{
+    uint32_t inputs = (uint32_t)cJSON_GetArraySize(st_json_field(result, "inputs"));
+
+    for (const cJSON *chunk = st_json_field(result, "chunks")->child; chunk; chunk = chunk->next) {
+        const char *text = cJSON_IsString(chunk) ? chunk->valuestring : "";
+        wk_staged *staged = &job->catalogue.items[job->catalogue.count];
+        PF_TRY(wk_staged_decode(text, strlen(text), staged, err));
+        job->catalogue.count++;
+        if (staged->argument >= inputs || staged->order[0] ||
+            staged->table != job->spec->inputs[first_input + staged->argument].table)
+            return pf_fail(err, SLUICE_USAGE, "a part's result does not match its inputs");
+        staged->argument += first_input;
+        if (staged->add.fragment.rows > 0)
+            PF_TRY(check_fragment(job, staged, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status make_catalogue(load_job *job, sluice_error *err)
+{
+    const load_parts *parts = job->spec->parts;
+
+    job->chunk_count = 0;
+    for (uint64_t part = 0; part < parts->count; part++)
+        job->chunk_count += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "chunks"));
+    job->catalogue.items = calloc((size_t)job->chunk_count + 1, sizeof *job->catalogue.items);
+    if (!job->catalogue.items)
+        return pf_fail_memory(err);
+    for (uint32_t part = 0, first_input = 0; part < parts->count; part++) {
+        PF_TRY(add_chunks(job, parts->results[part], first_input, err));
+        first_input += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "inputs"));
+    }
+    job->has_chunks = job->has_catalogue = true;
+    return SLUICE_OK;
+}
+
+/* The commit's tasks run in this process, so they find the payload and the catalogue in the job. */
+sluice_status load_parts_payload(load_job *job, co_write *write, sluice_error *err)
+{
+    const load_parts *parts = job->spec->parts;
+    bool done = false;
+
+    PF_TRY(request_digest(job, &job->request, err));
+    PF_TRY(co_write_set_request(write, &job->request, &done, err));
+    if (done)
+        return SLUICE_OK;
+    PF_TRY(check_base(parts, st_snapshot_view(write->base), err));
+    load_payload_drop(job);
+    job->payload = (load_payload){
+        .ready = true, .identity = parts->schema, .schema = st_schema_share(st_snapshot_view(write->base)->schema)};
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
+        if (!job->files[i].columns.type)
+            return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
+    }
+    return make_catalogue(job, err);
+}

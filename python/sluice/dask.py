@@ -1,0 +1,63 @@
+"""Loads on a Dask cluster: each partition is staged by the worker that has it, and this process commits them all."""
+
+from __future__ import annotations
+
+import os
+from typing import Any, Iterator, Mapping
+
+import dask
+
+from ._values import choice
+from .graph import Graph
+from .parts import MODES, DistributedLoad, stage
+from .results import Receipt
+
+_dask: Any = dask  # its functions are not typed
+
+
+def _partitions(source: Any) -> Iterator[Any]:
+    if hasattr(source, "to_delayed"):  # a Dask frame or bag
+        yield from source.to_delayed()
+    elif isinstance(source, (list, tuple)) and not source:
+        raise ValueError("an empty list is no source of rows; pass an empty table to load none")
+    elif isinstance(source, (list, tuple)) and not isinstance(source[0], Mapping):
+        for item in source:
+            yield from _partitions(item)
+    else:
+        yield source
+
+
+def _stage(path: str, ticket: str, number: int, type: str, rows: Any, flags: dict[str, Any]) -> str:
+    if isinstance(rows, list) and not rows:  # a bag's partition that a filter emptied
+        return stage(path, ticket, number, {type: os.devnull}, format="jsonl")
+    return stage(path, ticket, number, {type: rows}, **flags)
+
+
+def load(
+    graph: Graph,
+    data: Mapping[str, Any],
+    *,
+    mode: str = "insert",
+    branch: str | None = None,
+    index: bool = False,
+    message: str | None = None,
+    actor: str | None = None,
+    operation: str | None = None,
+    if_head: str | None = None,
+    client: Any = None,
+    **flags: Any,
+) -> Receipt:
+    """Loads rows as one commit. Each type has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
+
+    Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
+    need this package, and access to the graph and the files. `flags` are those of `stage`.
+    """
+    choice(mode, MODES)
+    parts = [(type, rows) for type, source in data.items() for rows in _partitions(source)]
+    with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
+        tasks = [
+            _dask.delayed(_stage, pure=False)(graph._local._path, job.ticket, number, type, rows, flags)
+            for number, (type, rows) in enumerate(parts)
+        ]
+        results = _dask.compute(*tasks, scheduler=client)
+        return job.commit(results, mode=mode, index=index, message=message, actor=actor, if_head=if_head)

@@ -1,0 +1,222 @@
+"""Loads in parts: by their three calls, and on a Dask cluster whose workers die and repeat tasks."""
+
+import os
+import signal
+import sys
+import uuid
+from pathlib import Path
+
+from support.program import SANITIZED, ProgramTest, main
+
+if SANITIZED:
+    print("skipped: a sanitized library does not load into this Python")
+    sys.exit(77)
+PACKAGE = os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python")
+os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
+sys.path.insert(0, PACKAGE)
+
+import sluice  # noqa: E402
+
+SCHEMA = {
+    "nodes": {
+        "P": {"key": "id", "properties": {"id": "int64", "mail": "string?"}, "unique": [["mail"]]},
+        "Note": {"properties": {"text": "string?"}},
+    },
+    "edges": {
+        "K": {"from": "P", "to": "P", "key": []},
+        "BOSS": {"from": "P", "to": "P", "cardinality": {"out": "0..1"}},
+        "SAW": {"from": "P", "to": "P"},
+    },
+}
+
+
+def people(*ids):
+    return {"P": [{"id": each} for each in ids]}
+
+
+def edges(name, *pairs):
+    return {name: [{"from": source, "to": target} for source, target in pairs]}
+
+
+def dying_once(function, markers):
+    """The function, but its process is killed after the first call for each of the markers, before it returns."""
+
+    def call(path, ticket, number, *rest):
+        result = function(path, ticket, number, *rest)
+        if number in markers and not os.path.exists(markers[number]):
+            Path(markers[number]).touch()
+            os.kill(os.getpid(), signal.SIGKILL)
+        return result
+
+    return call
+
+
+class Parts:
+    """Subclasses provide `location` and `stored`."""
+
+    def setUp(self):
+        super().setUp()
+        self.graph = sluice.Graph.create(self.location("g"), SCHEMA)
+        self.addCleanup(self.graph.close)
+
+    def begin(self, count, **options):
+        load = sluice.DistributedLoad(self.graph, count, **options)
+        self.addCleanup(load.close)
+        return load
+
+    def stage(self, load, *parts):
+        return [sluice.stage(self.graph.path, load.ticket, number, data) for number, data in enumerate(parts)]
+
+    def commit(self, *parts, operation=None, **options):
+        with self.begin(len(parts), operation=operation) as load:
+            return load.commit(self.stage(load, *parts), **options)
+
+    def fails(self, code, text, function, *arguments, **options):
+        with self.assertRaises(sluice.SluiceError) as caught:
+            function(*arguments, **options)
+        self.assertEqual(caught.exception.code, code, caught.exception)
+        self.assertRegex(str(caught.exception), text)
+
+    def ids(self, **options):
+        return sorted(self.graph.to_arrow("P", **options)["id"].to_pylist())
+
+    def test_parts_become_one_commit_and_gc_keeps_them_until_then(self):
+        self.graph.load(people(1))
+        self.graph.create_branch("b")
+        with self.begin(3, branch="b") as load:
+            parts = edges("K", (1, 2), (3, 4)), {**people(2, 3), "Note": [{"text": "x"}]}, people(4)
+            self.stage(load, *parts)
+            results = self.stage(load, *parts)
+            self.graph.gc()
+            self.graph.load(people(5), branch="b")
+            self.assertEqual(self.ids(branch="b"), [1, 5])
+            receipt = load.commit(reversed(results), index=True, message="all")
+        head = self.graph.log("b")[0]
+        self.assertEqual((receipt.inserted, head.commit, head.message), (6, receipt.commit, "all"))
+        self.graph.gc()
+        self.assertEqual(len(self.stored("fragments")), 2 + 4)  # those of the first tries are gone
+        self.assertEqual((self.ids(), self.ids(branch="b")), ([1], [1, 2, 3, 4, 5]))
+        self.assertEqual([node.key for node in self.graph.neighbors("P", 3, branch="b")], [4])
+        self.assertEqual(self.graph.verify()["problems"], [])
+
+    def test_constraints_hold_over_all_parts_and_the_graph(self):
+        self.graph.load(people(1, 2))
+        mail = [{"P": [{"id": each, "mail": "a@b"}]} for each in (3, 4)]
+        for code, text, *parts in (
+            (
+                "KEY_CONFLICT",
+                r'part 1: .*row 2: column id: the key "3" is already on row 1 of part 0',
+                people(3),
+                people(4, 3),
+            ),
+            ("KEY_CONFLICT", 'the key "2" already exists', people(3), people(2)),
+            ("KEY_CONFLICT", 'columns from, to: the edge "1", "2"', edges("K", (1, 2)), edges("K", (1, 2))),
+            ("CONSTRAINT_UNIQUE", 'column mail: the unique value "a@b"', *mail),
+            ("CONSTRAINT_ENDPOINT", 'there is no P with the key "9"', people(3), edges("SAW", (3, 9))),
+            ("CONSTRAINT_CARDINALITY", "at most 1", edges("BOSS", (1, 2)), edges("BOSS", (1, 1))),
+            ("CONSTRAINT_TYPE", "column id", people(3), people("x")),
+            ("USAGE", "has no key", {"Note": [{"_row_id": 1}]}),
+        ):
+            self.fails(code, text, self.commit, *parts)
+        self.graph.gc()
+        self.assertEqual((self.ids(), len(self.stored("fragments"))), ([1, 2], 1))
+
+    def test_what_changed_meanwhile_is_checked(self):
+        self.graph.load(people(1, 2))
+        load = self.begin(1)
+        results = self.stage(load, edges("K", (1, 2)))
+        self.graph.mutate([{"op": "delete", "node": "P", "key": 2}])
+        self.fails("CONSTRAINT_ENDPOINT", '"2"', load.commit, results)
+        self.graph.load(people(2))
+        self.assertEqual(load.commit(results).inserted, 1)
+
+        load = self.begin(1)
+        results = self.stage(load, people(3))
+        self.graph.apply_schema({**SCHEMA, "nodes": {**SCHEMA["nodes"], "New": {"properties": {"x": "int64"}}}})
+        self.fails("READ_SET_CHANGED", "schema changed", load.commit, results)
+        self.fails("READ_SET_CHANGED", "schema changed", self.stage, load, people(3))
+
+    def test_overwrite(self):
+        self.commit(people(1, 2), edges("K", (1, 2)))
+        self.fails("CONSTRAINT_ENDPOINT", "would lose an endpoint", self.commit, people(1), people(3), mode="overwrite")
+        self.assertEqual(self.commit(people(2), people(1, 3), mode="overwrite").deleted, 2)
+        self.assertEqual(self.ids(), [1, 2, 3])
+
+    def test_an_operation_id_commits_once(self):
+        operation, parts = str(uuid.uuid4()), (people(1), edges("SAW", (1, 1)))
+        first, second = (self.commit(*parts, operation=operation) for _ in range(2))
+        self.assertEqual((first.repeated, second.repeated, second.commit), (False, True, first.commit))
+        self.fails("IDEMPOTENCY_CONFLICT", "another request", self.commit, people(2), parts[1], operation=operation)
+        self.assertEqual(self.graph.count("SAW"), 1)
+
+    def test_exactly_one_result_for_each_part_of_this_load(self):
+        load, other = self.begin(2), self.begin(2)
+        first, again = (self.stage(load, people(1), people(2)) for _ in range(2))
+        self.fails("USAGE", "part 1 of 2 has no result", load.commit, first[:1])
+        self.fails("USAGE", "part 0 has two results", load.commit, first + again[:1])
+        self.fails("USAGE", "another load", other.commit, first)
+        self.fails("USAGE", "from 0 to 1", sluice.stage, self.graph.path, load.ticket, 2, people(3))
+        sluice.Graph.create(self.location("h"), SCHEMA).close()
+        self.fails("USAGE", "another graph", sluice.stage, self.location("h"), load.ticket, 0, people(3))
+        self.assertEqual(load.commit([first[0], again[1]]).inserted, 2)
+        other.close()
+        self.fails("FENCED", "has ended", self.stage, other, people(3))
+
+    def load_on_a_cluster(self):
+        import dask
+        import dask.bag
+        import dask.dataframe
+        import distributed
+        import pandas
+        import sluice.dask
+
+        nodes = dask.dataframe.from_pandas(pandas.DataFrame({"id": range(3000)}), npartitions=3)
+        pairs = dask.bag.from_sequence([{"from": i, "to": (i + 1) % 3000} for i in range(3000)], npartitions=3)
+        files = [self.path(self.write(f"{i}.csv", f"from,to\n{i},0\n{i},0\n")) for i in range(2)]
+        data = {"SAW": files, "P": nodes, "K": pairs.filter(lambda edge: edge["from"] >= 1000)}
+        markers = {number: self.path(f"died-{number}") for number in (1, 3)}
+        self.addCleanup(setattr, sluice.dask, "_stage", sluice.dask._stage)
+        sluice.dask._stage = dying_once(sluice.dask._stage, markers)
+        with (
+            dask.config.set({"temporary-directory": self.folder}),
+            distributed.LocalCluster(
+                n_workers=2,
+                threads_per_worker=2,
+                host="127.0.0.1",
+                dashboard_address=None,
+                silence_logs=50,
+                scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
+                memory_limit=0,
+            ) as cluster,
+            distributed.Client(cluster) as client,
+        ):
+            before = len(self.graph.log())
+            self.assertEqual(sluice.dask.load(self.graph, data, client=client, index=True).inserted, 5004)
+            self.fails("KEY_CONFLICT", "already exists", sluice.dask.load, self.graph, {"P": nodes})
+            self.fails("CONSTRAINT_TYPE", "column id", sluice.dask.load, self.graph, people("x"))
+        self.assertTrue(all(map(os.path.exists, markers.values())))
+        self.assertEqual(len(self.graph.log()), before + 1)
+        self.graph.gc()
+        self.assertEqual([self.graph.count(name) for name in ("P", "K", "SAW")], [3000, 2000, 4])
+        self.assertEqual((len(self.stored("fragments")), self.graph.verify()["problems"]), (7, []))
+
+
+class Local(Parts, ProgramTest):
+    def location(self, name):
+        return self.path(name)
+
+    def stored(self, kind):
+        return list(Path(self.graph.path).glob(f"tables/*/{kind}/*"))
+
+    def test_dask(self):
+        self.load_on_a_cluster()
+
+    def test_closing_removes_what_was_staged(self):
+        with self.begin(1) as load:
+            self.stage(load, people(1))
+            self.assertEqual(len(self.stored("fragments")), 1)
+        self.assertEqual(self.stored("*") + os.listdir(self.path("g/attempts")), [])
+
+
+if __name__ == "__main__":
+    main()

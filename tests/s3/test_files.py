@@ -1,0 +1,117 @@
+"""s3:// addresses as the inputs of loads and imports, and as the target of an export."""
+
+import gzip
+import io
+import resource
+import socket
+
+import pyarrow
+import pyarrow.parquet
+from support.program import main
+from support.s3 import SECRET, S3Test, environment
+
+SCHEMA = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "city": "string?"}}},
+    "edges": {"K": {"from": "P", "to": "P"}},
+}
+
+
+def parquet(**columns):
+    file = io.BytesIO()
+    pyarrow.parquet.write_table(pyarrow.table(columns), file)
+    return file.getvalue()
+
+
+class Files(S3Test):
+    def put(self, objects):
+        for key, content in objects.items():
+            self.server.put(self.bucket, key, content.encode() if isinstance(content, str) else content)
+
+    def ids(self, graph="G"):
+        return sorted(row["id"] for row in self.rows("P", graph))
+
+    def test_objects_prefixes_and_patterns(self):
+        self.init(SCHEMA)
+        self.put(
+            {
+                "one file+.csv": "id\n1\n",
+                "p/a.csv.gz": gzip.compress(b"id\n2\n"),
+                "p/b.jsonl": '{"id": 3}\n',
+                "p/city=Oslo/c.parquet": parquet(id=[4]),
+                "p/_SUCCESS": "x",
+                "p/.hidden/d.csv": "x",
+                "p/README.md": "x",
+                "p/dir/": "",
+                "p2/e.csv": "x",
+                "k-1.csv": "from,to\n1,2\n",
+                "k-2.csv": "from,to\n3,4\n",
+                "k-3.txt": "x",
+            }
+        )
+        words = "P=" + self.url("one file+.csv"), "P=" + self.url("p"), "K=" + self.url("k-*.csv")
+        self.assertEqual(self.load(*words, "--workers", "2")["rows"], {"P": 4, "K": 2})
+        self.assertEqual(self.done("get", "G", "P", "4", "--json").document["city"], "Oslo")
+        self.put({"bad.csv": "id\n5\nx\n", "empty.jsonl": ""})
+        self.assertIn(self.url("bad.csv:3"), self.refused(4, "load", "G", "P=" + self.url("bad.csv")).err)
+        self.assertEqual(self.load("P=" + self.url("empty.jsonl"))["rows"], {"P": 0})
+
+    def test_more_objects_than_the_limit_of_open_files(self):
+        self.init(SCHEMA)
+        self.put({f"p/{i}.csv": f"id\n{i}\n" for i in range(80)})
+        limits = 64, resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        self.done(
+            "load", "G", "P=" + self.url("p/"), preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+        )
+        self.assertEqual(self.ids(), list(range(80)))
+
+    def test_import_downloads_once_and_its_plan_names_the_objects(self):
+        self.put({"d/people.csv": "id,name\n1,a\n2,b\n", "d/knows.parquet": parquet(source=[1], target=[2])})
+        proxy = self.use_proxy()
+        rows = self.done("import", "G", self.url("d"), "--json").document["rows"]
+        self.assertEqual(sorted(rows.values()), [1, 2])
+        self.assertEqual(sum(request.method == "GET" and request.key != "" for request in proxy.requests), 2)
+        self.done("import", "H", self.url("d"), "--plan-out", "plan.json")
+        self.done("import", "H", "--plan", "plan.json")
+        self.assertEqual(self.content("H"), self.content())
+
+    def test_a_large_object_comes_in_ranges_of_one_version(self):
+        def replace(request):
+            if request.headers.get("range", "bytes=0-").split("-")[0] != "bytes=0":
+                self.put({"big.csv": content.replace("x", "y")})
+
+        self.init(SCHEMA)
+        content = "id,city\n" + "".join(f"{i},{'x' * 100000}\n" for i in range(170))
+        self.put({"big.csv": content})
+        proxy = self.use_proxy(replace)
+        self.assertIn("changed while it was read", self.refused(4, "load", "G", "P=" + self.url("big.csv")).err)
+        cuts = iter(["cut-reply"])
+        proxy.rule = lambda request: next(cuts, None) if "range" in request.headers else None
+        self.load("P=" + self.url("big.csv"))
+        self.assertEqual({row["city"] for row in self.rows("P")}, {"y" * 100000})
+        self.assertEqual(self.ids(), list(range(170)))
+
+    def test_errors(self):
+        self.init(SCHEMA)
+        self.put({"p.csv": "id\n1\n", "empty/_SUCCESS": ""})
+        good = "P=" + self.url("p.csv")
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            unreachable = {**environment("http://127.0.0.1:%d" % closed.getsockname()[1]), "AWS_MAX_ATTEMPTS": "1"}
+            for code, text, words, variables in (
+                (2, "no such object", ["P=" + self.url("p")], {}),
+                (2, "no such object", ["P=" + self.url("*.tsv")], {}),
+                (2, "no data files", ["P=" + self.url("empty")], {}),
+                (8, "bucket does not exist", ["P=s3://no-such-bucket/p.csv"], {}),
+                (2, "denied access", [good], {"AWS_SECRET_ACCESS_KEY": SECRET + "x"}),
+                (1, "cannot connect", [good], unreachable),
+                (2, "must be a local file", [good, "--on-error", "skip", "--rejects", self.url("r")], {}),
+                (2, "only the data files", [good, "--plan", self.url("plan.json")], {}),
+            ):
+                said = self.refused(code, "load", "G", *words, env=variables).err
+                self.assertIn(text, said)
+                self.assertNotIn(SECRET, said)
+        self.assertEqual(self.ids(), [])
+
+
+if __name__ == "__main__":
+    main()
