@@ -3,12 +3,13 @@
  */
 #include "store/read/verify.h"
 #include "coord/objects.h"
-#include "ops/operation.h"
+#include "ops/admin/verify_pool.h"
 #include <stdio.h>
 #include <string.h>
 
 static const op_field fields[] = {
     {"quick", 0, OP_FLAG, NULL, "check the structure and header checksums only, not every byte", 0},
+    OP_READ_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };
@@ -83,6 +84,7 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
     verifying state = {.call = call};
     st_graph *graph = NULL;
     uint64_t checked = 0;
+    bool intact = false;
     op_limit_memory_if_given(call);
     /* A handle of its own: the caches of a long-lived one would hide damage on disk. */
     PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
@@ -91,7 +93,9 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
     sluice_status status = call->graph && !pf_id_equal(st_graph_id(graph), st_graph_id(call->graph))
                                ? pf_fail(err, SLUICE_NOT_FOUND, "the graph has moved since it was opened")
                                : count_objects(&state, graph, err);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK && !op_given(call, "quick"))
+        status = op_verify_in_pool(call, state.count, &intact, &checked, err);
+    if (status == SLUICE_OK && !intact)
         status =
             st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);
     st_graph_close(graph);

@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMED_MAX 5u /* problems of one kind that are named one by one */
+#define NAMED_MAX  5u   /* problems of one kind that are named one by one */
+#define DEALT_ROWS 512u /* smaller fragments, which come and go with small writes, are all the first share's */
 
 static void fragment_path(const st_table_reader *reader, uint32_t fragment, char ret_path[160])
 {
@@ -114,6 +115,40 @@ typedef struct rows_check {
     st_snapshot *snapshot;
 } rows_check;
 
+/* The places of this process's fragments. */
+static sluice_status deal_fragments(st_verify_share *share, const st_table_list *list, st_row_set *places,
+                                    sluice_error *err)
+{
+    for (uint32_t i = 0, dealt = 0; i < list->count; i++) {
+        const st_fragment_info *info = &list->fragments[i].fragment;
+        bool large = info->rows >= DEALT_ROWS && !info->attached;
+        if ((large ? dealt++ % share->count : 0) == share->index)
+            PF_TRY(st_row_set_add_range(places, ST_PLACE(i, 0), info->rows, err));
+        if (large)
+            share->layout += pf_xxh64_of(info->name, strlen(info->name)) * (2 * dealt + 1);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status walk_share(st_verify_share *share, st_hash_walk walk, sluice_error *err)
+{
+    st_row_set *places = NULL;
+    st_verify_share repeated;
+    if (!share)
+        return st_hash_rows(&walk, err);
+    if (walk.part > 0) { /* the layout counts once, however many ranges memory takes */
+        repeated = *share;
+        share = &repeated;
+    }
+    PF_TRY(st_row_set_new(&places, err));
+    walk.only = places;
+    sluice_status status = deal_fragments(share, &walk.reader->list, places, err);
+    if (status == SLUICE_OK)
+        status = st_hash_rows(&walk, err);
+    st_row_set_free(places);
+    return status;
+}
+
 /* All edges whose end `column` is a node of this table, in one hash range. */
 static sluice_status check_ends_of(void *context, st_key_set *set, uint32_t part, uint32_t parts, sluice_error *err)
 {
@@ -140,7 +175,7 @@ static sluice_status check_ends_of(void *context, st_key_set *set, uint32_t part
                                  .batch = by_row_id ? NULL : check_end,
                                  .context = &ends,
                                  .watch = nodes->walk.watch};
-            PF_TRY(st_hash_rows(&walk, err));
+            PF_TRY(walk_share(check->verify->share, walk, err));
             problems[slot] = ends.problems;
         }
     }
@@ -181,11 +216,12 @@ static sluice_status keep_watching(void *context, uint64_t rows, sluice_error *e
 static sluice_status check_columns(rows_check *check, st_table_reader *reader, st_run_use use, uint32_t unique,
                                    uint64_t live_rows, bool ends, sluice_error *err)
 {
+    const st_verify_share *share = check->verify->share ? check->verify->share : &(st_verify_share){.count = 1};
     column_check columns = {.verify = check->verify,
                             .what = use == ST_RUN_UNIQUE ? "its unique tuple" : "its key",
                             .pass = {.reader = reader,
                                      .skips_nulls = use == ST_RUN_UNIQUE,
-                                     .parts = st_key_parts(live_rows),
+                                     .parts = share->count * st_key_parts(live_rows / share->count),
                                      .watch = {keep_watching, check->verify}}};
     st_key_pass *pass = &columns.pass;
     uint32_t slots = 2 * check->snapshot->view->schema->type_count;
@@ -195,7 +231,9 @@ static sluice_status check_columns(rows_check *check, st_table_reader *reader, s
         return pf_fail_memory(err);
     pass->column_count = st_run_columns(reader->type, use, unique, pass->columns);
     if (pass->column_count > 0) {
-        for (pass->part = 0; pass->part < pass->parts && status == SLUICE_OK; pass->part++) {
+        uint32_t each = pass->parts / share->count; /* adjacent, so that a share's hashes do not depend on the rows */
+        for (uint32_t i = 0; i < each && status == SLUICE_OK; i++) {
+            pass->part = share->index * each + i;
             status = st_key_pass_fill(pass, err);
             if (status == SLUICE_OK)
                 status = st_key_pass_groups(pass, report_group, &columns, err);
@@ -232,6 +270,14 @@ static sluice_status check_totals(rows_check *check, const st_table_reader *read
                             entry ? entry->rows : 0, entry ? entry->bytes : 0, rows, bytes);
 }
 
+static bool has_edges(const st_schema *schema, const st_type_def *node)
+{
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        if (type->edge && (&schema->types[type->from] == node || &schema->types[type->to] == node))
+            return true;
+    return false;
+}
+
 static sluice_status check_table(rows_check *check, const st_type_def *type, sluice_error *err)
 {
     st_table_reader *reader = NULL;
@@ -240,7 +286,7 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
     PF_TRY(check_totals(check, reader, &rows, err));
     if (check->verify->quick)
         return SLUICE_OK;
-    PF_TRY(check_columns(check, reader, ST_RUN_KEY, 0, rows, !type->edge, err));
+    PF_TRY(check_columns(check, reader, ST_RUN_KEY, 0, rows, has_edges(check->snapshot->view->schema, type), err));
     for (uint32_t i = 0; i < type->unique_count; i++)
         PF_TRY(check_columns(check, reader, ST_RUN_UNIQUE, type->uniques[i].id, rows, false, err));
     return SLUICE_OK;

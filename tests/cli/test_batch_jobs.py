@@ -3,10 +3,11 @@
 
 import json
 import os
+import pathlib
 import shutil
 import signal
 
-from support.program import SANITIZED, ProgramTest, main
+from support.program import SANITIZED, ProgramTest, main, some
 
 SCHEMA = {
     "nodes": {"N": {"key": "id", "properties": {"id": "string", "u": "int64?", "v": "string?"}, "unique": [["u"]]}},
@@ -14,6 +15,7 @@ SCHEMA = {
 }
 BULK = {"SLUICE_TEST_BULK": "1"}  # small graphs take the paths of large ones
 POOLED = (
+    ("verify", "G", "--json"),
     ("export", "G", "out", "--force", "--json"),
     ("export", "G", "out", "--force", "--json", "--format", "arrow", "--at", "3"),
     ("scan", "G", "E", "--order-by", "key", "--json"),
@@ -63,6 +65,20 @@ class BatchJobs(ProgramTest):
                     self.assertIn(" kill", trace)
                     self.assertTrue(found == expected)
 
+    def test_workers_find_damage_in_every_file(self):
+        self.fill()
+        self.done("index", "G")
+        found, trace = self.outcome(POOLED[0], 3)
+        self.assertEqual(trace.count("read.before_pin"), 1 + 3)  # for the size and by each share: no second pass
+        self.assertEqual(found, self.outcome(POOLED[0], 1)[0])
+        for path in some(sorted(pathlib.Path(self.path("G/tables")).glob("*/[fkid]*/*")), 3):
+            whole = path.read_bytes()
+            path.write_bytes(whole[:70] + bytes([whole[70] ^ 1]) + whole[71:])
+            said = [self.run_program(*POOLED[0], "--workers", workers, env=BULK) for workers in "13"]
+            self.assertIn(path.name, said[0].out)
+            self.assertEqual((said[0].code, said[0].out), (said[1].code, said[1].out))
+            path.write_bytes(whole)
+
     def test_workers_do_not_replace_files_unasked(self):
         self.fill()
         self.done("export", "G", "out", "--workers", "2", env=BULK)
@@ -73,6 +89,7 @@ class BatchJobs(ProgramTest):
 
     def test_an_interrupt_cancels_the_workers(self):
         self.fill()
+        os.mkdir(self.path("out"))
         for words in POOLED:
             env = {**BULK, "SLUICE_FAILPOINT": "worker.after_take=stop@1"}
             process = self.start(*words, "--workers", "2", env=env)

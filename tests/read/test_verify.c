@@ -3,6 +3,7 @@
  * it; rows that break keys, unique tuples or ends are found; a reader of a damaged graph answers right or not at all.
  */
 #include "rows_fixture.h"
+#include "store/read/verify.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -282,6 +283,40 @@ static void rows_that_break_rules_are_found(void **state)
     assert_string_equal(all.text, ""); /* quick looks at no rows */
 }
 
+static uint64_t verify_share(st_graph *graph, uint32_t index, uint32_t count, problems *all)
+{
+    sluice_error err = {0};
+    st_verify_share share = {.index = index, .count = count};
+    st_verify check = {.graph = graph, .each = note_problem, .context = all, .share = &share};
+    ASSERT_OK(st_verify_rows(&check, "main", ST_MAIN_INCARNATION, &err));
+    return share.layout;
+}
+
+static void shares_find_each_broken_row_once(void **state)
+{
+    enum { ROWS = 600 };
+    graph_fixture *fixture = *state;
+    int64_t from[ROWS], to[ROWS];
+    uint64_t before = 0;
+    add_rows(fixture, PERSON, rows_persons(fixture, 1, ROWS, 100, true));
+    add_rows(fixture, PERSON, rows_persons(fixture, 1, 4, 9, true)); /* four keys again */
+    for (uint32_t fragments = 1; fragments <= 4; fragments++) {
+        for (int64_t i = 0; i < ROWS; i++) {
+            from[i] = fragments;
+            to[i] = i; /* there is no person 0 */
+        }
+        add_rows(fixture, KNOWS, rows_knows(fixture, from, to, fragments < 4 ? ROWS : 1));
+        problems all = {0};
+        uint64_t layout = verify_share(fixture->graph, 0, 3, &all);
+        assert_true(fragments == 1 || all.count < 4 + fragments);
+        for (uint32_t index = 1; index < 3; index++)
+            assert_int_equal(verify_share(fixture->graph, index, 3, &all), layout);
+        assert_int_equal(all.count, 4 + fragments);
+        assert_int_equal(layout == before, fragments == 4); /* only large fragments are dealt out */
+        before = layout;
+    }
+}
+
 static void totals_that_do_not_fit_are_found(void **state)
 {
     graph_fixture *fixture = *state;
@@ -302,6 +337,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_flipped_byte_is_named_and_never_answered_from, make, unmake),
         cmocka_unit_test_setup_teardown(a_missing_file_is_named, make, unmake),
         cmocka_unit_test_setup_teardown(rows_that_break_rules_are_found, make, unmake),
+        cmocka_unit_test_setup_teardown(shares_find_each_broken_row_once, make, unmake),
         cmocka_unit_test_setup_teardown(totals_that_do_not_fit_are_found, make, unmake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

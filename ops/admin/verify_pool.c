@@ -1,0 +1,129 @@
+/*
+ * See verify_pool.h. Each of N shares is two tasks. One checks its share of the rows of every branch (st_verify_share).
+ * The other walks all logs and lists, and checks the data files whose names hash to its share.
+ */
+#include "ops/admin/verify_pool.h"
+#include "store/read/verify.h"
+
+#define WORKER_BYTES (UINT64_C(32) << 20) /* stored bytes that are worth a worker */
+
+typedef struct finding {
+    bool damaged;
+    uint64_t checked; /* objects, including those that are other shares' */
+    uint64_t layout;  /* st_verify_share */
+} finding;
+
+typedef struct share_check {
+    const op_task *task;
+    finding *found;
+    st_verify_share share;
+    st_path_set files;    /* data files met so far */
+    uint64_t others;      /* of them, those of other shares */
+    sluice_status status; /* of is_skipped, which cannot fail */
+    sluice_error *err;
+} share_check;
+
+static sluice_status note_damage(void *context, const char *object, const char *type, const char *problem,
+                                 sluice_error *err)
+{
+    share_check *check = context;
+    (void)object, (void)type, (void)problem, (void)err;
+    check->found->damaged = true;
+    return SLUICE_OK;
+}
+
+/* The names of an adjacency file's checks begin with its path and a space. */
+static bool is_skipped(void *context, const char *path)
+{
+    share_check *check = context;
+    bool first = false;
+    if (strncmp(path, "tables/", strlen("tables/")) != 0 || strstr(path, "/lists/"))
+        return false;
+    if (check->found->damaged || check->status != SLUICE_OK)
+        return true;
+    bool other = pf_xxh64_of(path, strcspn(path, " ")) % check->share.count != check->share.index;
+    check->status = st_path_set_add(&check->files, path, &first, check->err);
+    check->others += first && other;
+    if (check->status == SLUICE_OK)
+        check->status = st_watch_step(check->task->watch, first && !other, check->err);
+    return other;
+}
+
+static sluice_status check_files(share_check *check, sluice_error *err)
+{
+    finding *found = check->found;
+    sluice_status status =
+        st_graph_verify_new(check->task->call->graph, is_skipped, note_damage, check, &found->checked, err);
+    st_path_set_free(&check->files);
+    found->checked += check->others;
+    return status == SLUICE_OK ? check->status : status;
+}
+
+static sluice_status poll_cancelled(void *context, uint64_t objects, sluice_error *err)
+{
+    const share_check *check = context;
+    (void)objects;
+    return op_check_cancelled(check->task->call, err);
+}
+
+static sluice_status check_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    share_check *check = context;
+    st_verify verify = {.graph = check->task->call->graph,
+                        .each = note_damage,
+                        .watch = poll_cancelled,
+                        .context = check,
+                        .share = &check->share};
+    if (!name || check->found->damaged) /* the other task reports an unreadable ref */
+        return SLUICE_OK;
+    sluice_status status = st_verify_rows(&verify, name, incarnation, err);
+    st_path_set_free(&verify.reported);
+    check->found->layout = check->share.layout;
+    return status;
+}
+
+static sluice_status check_share(const op_task *task, void *context, sluice_error *err)
+{
+    uint32_t shares = task->count / 2;
+    share_check check = {
+        .task = task, .found = task->result, .share = {.index = task->index % shares, .count = shares}, .err = err};
+    (void)context;
+    return task->index < shares ? st_ref_list(task->call->graph, check_branch, &check, err) : check_files(&check, err);
+}
+
+/* Of the main branch; 0 if it cannot be read. */
+static uint64_t stored_bytes(st_graph *graph)
+{
+    st_snapshot *snapshot = NULL;
+    uint64_t bytes = 0;
+    if (st_snapshot_open(graph, NULL, NULL, &snapshot, NULL) != SLUICE_OK)
+        return 0;
+    for (uint32_t i = 0; i < snapshot->view->table_count; i++)
+        bytes += snapshot->view->tables[i].bytes;
+    st_snapshot_close(snapshot);
+    return bytes;
+}
+
+sluice_status op_verify_in_pool(op_call *call, op_work objects, bool *ret_intact, uint64_t *ret_checked,
+                                sluice_error *err)
+{
+    finding found[2 * OP_READ_WORKERS_MAX];
+    op_pool pool = {.run = check_share, .results = found, .result_size = sizeof *found, .work = objects};
+    *ret_intact = false;
+    if (!call->owns_process || call->hosted)
+        return SLUICE_OK;
+    PF_TRY(op_open(call, PF_READ, err));
+    PF_TRY(op_pool_workers(call, stored_bytes(call->graph), WORKER_BYTES, &pool.workers, err));
+    if (pool.workers < 2)
+        return SLUICE_OK;
+    pool.tasks = 2 * pool.workers;
+    sluice_status status = op_pool_run(call, &pool, err);
+    if (status == SLUICE_CANCELLED)
+        return status;
+    pf_error_clear(err); /* one process meets the same failure, or has the memory that a worker lacked */
+    *ret_intact = status == SLUICE_OK;
+    for (uint32_t i = 0; i < pool.tasks && *ret_intact; i++)
+        *ret_intact = !found[i].damaged && (i >= pool.workers || found[i].layout == found[0].layout);
+    *ret_checked = *ret_intact ? found[pool.workers].checked : 0;
+    return SLUICE_OK;
+}
