@@ -5,6 +5,7 @@
 #include "host/copy.h"
 #include "coord/control/backup.h"
 #include "ops/operation.h"
+#include "platform/s3.h"
 #include "platform/user_tree.h"
 #include "store/graph/internal.h"
 #include "store/schema/scalar.h"
@@ -185,9 +186,16 @@ sluice_status host_run_on_copy(co_call *connection, const co_call_job *job, cons
 {
     op_call *call = job->call;
     const char *name = call->path;
+    char temporary[PF_SPILL_PATH];
     pf_draft *draft = NULL;
     sluice_status status;
     *ret_hosted = true;
+    if (pf_is_s3_url(destination)) { /* the copy cannot lie beside it */
+        pf_spill_directory(temporary);
+        if (!temporary[0])
+            return pf_fail(err, SLUICE_IO, "a private directory cannot be created in TMPDIR");
+        destination = temporary;
+    }
     PF_TRY(pf_draft_open(destination, &draft, err));
     PF_GOTO(status, done, fetch(connection, *job, pf_draft_path(draft), ret_hosted, err));
     call->path = pf_draft_path(draft);

@@ -65,5 +65,6 @@ void op_on_info(void *context, const char *line);
 void op_on_reject(void *context, const char *input, uint64_t line, const char *code, const char *text);
 void op_on_progress(void *context, const wk_progress *now, int64_t elapsed_ms);
 bool op_on_cancelled(void *context);
+sluice_status op_on_waiting(void *context, sluice_error *err); /* op_check_cancelled */
 
 #endif

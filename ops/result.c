@@ -182,6 +182,11 @@ void op_on_reject(void *context, const char *input, uint64_t line, const char *c
     send_event(call, &event);
 }
 
+sluice_status op_on_waiting(void *context, sluice_error *err)
+{
+    return op_check_cancelled(context, err);
+}
+
 bool op_on_cancelled(void *context)
 {
     return op_check_cancelled(context, NULL) != SLUICE_OK;

@@ -180,6 +180,8 @@ static void copy_header(const char *line, size_t length, const char *name, char 
 static size_t receive_header(char *line, size_t size, size_t count, void *context)
 {
     transfer *own = context;
+    if (http_status(own) == 412) /* MinIO closes the connection without saying so, and a resend would be in doubt */
+        (void)own->s3->curl.easy_setopt(own->easy, CURLOPT_FORBID_REUSE, 1L);
     copy_header(line, size * count, "etag:", own->call->request->etag, PF_ETAG_BYTES);
     copy_header(line, size * count, "x-amz-bucket-region:", own->region, sizeof own->region);
     return size * count;

@@ -21,6 +21,7 @@ void pf_s3_files_close(pf_s3_files *files)
     close_copies(files);
     pf_objects_close(files->objects);
     free(files->bucket);
+    free(files->output_key);
     *files = (pf_s3_files){0};
 }
 
@@ -242,4 +243,41 @@ sluice_status pf_s3_download(pf_s3_files *files, const char *const *urls, size_t
         PF_TRY(download_from_bucket(files, urls + first, end - first, ret_copies + first, err));
     }
     return SLUICE_OK;
+}
+
+/* ---- uploading ---- */
+
+sluice_status pf_s3_output_open(pf_s3_files *files, const char *url, pf_output_mode mode, pf_output **ret_output,
+                                sluice_error *err)
+{
+    bool found = false;
+    pf_scratch *copy = NULL;
+    char path[32];
+    PF_TRY(mode == PF_OUTPUT_NEW ? find_object(files, url, &found, err) : use_bucket(files, url, err));
+    if (found)
+        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "an output already exists", "%s already exists", url);
+    close_copies(files);
+    free(files->output_key);
+    files->output_key = strdup(key_of(url));
+    if (!files->output_key)
+        return pf_fail_memory(err);
+    PF_TRY(add_copy(files, &copy, err));
+    (void)snprintf(path, sizeof path, PF_DESCRIPTOR_PATH, pf_scratch_descriptor(copy));
+    return pf_output_open(path, PF_OUTPUT_REPLACE, ret_output, err);
+}
+
+static sluice_status read_copy(void *context, uint64_t offset, void *bytes, size_t length, sluice_error *err)
+{
+    size_t got = 0;
+    PF_TRY(pf_scratch_read_at(context, offset, bytes, length, &got, err));
+    return got == length ? SLUICE_OK : pf_fail(err, SLUICE_IO, "the temporary copy of an output is truncated");
+}
+
+sluice_status pf_s3_output_close(pf_s3_files *files, pf_output *output, sluice_error *err)
+{
+    const pf_object_stream stream = {.context = *(pf_scratch **)(void *)files->copies.data, .read = read_copy};
+    pf_object_request put = {
+        .verb = PF_OBJECT_PUT, .key = files->output_key, .stream = &stream, .length = pf_output_bytes(output)};
+    PF_TRY(pf_output_close(output, false, err));
+    return pf_objects_run(files->objects, &put, 1, err);
 }

@@ -17,7 +17,8 @@ typedef struct pf_s3_files {
     /* Private */
     pf_objects *objects; /* of the bucket that was used last */
     char *bucket;        /* "s3://NAME" */
-    pf_buffer copies;    /* pf_scratch pointers */
+    char *output_key;
+    pf_buffer copies; /* pf_scratch pointers */
 } pf_s3_files;
 void pf_s3_files_close(pf_s3_files *files); /* and the copies that it made */
 
@@ -27,6 +28,12 @@ sluice_status pf_s3_expand(pf_s3_files *files, const char *url, const char *exce
 /* Downloads the objects in parallel. USAGE if one does not exist; INPUT_CHANGED if one is replaced meanwhile. */
 sluice_status pf_s3_download(pf_s3_files *files, const char *const *urls, size_t count, const pf_scratch **ret_copies,
                              sluice_error *err);
+
+/* An output that becomes an object, complete or not at all, in pf_s3_output_close. One may be open at a time. With
+ * PF_OUTPUT_NEW, ALREADY_EXISTS if the object exists now. pf_output_discard abandons it. */
+sluice_status pf_s3_output_open(pf_s3_files *files, const char *url, pf_output_mode mode, pf_output **ret_output,
+                                sluice_error *err);
+sluice_status pf_s3_output_close(pf_s3_files *files, pf_output *output, sluice_error *err);
 
 /* Is `url` the address `prefix` or below it? False unless both are s3:// addresses. */
 bool pf_s3_is_inside(const char *url, const char *prefix);

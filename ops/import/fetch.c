@@ -4,14 +4,9 @@
 #include "ops/import/import.h"
 #include "platform/watch.h"
 
-static sluice_status check_cancelled(void *context, sluice_error *err)
-{
-    return op_check_cancelled(context, err);
-}
-
 static pf_s3_files *files_of(imp_job *job)
 {
-    job->s3.proceed = check_cancelled;
+    job->s3.proceed = op_on_waiting;
     job->s3.context = job->call;
     return &job->s3;
 }

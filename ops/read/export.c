@@ -7,10 +7,12 @@
 #include "ops/output/rows.h"
 #include "ops/pool.h"
 #include "ops/query/sql.h"
+#include "platform/s3_files.h"
 #include <stdlib.h>
 
 static const op_field fields[] = {
-    {"directory", 0, OP_TEXT, "DIR", "the directory for the files", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
+    {"directory", 0, OP_TEXT, "DIR", "the directory, or s3://BUCKET/PREFIX, for the files",
+     OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
     {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
@@ -35,6 +37,8 @@ typedef struct export_job {
     st_watch watch; /* of a task */
     op_work count;  /* rows of all types, and bytes of the files that are whole */
     op_csv csv;
+    bool to_s3;
+    pf_s3_files s3;
 } export_job;
 
 static sluice_status show_progress(export_job *job, uint64_t rows, const pf_output *out, sluice_error *err)
@@ -108,14 +112,17 @@ done:
 }
 
 /* `type` NULL: all types, as GraphML. */
-static sluice_status open_file(const export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
+static sluice_status open_file(export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
 {
+    const char *directory = op_text(job->call, "directory");
+    bool has_slash = job->to_s3 && directory[strlen(directory) - 1] == '/'; /* two would be part of the key */
     pf_buffer path = {0};
     sluice_status status =
-        pf_buffer_append_format(&path, err, "%s/%s.%s%c", op_text(job->call, "directory"), type ? type->name : "graph",
+        pf_buffer_append_format(&path, err, "%s%s%s.%s%c", directory, has_slash ? "" : "/", type ? type->name : "graph",
                                 extensions[op_number(job->call, "format")], '\0');
     if (status == SLUICE_OK)
-        status = pf_output_open((const char *)path.data, job->mode, ret_out, err);
+        status = job->to_s3 ? pf_s3_output_open(&job->s3, (const char *)path.data, job->mode, ret_out, err)
+                            : pf_output_open((const char *)path.data, job->mode, ret_out, err);
     if (status == SLUICE_ALREADY_EXISTS)
         pf_hint(err, "--force replaces existing files");
     pf_buffer_free(&path);
@@ -141,7 +148,7 @@ static sluice_status export_type(export_job *job, const st_type_def *type, expor
     job->count.done += ret_file->rows;
     job->count.bytes += ret_file->bytes;
     if (status == SLUICE_OK)
-        return pf_output_close(out, true, err);
+        return job->to_s3 ? pf_s3_output_close(&job->s3, out, err) : pf_output_close(out, true, err);
     pf_output_discard(out);
     return status;
 }
@@ -181,7 +188,8 @@ static sluice_status export_all(export_job *job, bool one_file, exported *files,
                     .work = job->count};
     if (one_file)
         return export_type(job, NULL, files, err);
-    PF_TRY(count_workers(job->call, &pool.workers, err));
+    if (!job->to_s3)
+        PF_TRY(count_workers(job->call, &pool.workers, err));
     for (uint32_t i = 0; i < schema->type_count; i++) {
         pf_output *out = NULL;
         if (pool.workers < 2)
@@ -227,7 +235,9 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     export_job job = {.call = call,
                       .mode = op_given(call, "force") ? PF_OUTPUT_SWAP : PF_OUTPUT_NEW,
                       .count = {.unit = "rows"},
-                      .csv = {.spreadsheet = op_given(call, "spreadsheet")}};
+                      .csv = {.spreadsheet = op_given(call, "spreadsheet")},
+                      .to_s3 = pf_is_s3_url(op_text(call, "directory")),
+                      .s3 = {.proceed = op_on_waiting, .context = call}};
     uint64_t rows = 0;
     bool one_file = strcmp(extensions[op_number(call, "format")], "graphml") == 0;
     if (job.csv.spreadsheet && op_number(call, "format") != 0)
@@ -240,7 +250,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         return SLUICE_USAGE;
     }
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
-    sluice_status status = pf_output_make_folder(op_text(call, "directory"), err);
+    sluice_status status = job.to_s3 ? SLUICE_OK : pf_output_make_folder(op_text(call, "directory"), err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
         return status;
     for (uint32_t i = 0; i < schema->type_count; i++) {
@@ -252,6 +262,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     if (status == SLUICE_OK)
         status = report_files(call, one_file, files, err);
     free(files);
+    pf_s3_files_close(&job.s3);
     return status;
 }
 

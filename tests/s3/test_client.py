@@ -73,7 +73,9 @@ class Client(S3Test):
     def test_conditions(self):
         self.connect()
         first = self.ask("put", "k", self.write("1", "one"), "*", outcome="done")["etag"]
-        self.ask("put", "k", self.write("2", "two"), "*", outcome="refused")
+        for _ in range(10):
+            self.ask("put", "k", self.write("2", "two" * 1000), "*", outcome="refused")
+        self.write("2", "two")
         self.ask("put", "k", "2", first, outcome="done")
         self.ask("put", "k", self.write("3", "three"), first, outcome="refused")
         self.assertEqual(self.stored("k"), b"two")

@@ -112,6 +112,25 @@ class Files(S3Test):
                 self.assertNotIn(SECRET, said)
         self.assertEqual(self.ids(), [])
 
+    def test_export_and_load_again(self):
+        self.init(SCHEMA)
+        self.load("P=" + self.write("p.csv", "id,city\n1,a\n2,\n"), "K=" + self.write("k.csv", "from,to\n1,2\n"))
+        for kind in ("csv", "parquet"):
+            self.done("export", "G", self.url("out/"), "--format", kind)
+            self.init(SCHEMA, kind)
+            self.load(*(f"{name}={self.url(f'out/{name}.{kind}')}" for name in "PK"), graph=kind)
+            self.assertEqual(self.content(kind), self.content())
+        self.put({"out/P.csv": "mine"})
+        self.assertIn("--force", self.refused(8, "export", "G", self.url("out")).err)
+        proxy = self.use_proxy(lambda request: (403, "AccessDenied"))
+        self.refused(2, "export", "G", self.url("out"), "--force")
+        self.assertEqual(self.server.get(self.bucket, "out/P.csv"), b"mine")
+        proxy.rule = None
+        self.done("export", "G", self.url("out"), "--force", "--workers", "2")
+        self.done("export", "G", "local")
+        self.assertEqual(self.server.get(self.bucket, "out/P.csv").decode(), self.read("local/P.csv"))
+        self.assertEqual(len(self.server.sizes(self.bucket)), 4)
+
 
 if __name__ == "__main__":
     main()

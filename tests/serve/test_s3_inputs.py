@@ -18,9 +18,11 @@ class Inputs(ApiTest):
         for words in (
             ("load", "G", f"P=s3://{bucket}/1.csv"),
             ("load", self.url(), f"P=s3://{bucket}/2*"),
+            ("export", self.url(), f"s3://{bucket}/out"),
         ):
             result = self.say(self.start(*words))
             self.assertEqual(result.code, 0, result.err)
+        self.assertEqual(len(store.get(bucket, "out/P.csv").splitlines()), 3)
 
         connection = self.connect()
         self.addCleanup(connection.close)
