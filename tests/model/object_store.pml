@@ -20,14 +20,8 @@
 #define EXPIRED_PIN_RECORDED  12
 #define PINNED_BRANCH_REMOVED 13
 
-/* The short form has one collector, and its second writer only loads into main or deletes the other branch. */
-#ifdef LONG
-#define COLLECTORS (2)
-#define DOES_ALL(w) true
-#else
-#define COLLECTORS (1)
-#define DOES_ALL(w) (w == 0)
-#endif
+/* Unless SYMMETRIC is set, the second writer only loads into main or deletes the other branch. */
+#define DOES_ALL(w) (w == 0 || SYMMETRIC)
 
 #define OLD  (1 << 0)
 #define HEAD (1 << 1)

@@ -9,19 +9,31 @@ fi
 directory=$(mktemp -d -p "${SLUICE_TEST_DIR:-$SLUICE_BUILD_DIR}" model-XXXXXX)
 trap 'rm -rf "$directory"' EXIT
 cd "$directory"
-form=SHORT optimize=-O0 table=-w20
-[ -z "${SLUICE_LONG-}" ] || form=LONG optimize=-O2 table=-w26
-spin -D$form -a "$model"
-gcc -w $optimize -DSAFETY -o pan pan.c
+
+build() { # COLLECTORS SYMMETRIC OPTIMIZATION
+  spin -DCOLLECTORS="$1" -DSYMMETRIC="$2" -a "$model"
+  gcc -w "$3" -DSAFETY -DMEMLIM=3000 -o pan pan.c
+}
 
 expect() {
-  DEFECT=$1 ./pan -n $table >output || true
+  DEFECT=$1 ./pan -n -w22 >output || true
   grep -q "$2" output || { echo "defect $1: expected $2" && cat output && exit 1; }
 }
 
-expect 0 'errors: 0$'
-! grep -E 'too small|not completed|out of memory' output || exit 1
-grep 'states, stored' output
+holds() {
+  expect 0 'errors: 0$'
+  ! grep -E 'too small|not completed|out of memory' output || exit 1
+  grep 'states, stored' output
+}
+
+if [ -n "${SLUICE_LONG-}" ]; then
+  build 1 true -O2
+  holds
+  build 2 false -O2
+  holds
+fi
+build 1 false -O0
+holds
 awk '/^#define [A-Z_]+ +[0-9]+$/ { print $3 }' "$model" | while read -r defect; do
   expect "$defect" 'assertion violated'
 done
