@@ -90,6 +90,7 @@ typedef struct co_write {
     co_attempt *attempt;
     st_snapshot *base;    /* pinned, after A */
     uint32_t plan_number; /* new for each plan, also of another conductor of the job: staged names of a plan carry it */
+    bool row_records;     /* a small mutation, and the branch's log takes them */
     /* filled by the plan half: */
     st_delta delta;    /* the machine has filled commit's id, operation, request, kind, actor, message, minted time, and
                         * the schema identity: the plan adds counts, edits, change sets, perhaps a new

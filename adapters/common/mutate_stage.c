@@ -10,6 +10,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/row_block.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
@@ -163,6 +164,8 @@ static sluice_status attach_rows(table_edit *table, uint32_t count, const row_co
         add->low = ids[0];
         add->high = ids[count - 1];
     }
+    if (job->write->row_records)
+        return st_row_block_encode(from->specs, from->views, from->count, &add->fragment, err);
     return st_workspace_encode(job->graph, schema, table->type->def->table, from->specs, from->views, from->count,
                                &add->fragment, err);
 }
@@ -339,6 +342,7 @@ static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count,
         PF_TRY(gather(&tables[i], err));
     for (uint32_t i = 0; i < count && fits; i++)
         PF_TRY(attach_all(&tables[i], &bytes, &fits, err));
+    job->write->delta.in_rows = fits && job->write->row_records;
     if (!fits) {
         PF_TRY(co_write_need_attempt(job->write, err));
         job->write->arms = true;

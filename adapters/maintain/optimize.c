@@ -12,6 +12,7 @@
 #include "platform/disk_usage.h"
 #include "platform/failpoint.h"
 #include "store/state/codec.h" /* st_add_copy */
+#include "store/state/places.h"
 #include "worker/maintain/compact.h"
 #include "worker/maintain/neighbourhood.h"
 #include "worker/sink/sink.h"
@@ -136,7 +137,7 @@ sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, con
         dead += dead_bytes(list, i);
     }
     *ret_wanted = (options->if_fragments > 0 && small >= options->if_fragments) ||
-                  (options->if_edits > 0 && entry->edit_count >= options->if_edits) ||
+                  (options->if_edits > 0 && st_places_edits(entry->edits, entry->edit_count) >= options->if_edits) ||
                   (options->if_dead > 0 && dead >= options->if_dead);
     return SLUICE_OK;
 }

@@ -18,6 +18,7 @@ sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf
     size_t start = buffer->length;
     memcpy(head, magic, sizeof magic);
     PF_TRY(pf_buffer_append(buffer, head, sizeof head, err));
+    PF_ALWAYS(!delta->in_rows);
     PF_TRY(co_read_set_encode(reads, buffer, err));
     size_t reads_end = buffer->length;
     PF_TRY(st_delta_encode(delta, buffer, err));

@@ -460,7 +460,9 @@ static sluice_status add_group_folds(co_run *run, sluice_error *err)
         const st_delta *guest = &run->leading->guests[i]->run.write.delta;
         status = pf_buffer_append(&edits, guest->edits, guest->edit_count * sizeof *guest->edits, err);
     }
-    st_delta group = {.edits = (void *)edits.data, .edit_count = (uint32_t)(edits.length / sizeof *own->edits)};
+    st_delta group = {.edits = (void *)edits.data,
+                      .edit_count = (uint32_t)(edits.length / sizeof *own->edits),
+                      .in_rows = own->in_rows};
     if (status == SLUICE_OK)
         status = add_folds(run, &group, err);
     own->folds = group.folds;
@@ -550,6 +552,7 @@ sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err
     PF_TRY(judge_left(run, err));
     PF_TRY(co_run_check(run, err));
     PF_TRY(start_plan(run, err));
+    run->write.row_records = run->adapter->plan_text && !run->write.arms && st_log_version(run->log) >= 2;
     sluice_status status = run->adapter->plan(run->context, &run->write, err);
     if (status == SLUICE_KEY_CONFLICT)
         hint_at_twin(run, err);

@@ -18,18 +18,16 @@
 #include "platform/digest.h"
 #include "platform/volume.h"
 #include "store/arrow/column.h"
-#include "store/fragment/shared_bytes.h"
 
 /* What an edit records about a fragment. */
 typedef struct st_fragment_info {
     char name[64]; /* file name below tables/<id>/fragments/: "<attempt id>-<n>.arrow" */
     uint64_t rows;
-    uint64_t bytes;          /* of the file */
-    pf_sha256 footer;        /* digest of the footer */
-    bool explicit_ids;       /* has columns _row_id and _commit (else ids are bound: first id + position) */
-    bool attached;           /* no file: it is an attachment of the record that publishes it */
-    uint8_t *content;        /* attached: its bytes, the st_edit_add's that this stands in; NULL while not at hand */
-    st_shared_bytes *within; /* not NULL: `content` lies in these, and stands for one of their owners */
+    uint64_t bytes;    /* of the file */
+    pf_sha256 footer;  /* digest of the footer */
+    bool explicit_ids; /* has columns _row_id and _commit (else ids are bound: first id + position) */
+    bool attached;     /* no file: it is an attachment of the record that publishes it */
+    uint8_t *content;  /* attached: its bytes, the st_edit_add's that this stands in; NULL while not at hand */
 } st_fragment_info;
 void st_fragment_drop_content(st_fragment_info *info);
 

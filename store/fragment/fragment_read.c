@@ -11,6 +11,7 @@
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/row_block.h"
 #include "store/fragment/sealed.h"
 
 #include <inttypes.h>
@@ -100,14 +101,11 @@ static sluice_status check_identity(const st_fragment *fragment, const st_arrow_
     return SLUICE_OK;
 }
 
-static sluice_status take_columns(st_fragment *fragment, const st_arrow_footer *footer, sluice_error *err)
+/* After the specs are set. */
+static sluice_status index_columns(st_fragment *fragment, sluice_error *err)
 {
-    sluice_error inner = {0};
     uint32_t node = 0;
 
-    sluice_status status = st_arrow_specs_from_schema(&footer->schema, &fragment->specs, &fragment->columns, &inner);
-    if (status != SLUICE_OK)
-        return blame(fragment, status, &inner, err);
     fragment->nodes = calloc((size_t)fragment->columns + 1, sizeof *fragment->nodes);
     fragment->buffers = calloc((size_t)fragment->columns + 1, sizeof *fragment->buffers);
     if (!fragment->nodes || !fragment->buffers)
@@ -121,6 +119,13 @@ static sluice_status take_columns(st_fragment *fragment, const st_arrow_footer *
         fragment->buffers_per_batch += buffers;
     }
     return SLUICE_OK;
+}
+
+static sluice_status take_columns(st_fragment *fragment, const st_arrow_footer *footer, sluice_error *err)
+{
+    sluice_error inner = {0};
+    sluice_status status = st_arrow_specs_from_schema(&footer->schema, &fragment->specs, &fragment->columns, &inner);
+    return status == SLUICE_OK ? index_columns(fragment, err) : blame(fragment, status, &inner, err);
 }
 
 /* A row of `count` checksums in hexadecimal. */
@@ -189,19 +194,20 @@ static sluice_status take_batches(st_fragment *fragment, const st_arrow_footer *
     }
     if (at != end_at || (rows && *rows) || memcmp(fragment->map.data + at, end, sizeof end) != 0)
         return st_sealed_damaged(err, fragment->path, "its batches do not end where the footer begins");
-    size_t columns;
-    if (!pf_mul_size(fragment->batch_count, fragment->columns, &columns))
-        return pf_fail_memory(err);
-    fragment->cache = calloc(columns + 1, sizeof *fragment->cache);
-    fragment->ready = calloc(columns + 1, sizeof *fragment->ready);
-    return fragment->cache && fragment->ready ? SLUICE_OK : pf_fail_memory(err);
+    return SLUICE_OK;
+}
+
+static bool is_row_block(const st_fragment *fragment)
+{
+    return fragment->copy && fragment->map.length > 0 && fragment->copy[0] == ST_ROW_BLOCK_TAG;
 }
 
 static bool has_same_schema(const st_fragment *fragment, const st_fragment *like)
 {
     if (!like || !like->copy || !fragment->copy || like->batch_count == 0)
         return false;
-    uint64_t end = like->batches[0].block.offset;
+    uint64_t end =
+        is_row_block(like) ? st_row_block_schema_length(like->copy, like->map.length) : like->batches[0].block.offset;
     return end <= fragment->map.length && memcmp(fragment->copy, like->copy, (size_t)end) == 0;
 }
 
@@ -243,14 +249,42 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     PF_GOTO(status, done,
             take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_SUMS,
                            (uint64_t)footer.batch_count * fragment->buffers_per_batch, &fragment->checksums, err));
-    PF_GOTO(status, done, take_batches(fragment, &footer, err));
-    bool explicit_ids = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID) >= 0 &&
-                        st_fragment_find_name(fragment, ST_FRAGMENT_COMMIT) >= 0;
-    if (fragment->rows != info->rows || explicit_ids != info->explicit_ids)
-        status = st_sealed_damaged(err, fragment->path, "it contradicts the edit");
+    status = take_batches(fragment, &footer, err);
 done:
     st_arrow_footer_free(&footer);
     return status;
+}
+
+static sluice_status decode_row_block(st_fragment *fragment, uint64_t rows, st_fragment *like, sluice_error *err)
+{
+    if (has_same_schema(fragment, like)) {
+        share_columns(fragment, like);
+    } else {
+        PF_TRY(st_row_block_specs(fragment->copy, fragment->map.length, &fragment->specs, &fragment->columns, err));
+        PF_TRY(index_columns(fragment, err));
+    }
+    fragment->batches = malloc(sizeof *fragment->batches);
+    if (!fragment->batches)
+        return pf_fail_memory(err);
+    fragment->batches[0] = (stored_batch){.block.body_length = fragment->map.length, .rows = rows, .decoded = true};
+    fragment->batch_count = 1;
+    fragment->rows = rows;
+    return st_row_block_layout(fragment->copy, fragment->map.length, fragment->specs, fragment->columns, rows,
+                               &fragment->batches[0].layout, err);
+}
+
+static sluice_status finish_opening(st_fragment *fragment, const st_fragment_info *info, sluice_error *err)
+{
+    size_t columns;
+    bool explicit_ids = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID) >= 0 &&
+                        st_fragment_find_name(fragment, ST_FRAGMENT_COMMIT) >= 0;
+    if (fragment->rows != info->rows || explicit_ids != info->explicit_ids)
+        return st_sealed_damaged(err, fragment->path, "it contradicts the edit");
+    if (!pf_mul_size(fragment->batch_count, fragment->columns, &columns))
+        return pf_fail_memory(err);
+    fragment->cache = calloc(columns + 1, sizeof *fragment->cache);
+    fragment->ready = calloc(columns + 1, sizeof *fragment->ready);
+    return fragment->cache && fragment->ready ? SLUICE_OK : pf_fail_memory(err);
 }
 
 /* The bytes of an attached fragment, copied to where buffers are aligned. */
@@ -274,7 +308,9 @@ static sluice_status map_and_open(pf_volume *volume, uint64_t table, const st_fr
         PF_TRY(map_content(fragment, info, err));
     else
         PF_TRY(st_sealed_map(volume, fragment->path, info->bytes, &fragment->map, err));
-    return open_mapped(fragment, table, info, like, err);
+    PF_TRY(is_row_block(fragment) ? decode_row_block(fragment, info->rows, like, err)
+                                  : open_mapped(fragment, table, info, like, err));
+    return finish_opening(fragment, info, err);
 }
 
 static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
@@ -338,12 +374,8 @@ void st_fragment_drop_unpacked(st_fragment *fragment)
 
 void st_fragment_drop_content(st_fragment_info *info)
 {
-    if (info->content && info->within)
-        st_shared_bytes_release(info->within);
-    else
-        free(info->content);
+    free(info->content);
     info->content = NULL;
-    info->within = NULL;
 }
 
 void st_fragment_close(st_fragment *fragment)
@@ -543,7 +575,7 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
                         .length = from->block.body_length,
                         .batch = &from->layout,
                         .context = &context,
-                        .touch = touch};
+                        .touch = is_row_block(fragment) ? NULL : touch};
     sluice_error inner = {0};
     sluice_status status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column],
                                          fragment->buffers[column], owned, ret_column, &inner);
@@ -582,7 +614,8 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
     const stored_batch *in = &fragment->batches[number];
     const uint8_t *body = fragment->map.data + in->block.offset + in->block.metadata_length;
 
-    PF_TRY(check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err));
+    if (!is_row_block(fragment))
+        PF_TRY(check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err));
     PF_TRY(decode_batch(fragment, number, err));
     for (uint32_t i = 0; i < fragment->columns; i++) {
         st_ipc_owned owned = {0}; /* of this column only, so that verify needs little memory */
@@ -591,7 +624,7 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
         st_ipc_owned_free(&owned);
         PF_TRY(status);
     }
-    for (uint32_t i = 0; i < in->layout.buffer_count; i++) {
+    for (uint32_t i = 0; !is_row_block(fragment) && i < in->layout.buffer_count; i++) {
         const st_arrow_buffer *buffer = &in->layout.buffers[i];
         uint64_t end = buffer->offset + buffer->length, padding = (0 - end) & (ST_IPC_ALIGNMENT - 1);
         if (!st_all_zero(body + end, padding))
@@ -602,7 +635,8 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
 
 sluice_status st_fragment_verify(st_fragment *fragment, sluice_error *err)
 {
-    PF_TRY(verify_start(fragment, err));
+    if (!is_row_block(fragment))
+        PF_TRY(verify_start(fragment, err));
     for (uint32_t i = 0; i < fragment->batch_count; i++)
         PF_TRY(verify_batch(fragment, i, err));
     return SLUICE_OK;

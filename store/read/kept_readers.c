@@ -14,10 +14,11 @@
 #include "platform/mappings.h"
 #include "store/read/reader.h"
 #include "store/state/page.h"
+#include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define FRAGMENTS_MAX 8192u                 /* of all kept readers */
+#define FRAGMENTS_MAX 16384u                /* of all kept readers */
 #define ENTRIES_MAX   (1u << 19)            /* hashes of rows that they have made */
 #define ATTACHED_MAX  (UINT64_C(16) << 20)  /* bytes of the rows of records in their lists */
 #define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that they keep open */
@@ -91,14 +92,18 @@ static bool fits(budget taken, const budget *more)
 }
 
 /* Those that were used longest ago go. False: it is too large by itself. */
-static bool make_room(kept_readers *all, const st_table_reader *reader, budget *ret_takes)
+static bool make_room(kept_readers *all, st_table_reader *reader, budget *ret_takes)
 {
     kept_reader *before = find(all, reader->table);
-    *ret_takes = (budget){.fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries};
-    for (uint32_t i = 0; i < reader->list.count; i++)
-        if (reader->list.fragments[i].fragment.attached)
-            /* an open one has a copy */
-            ret_takes->attached += reader->list.fragments[i].fragment.bytes * (reader->opened[i].fragment ? 2u : 1u);
+    for (; reader->counted < reader->list.count; reader->counted++) {
+        const st_fragment_info *info = &reader->list.fragments[reader->counted].fragment;
+        if (info->attached)
+            reader->attached_bytes += 2 * info->bytes; /* an open one has a copy */
+        else
+            reader->staged_end = reader->counted + 1;
+    }
+    *ret_takes = (budget){
+        .fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries, .attached = reader->attached_bytes};
     if (!fits((budget){0}, ret_takes))
         return false;
     if (before)
@@ -120,7 +125,7 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
 {
     uint64_t mapped = 0;
     st_table_reader_free_initials(reader);
-    for (uint32_t i = reader->list.count; i-- > 0;) {
+    for (uint32_t i = reader->staged_end; i-- > 0;) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         if (!reader->opened[i].fragment || info->attached)
             continue;
@@ -177,11 +182,6 @@ static bool same_pages(const kept_reader *kept, const st_table_entry *entry)
     return kept->page_count == entry->page_count && st_list_refs_equal(kept->pages, entry->pages, kept->page_count);
 }
 
-static bool leads(const kept_reader *kept, const st_table_entry *entry)
-{
-    return kept->edit_count <= entry->edit_count && st_edit_places_equal(kept->edits, entry->edits, kept->edit_count);
-}
-
 typedef struct extension {
     st_table_reader *reader;
     uint32_t covered; /* fragments of its list that have a place in `opened` */
@@ -216,13 +216,20 @@ static sluice_status find_living(void *context, uint64_t row, bool *ret_found, u
 static bool extend(st_graph *graph, kept_reader *kept, const st_table_entry *entry)
 {
     extension at = {kept->reader, kept->reader->list.count};
-    bool extended = false;
-    if (!same_pages(kept, entry) || !leads(kept, entry))
+    if (!same_pages(kept, entry) ||
+        !st_places_start_with(entry->edits, entry->edit_count, kept->edits, kept->edit_count))
         return false;
-    if (st_table_extend(graph, entry->id, entry->edits + kept->edit_count, entry->edit_count - kept->edit_count,
-                        find_living, &at, &at.reader->list, &extended, NULL) == SLUICE_OK &&
-        cover(&at, NULL) == SLUICE_OK)
-        return extended;
+    if (entry->edit_count == 0)
+        return true;
+    st_edit_place *rest = malloc(entry->edit_count * sizeof *rest);
+    if (!rest)
+        return false;
+    memcpy(rest, entry->edits, entry->edit_count * sizeof *rest);
+    uint32_t count = st_places_drop(rest, entry->edit_count, kept->edits, kept->edit_count);
+    bool extended = st_table_extend(graph, entry->id, rest, count, find_living, &at, &at.reader->list);
+    free(rest);
+    if (extended && cover(&at, NULL) == SLUICE_OK)
+        return true;
     st_table_list_cut(&at.reader->list, at.covered); /* nothing is opened in the others */
     return false;
 }

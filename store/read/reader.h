@@ -46,6 +46,9 @@ struct st_table_reader {
     const st_type_def *type;
     uint64_t table;
     st_table_list list;
+    /* For keeping it: of the first `counted` fragments, the size of the attached ones and the end of the others. */
+    uint32_t counted, staged_end;
+    uint64_t attached_bytes;
     unsigned probed;              /* for which uses it was asked: 1 << st_run_use */
     st_opened *opened;            /* per fragment of the list */
     st_attached_index *attached;  /* one for each use that was probed */

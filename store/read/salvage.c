@@ -16,6 +16,7 @@
 #include "store/state/commit_edit.h"
 #include "store/state/list.h"
 #include "store/state/list_edit.h"
+#include "store/state/places.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -135,37 +136,51 @@ static sluice_status apply_rest(st_salvage *salvage, st_list *list, st_bound_edi
     return status == SLUICE_OK || st_salvage_is_damage(status) ? SLUICE_OK : hand_on(&local, err);
 }
 
+typedef struct applying {
+    st_salvage *salvage;
+    st_list *list;
+    char object[OBJECT_ROOM];
+} applying;
+
+static sluice_status apply_edit(void *context, st_bound_edit *bound, uint32_t number, sluice_error *err)
+{
+    applying *at = context;
+    sluice_error local = {0};
+    (void)number;
+    sluice_status status = st_list_apply(at->list, bound, &local);
+    if (st_salvage_is_damage(status))
+        return apply_rest(at->salvage, at->list, bound, at->object, local.message, err);
+    return status == SLUICE_OK ? SLUICE_OK : hand_on(&local, err);
+}
+
+/* `place` lies in one record. */
+static sluice_status apply_place(applying *at, const st_edit_place *place, sluice_error *err)
+{
+    st_edit_reader reader = {.graph = at->list->graph};
+    sluice_error local = {0};
+    (void)snprintf(at->object, sizeof(at->object), "branches/%llu, generation %llu",
+                   (unsigned long long)place->incarnation, (unsigned long long)place->generation);
+    sluice_status status = st_edits_each(&reader, at->list->table, place, 1, apply_edit, at, &local);
+    st_edit_reader_close(&reader);
+    if (!st_salvage_is_damage(status))
+        return status == SLUICE_OK ? SLUICE_OK : hand_on(&local, err);
+    at->salvage->deletions_unknown = true;
+    return st_salvage_lose(
+        at->salvage, at->object, err,
+        "a change to the table: the rows that it added are lost, those that it deleted may reappear (%s)",
+        local.message);
+}
+
 static sluice_status apply_edits(st_salvage *salvage, st_list *list, const st_table_entry *entry, sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < entry->edit_count && status == SLUICE_OK; i++) {
-        const st_edit_place *place = &entry->edits[i];
-        st_edit_reader reader = {.graph = list->graph};
-        st_bound_edit bound = {0};
-        sluice_error local = {0};
-        char object[OBJECT_ROOM];
-        (void)snprintf(object, sizeof(object), "branches/%llu, generation %llu", (unsigned long long)place->incarnation,
-                       (unsigned long long)place->generation);
-        status = st_edit_reader_read(&reader, place, list->table, &bound, &local);
-        if (st_salvage_is_damage(status)) {
-            salvage->deletions_unknown = true;
-            status = st_salvage_lose(
-                salvage, object, err,
-                "a change to the table: the rows that it added are lost, those that it deleted may reappear (%s)",
-                local.message);
-        } else if (status == SLUICE_OK) {
-            status = st_list_apply(list, &bound, &local);
-            if (st_salvage_is_damage(status))
-                status = apply_rest(salvage, list, &bound, object, local.message, err);
-            else if (status != SLUICE_OK)
-                status = hand_on(&local, err);
-        } else {
-            status = hand_on(&local, err);
-        }
-        st_edit_free(&bound.edit);
-        st_edit_reader_close(&reader);
+    applying at = {.salvage = salvage, .list = list};
+    for (uint32_t i = 0; i < entry->edit_count; i++) {
+        st_edit_place place = entry->edits[i];
+        place.generations = place.generations > 0;
+        for (uint32_t k = 0; k == 0 || k < entry->edits[i].generations; k++, place.generation++)
+            PF_TRY(apply_place(&at, &place, err));
     }
-    return status;
+    return SLUICE_OK;
 }
 
 typedef struct taking {

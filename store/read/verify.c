@@ -16,6 +16,7 @@
 #include "store/state/commit_edit.h"
 #include "store/state/lineage.h"
 #include "store/state/page.h"
+#include "store/state/places.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,18 +213,23 @@ static sluice_status check_commit(branch_walk *walk, const st_record *record, co
                       : SLUICE_OK;
 }
 
+typedef struct edit_check {
+    st_verify *verify;
+    const st_gone *gone;
+} edit_check;
+
+static sluice_status check_edit(void *context, st_bound_edit *bound, uint32_t number, sluice_error *err)
+{
+    const edit_check *check = context;
+    return st_verify_edit(check->verify, &bound->edit, check->gone, st_gone_step(number), err);
+}
+
 /* Takes `gone` over. */
 static sluice_status check_edits(st_verify *verify, st_edit_reader *reader, const st_table_entry *entry, st_gone *gone,
                                  sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < entry->edit_count && status == SLUICE_OK; i++) {
-        st_bound_edit bound = {0};
-        status = st_edit_reader_read(reader, &entry->edits[i], entry->id, &bound, err);
-        if (status == SLUICE_OK)
-            status = st_verify_edit(verify, &bound.edit, gone, st_gone_step(i), err);
-        st_edit_free(&bound.edit);
-    }
+    sluice_status status =
+        st_edits_each(reader, entry->id, entry->edits, entry->edit_count, check_edit, &(edit_check){verify, gone}, err);
     st_gone_free(gone);
     return status;
 }

@@ -24,27 +24,44 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b)
     return true;
 }
 
-/* A fragment that lies in a record becomes a file of its own, the same bytes. */
+/* Writes the one batch of an attached fragment as a file. */
+static sluice_status write_file(pf_volume *volume, uint64_t table, st_fragment *from, const char *name,
+                                st_fragment_info *ret_info, sluice_error *err)
+{
+    uint32_t count = st_fragment_columns(from);
+    st_fragment_writer *writer = NULL;
+    sluice_status status = SLUICE_OK;
+    st_column *columns = calloc((size_t)count + 1, sizeof *columns);
+    if (!columns)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < count; i++)
+        PF_GOTO(status, done, st_fragment_column(from, 0, i, &columns[i], err));
+    PF_GOTO(status, done,
+            st_fragment_create(volume, table, name, count > 0 ? st_fragment_spec(from, 0) : NULL, count, false, &writer,
+                               err));
+    PF_GOTO(status, done, st_fragment_write(writer, columns, st_fragment_batch_rows(from, 0), err));
+    status = st_fragment_finish(writer, ret_info, err);
+    writer = NULL;
+done:
+    st_fragment_abandon(writer);
+    free(columns);
+    return status;
+}
+
+/* A fragment that lies in a record becomes a file of its own. */
 static sluice_status stage_attached(st_graph *graph, uint64_t table, const char *stem, uint32_t i,
                                     st_fragment_info *fragment, sluice_error *err)
 {
-    pf_volume *volume = st_graph_volume(graph);
-    pf_file *file = NULL;
-    char path[160];
-    if (!fragment->content)
-        return pf_fail(err, SLUICE_INTERNAL, "an attached fragment without its bytes");
-    (void)snprintf(fragment->name, sizeof(fragment->name), "%s-a%u.arrow", stem, (unsigned)i);
-    (void)snprintf(path, sizeof(path), "tables/%llu/fragments/%s", (unsigned long long)table, fragment->name);
-    PF_TRY(pf_create(volume, path, &file, err));
-    sluice_status status = pf_write(file, 0, fragment->content, (size_t)fragment->bytes, err);
-    if (status == SLUICE_OK)
-        status = pf_sync(file, err);
-    sluice_status closed = pf_close(file, status == SLUICE_OK ? err : NULL);
-    PF_TRY(status);
-    PF_TRY(closed);
+    st_fragment *opened = NULL;
+    char name[sizeof fragment->name];
+    (void)snprintf(name, sizeof name, "%s-a%u.arrow", stem, (unsigned)i);
+    PF_TRY(st_fragment_open(st_graph_volume(graph), table, fragment, &opened, err));
     st_fragment_drop_content(fragment);
-    fragment->attached = false;
-    return SLUICE_OK;
+    sluice_status status = st_fragment_batches(opened) == 1
+                               ? write_file(st_graph_volume(graph), table, opened, name, fragment, err)
+                               : pf_fail(err, SLUICE_CORRUPT, "an attached fragment does not have one batch");
+    st_fragment_close(opened);
+    return status;
 }
 
 static sluice_status adopt_one(st_graph *graph, uint64_t table, const st_table_list *list, uint32_t i, const char *stem,

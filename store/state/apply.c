@@ -5,6 +5,7 @@
 #include "store/state/apply.h"
 #include "platform/check.h"
 #include "store/state/page.h"
+#include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -131,6 +132,9 @@ sluice_status st_entries_apply(st_entries *entries, const st_schema *schema, con
     st_table_entry *entry = &entries->items[at];
     PF_TRY(st_table_entry_own(entry, err));
     PF_TRY(add_totals(entry, edit, err));
+    *ret_changed = at;
+    if (entry->edit_count > 0 && st_place_extend(&entry->edits[entry->edit_count - 1], place))
+        return SLUICE_OK;
     st_edit_place *places = realloc(entry->edits, ((size_t)entry->edit_count + 1) * sizeof(*places));
     if (!places)
         return pf_fail_memory(err);
@@ -139,6 +143,5 @@ sluice_status st_entries_apply(st_entries *entries, const st_schema *schema, con
         entry->page_count = entry->edit_count = 0;
     entry->edits[entry->edit_count++] = *place;
     entry->spans = entry->edit_count >= ST_SPANS_FROM;
-    *ret_changed = at;
     return SLUICE_OK;
 }

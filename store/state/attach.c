@@ -18,9 +18,12 @@ sluice_status st_attach(st_attachments *list, pf_buffer *bytes, const void *cont
         list->items = items;
         list->capacity = capacity;
     }
-    PF_TRY(pf_buffer_align(bytes, ST_ATTACHMENT_ALIGN, err));
+    if (!list->packed)
+        PF_TRY(pf_buffer_align(bytes, ST_ATTACHMENT_ALIGN, err));
     st_attachment *item = &list->items[list->count];
-    *item = (st_attachment){.offset = bytes->length, .length = length, .check = pf_xxh128_of(content, length)};
+    *item = (st_attachment){.offset = bytes->length, .length = length};
+    if (!list->packed)
+        item->check = pf_xxh128_of(content, length);
     PF_TRY(pf_buffer_append(bytes, content, length, err));
     *ret_number = list->count++;
     return SLUICE_OK;
@@ -34,12 +37,12 @@ sluice_status st_attachment_get(const st_record *record, const st_attachments *l
         return pf_fail(err, SLUICE_CORRUPT, "record %llu has no attachment %u", (unsigned long long)record->number,
                        (unsigned)number);
     const st_attachment *item = &list->items[number];
-    if (item->offset % ST_ATTACHMENT_ALIGN != 0 || !pf_add_u64(item->offset, item->length, &end) ||
+    if ((!list->packed && item->offset % ST_ATTACHMENT_ALIGN != 0) || !pf_add_u64(item->offset, item->length, &end) ||
         end > record->attachments_length)
         return pf_fail(err, SLUICE_CORRUPT, "attachment %u of record %llu is outside it", (unsigned)number,
                        (unsigned long long)record->number);
     const uint8_t *bytes = record->attachments + item->offset;
-    if (!pf_xxh128_equal(pf_xxh128_of(bytes, (size_t)item->length), item->check))
+    if (!list->packed && !pf_xxh128_equal(pf_xxh128_of(bytes, (size_t)item->length), item->check))
         return pf_fail(err, SLUICE_CORRUPT, "attachment %u of record %llu is damaged", (unsigned)number,
                        (unsigned long long)record->number);
     *ret_bytes = bytes;

@@ -14,6 +14,7 @@
 #include "store/state/fold.h"
 #include "store/state/head.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/row_record.h"
 #include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +28,7 @@ typedef struct generation_build {
     st_entries entries;
     st_schema *new_schema; /* NULL: the head's */
     uint32_t page_capacity;
+    bool in_rows; /* it becomes a row record */
 } generation_build;
 
 static void build_free(generation_build *build)
@@ -83,6 +85,11 @@ static sluice_status note_commit_text(generation_build *build, sluice_error *err
 static sluice_status attach_edit(generation_build *build, const st_edit *edit, uint32_t *ret_number, sluice_error *err)
 {
     uint32_t number;
+    if (build->in_rows) {
+        build->space->scratch.length = 0;
+        PF_TRY(st_row_edit_encode(edit, &build->space->scratch, err));
+        return attach_scratch(build, ret_number, err);
+    }
     PF_TRY(attach_line(build, ret_number, err));
     for (uint32_t i = 0; i < edit->add_count; i++) {
         const st_fragment_info *fragment = &edit->adds[i].fragment;
@@ -94,6 +101,16 @@ static sluice_status attach_edit(generation_build *build, const st_edit *edit, u
             st_attach(&build->space->listed, build->bytes, fragment->content, (size_t)fragment->bytes, &number, err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status attach_changes(generation_build *build, const st_changes *changes, uint32_t *ret_number,
+                                    sluice_error *err)
+{
+    if (!build->in_rows)
+        return attach_line(build, ret_number, err);
+    build->space->scratch.length = 0;
+    PF_TRY(st_row_changes_encode(changes, &build->space->scratch, err));
+    return attach_scratch(build, ret_number, err);
 }
 
 /* ---- commits ---- */
@@ -113,7 +130,7 @@ static sluice_status bind_rows(generation_build *build, const st_edit *edit, st_
 static sluice_status add_edit(generation_build *build, const struct st_delta_edit *from, uint32_t index, uint32_t at,
                               st_commit_edit *ret, sluice_error *err)
 {
-    st_edit_place place = {build->generation.incarnation, build->generation.number, index, at};
+    st_edit_place place = {.incarnation = build->generation.incarnation, .generation = build->generation.number};
     uint32_t changed;
     bool made;
     *ret = (st_commit_edit){.table = from->edit.table, .attached = !from->staged, .digest = from->digest};
@@ -122,6 +139,14 @@ static sluice_status add_edit(generation_build *build, const struct st_delta_edi
     else
         PF_TRY(attach_edit(build, &from->edit, &ret->attachment, err));
     PF_TRY(bind_rows(build, &from->edit, ret, err));
+    if (build->in_rows) {
+        place.generations = 1;
+        place.edits = 1;
+        place.bytes = ret->bytes;
+    } else {
+        place.index = index;
+        place.at = at;
+    }
     PF_TRY(st_entries_apply(&build->entries, build->new_schema ? build->new_schema : build->head->schema, &from->edit,
                             &place, &changed, &made, err));
     return note_changed(build, from->edit.table, err);
@@ -153,14 +178,17 @@ static sluice_status add_commit(generation_build *build, st_delta *delta, sluice
     st_commit *commit = &generation->commits[index];
     if (!pf_sha256_equal(&delta->schema_identity, &generation->schema_identity))
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the schema changed since the write was prepared");
+    if (delta->in_rows != build->in_rows)
+        return pf_fail(err, SLUICE_INTERNAL, "a group mixes two kinds of record");
     generation->commit_count++;
     if (build->new_schema)
         generation->schema_identity = delta->new_schema;
     PF_TRY(copy_commit(delta, commit, err));
-    if (delta->rendering.length == 0)
+    if (delta->rendering.length == 0 && !build->in_rows)
         PF_TRY(st_delta_render(delta, err));
     build->rest = delta->rendering;
-    PF_TRY(note_commit_text(build, err));
+    if (!build->in_rows)
+        PF_TRY(note_commit_text(build, err));
     commit->delta = delta->rendering.digest;
     commit->parents[0] = generation->head;
     commit->time_us = commit->minted_us > generation->head_time_us ? commit->minted_us : generation->head_time_us;
@@ -168,7 +196,7 @@ static sluice_status add_commit(generation_build *build, st_delta *delta, sluice
         PF_TRY(add_edit(build, &delta->edits[at], index, at, &commit->edits[at], err));
         commit->edit_count++;
     }
-    PF_TRY(attach_line(build, &commit->changes_attachment, err));
+    PF_TRY(attach_changes(build, &delta->changes, &commit->changes_attachment, err));
     generation->head = commit->id;
     generation->head_time_us = commit->time_us;
     return SLUICE_OK;
@@ -183,6 +211,8 @@ static bool leaves_fragments(const generation_build *build, st_edit_reader *read
     for (uint32_t i = fold->edit_count; i < entry->edit_count && fold->merged && leaves; i++) {
         const st_edit_place *place = &entry->edits[i];
         st_bound_edit bound = {0};
+        if (place->generations > 0) /* row records take none out */
+            continue;
         if (place->incarnation == build->generation.incarnation && place->generation == build->generation.number)
             leaves = deltas[place->index]->edits[place->at].edit.out_count == 0;
         else
@@ -372,12 +402,16 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
                                   uint64_t new_row_block, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                   sluice_error *err)
 {
-    generation_build build = {.head = head, .space = st_workspace_of(graph), .bytes = ret_attachments};
+    generation_build build = {.head = head,
+                              .space = st_workspace_of(graph),
+                              .bytes = ret_attachments,
+                              .in_rows = count > 0 && deltas[0]->in_rows};
     st_edit_reader reader = {.graph = graph};
     st_log *log = NULL;
     sluice_status status;
     if (!build.space)
         return pf_fail_memory(err);
+    build.space->listed.packed = build.in_rows;
     PF_GOTO(status, done, st_graph_log(graph, head->incarnation, &log, err));
     PF_GOTO(status, done, start(&build, count, err));
     PF_GOTO(status, done, choose_block(&build, deltas, count, new_row_block, err));
@@ -388,8 +422,9 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
         PF_GOTO(status, done, apply_folds(&build, &reader, deltas, deltas[i], err));
     PF_GOTO(status, done, place_pages(&build, st_log_end(log).segment, err));
     PF_GOTO(status, done,
-            st_manifest_encode(&build.generation, (const void *)build.space->texts.data, &build.space->listed,
-                               ret_manifest, err));
+            build.in_rows ? st_row_manifest_encode(&build.generation, &build.space->listed, ret_manifest, err)
+                          : st_manifest_encode(&build.generation, (const void *)build.space->texts.data,
+                                               &build.space->listed, ret_manifest, err));
     keep_built(&build, graph);
 done:
     st_edit_reader_close(&reader);

@@ -88,8 +88,6 @@ sluice_status st_index_read(const cJSON *object, st_index_ref *ret_index, sluice
 /* A copy of what an add says, runs and all. */
 sluice_status st_add_copy(const st_edit_add *from, st_edit_add *ret_to, sluice_error *err);
 void st_add_free(st_edit_add *add);
-/* The same of an edit. */
-sluice_status st_edit_copy(const st_edit *from, st_edit *ret_to, sluice_error *err);
 
 /* Hashes as one string of 16 hex digits each, ascending. */
 void st_hashes_write(st_json *json, const char *name, const uint64_t *hashes, uint64_t count);

@@ -4,6 +4,7 @@
 #include "store/state/commit_edit.h"
 #include "platform/check.h"
 #include "store/state/change.h"
+#include "store/state/row_record.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,6 +21,17 @@ static sluice_status decode_edit(const void *bytes, size_t length, const st_comm
     st_edit_free(ret_edit);
     return pf_fail(err, SLUICE_CORRUPT, "an edit of generation %llu belongs to the wrong table",
                    (unsigned long long)number);
+}
+
+static sluice_status decode_row_edit(const void *bytes, size_t length, const st_commit_edit *edit, st_edit *ret_edit,
+                                     sluice_error *err)
+{
+    sluice_status status = st_row_edit_decode(bytes, length, ret_edit, err);
+    if (status == SLUICE_OK && ret_edit->table != edit->table)
+        status = pf_fail(err, SLUICE_CORRUPT, "an edit of a row record belongs to the wrong table");
+    if (status != SLUICE_OK)
+        st_edit_free(ret_edit);
+    return status;
 }
 
 /* The attached fragments of an attached edit: right behind it, in its order. */
@@ -52,6 +64,8 @@ static sluice_status read_edit(st_graph *graph, const st_record *record, const s
     pf_buffer staged = {0};
     if (edit->attached) {
         PF_TRY(st_attachment_get(record, attachments, edit->attachment, &bytes, &length, err));
+        if (attachments->packed)
+            return decode_row_edit(bytes, length, edit, ret_edit, err);
         PF_TRY(decode_edit(bytes, length, edit, record->number, ret_edit, err));
         sluice_status taken = take_fragments(record, attachments, edit->attachment, ret_edit, err);
         if (taken != SLUICE_OK)
@@ -201,7 +215,7 @@ static uint64_t oldest_of_use(const st_view *head, uint64_t from)
     uint64_t oldest = head->generation - KEPT_NEWEST;
     for (const st_table_entry *entry = head->tables; entry < head->tables + head->table_count; entry++) {
         uint32_t i = 0;
-        while (i < entry->edit_count && entry->edits[i].generation < from)
+        while (i < entry->edit_count && entry->edits[i].generation + entry->edits[i].generations < from)
             i++;
         if (i < entry->edit_count && entry->edits[i].generation < oldest)
             oldest = entry->edits[i].generation;
@@ -316,17 +330,31 @@ static sluice_status edit_of(st_graph *graph, const st_edit_record *read, uint32
                      err);
 }
 
+static sluice_status open_needed(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
+                                 const st_edit_record **ret_read, sluice_error *err)
+{
+    sluice_status status = open_place(reader, place, ret_read, err);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return pf_fail(err, SLUICE_CORRUPT, "table %llu needs generation %llu, which is gone", (unsigned long long)table,
+                   (unsigned long long)place->generation);
+}
+
+sluice_status st_edit_reader_generation(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
+                                        const st_generation **ret_generation, sluice_error *err)
+{
+    const st_edit_record *read = NULL;
+    PF_TRY(open_needed(reader, place, table, &read, err));
+    *ret_generation = &read->generation;
+    return SLUICE_OK;
+}
+
 /* The record of this place, which names an edit of this table there. */
 static sluice_status find_edit(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
                                const st_edit_record **ret_read, st_bound_edit *ret_bound, sluice_error *err)
 {
-    sluice_status status = open_place(reader, place, ret_read, err);
-    if (status == SLUICE_NOT_FOUND) {
-        pf_error_clear(err);
-        return pf_fail(err, SLUICE_CORRUPT, "table %llu needs generation %llu, which is gone",
-                       (unsigned long long)table, (unsigned long long)place->generation);
-    }
-    PF_TRY(status);
+    PF_TRY(open_needed(reader, place, table, ret_read, err));
     const st_generation *generation = &(*ret_read)->generation;
     const st_commit *commit = place->index < generation->commit_count ? &generation->commits[place->index] : NULL;
     const st_commit_edit *edit = commit && place->at < commit->edit_count ? &commit->edits[place->at] : NULL;
@@ -390,6 +418,17 @@ static sluice_status read_changes(commit_edits *from, st_changes *ret_changes, s
     return status;
 }
 
+static sluice_status read_row_changes(const commit_edits *from, st_changes *ret_changes, sluice_error *err)
+{
+    const void *bytes = NULL;
+    size_t length = 0;
+    PF_TRY(st_attachment_get(from->record, from->attachments, from->commit->changes_attachment, &bytes, &length, err));
+    sluice_status status = st_row_changes_decode(bytes, length, ret_changes, err);
+    if (status != SLUICE_OK)
+        st_changes_free(ret_changes);
+    return status;
+}
+
 /* K-02: what cannot be read counts as the whole of every table, never as nothing. */
 static sluice_status everything(st_changes *ret_changes, sluice_error *err)
 {
@@ -407,7 +446,9 @@ static sluice_status changes_of(st_graph *graph, const st_record *record, const 
                                 sluice_error *err)
 {
     commit_edits from = {graph, record, attachments, &generation->commits[commit], NULL, NULL};
-    return read_changes(&from, ret_changes, NULL) == SLUICE_OK ? SLUICE_OK : everything(ret_changes, err);
+    sluice_status status =
+        attachments->packed ? read_row_changes(&from, ret_changes, NULL) : read_changes(&from, ret_changes, NULL);
+    return status == SLUICE_OK ? SLUICE_OK : everything(ret_changes, err);
 }
 
 sluice_status st_generation_changes(st_graph *graph, const st_record *record, uint32_t commit, st_changes *ret_changes,

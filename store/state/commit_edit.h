@@ -30,6 +30,9 @@ typedef struct st_edit_reader {
 /* The edit of `table` at this place, with its ids. The caller frees bound->edit. CORRUPT when it is not there. */
 sluice_status st_edit_reader_read(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
                                   st_bound_edit *ret_bound, sluice_error *err);
+/* The generation of this place, which the table needs. It is good until the next record is read. */
+sluice_status st_edit_reader_generation(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
+                                        const st_generation **ret_generation, sluice_error *err);
 void st_edit_reader_close(st_edit_reader *reader);
 
 /* Takes over a generation that was built for the end of a log, and copies its attachments. If it is small, it is kept

@@ -8,6 +8,7 @@
 #include "store/state/fold.h"
 #include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/row_record.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,6 +73,8 @@ sluice_status st_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_e
     const st_commit *commit = &delta->commit;
     st_edit_source edits = st_delta_edits(delta);
     st_json json;
+    if (delta->in_rows)
+        return st_row_delta_encode(delta, buffer, err);
     st_json_begin(&json, buffer);
     st_json_object(&json);
     st_put_text(&json, "format", "sluice-delta/1");
@@ -127,6 +130,10 @@ sluice_status st_delta_render(st_delta *delta, sluice_error *err)
     pf_buffer text = {0};
     sluice_status status;
 
+    if (delta->in_rows) { /* its parts are quickly encoded where they go */
+        delta->rendering.digest = st_delta_digest(delta);
+        return SLUICE_OK;
+    }
     PF_TRY(pf_buffer_reserve(&text, SMALL_DELTA_BYTES, err));
     PF_GOTO(status, failed, st_delta_encode(delta, &text, err));
     pf_sha256 digest = pf_sha256_of(text.data, text.length);
@@ -285,9 +292,11 @@ sluice_status st_delta_add_edit(pf_volume *volume, st_delta *delta, st_edit *edi
     }
     delta->edits = edits;
     PF_GOTO(status, done, check_edit(&made.edit, err));
-    PF_GOTO(status, done, pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, err));
-    PF_GOTO(status, done, st_edit_encode(&made.edit, &bytes, err));
-    made.digest = pf_sha256_of(bytes.data, bytes.length);
+    if (!delta->in_rows) {
+        PF_GOTO(status, done, pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, err));
+        PF_GOTO(status, done, st_edit_encode(&made.edit, &bytes, err));
+        made.digest = pf_sha256_of(bytes.data, bytes.length);
+    }
     if (bytes.length > ST_ATTACHED_EDIT_MAX && has_attached(&made.edit)) {
         status = pf_fail(err, SLUICE_INTERNAL, "a large edit with attached fragments");
         goto done;

@@ -30,15 +30,11 @@ void st_add_free(st_edit_add *add)
 
 sluice_status st_add_copy(const st_edit_add *from, st_edit_add *ret_to, sluice_error *err)
 {
-    bool shared = from->fragment.content && from->fragment.within;
-    size_t bytes = from->fragment.content && !shared ? (size_t)from->fragment.bytes : 0;
+    size_t bytes = from->fragment.content ? (size_t)from->fragment.bytes : 0;
 
     *ret_to = *from;
     ret_to->runs = from->run_count > 0 ? calloc(from->run_count, sizeof(*from->runs)) : NULL;
-    if (shared)
-        from->fragment.within->owners++;
-    else
-        ret_to->fragment.content = bytes > 0 ? malloc(bytes) : NULL;
+    ret_to->fragment.content = bytes > 0 ? malloc(bytes) : NULL;
     if ((from->run_count > 0 && !ret_to->runs) || (bytes > 0 && !ret_to->fragment.content)) {
         st_add_free(ret_to);
         return pf_fail_memory(err);
@@ -58,33 +54,6 @@ void st_edit_free(st_edit *edit)
     free(edit->delete_rows);
     free(edit->out);
     *edit = (st_edit){0};
-}
-
-static void *copy_of(const void *items, size_t count, size_t size)
-{
-    void *copy = malloc((count + 1) * size);
-    if (copy && count > 0)
-        memcpy(copy, items, count * size);
-    return copy;
-}
-
-sluice_status st_edit_copy(const st_edit *from, st_edit *ret_to, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-    *ret_to = *from;
-    ret_to->adds = calloc((size_t)from->add_count + 1, sizeof(*from->adds));
-    ret_to->delete_rows = copy_of(from->delete_rows, from->delete_count, sizeof(*from->delete_rows));
-    ret_to->out = copy_of(from->out, from->out_count, sizeof(*from->out));
-    ret_to->add_count = 0;
-    if (!ret_to->adds || !ret_to->delete_rows || !ret_to->out)
-        status = pf_fail_memory(err);
-    for (uint32_t i = 0; i < from->add_count && status == SLUICE_OK; i++) {
-        status = st_add_copy(&from->adds[i], &ret_to->adds[i], err);
-        ret_to->add_count += status == SLUICE_OK;
-    }
-    if (status != SLUICE_OK)
-        st_edit_free(ret_to);
-    return status;
 }
 
 /* ---- writing ---- */

@@ -7,8 +7,6 @@
  */
 #include "platform/check.h"
 #include "store/state/manifest.h"
-#include <stdio.h>
-#include <string.h>
 
 /* Between the clock's two readings for a commit's id and its minted time lies at most this much. */
 #define MINTING_SLACK_US INT64_C(60000000)
@@ -16,9 +14,8 @@
 typedef struct search {
     st_log *log;
     const pf_id *commit;
-    char needle[PF_ID_TEXT + 8]; /* how the manifest would name it */
-    uint64_t first, last;        /* generations to look in */
-    uint32_t last_index;         /* in generation `last` */
+    uint64_t first, last; /* generations to look in */
+    uint32_t last_index;  /* in generation `last` */
     bool found;
     uint64_t generation;
     uint32_t index;
@@ -29,8 +26,7 @@ static sluice_status look_in(search *search_, uint64_t number, sluice_error *err
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status = st_log_read_lineage(search_->log, number, &record, err);
-    if (status == SLUICE_OK &&
-        memmem(record.manifest, record.manifest_length, search_->needle, strlen(search_->needle))) {
+    if (status == SLUICE_OK && st_manifest_mentions(&record, search_->commit)) {
         status = st_generation_decode(&record, &generation, err);
         for (uint32_t i = 0; i < generation.commit_count; i++) {
             if (!pf_id_equal(&generation.commits[i].id, search_->commit) ||
@@ -81,7 +77,6 @@ sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, 
         search search_ = {
             .log = log, .commit = commit, .first = st_log_first(log), .last = last, .last_index = last_index};
         st_opening opening = {0};
-        (void)snprintf(search_.needle, sizeof(search_.needle), "\"id\":\"%s\"", text);
         PF_TRY(look_through(&search_, err));
         if (search_.found) {
             *ret_generation = search_.generation;

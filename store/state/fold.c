@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "store/state/commit_edit.h"
 #include "store/state/page.h"
+#include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -58,8 +59,8 @@ done:
 bool st_fold_applies(const st_fold *fold, const st_table_entry *entry)
 {
     return fold->table == entry->id && fold->base_count == entry->page_count && fold->edit_count > 0 &&
-           fold->edit_count <= entry->edit_count && st_list_refs_equal(fold->base, entry->pages, fold->base_count) &&
-           st_edit_places_equal(fold->edits, entry->edits, fold->edit_count);
+           st_list_refs_equal(fold->base, entry->pages, fold->base_count) &&
+           st_places_start_with(entry->edits, entry->edit_count, fold->edits, fold->edit_count);
 }
 
 sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_error *err)
@@ -79,31 +80,34 @@ sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_e
     free(entry->pages);
     entry->pages = pages;
     entry->page_count = fold->page_count;
-    entry->edit_count -= fold->edit_count;
-    memmove(entry->edits, entry->edits + fold->edit_count, entry->edit_count * sizeof(*entry->edits));
+    entry->edit_count = st_places_drop(entry->edits, entry->edit_count, fold->edits, fold->edit_count);
     return SLUICE_OK;
-}
-
-/* So many generations stand behind the folded list: a group of writers adds one for all. */
-static uint32_t count_generations(const st_table_entry *entry)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < entry->edit_count; i++)
-        count += i == 0 || entry->edits[i].generation != entry->edits[i - 1].generation;
-    return count;
 }
 
 typedef struct fold_bounds {
     uint32_t generations, edits, must;
 } fold_bounds;
 
-static const fold_bounds usual = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
+typedef struct fold_tail { /* what stands behind a folded list */
+    uint64_t generations;  /* that a reader reads: a group of writers adds one for all */
+    uint64_t edits;
+    uint64_t row_bytes; /* in row records */
+    bool only_rows;
+} fold_tail;
 
-static fold_bounds bounds_of(st_graph *graph)
+static fold_tail measure_tail(const st_table_entry *entry)
 {
-    if (st_records_published(graph) >= ST_STREAM)
-        return (fold_bounds){ST_STREAM_FOLD_AT, ST_STREAM_FOLD_EDITS, ST_STREAM_FOLD_MUST};
-    return usual;
+    fold_tail tail = {.edits = st_places_edits(entry->edits, entry->edit_count)};
+    uint32_t others = 0;
+    for (uint32_t i = 0; i < entry->edit_count; i++) {
+        const st_edit_place *place = &entry->edits[i];
+        tail.generations +=
+            place->generations ? place->generations : i == 0 || place->generation != place[-1].generation;
+        tail.row_bytes += place->bytes;
+        others += place->generations == 0;
+    }
+    tail.only_rows = others < ST_FOLD_AT;
+    return tail;
 }
 
 static bool is_bulky(const st_edit *edit)
@@ -114,25 +118,29 @@ static bool is_bulky(const st_edit *edit)
     return false;
 }
 
-static bool is_due(fold_bounds bounds, const st_view *view, const st_delta *delta, uint32_t i)
+/* Does this write fold the table of its edit i? Whoever has the table's folder does (*ret_mine), and beyond a bound
+ * everybody. */
+static bool is_due(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i, st_may_merge_fn *may_merge,
+                   void *context, bool *ret_mine)
 {
-    const st_table_entry *entry = st_view_table(view, delta->edits[i].edit.table);
-    for (uint32_t k = 0; k < delta->fold_count && entry; k++)
-        if (delta->folds[k].table == entry->id)
+    const st_edit *edit = &delta->edits[i].edit;
+    const st_table_entry *entry = st_view_table(view, edit->table);
+    fold_bounds bounds = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
+    for (uint32_t k = 0; k < delta->fold_count; k++)
+        if (delta->folds[k].table == edit->table)
             return false;
-    if (!entry || delta->edits[i].edit.replace || entry->edit_count < ST_FOLD_AT)
+    fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
+    if (tail.edits < ST_FOLD_AT)
         return false;
-    if (view->generation - entry->edits[0].generation > ST_STREAM_AGE || is_bulky(&delta->edits[i].edit))
-        bounds = usual;
-    return entry->edit_count >= bounds.edits || count_generations(entry) >= bounds.generations;
-}
-
-/* Whoever has the folder folds, and beyond a bound everybody does. */
-static bool may_fold(fold_bounds bounds, const st_view *view, uint64_t table, st_may_merge_fn *may_merge, void *context,
-                     bool *ret_mine)
-{
-    *ret_mine = may_merge && may_merge(context, table);
-    return !may_merge || *ret_mine || st_view_table(view, table)->edit_count >= bounds.must;
+    uint32_t factor =
+        delta->in_rows && tail.only_rows && tail.row_bytes < ST_ROW_RECORD_BYTES ? ST_ROW_RECORD_FACTOR : 1;
+    if (st_records_published(graph) >= ST_STREAM && !is_bulky(edit) &&
+        view->generation - entry->edits[0].generation <= (uint64_t)factor * ST_STREAM_AGE)
+        bounds = (fold_bounds){factor * ST_STREAM_FOLD_AT, factor * ST_STREAM_FOLD_EDITS, factor * ST_STREAM_FOLD_MUST};
+    if (tail.edits < bounds.edits && tail.generations < bounds.generations)
+        return false;
+    *ret_mine = may_merge && may_merge(context, edit->table);
+    return !may_merge || *ret_mine || tail.edits >= bounds.must;
 }
 
 bool st_delta_wants_folds(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
@@ -140,8 +148,7 @@ bool st_delta_wants_folds(st_graph *graph, const st_view *view, const st_delta *
 {
     bool mine;
     for (uint32_t i = 0; i < delta->edit_count; i++)
-        if (is_due(bounds_of(graph), view, delta, i) &&
-            may_fold(bounds_of(graph), view, delta->edits[i].edit.table, may_merge, context, &mine))
+        if (is_due(graph, view, delta, i, may_merge, context, &mine))
             return true;
     return false;
 }
@@ -152,8 +159,7 @@ sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta 
     for (uint32_t i = 0; i < delta->edit_count; i++) {
         uint64_t table = delta->edits[i].edit.table;
         bool mine;
-        if (!is_due(bounds_of(graph), view, delta, i) ||
-            !may_fold(bounds_of(graph), view, table, may_merge, context, &mine))
+        if (!is_due(graph, view, delta, i, may_merge, context, &mine))
             continue;
         st_fold *folds = realloc(delta->folds, ((size_t)delta->fold_count + 1) * sizeof(*folds));
         if (!folds)

@@ -62,6 +62,7 @@ static sluice_status choose(fold_rows *fold, st_item *item, sluice_error *err)
         fold->from = from;
         fold->room = room;
     }
+    item->moves = true;
     fold->from[fold->count++] = (moving){.item = item, .ids = -1, .commits = -1};
     fold->live += item->add.fragment.rows - item->dead_count;
     fold->bytes += item->add.fragment.bytes;
@@ -341,14 +342,6 @@ static sluice_status write_rows(fold_rows *fold, st_edit_add *add, sluice_error 
 
 /* ---- the list ---- */
 
-static bool is_chosen(const fold_rows *fold, const st_item *item)
-{
-    for (uint32_t i = 0; i < fold->count; i++)
-        if (fold->from[i].item == item)
-            return true;
-    return false;
-}
-
 static void take_out(fold_rows *fold)
 {
     st_list_node *root = &fold->list->root;
@@ -357,7 +350,7 @@ static void take_out(fold_rows *fold)
         uint32_t kept = 0;
         for (uint32_t k = 0; leaf->level == 0 && leaf->loaded && k < leaf->count; k++) {
             st_item item = leaf->items[k];
-            if (is_chosen(fold, &leaf->items[k]))
+            if (item.moves)
                 st_item_free(&item);
             else
                 leaf->items[kept++] = item;

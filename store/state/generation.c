@@ -5,6 +5,7 @@
 #include "store/state/change.h"
 #include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/row_record.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -294,7 +295,9 @@ sluice_status st_manifest_decode(const st_record *record, st_generation *ret_gen
     if (record->kind != ST_RECORD_GENERATION)
         return damaged("it belongs to an opening record", err);
     PF_GOTO(status, failed,
-            st_document_decode(record->manifest, record->manifest_length, read_document, write_document, &parts, err));
+            st_is_row_record(record) ? st_row_manifest_decode(record, &generation, &attachments, err)
+                                     : st_document_decode(record->manifest, record->manifest_length, read_document,
+                                                          write_document, &parts, err));
     if (generation.number != record->number) {
         status = damaged("its number is not the record's", err);
         goto failed;
@@ -308,6 +311,15 @@ failed:
     return status;
 }
 
+bool st_manifest_mentions(const st_record *record, const pf_id *id)
+{
+    char text[PF_ID_TEXT];
+    if (st_is_row_record(record))
+        return memmem(record->manifest, record->manifest_length, id->bytes, sizeof id->bytes) != NULL;
+    pf_id_text(id, text);
+    return memmem(record->manifest, record->manifest_length, text, PF_ID_TEXT - 1) != NULL;
+}
+
 sluice_status st_generation_compact(void *context, const st_record *record, pf_buffer *ret_manifest, sluice_error *err)
 {
     st_generation generation = {0};
@@ -318,7 +330,8 @@ sluice_status st_generation_compact(void *context, const st_record *record, pf_b
     generation.skip_count = 0;
     for (uint32_t i = 0; i < generation.commit_count; i++)
         generation.commits[i].changes_attachment = 0;
-    sluice_status status = st_manifest_encode(&generation, NULL, &none, ret_manifest, err);
+    sluice_status status = st_is_row_record(record) ? st_row_manifest_encode(&generation, &none, ret_manifest, err)
+                                                    : st_manifest_encode(&generation, NULL, &none, ret_manifest, err);
     st_generation_free(&generation);
     return status;
 }

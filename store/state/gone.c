@@ -3,6 +3,7 @@
  * in; of each name the newest step counts. A name that no edit mentions came with the folded list, before all steps.
  */
 #include "store/state/gone.h"
+#include "store/state/places.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,8 +30,11 @@ static sluice_status note(st_gone *gone, const char *name, bool leaves, sluice_e
     return SLUICE_OK;
 }
 
-static sluice_status note_edit(st_gone *gone, const st_edit *edit, sluice_error *err)
+static sluice_status note_edit(void *context, st_bound_edit *bound, uint32_t number, sluice_error *err)
 {
+    st_gone *gone = context;
+    const st_edit *edit = &bound->edit;
+    (void)number;
     gone->steps++;
     if (edit->replace)
         gone->replaced = gone->steps;
@@ -64,14 +68,7 @@ static void keep_newest(st_gone *gone)
 sluice_status st_gone_find(st_edit_reader *reader, const st_table_entry *entry, st_gone *ret_gone, sluice_error *err)
 {
     st_gone gone = {0};
-    sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < entry->edit_count && status == SLUICE_OK; i++) {
-        st_bound_edit bound = {0};
-        status = st_edit_reader_read(reader, &entry->edits[i], entry->id, &bound, err);
-        if (status == SLUICE_OK)
-            status = note_edit(&gone, &bound.edit, err);
-        st_edit_free(&bound.edit);
-    }
+    sluice_status status = st_edits_each(reader, entry->id, entry->edits, entry->edit_count, note_edit, &gone, err);
     keep_newest(&gone);
     if (status == SLUICE_OK)
         *ret_gone = gone;

@@ -161,13 +161,18 @@ sluice_status st_item_delete(const st_list *list, st_item *item, const st_row_se
     return status;
 }
 
-static bool meets(const st_row_set *rows, uint64_t low, uint64_t high)
+typedef struct deleted_rows {
+    const st_row_set *ids;
+    uint64_t low, high; /* their bounds, which rule out most fragments at once */
+} deleted_rows;
+
+static bool meets(const deleted_rows *rows, uint64_t low, uint64_t high)
 {
     uint64_t span = high - low < UINT64_MAX ? high - low + 1 : UINT64_MAX;
-    return st_row_set_count_range(rows, low, span) > 0;
+    return low <= rows->high && rows->low <= high && st_row_set_count_range(rows->ids, low, span) > 0;
 }
 
-static sluice_status delete_rows(const st_list *list, st_list_node *node, const st_row_set *rows, sluice_error *err)
+static sluice_status delete_rows(const st_list *list, st_list_node *node, const deleted_rows *rows, sluice_error *err)
 {
     if (!node->loaded && !meets(rows, node->ref.low, node->ref.high))
         return SLUICE_OK;
@@ -178,7 +183,7 @@ static sluice_status delete_rows(const st_list *list, st_list_node *node, const 
             PF_TRY(delete_rows(list, &node->children[i], rows, err));
             changed = node->children[i].changed;
         } else if (meets(rows, node->items[i].low, node->items[i].high)) {
-            PF_TRY(st_item_delete(list, &node->items[i], rows, &changed, err));
+            PF_TRY(st_item_delete(list, &node->items[i], rows->ids, &changed, err));
         }
         node->changed = node->changed || changed;
     }
@@ -196,8 +201,11 @@ static sluice_status apply_deletes(st_list *list, const st_edit *edit, sluice_er
         PF_TRY(st_deletion_read(st_graph_volume(list->graph), list->table, &edit->deletes, &rows, err));
         status = SLUICE_OK;
     }
+    deleted_rows deleted = {rows, 0, UINT64_MAX};
+    if (edit->delete_count > 0)
+        deleted = (deleted_rows){rows, edit->delete_rows[0], edit->delete_rows[edit->delete_count - 1]};
     if (status == SLUICE_OK)
-        status = delete_rows(list, &list->root, rows, err);
+        status = delete_rows(list, &list->root, &deleted, err);
     st_row_set_free(rows);
     return status;
 }

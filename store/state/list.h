@@ -22,6 +22,7 @@ typedef struct st_item { /* a fragment that stands in the list */
     st_row_set *dead;    /* positions of deleted rows, once loaded; NULL: none */
     uint64_t dead_count;
     bool dead_loaded;
+    bool moves; /* a fold has chosen it */
 } st_item;
 
 typedef struct st_list_node {

@@ -22,11 +22,14 @@ typedef struct st_attachment {
 typedef struct st_attachments {
     st_attachment *items;
     uint32_t count, capacity;
+    bool packed; /* of a row record: neither aligned nor checksummed */
 } st_attachments;
 
 /* Appends bytes as one more attachment; *ret_number is its number. */
 sluice_status st_attach(st_attachments *list, pf_buffer *bytes, const void *content, size_t length,
                         uint32_t *ret_number, sluice_error *err);
+/* Does the manifest contain this id? If not, no commit in it has it as its id or operation, and it need not be decoded. */
+bool st_manifest_mentions(const st_record *record, const pf_id *id);
 /* The bytes of one attachment, checked (CORRUPT). They are the record's. */
 sluice_status st_attachment_get(const st_record *record, const st_attachments *list, uint32_t number,
                                 const void **ret_bytes, size_t *ret_length, sluice_error *err);

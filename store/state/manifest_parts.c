@@ -116,8 +116,7 @@ void st_skips_write(st_json *json, const st_skip *skips, uint32_t count)
     st_json_array_end(json);
 }
 
-/* The greatest multiple of 2^k below n. */
-static uint64_t skip_number(uint64_t n, uint32_t k)
+uint64_t st_skip_number(uint64_t n, uint32_t k)
 {
     return n == 0 || k > 63 ? 0 : (n - 1) >> k << k;
 }
@@ -134,24 +133,24 @@ sluice_status st_skips_read(const cJSON *document, uint64_t number, st_skip **re
         st_skip *skip = &(*ret_skips)[*ret_count];
         PF_TRY(st_json_get_u64(item, "number", &skip->number, err));
         PF_TRY(st_json_get_sha256(item, "digest", &skip->digest, err));
-        if (skip->number == 0 || skip->number != skip_number(number, *ret_count))
+        if (skip->number == 0 || skip->number != st_skip_number(number, *ret_count))
             return damaged("a skip pointer", err);
         (*ret_count)++;
     }
-    return skip_number(number, *ret_count) == 0 ? SLUICE_OK : damaged("too few skip pointers", err);
+    return st_skip_number(number, *ret_count) == 0 ? SLUICE_OK : damaged("too few skip pointers", err);
 }
 
 sluice_status st_skips_next(uint64_t number, const pf_sha256 *digest, const st_skip *skips, uint32_t count,
                             st_skip **ret_skips, uint32_t *ret_count, sluice_error *err)
 {
     uint32_t wanted = 0;
-    while (skip_number(number + 1, wanted) > 0)
+    while (st_skip_number(number + 1, wanted) > 0)
         wanted++;
     st_skip *next = calloc(wanted + 1, sizeof(*next));
     if (!next)
         return pf_fail_memory(err);
     for (uint32_t k = 0; k < wanted; k++) {
-        bool parent = skip_number(number + 1, k) == number;
+        bool parent = st_skip_number(number + 1, k) == number;
         PF_ASSERT(parent || k < count);
         next[k] = parent ? (st_skip){.number = number, .digest = *digest} : skips[k];
     }

@@ -25,5 +25,7 @@ void st_commit_free(st_commit *commit);
 /* "ancestry" of a merge commit; nothing for another. */
 void st_merged_write(st_json *json, const st_commit *commit);
 sluice_status st_merged_read(const cJSON *object, st_commit *commit, sluice_error *err);
+/* The generation that skip pointer k of generation n names: the greatest multiple of 2^k below n. */
+uint64_t st_skip_number(uint64_t n, uint32_t k);
 
 #endif

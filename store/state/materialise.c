@@ -5,6 +5,7 @@
 #include "store/state/commit_edit.h"
 #include "store/state/fold.h"
 #include "store/state/list_edit.h"
+#include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,36 +27,28 @@ void st_table_list_free(st_table_list *list)
     *list = (st_table_list){0};
 }
 
-/* In a published state every edit fits what stands before it: whatever does not is damage. */
-static sluice_status apply_published(st_list *list, const st_bound_edit *bound, sluice_error *err)
+static sluice_status apply_published(void *list, st_bound_edit *bound, uint32_t number, sluice_error *err)
 {
-    sluice_error probe = {0};
-    sluice_status status = st_list_apply(list, bound, &probe);
-    if (status == SLUICE_WRITE_CONFLICT)
-        return pf_fail(err, SLUICE_CORRUPT, "an edit of table %llu does not fit its list: %s",
-                       (unsigned long long)list->table, probe.message);
-    if (status != SLUICE_OK && err)
-        *err = probe;
-    return status;
+    (void)number;
+    return st_list_apply(list, bound, err);
 }
 
 sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, uint32_t count, sluice_error *err)
 {
     st_edit_reader reader = {.graph = list->graph};
     st_open_ids open = {0};
-    sluice_status status = SLUICE_OK;
+    sluice_error cause = {0};
 
     list->open = &open;
-    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
-        st_bound_edit bound = {0};
-        status = st_edit_reader_read(&reader, &places[i], list->table, &bound, err);
-        if (status == SLUICE_OK)
-            status = apply_published(list, &bound, err);
-        st_edit_free(&bound.edit);
-    }
+    sluice_status status = st_edits_each(&reader, list->table, places, count, apply_published, list, &cause);
     list->open = NULL;
     st_open_ids_close(&open);
     st_edit_reader_close(&reader);
+    if (status == SLUICE_WRITE_CONFLICT) /* in a published state every edit fits what stands before it */
+        return pf_fail(err, SLUICE_CORRUPT, "an edit of table %llu does not fit its list: %s",
+                       (unsigned long long)list->table, cause.message);
+    if (status != SLUICE_OK && err)
+        *err = cause;
     return status;
 }
 
@@ -180,27 +173,31 @@ static sluice_status extend_by(st_list *shell, const st_bound_edit *bound, st_ta
     return status;
 }
 
-sluice_status st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *places, uint32_t count,
-                              st_find_living_fn *find, void *context, st_table_list *list, bool *ret_extended,
-                              sluice_error *err)
+typedef struct extension {
+    st_list shell;
+    st_find_living_fn *find;
+    void *context;
+    st_table_list *list;
+} extension;
+
+static sluice_status extend_once(void *context, st_bound_edit *bound, uint32_t number, sluice_error *err)
+{
+    extension *at = context;
+    (void)number;
+    if (!extends(&bound->edit))
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "an edit does more than add and delete a few rows");
+    PF_TRY(delete_listed(&bound->edit, at->find, at->context, at->list, err));
+    return extend_by(&at->shell, bound, at->list, err);
+}
+
+bool st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *places, uint32_t count,
+                     st_find_living_fn *find, void *context, st_table_list *list)
 {
     st_edit_reader reader = {.graph = graph};
-    st_list shell = {.graph = graph, .table = table};
-    sluice_status status = SLUICE_OK;
-    *ret_extended = true;
-    for (uint32_t i = 0; i < count && *ret_extended; i++) {
-        st_bound_edit bound = {0};
-        status = st_edit_reader_read(&reader, &places[i], table, &bound, err);
-        *ret_extended = status == SLUICE_OK && extends(&bound.edit);
-        if (*ret_extended)
-            status = delete_listed(&bound.edit, find, context, list, err);
-        if (*ret_extended && status == SLUICE_OK)
-            status = extend_by(&shell, &bound, list, err);
-        *ret_extended = *ret_extended && status == SLUICE_OK;
-        st_edit_free(&bound.edit);
-    }
+    extension at = {{.graph = graph, .table = table}, find, context, list};
+    sluice_status status = st_edits_each(&reader, table, places, count, extend_once, &at, NULL);
     st_edit_reader_close(&reader);
-    return status;
+    return status == SLUICE_OK;
 }
 
 /* The list as it stands in a view, as a tree. */

@@ -6,6 +6,7 @@
 #include "store/state/list.h"
 #include "store/state/manifest.h"
 #include "store/state/page.h"
+#include "store/state/places.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -147,23 +148,32 @@ static sluice_status walk_edit(const object_walk *walk, const st_edit *edit, con
     return st_edit_objects(&rest, walk->each, walk->context, err);
 }
 
+typedef struct standing_walk {
+    const object_walk *walk;
+    const st_edit_reader *reader;
+    const st_gone *gone;
+} standing_walk;
+
+static sluice_status walk_standing_edit(void *context, st_bound_edit *bound, uint32_t number, sluice_error *err)
+{
+    const standing_walk *at = context;
+    const st_commit_edit *named = at->reader->named;
+    if (!named->attached)
+        PF_TRY(name_list(at->walk, named->table, named->file, err));
+    return walk_edit(at->walk, &bound->edit, at->gone, st_gone_step(number), err);
+}
+
 static sluice_status walk_standing(const object_walk *walk, st_edit_reader *reader, const st_table_entry *entry,
                                    const st_gone *gone, st_place_fn *place, sluice_error *err)
 {
     PF_TRY(walk_list(walk, entry, gone, err));
     for (uint32_t i = 0; i < entry->edit_count; i++) {
-        st_bound_edit bound = {0};
         const st_edit_place *at = &entry->edits[i];
-        PF_TRY(place(walk->context, at->incarnation, at->generation, err));
-        PF_TRY(st_edit_reader_read(reader, at, entry->id, &bound, err));
-        sluice_status status =
-            reader->named->attached ? SLUICE_OK : name_list(walk, reader->named->table, reader->named->file, err);
-        if (status == SLUICE_OK)
-            status = walk_edit(walk, &bound.edit, gone, st_gone_step(i), err);
-        st_edit_free(&bound.edit);
-        PF_TRY(status);
+        for (uint32_t k = 0; k == 0 || k < at->generations; k++) /* a range needs all of its records */
+            PF_TRY(place(walk->context, at->incarnation, at->generation + k, err));
     }
-    return SLUICE_OK;
+    return st_edits_each(reader, entry->id, entry->edits, entry->edit_count, walk_standing_edit,
+                         &(standing_walk){walk, reader, gone}, err);
 }
 
 static sluice_status walk_entry(const object_walk *walk, st_edit_reader *reader, const st_table_entry *entry,

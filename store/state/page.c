@@ -3,6 +3,7 @@
  */
 #include "store/state/page.h"
 #include "platform/check.h"
+#include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,15 +72,6 @@ bool st_list_refs_equal(const st_list_ref *a, const st_list_ref *b, uint32_t cou
     return true;
 }
 
-bool st_edit_places_equal(const st_edit_place *a, const st_edit_place *b, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (a[i].incarnation != b[i].incarnation || a[i].generation != b[i].generation || a[i].index != b[i].index ||
-            a[i].at != b[i].at)
-            return false;
-    return true;
-}
-
 /* ---- writing ---- */
 
 void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs, uint32_t count)
@@ -128,10 +120,11 @@ static uint32_t write_span(st_json *json, const st_edit_place *places, uint32_t 
     return length;
 }
 
-/* True: it has a span. */
-static bool write_entry(st_json *json, const st_table_entry *entry)
+/* Returns the page version that it needs. */
+static char write_entry(st_json *json, const st_table_entry *entry)
 {
     uint32_t items = 0;
+    bool ranges = false;
 
     st_json_object(json);
     st_put_u64(json, "id", entry->id);
@@ -145,23 +138,30 @@ static bool write_entry(st_json *json, const st_table_entry *entry)
         st_json_object(json);
         st_put_u64(json, "inc", entry->edits[i].incarnation);
         st_put_u64(json, "gen", entry->edits[i].generation);
-        st_put_number(json, "index", entry->edits[i].index);
-        st_put_number(json, "at", entry->edits[i].at);
-        i += entry->spans ? write_span(json, entry->edits + i, entry->edit_count - i) : 1;
+        if (entry->edits[i].generations > 0) {
+            st_put_number(json, "range", entry->edits[i].generations);
+            st_put_u64(json, "edits", entry->edits[i].edits);
+            st_put_u64(json, "bytes", entry->edits[i++].bytes);
+            ranges = true;
+        } else {
+            st_put_number(json, "index", entry->edits[i].index);
+            st_put_number(json, "at", entry->edits[i].at);
+            i += entry->spans ? write_span(json, entry->edits + i, entry->edit_count - i) : 1;
+        }
         st_json_object_end(json);
     }
     st_json_array_end(json);
     st_put_u64(json, "rows", entry->rows);
     st_put_u64(json, "bytes", entry->bytes);
     st_json_object_end(json);
-    return items < entry->edit_count;
+    return (char)(ranges ? '3' : items < entry->edit_count ? '2' : '1');
 }
 
-static sluice_status encode_entry(const st_table_entry *entry, pf_buffer *buffer, bool *ret_spans, sluice_error *err)
+static sluice_status encode_entry(const st_table_entry *entry, pf_buffer *buffer, char *ret_version, sluice_error *err)
 {
     st_json json;
     st_json_begin(&json, buffer);
-    *ret_spans = write_entry(&json, entry);
+    *ret_version = write_entry(&json, entry);
     return st_json_end(&json, false, err);
 }
 
@@ -190,16 +190,17 @@ sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count
     PF_TRY(pf_buffer_append_text(buffer, page_head, err));
     for (; taken < count && (taken == 0 || buffer->length - start < most); taken++) {
         size_t before = buffer->length;
-        bool spans = false;
+        char version = 0;
         if (taken > 0)
             PF_TRY(pf_buffer_append_text(buffer, ",", err));
-        PF_TRY(encode_entry(&entries[taken], buffer, &spans, err));
+        PF_TRY(encode_entry(&entries[taken], buffer, &version, err));
         if (taken > 0 && buffer->length - start + sizeof(page_tail) - 1 > most) {
             buffer->length = before;
             break;
         }
-        if (spans) /* version 2 is version 1 with spans */
-            buffer->data[start + strcspn(page_head, "1")] = '2';
+        uint8_t *digit = buffer->data + start + strcspn(page_head, "1");
+        if (*digit < version)
+            *digit = (uint8_t)version;
     }
     *ret_taken = taken;
     return pf_buffer_append_text(buffer, page_tail, err);
@@ -230,6 +231,16 @@ sluice_status st_list_refs_read(const cJSON *object, const char *name, st_list_r
     return SLUICE_OK;
 }
 
+static sluice_status read_range(const cJSON *item, st_edit_place *range, sluice_error *err)
+{
+    PF_TRY(st_take_small(item, "range", &range->generations, err));
+    PF_TRY(st_json_get_u64(item, "edits", &range->edits, err));
+    PF_TRY(st_json_get_u64(item, "bytes", &range->bytes, err));
+    bool valid =
+        range->generations > 0 && range->generations <= ST_RANGE_MAX && range->generation < UINT64_MAX - ST_RANGE_MAX;
+    return valid ? SLUICE_OK : damaged("a range of edits", err);
+}
+
 static sluice_status read_span(const cJSON *item, st_table_entry *entry, sluice_error *err)
 {
     st_edit_place first = {0};
@@ -238,9 +249,13 @@ static sluice_status read_span(const cJSON *item, st_table_entry *entry, sluice_
 
     PF_TRY(st_json_get_u64(item, "inc", &first.incarnation, err));
     PF_TRY(st_json_get_u64(item, "gen", &first.generation, err));
-    PF_TRY(st_take_small(item, "index", &first.index, err));
-    PF_TRY(st_take_small(item, "at", &first.at, err));
-    if (st_json_field(item, span_names[kind])) {
+    if (st_json_field(item, "range")) {
+        PF_TRY(read_range(item, &first, err));
+    } else {
+        PF_TRY(st_take_small(item, "index", &first.index, err));
+        PF_TRY(st_take_small(item, "at", &first.at, err));
+    }
+    if (first.generations == 0 && st_json_field(item, span_names[kind])) {
         PF_TRY(st_take_small(item, span_names[kind], &length, err));
         entry->spans = true;
     }
@@ -302,7 +317,8 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
     page *into = value;
     const cJSON *list = NULL, *item = NULL;
     size_t wanted;
-    if (st_json_check_format(document, "sluice-state/2", NULL) != SLUICE_OK)
+    if (st_json_check_format(document, "sluice-state/3", NULL) != SLUICE_OK &&
+        st_json_check_format(document, "sluice-state/2", NULL) != SLUICE_OK)
         PF_TRY(st_json_check_format(document, "sluice-state/1", err));
     PF_TRY(st_json_get_array(document, "entries", &list, err));
     int count = cJSON_GetArraySize(list);

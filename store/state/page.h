@@ -1,5 +1,5 @@
 /*
- * State pages: table entries as canonical JSON ("sluice-state/1", with spans of edits "sluice-state/2"), attached to
+ * State pages: table entries as canonical JSON ("sluice-state/1", with spans of edits "/2", with ranges "/3"), attached to
  * records. A page is at most ST_STATE_PAGE_MAX bytes, unless one entry alone is more.
  */
 #ifndef STORE_STATE_PAGE_H
@@ -29,7 +29,6 @@ void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs
 sluice_status st_list_refs_read(const cJSON *object, const char *name, st_list_ref **ret_refs, uint32_t *ret_count,
                                 sluice_error *err);
 bool st_list_refs_equal(const st_list_ref *a, const st_list_ref *b, uint32_t count);
-bool st_edit_places_equal(const st_edit_place *a, const st_edit_place *b, uint32_t count);
 
 #define ST_LIST_LEVEL_MAX 12u /* far above what any list reaches: bounds the depth of walks over hostile bytes */
 /* For salvage: the state after a generation, without the tables of unreadable pages. The caller frees it. */

@@ -286,16 +286,14 @@ static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operat
 
 /* ---- looking one up ---- */
 
-/* Looks in one record. Decodes it only when the operation's text occurs in it. */
+/* Looks in one record. Decodes it only when the operation's id occurs in it. */
 static sluice_status look_in_record(st_log *log, uint64_t number, const pf_id *operation, bool *ret_found,
                                     st_receipt *ret_receipt, sluice_error *err)
 {
-    char text[PF_ID_TEXT];
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status = st_log_read_lineage(log, number, &record, err);
-    pf_id_text(operation, text);
-    if (status == SLUICE_OK && memmem(record.manifest, record.manifest_length, text, PF_ID_TEXT - 1)) {
+    if (status == SLUICE_OK && st_manifest_mentions(&record, operation)) {
         status = st_generation_decode(&record, &generation, err);
         for (uint32_t i = 0; i < generation.commit_count; i++) {
             if (pf_id_equal(&generation.commits[i].operation, operation)) {

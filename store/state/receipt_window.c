@@ -2,11 +2,26 @@
 #include "store/state/receipt_window.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "store/state/row_record.h"
 #include <stdlib.h>
 #include <string.h>
 
+static bool next_in_row_record(const st_record *record, size_t *index, pf_id *ret_operation)
+{
+    uint32_t count = 0;
+    const pf_id *operations = st_row_manifest_operations(record, &count);
+    while (*index < count) {
+        *ret_operation = operations[(*index)++];
+        if (!pf_id_is_nil(ret_operation))
+            return true;
+    }
+    return false;
+}
+
 bool st_manifest_next_operation(const st_record *record, size_t *offset, pf_id *ret_operation)
 {
+    if (st_is_row_record(record))
+        return next_in_row_record(record, offset, ret_operation);
     static const char name[] = "\"operation\":\""; /* a manifest is canonical, and quotes in its texts are escaped */
     const char *at = record->manifest + *offset, *end = record->manifest + record->manifest_length;
     char text[PF_ID_TEXT] = "";

@@ -196,6 +196,7 @@ sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_
         return SLUICE_OK;
     if (!add->fragment.explicit_ids || span == add->fragment.rows) /* without gaps */
         return st_row_set_add_shifted(positions, rows, item->low, span, err);
+    open = add->fragment.attached ? NULL : open; /* a row block has no footer to know it by */
     st_fragment *kept = find_open(open, add), *fragment = kept;
     if (!kept)
         PF_TRY(open_ids(volume, table, add, &fragment, &column, err));

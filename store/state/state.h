@@ -174,10 +174,13 @@ typedef struct st_list_ref {
     uint64_t low, high; /* every row id in it lies in [low, high] */
 } st_list_ref;
 
-typedef struct st_edit_place { /* where an edit stands */
+typedef struct st_edit_place { /* where an edit stands (store/state/places.h) */
     uint64_t incarnation, generation;
     uint32_t index; /* commit within the generation */
     uint32_t at;    /* edit within the commit */
+    /* Nonzero: instead, a range of row records. It stands for all edits of the table in so many generations. */
+    uint32_t generations;
+    uint64_t edits, bytes; /* in a range, and of their rows */
 } st_edit_place;
 
 typedef struct st_table_entry {
@@ -254,13 +257,12 @@ sluice_status st_table_materialise(st_graph *graph, const st_view *view, uint64_
                                    sluice_error *err);
 void st_table_list_free(st_table_list *list);
 /* Applies edits by their places to a list that stands right before them, as long as they only add fragments and delete
- * rows that they list; *ret_extended false: one does more, or failed, and the list is good for freeing only. `find`
+ * rows that they list; false: one does more, or failed, and the list is good for freeing only. `find`
  * says where in the list, as it stands then, a row lives. */
 typedef sluice_status st_find_living_fn(void *context, uint64_t row, bool *ret_found, uint32_t *ret_fragment,
                                         uint64_t *ret_position, sluice_error *err);
-sluice_status st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *places, uint32_t count,
-                              st_find_living_fn *find, void *context, st_table_list *list, bool *ret_extended,
-                              sluice_error *err);
+bool st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *places, uint32_t count,
+                     st_find_living_fn *find, void *context, st_table_list *list);
 /* Drops all fragments from `count` on. */
 void st_table_list_cut(st_table_list *list, uint32_t count);
 /* The same list with one more edit applied, as publishing it at `view` would: WRITE_CONFLICT when a substitution does
@@ -296,6 +298,10 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b);
  * tables are written; nor for a write of more rows than these, beside which a fold is little. */
 #define ST_STREAM_AGE  512u
 #define ST_STREAM_ROWS 256u
+/* Edits in row records are several times cheaper to read, so for a stream of them the bounds are this many times larger,
+ * as long as their rows are below the size. */
+#define ST_ROW_RECORD_FACTOR 6u
+#define ST_ROW_RECORD_BYTES  (UINT64_C(2) << 20)
 
 /* The edits that stand behind a table's folded list, put into its pages (staged under tables/<id>/lists/). It rides
  * along with a write: applied in G if these pages and edits still lead the entry, else dropped. No part of the delta.
@@ -418,6 +424,7 @@ typedef struct st_delta {
     } * edits;
     uint32_t edit_count;
     st_changes changes;
+    bool in_rows;   /* it goes into a row record: its edits name no file, and it is never in an intent */
     st_fold *folds; /* ride along; neither encoded nor digested */
     uint32_t fold_count;
     uint32_t folded;      /* how many of them its generation took: set when that is built */

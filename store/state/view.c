@@ -285,7 +285,8 @@ static sluice_status apply_commit(st_graph *graph, const st_record *record, cons
     const st_commit *commit = &generation->commits[index];
     for (uint32_t at = 0; at < commit->edit_count; at++) {
         st_edit edit = {0};
-        st_edit_place place = {generation->incarnation, generation->number, index, at};
+        st_edit_place place = {
+            .incarnation = generation->incarnation, .generation = generation->number, .index = index, .at = at};
         uint32_t changed;
         bool made;
         PF_TRY(st_commit_edit_read(graph, record, &commit->edits[at], &edit, err));

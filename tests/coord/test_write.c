@@ -385,13 +385,8 @@ static void a_fenced_process_publishes_retires_and_collects_nothing(void **state
         sluice_status status = toy_write(graph, &toy, &options, NULL, &err);
         done = status == SLUICE_OK;
         if (!done) {
-            if (err.committed ==
-                SLUICE_TRUE) { /* struck between the record's write and its flush: visible, and said so */
-                assert_int_equal(status, SLUICE_SUSPECT);
-                head++;
-            } else {
-                assert_string_equal(sluice_status_name(status), "FENCED");
-            }
+            assert_string_equal(sluice_status_name(status), "FENCED");
+            head += err.committed == SLUICE_TRUE; /* struck after the record's write: visible, and said so */
             assert_int_equal(head_of(scene->other, NULL), head);
             uint64_t digest = pf_sim_digest(scene->disk);
             co_gc_report report;

@@ -10,6 +10,7 @@
 #include "store/state/list.h"
 #include "store/state/manifest.h"
 #include "store/state/page.h"
+#include "store/state/row_record.h"
 #include "support.h"
 
 #include <stdlib.h>
@@ -105,6 +106,33 @@ static sluice_status manifest(const uint8_t *data, size_t size)
     return status;
 }
 
+static sluice_status row_manifest(const uint8_t *data, size_t size)
+{
+    st_record record = {.number = 3, .manifest = (const char *)data, .manifest_length = size};
+    st_generation value = {0};
+    st_attachments attachments = {0};
+    sluice_status status = st_manifest_decode(&record, &value, &attachments, NULL);
+    st_generation_free(&value);
+    st_attachments_free(&attachments);
+    return status;
+}
+
+static sluice_status row_edit(const uint8_t *data, size_t size)
+{
+    st_edit value = {0};
+    sluice_status status = st_row_edit_decode(data, size, &value, NULL);
+    st_edit_free(&value);
+    return status;
+}
+
+static sluice_status row_changes(const uint8_t *data, size_t size)
+{
+    st_changes value = {0};
+    sluice_status status = st_row_changes_decode(data, size, &value, NULL);
+    st_changes_free(&value);
+    return status;
+}
+
 static sluice_status opening(const uint8_t *data, size_t size)
 {
     st_record record = record_of(data, size);
@@ -183,8 +211,8 @@ static sluice_status slot(const uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static sluice_status (*const documents[])(const uint8_t *, size_t) = {
-        control,   cut,      schema,  edit,     delta,  changes, state_page,
-        list_page, manifest, opening, receipts, intent, plan,    slot};
+        control, cut,      schema, edit, delta, changes,      state_page, list_page,  manifest,
+        opening, receipts, intent, plan, slot,  row_manifest, row_edit,   row_changes};
 
     if (size == 0)
         return 0;

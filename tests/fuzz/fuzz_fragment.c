@@ -2,8 +2,10 @@
  * A fragment of any bytes: it is refused, or all its columns can be read to their last byte.
  */
 #include "store/fragment/fragment.h"
+#include "store/fragment/row_block.h"
 #include "support.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static volatile uint64_t sum;
@@ -48,6 +50,20 @@ static void read_fragment(st_fragment *fragment)
     fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
 }
 
+static void read_row_block(const uint8_t *data, size_t size, uint64_t rows)
+{
+    st_fragment_info info = {.name = FUZZ_NAME, .rows = rows, .bytes = size, .attached = true, .content = malloc(size)};
+    st_fragment *fragment = NULL;
+    fuzz_demand(info.content != NULL);
+    memcpy(info.content, data, size);
+    sluice_status status = st_fragment_open(NULL, FUZZ_TABLE, &info, &fragment, NULL);
+    fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
+    if (status == SLUICE_OK)
+        read_fragment(fragment);
+    st_fragment_close(fragment);
+    st_fragment_drop_content(&info);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     st_fragment_info info = {.name = FUZZ_NAME, .rows = 20, .bytes = size, .explicit_ids = true};
@@ -55,6 +71,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     pf_volume *volume;
     uint32_t length = 0;
 
+    for (uint64_t rows = 1; rows <= 9 && size > 0 && data[0] == ST_ROW_BLOCK_TAG; rows++)
+        read_row_block(data, size, rows);
     if (size < 26)
         return 0;
     memcpy(&length, data + size - 10, sizeof length);

@@ -4,6 +4,7 @@
 #include "store/state/change.h"
 #include "store/state/list.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/places.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
 #include <string.h>
@@ -352,8 +353,11 @@ static void edits_that_follow_each_other_are_one_span(void **state)
         "\"list\":[],\"edits\":[{\"inc\":\"1\",\"gen\":\"2\",\"index\":0,\"at\":0,\"gens\":256},"
         "{\"inc\":\"1\",\"gen\":\"258\",\"index\":0,\"at\":0},"
         "{\"inc\":\"1\",\"gen\":\"260\",\"index\":1,\"at\":2,\"commits\":3}],\"rows\":\"0\",\"bytes\":\"0\"}]}\n";
-    static const st_edit_place last[] = {
-        {1, 257, 0, 0}, {1, 258, 0, 0}, {1, 260, 1, 2}, {1, 260, 2, 2}, {1, 260, 3, 2}};
+    static const st_edit_place last[] = {{1, 257, 0, 0, 0, 0, 0},
+                                         {1, 258, 0, 0, 0, 0, 0},
+                                         {1, 260, 1, 2, 0, 0, 0},
+                                         {1, 260, 2, 2, 0, 0, 0},
+                                         {1, 260, 3, 2, 0, 0, 0}};
     sluice_error err = {0};
     st_table_entry *entries = NULL;
     uint32_t count = 0;
@@ -391,7 +395,7 @@ static void a_state_page_ends_at_its_bound_and_holds_at_least_one_entry(void **s
     }
     assert_int_equal(pages, 2);
     for (uint32_t i = 0; i < 300; i++)
-        places[i] = (st_edit_place){1, UINT64_MAX, 7, 7};
+        places[i] = (st_edit_place){1, UINT64_MAX, 7, 7, 0, 0, 0};
     entries[0].edits = places;
     entries[0].edit_count = 300;
     page.length = 0;
