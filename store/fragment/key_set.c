@@ -5,6 +5,7 @@
  */
 #include "store/fragment/key_set.h"
 #include "platform/bytes.h"
+#include "platform/check.h"
 #include "platform/memory.h"
 #include <stdlib.h>
 
@@ -12,7 +13,7 @@
 
 typedef struct st_key_slot {
     uint64_t hash;
-    uint32_t offset, length; /* in `keys`; length 0: free */
+    uint32_t offset, size; /* in `keys`; size: the length + 1, or 0 if the slot is free */
 } slot;
 
 void st_key_set_free(st_key_set *set)
@@ -23,45 +24,78 @@ void st_key_set_free(st_key_set *set)
     *set = (st_key_set){0};
 }
 
-uint64_t st_key_set_cost(const st_key_batch *batch)
+/* Keys that their hash proves are stored without bytes. */
+static bool is_exact(const st_key_batch *batch)
 {
-    uint64_t bytes = 3 * sizeof(slot) * batch->count;
-    uint8_t none;
-    for (uint32_t i = 0; i < batch->count; i++)
-        bytes += st_key_bytes(batch->columns, batch->column_count, batch->rows[i], &none, 0);
-    return bytes;
+    return st_key_hash_is_exact(batch->columns, batch->column_count);
 }
 
-static sluice_status grow(st_key_set *set, sluice_error *err)
+void st_key_set_measure(const st_key_batch *batch, st_key_set_size *size)
 {
-    uint64_t capacity = set->capacity ? 2 * set->capacity : 256;
-    slot *slots = calloc(capacity, sizeof *slots);
-    if (!slots)
+    uint8_t none;
+    size->keys += batch->count;
+    for (uint32_t i = is_exact(batch) ? batch->count : 0; i < batch->count; i++)
+        size->bytes += st_key_bytes(batch->columns, batch->column_count, batch->rows[i], &none, 0);
+}
+
+static uint64_t slots_for(uint64_t keys)
+{
+    return (keys + BLOCK) / 2 * 3 + 2;
+}
+
+uint64_t st_key_set_cost(st_key_set_size size)
+{
+    return slots_for(size.keys) * sizeof(slot) + size.bytes;
+}
+
+/* By the low half of the hash: callers choose their ranges by the high half. */
+static inline slot *home(const st_key_set *set, uint64_t hash)
+{
+    return &set->slots[(uint32_t)hash * set->capacity >> 32];
+}
+
+static inline slot *after(const st_key_set *set, slot *at)
+{
+    return at + 1 < set->slots + set->capacity ? at + 1 : set->slots;
+}
+
+static sluice_status resize(st_key_set *set, uint64_t capacity, sluice_error *err)
+{
+    st_key_set larger = {.slots = capacity <= UINT32_MAX ? calloc(capacity, sizeof(slot)) : NULL, .capacity = capacity};
+    if (!larger.slots)
         return pf_fail_memory(err);
-    pf_memory_to_fill(slots, capacity * sizeof *slots);
+    pf_memory_to_fill(larger.slots, capacity * sizeof(slot));
     for (uint64_t i = 0; i < set->capacity; i++) {
-        uint64_t at = set->slots[i].hash;
-        if (!set->slots[i].length)
+        slot *at = home(&larger, set->slots[i].hash);
+        if (!set->slots[i].size)
             continue;
-        while (slots[at & (capacity - 1)].length)
-            at++;
-        slots[at & (capacity - 1)] = set->slots[i];
+        while (at->size)
+            at = after(&larger, at);
+        *at = set->slots[i];
     }
     free(set->slots);
-    set->slots = slots;
+    set->slots = larger.slots;
     set->capacity = capacity;
     PF_TRY(pf_buffer_reserve(&set->sought, 1, err));
     return pf_buffer_reserve(&set->keys, 1, err);
 }
 
-/* The first slot from `at` on that is free or has this hash. */
-static inline slot *candidate(const st_key_set *set, uint64_t hash, uint64_t at)
+sluice_status st_key_set_reserve(st_key_set *set, st_key_set_size size, sluice_error *err)
 {
-    for (;; at++) {
-        slot *found = &set->slots[at & (set->capacity - 1)];
-        if (!found->length || found->hash == hash)
-            return found;
-    }
+    PF_ASSERT(!set->slots);
+    set->keys = (pf_buffer){.data = malloc(size.bytes + 1)}; /* exactly: a buffer would round up */
+    if (!set->keys.data)
+        return pf_fail_memory(err);
+    set->keys.capacity = size.bytes + 1;
+    return resize(set, slots_for(size.keys), err);
+}
+
+/* The first slot from `at` on that is free or has this hash. */
+static inline slot *candidate(const st_key_set *set, uint64_t hash, slot *at)
+{
+    while (at->size && at->hash != hash)
+        at = after(set, at);
+    return at;
 }
 
 /* Encodes up to BLOCK selected keys from the `first` on, while their slots and the keys there are being fetched. */
@@ -71,7 +105,11 @@ static sluice_status encode_block(st_key_set *set, const st_key_batch *batch, ui
     pf_buffer *sought = &set->sought;
     sought->length = ret_starts[0] = 0;
     for (uint32_t i = 0; i < count; i++)
-        __builtin_prefetch(&set->slots[batch->hashes[batch->rows[first + i]] & (set->capacity - 1)]);
+        __builtin_prefetch(home(set, batch->hashes[batch->rows[first + i]]));
+    if (is_exact(batch)) {
+        memset(ret_starts, 0, (count + 1) * sizeof *ret_starts);
+        return SLUICE_OK;
+    }
     for (uint32_t i = 0; i < count;) {
         size_t room = sought->capacity - sought->length;
         size_t length = st_key_bytes(batch->columns, batch->column_count, batch->rows[first + i],
@@ -83,17 +121,17 @@ static sluice_status encode_block(st_key_set *set, const st_key_batch *batch, ui
     }
     for (uint32_t i = 0; i < count; i++) {
         uint64_t hash = batch->hashes[batch->rows[first + i]];
-        const slot *found = candidate(set, hash, hash);
+        const slot *found = candidate(set, hash, home(set, hash));
         __builtin_prefetch(set->keys.data + found->offset);
-        __builtin_prefetch(set->keys.data + found->offset + found->length);
+        __builtin_prefetch(set->keys.data + found->offset + found->size - (found->size > 0));
     }
     return SLUICE_OK;
 }
 
-/* memcmp reads whole vectors, and so cache lines that were not prefetched. A key has at least four bytes. */
+/* memcmp reads whole vectors, and so cache lines that were not prefetched. A key has no bytes, or at least four. */
 static inline bool same_bytes(const uint8_t *a, const uint8_t *b, size_t length)
 {
-    uint32_t differ = pf_get_u32(a + length - 4) ^ pf_get_u32(b + length - 4);
+    uint32_t differ = length > 0 ? pf_get_u32(a + length - 4) ^ pf_get_u32(b + length - 4) : 0;
     for (size_t at = 0; at + 4 < length; at += 4)
         differ |= pf_get_u32(a + at) ^ pf_get_u32(b + at);
     return differ == 0;
@@ -103,10 +141,10 @@ static inline bool same_bytes(const uint8_t *a, const uint8_t *b, size_t length)
 static inline slot *find(const st_key_set *set, uint64_t hash, const size_t *starts)
 {
     size_t length = starts[1] - starts[0];
-    slot *at = candidate(set, hash, hash);
-    while (at->length &&
-           (at->length != length || !same_bytes(set->keys.data + at->offset, set->sought.data + starts[0], length)))
-        at = candidate(set, hash, (uint64_t)(at - set->slots) + 1);
+    slot *at = candidate(set, hash, home(set, hash));
+    while (at->size &&
+           (at->size != length + 1 || !same_bytes(set->keys.data + at->offset, set->sought.data + starts[0], length)))
+        at = candidate(set, hash, after(set, at));
     return at;
 }
 
@@ -116,17 +154,17 @@ sluice_status st_key_set_add(st_key_set *set, const st_key_batch *batch, sluice_
     for (uint32_t first = 0; first < batch->count; first += BLOCK) {
         uint32_t count = batch->count - first < BLOCK ? batch->count - first : BLOCK;
         if (set->count + count > set->capacity / 4 * 3)
-            PF_TRY(grow(set, err));
+            PF_TRY(resize(set, 2 * set->capacity + slots_for(BLOCK), err));
         PF_TRY(encode_block(set, batch, first, count, starts, err));
-        if (set->keys.length + starts[count] > UINT32_MAX)
+        if (set->keys.length + starts[count] >= UINT32_MAX)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a set of keys exceeds 4 GiB");
         for (uint32_t i = 0; i < count; i++) {
             uint64_t hash = batch->hashes[batch->rows[first + i]];
             slot *at = find(set, hash, starts + i);
-            slot added = {hash, (uint32_t)set->keys.length, (uint32_t)(starts[i + 1] - starts[i])};
-            if (at->length)
+            slot added = {hash, (uint32_t)set->keys.length, (uint32_t)(starts[i + 1] - starts[i]) + 1};
+            if (at->size)
                 continue;
-            PF_TRY(pf_buffer_append(&set->keys, set->sought.data + starts[i], added.length, err));
+            PF_TRY(pf_buffer_append(&set->keys, set->sought.data + starts[i], added.size - 1, err));
             *at = added;
             set->count++;
         }
@@ -139,12 +177,12 @@ sluice_status st_key_set_filter(st_key_set *set, st_key_batch *batch, bool prese
     size_t starts[BLOCK + 1];
     uint32_t kept = 0;
     if (!set->slots)
-        PF_TRY(grow(set, err));
+        PF_TRY(resize(set, slots_for(0), err));
     for (uint32_t first = 0; first < batch->count; first += BLOCK) {
         uint32_t count = batch->count - first < BLOCK ? batch->count - first : BLOCK;
         PF_TRY(encode_block(set, batch, first, count, starts, err));
         for (uint32_t i = 0; i < count; i++)
-            if ((find(set, batch->hashes[batch->rows[first + i]], starts + i)->length > 0) == present)
+            if ((find(set, batch->hashes[batch->rows[first + i]], starts + i)->size > 0) == present)
                 batch->rows[kept++] = batch->rows[first + i];
     }
     batch->count = kept;

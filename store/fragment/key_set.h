@@ -23,8 +23,15 @@ typedef struct st_key_set { /* zeroed: empty */
 
 /* Leaves the set empty and usable. */
 void st_key_set_free(st_key_set *set);
-/* An estimate of the memory that adding the selected rows takes. */
-uint64_t st_key_set_cost(const st_key_batch *batch);
+typedef struct st_key_set_size {
+    uint64_t keys, bytes;
+} st_key_set_size;
+/* Adds the selected rows to `size`, as if they were all distinct. */
+void st_key_set_measure(const st_key_batch *batch, st_key_set_size *size);
+/* Makes room in a new set, which then takes st_key_set_cost bytes. A set that must grow takes up to three times that. */
+sluice_status st_key_set_reserve(st_key_set *set, st_key_set_size size, sluice_error *err);
+uint64_t st_key_set_cost(st_key_set_size size);
+/* A key of one member must not be null. */
 sluice_status st_key_set_add(st_key_set *set, const st_key_batch *batch, sluice_error *err);
 /* Narrows the selection to the rows whose key is in the set (`present`), or is not. */
 sluice_status st_key_set_filter(st_key_set *set, st_key_batch *batch, bool present, sluice_error *err);

@@ -72,10 +72,12 @@ static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragmen
     if (walk->only)
         st_row_set_mask(walk->only, ST_PLACE(i, first), rows, unwanted);
     st_key_hash_rows(key, members, rows, hashes);
-    for (uint32_t row = 0; row < rows; row++)
-        if (part_of(hashes[row], walk->parts) == walk->part && (!dead || live[row]) && !(walk->only && unwanted[row]) &&
-            !(walk->skips_nulls && st_key_has_null(key, members, row)))
-            selected.rows[selected.count++] = row;
+    for (uint32_t row = 0; row < rows; row++) { /* without a branch on the hash, which cannot be predicted */
+        selected.rows[selected.count] = row;
+        bool wanted = (!dead || live[row]) && !(walk->only && unwanted[row]) &&
+                      !(walk->skips_nulls && st_key_has_null(key, members, row));
+        selected.count += (uint32_t)wanted & (part_of(hashes[row], walk->parts) == walk->part);
+    }
     if (walk->batch) {
         status = walk->batch(walk->context, i, first, &selected, err);
         st_fragment_drop_unpacked(fragment);

@@ -3,47 +3,48 @@
 #include "platform/check.h"
 #include "platform/memory.h"
 
-#define SET_PART  4u /* of the process's memory */
+#define SET_PART  2u /* of the process's memory */
 #define SET_LEAST (UINT64_C(2) << 20)
 #define SET_MOST  (UINT64_C(256) << 20)
 #define LOPSIDED  4u
 
-typedef struct builder {
-    st_key_set set;
-    uint64_t cost, budget;
-    bool measures;
-} builder;
-
-/* The first pass only measures the keys beyond the budget. */
-static sluice_status add_keys(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
+static sluice_status measure_keys(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
+                                  sluice_error *err)
 {
-    builder *keys = context;
-    (void)fragment;
-    (void)first;
-    if (keys->measures && (keys->cost += st_key_set_cost(batch)) >= keys->budget)
-        return SLUICE_OK;
-    return st_key_set_add(&keys->set, batch, err);
+    (void)fragment, (void)first, (void)err;
+    st_key_set_measure(batch, context);
+    return SLUICE_OK;
 }
 
+static sluice_status add_keys(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
+{
+    (void)fragment, (void)first;
+    return st_key_set_add(context, batch, err);
+}
+
+/* The other side is read once per range, so a set is sized in advance: growing would leave room for fewer keys. */
 sluice_status st_key_ranges(st_hash_walk build, st_key_range_fn *each, void *context, sluice_error *err)
 {
-    builder keys = {.budget = pf_memory_part(SET_PART, SET_LEAST, SET_MOST), .measures = true};
+    st_key_set_size size = {0};
+    st_key_set keys = {0};
     build.part = 0;
     build.parts = 1;
+    build.batch = measure_keys;
+    build.context = &size;
+    sluice_status status = st_hash_rows(&build, err);
+    build.parts += (uint32_t)(st_key_set_cost(size) / pf_memory_part(SET_PART, SET_LEAST, SET_MOST));
     build.batch = add_keys;
     build.context = &keys;
-    sluice_status status = st_hash_rows(&build, err);
-    keys.measures = false;
-    build.parts += (uint32_t)(keys.cost / keys.budget);
+    size = (st_key_set_size){size.keys / build.parts, size.bytes / build.parts};
+    size.bytes += build.parts > 1 ? size.bytes / 16 : 0; /* ranges differ a little; slots have that slack already */
     for (; build.part < build.parts && status == SLUICE_OK; build.part++) {
-        if (build.parts > 1) {
-            st_key_set_free(&keys.set);
-            status = st_hash_rows(&build, err);
-        }
+        status = st_key_set_reserve(&keys, size, err);
         if (status == SLUICE_OK)
-            status = each(context, &keys.set, build.part, build.parts, err);
+            status = st_hash_rows(&build, err);
+        if (status == SLUICE_OK)
+            status = each(context, &keys, build.part, build.parts, err);
+        st_key_set_free(&keys);
     }
-    st_key_set_free(&keys.set);
     return status;
 }
 
