@@ -57,8 +57,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(&info.entries, data + size - length + 32, sizeof info.entries);
     }
     pf_sim_disk *disk = fuzz_disk("indexes", data, size, &volume);
-    sluice_status status =
-        st_adjacency_open(volume, FUZZ_TABLE, &info, (st_adjacency_direction)(data[0] & 1), &adjacency, NULL);
+    sluice_status status = st_adjacency_open(volume, FUZZ_TABLE, &info, ST_ADJACENCY_OUT, &adjacency, NULL);
+    if (fuzz_is_refusal(status))
+        status = st_adjacency_open(volume, FUZZ_TABLE, &info, ST_ADJACENCY_IN, &adjacency, NULL);
     fuzz_demand(status == SLUICE_OK || fuzz_is_refusal(status));
     if (status == SLUICE_OK)
         read_adjacency(adjacency, info.entries * 0x9E3779B97F4A7C15u);
