@@ -166,7 +166,7 @@ static sluice_status walk(table *t, wk_side *side, const wk_run_plan *plan, wk_r
     return status;
 }
 
-sluice_status wk_ends_are_there(const wk_ends *ends, bool *ret_there, sluice_error *err)
+static sluice_status check_piece(const wk_ends *ends, bool *ret_there, sluice_error *err)
 {
     table t = {0};
     uint64_t nodes[2] = {0, 0}, edges = 0;
@@ -188,4 +188,17 @@ done:
     free(t.slots);
     pf_buffer_free(&t.keys);
     return status;
+}
+
+sluice_status wk_ends_are_there(const wk_ends *ends, bool *ret_there, sluice_error *err)
+{
+    uint64_t width = (ends->range.high - ends->range.low) / ends->pieces; /* of a piece, less one */
+    wk_ends piece = *ends;
+
+    for (;; piece.range.low = piece.range.high + 1) {
+        piece.range.high = ends->range.high - piece.range.low > width ? piece.range.low + width : ends->range.high;
+        PF_TRY(check_piece(&piece, ret_there, err));
+        if (!*ret_there || piece.range.high == ends->range.high)
+            return SLUICE_OK;
+    }
 }

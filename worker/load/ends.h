@@ -18,6 +18,7 @@ typedef struct wk_ends {
     const wk_run_plan *key;
     bool by_text; /* else a hash proves its key */
     wk_range range;
+    uint64_t pieces; /* of the range, each with a table of its own */
 } wk_ends;
 
 /* False also where the table would take more memory than there is for it, or is not worth making for so few ends. */

@@ -8,7 +8,8 @@
 #include <string.h>
 
 #define RANGE_ENTRIES (UINT64_C(1) << 20) /* about so many entries of the load in one range */
-#define RANGES_MAX    4096u
+/* Every range's task opens every run, so without a small bound that work grows with the square of the load. */
+#define RANGES_MAX 64u
 
 /* ---- what is to be checked ---- */
 
@@ -492,7 +493,8 @@ static sluice_status check_ends(checking *c, uint64_t expected, sluice_error *er
                     .nodes = {c->node_load, c->node_base},
                     .key = &c->node_plan,
                     .by_text = !c->exact,
-                    .range = c->run->range};
+                    .range = c->run->range,
+                    .pieces = expected / range_entries() + 1};
     PF_TRY(wk_ends_are_there(&ends, &there, err));
     return there ? SLUICE_OK : run_ends(c, err);
 }

@@ -19,6 +19,8 @@ typedef struct open_fragment {
     st_fragment *fragment;    /* a staged one, or the plain copy of a compressed one; NULL: neither */
     bool is_copy, is_readers; /* of the base, not compressed: the reader has it */
     uint64_t used;
+    const st_run_ref *named; /* of a staged one: the first run that was asked for, which stays open */
+    st_run *run;
 } open_fragment;
 
 struct wk_side {
@@ -107,8 +109,10 @@ void wk_side_close(wk_side *side)
 {
     if (side == NULL)
         return;
-    for (uint32_t i = 0; side->open && i < side->count; i++)
+    for (uint32_t i = 0; side->open && i < side->count; i++) {
         st_fragment_close(side->open[i].fragment);
+        st_run_close(side->open[i].run);
+    }
     for (uint32_t i = 0; side->orders && i < side->count; i++)
         pf_buffer_free(&side->orders[i]);
     free(side->orders);
@@ -234,8 +238,15 @@ sluice_status wk_side_entries(wk_side *side, uint32_t fragment, st_run_use use, 
     const st_edit_add *add = &side->catalogue->items[side->items[fragment]].add;
     for (uint32_t i = 0; i < add->run_count; i++)
         if (add->runs[i].use == use && (use != ST_RUN_UNIQUE || add->runs[i].unique == unique)) {
-            PF_TRY(st_run_open(side->volume, side->type->table, &add->runs[i].info, &ret_entries->run, err));
-            ret_entries->own = true;
+            open_fragment *at = &side->open[fragment];
+            if (at->named != &add->runs[i])
+                PF_TRY(st_run_open(side->volume, side->type->table, &add->runs[i].info, &ret_entries->run, err));
+            if (at->named == NULL) {
+                at->named = &add->runs[i];
+                at->run = ret_entries->run;
+            }
+            ret_entries->own = at->named != &add->runs[i];
+            ret_entries->run = ret_entries->own ? ret_entries->run : at->run;
             ret_entries->count = st_run_entries(ret_entries->run);
             return SLUICE_OK;
         }
