@@ -3,14 +3,18 @@
  */
 #include "platform/confine.h"
 #include "platform/kernel.h"
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -52,6 +56,18 @@ static int allow(int ruleset, const char *path, uint64_t access)
     return result;
 }
 
+/* iconv loads the module of an encoding on demand. glibc keeps them beside itself, or in the same place below /usr. */
+static int allow_encodings(int ruleset)
+{
+    char path[PATH_MAX];
+    Dl_info libc;
+    if (!dladdr(dlsym(RTLD_DEFAULT, "gnu_get_libc_version"), &libc) || !strrchr(libc.dli_fname, '/'))
+        return 0;
+    (void)snprintf(path, sizeof path, "/usr%.*s/gconv", (int)(strrchr(libc.dli_fname, '/') - libc.dli_fname),
+                   libc.dli_fname);
+    return allow(ruleset, path, READING) | allow(ruleset, path + strlen("/usr"), READING);
+}
+
 static sluice_status confine_files(const char *folder, bool *ret_done, sluice_error *err)
 {
     const long abi = syscall(PF_SYS_LANDLOCK_CREATE_RULESET, NULL, 0L, QUERY_VERSION);
@@ -65,7 +81,7 @@ static sluice_status confine_files(const char *folder, bool *ret_done, sluice_er
     bool good = allow(ruleset, folder, OWNING & handled) == 0 && allow(ruleset, "/", READ_DIR) == 0 &&
                 allow(ruleset, "/proc", READING) == 0 && allow(ruleset, "/sys", READING) == 0 &&
                 allow(ruleset, "/dev/urandom", READ_FILE) == 0 &&
-                allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 &&
+                allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 && allow_encodings(ruleset) == 0 &&
                 syscall(PF_SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0) == 0;
     int error_number = errno;
     (void)close(ruleset);

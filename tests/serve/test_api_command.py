@@ -107,6 +107,10 @@ class Command(ApiTest):
         self.assertIn("data/roads.csv", both("import @ data --plan-out plan.json", "plan.json")[1])
         self.assertIn('"size"', both("load @ T=more.csv --infer --schema-out s.json", "s.json")[1])
         self.assertIn("City: 4 rows", both("import @ data")[0][0])
+        with open(self.path("sjis.csv"), "wb") as file:
+            file.write("name,size\n\u6771\u4eac,1\n".encode("shift_jis"))
+        both("load @ City=sjis.csv --encoding shift_jis")
+        both("get @ City \u6771\u4eac")
         both("load @ --plan plan.json --mode overwrite")
         both("load @ --plan plan.json data/roads.csv")
         skip = "load @ P=bad.csv --on-error skip --rejects out.jsonl --op-id 0190a000-0000-7000-8000-000000000001"
