@@ -13,6 +13,7 @@
  *   gateway.c  the process of the HTTP API (api/)
  *   status.c   what it says of itself; kept.c, what it said a moment ago
  *   job.c      jobs: admission, queues, the fair choice, ends
+ *   group.c    small mutations that one runner commits together; companions.c, in that runner
  *   ledger.c   what the next supervisor learns of jobs that had not ended
  *   maintain.c what a graph is looked after with; schedule.c, when
  *   runner.c   the processes: forking, orders, output, deaths
@@ -69,6 +70,8 @@
 #define HOST_HELD_BYTES        (UINT64_C(64) << 20) /* of requests and answers of one user */
 #define HOST_ENDED_KEPT        256u                 /* jobs whose end is remembered */
 #define HOST_LEDGER_SLOTS      512u                 /* jobs of a graph that a killed supervisor leaves to the next */
+#define HOST_COMPANIONS_MAX    63u                  /* of one job */
+#define HOST_REPLIES_MAX       (UINT32_C(1) << 20)  /* bytes, for them */
 #define HOST_RUNNERS_MAX       512u
 #define HOST_GIVEN_UP_MAX      4u /* epochs of a graph's damaged regions that the next one voids */
 #define HOST_TICK_MS           200
@@ -117,8 +120,9 @@ typedef struct host_answer { /* what a runner says when its job has ended */
     pf_id commit;      /* with its fate */
     uint32_t code;     /* of a job that failed, */
     char message[256]; /* and its error's message */
+    uint32_t replies;  /* bytes that follow, for its companions */
 } host_answer;
-_Static_assert(sizeof(host_answer) == 284, "no padding is sent");
+_Static_assert(sizeof(host_answer) == 288, "no padding is sent");
 
 struct host_waiter { /* a request that is answered when its job ends */
     host_waiter *next;
@@ -131,7 +135,10 @@ struct host_waiter { /* a request that is answered when its job ends */
 
 struct host_job {
     host_job *next, *previous; /* all jobs, oldest first */
-    host_job *queued_next;     /* of the graph's queue */
+    host_job *queued_next;     /* of the graph's queue, or of its carrier's companions */
+    host_job *companions;      /* group.c */
+    uint64_t group;            /* jobs with the same one may be committed together; 0: it runs alone */
+    bool carried;              /* it is a running companion */
     pf_id id, operation;
     bool operation_given;
     const op_def *command;
@@ -243,8 +250,10 @@ struct host_graph {
     bool seat_taken[SHM_WORKERS_MAX];
     pf_id given_up[HOST_GIVEN_UP_MAX]; /* epochs of damaged regions, the newest */
     uint32_t given_up_count;
-    co_latch_watch latch; /* of its gates */
-    host_job *queue;      /* waiting, first in first out */
+    co_latch_watch latch;   /* of its gates */
+    host_job *queue;        /* waiting, first in first out */
+    host_job *carrier;      /* the running job that others of its group wait for; or NULL */
+    host_runner *last_idle; /* a hint: its caches are warm */
     uint32_t queued, running;
     uint32_t writing; /* of those that run, the ones that may change something */
     host_mode mode;   /* of its jobs: the configuration's, else the graph's own */
@@ -288,8 +297,8 @@ struct host_runner {
     pf_buffer orders;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX]; /* to go with the first byte of `orders`; they are the job's */
     uint32_t descriptor_count;
-    uint8_t answer[sizeof(host_answer)];
-    uint32_t answer_length;
+    bool sends;       /* the channel is watched for room */
+    pf_buffer answer; /* as far as it has come */
     bool stays, demoted;
     uint64_t jobs;
     int64_t idle_since_ns, stopped_since_ns, killed_ns;
@@ -371,6 +380,7 @@ struct host_server {
     pf_usage_walk *walk;    /* NULL: no graph is being measured */
     host_graph *walked;
     uint32_t extra;        /* jobs that run beyond their lane's places */
+    int64_t dispatched_ns; /* when jobs were last chosen */
     int64_t next_start_ns; /* when a waiting job gets such a place */
     host_sample samples[HOST_SAMPLES];
     host_job *oldest, *newest;
@@ -553,6 +563,9 @@ host_job *host_job_find(host_server *host, const pf_id *id);
 void host_job_free(host_job *job);
 /* The end of a turn: starts what can be started, and forgets jobs that ended long ago. */
 void host_dispatch(host_server *host);
+void host_job_begin(host_server *host, host_job *job);  /* from waiting to running, without a place */
+void host_job_return(host_server *host, host_job *job); /* of a companion, to the front of the queue */
+void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 /* The end of a job, in any state: `failed` NULL for one that ended by itself. */
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);
 /* A runner has found out what became of a job that failed: its end. */
@@ -574,6 +587,26 @@ void host_job_add(host_server *host, host_job *job);
 void host_job_add_repeated(host_server *host, host_job *job); /* the same for one that is done without running */
 int64_t host_next_start(const host_server *host);             /* when a graph's pause ends; INT64_MAX: none */
 const char *host_state_name(const host_job *job);
+
+/* ---- group.c ---- */
+
+typedef struct host_companion_order { /* before its request */
+    uint64_t length;
+    pf_id operation;
+    char actor[HOST_ACTOR_BYTES];
+} host_companion_order;
+
+typedef enum host_companion_outcome { HOST_RETURNED, HOST_IN_DOUBT, HOST_COMMITTED } host_companion_outcome;
+typedef struct host_companion_reply { /* before its standard output and error */
+    uint32_t outcome, lengths[2];
+} host_companion_reply;
+
+uint64_t host_group_key(const host_job *job, const st_node *params);
+int64_t host_group_held_until(const host_job *job);           /* for a running job of its group; 0: not at all */
+void host_group_gather(host_server *host, host_job *carrier); /* as it starts */
+sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err);
+/* Ends or returns each companion, once the carrier's runner has answered or is gone. Safe to repeat. */
+void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length);
 
 /* ---- samples.c ---- */
 
@@ -677,7 +710,8 @@ void host_regions_leave(host_server *host, const host_graph *own, bool seated);
 
 /* What goes to a runner ahead of a request's parameters. */
 typedef struct host_order {
-    uint64_t length; /* of the parameters */
+    uint64_t length;     /* of the parameters */
+    uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t memory, quota;
     pf_id operation;
     const op_def *command; /* a runner is a fork, so the address holds */
@@ -688,7 +722,7 @@ typedef struct host_order {
     uint32_t looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 136, "no padding is sent");
+_Static_assert(sizeof(host_order) == 144, "no padding is sent");
 
 typedef struct host_place {
     co_host_words_fn *run_words;

@@ -148,12 +148,12 @@ static bool has_memory(const host_server *host, const host_graph *graph)
 
 /* Of the graph's queue, in the order in which they came, the first that may begin beside what runs. Where writers come
  * one at a time, the first of them is next, whatever its lane. */
-static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane)
+static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane, int64_t now)
 {
     bool serial = one_at_a_time(graph), blocked = serial && graph->writing > 0;
     uint32_t beside = graph->running - graph->in_lane[HOST_FOLLOW] - (serial ? graph->writing : 0);
     for (host_job *job = graph->queue; job; job = job->queued_next) {
-        if (job->low != low)
+        if (job->low != low || host_group_held_until(job) > now)
             continue;
         bool writer = serial && !job->reads;
         if (job->lane == lane && (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs))
@@ -175,8 +175,8 @@ static host_job *eligible(const host_server *host, const host_graph *graph, host
     if (!graph->queue || graph->not_before_ns > now || !has_memory(host, graph) ||
         (graph->change && graph->runners > 0) || (lane == HOST_SMALL && !host_runner_can_start(host, graph)))
         return NULL;
-    host_job *job = first_waiting(graph, false, lane);
-    return job ? job : first_waiting(graph, true, lane);
+    host_job *job = first_waiting(graph, false, lane, now);
+    return job ? job : first_waiting(graph, true, lane, now);
 }
 
 static bool is_full(const host_server *host, host_lane lane, uint32_t more)
@@ -247,9 +247,8 @@ static bool needs_reserve(const host_job *job)
     return job->command == &op_gc_def || job->command == &op_recover_def;
 }
 
-static void start(host_server *host, host_job *job)
+void host_job_begin(host_server *host, host_job *job)
 {
-    sluice_error error = {0};
     host->changes++;
     dequeue(job);
     charge(host, job);
@@ -260,6 +259,13 @@ static void start(host_server *host, host_job *job)
         if (!job->low)
             host_count_seconds(&job->graph->waited, job->started_ns - job->submitted_ns);
     }
+}
+
+static void start(host_server *host, host_job *job)
+{
+    sluice_error error = {0};
+    host_job_begin(host, job);
+    host_group_gather(host, job);
     job->end_by_ns = job->graph->config.deadline_seconds
                          ? pf_monotonic_ns() + (int64_t)job->graph->config.deadline_seconds * 1000000000
                          : INT64_MAX;
@@ -281,6 +287,7 @@ static void start(host_server *host, host_job *job)
 void host_dispatch(host_server *host)
 {
     host->next_start_ns = INT64_MAX;
+    host->dispatched_ns = pf_monotonic_ns();
     for (unsigned lane = 0; lane < HOST_LANES; lane++) {
         host_job *job;
         while ((job = choose(host, (host_lane)lane, pf_monotonic_ns())))
@@ -295,6 +302,10 @@ int64_t host_next_start(const host_server *host)
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
         if (graph->queue && graph->not_before_ns > now && graph->not_before_ns < next)
             next = graph->not_before_ns;
+        for (const host_job *job = graph->carrier ? graph->queue : NULL; job; job = job->queued_next) {
+            int64_t until_ns = host_group_held_until(job);
+            next = until_ns > host->dispatched_ns && until_ns < next ? until_ns : next;
+        }
     }
     return next;
 }
@@ -483,7 +494,8 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     host->changes++;
     if (job->state == HOST_WAITING) {
         dequeue(job);
-    } else {
+    } else if (!job->carried) {
+        host_group_end(host, job, NULL, 0);
         give_back(host, job);
     }
     job->state = HOST_ENDED;
@@ -522,6 +534,25 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     pf_buffer_free(&job->record);
     host_rpc_ended(host, job);
     host->ended++;
+}
+
+void host_job_return(host_server *host, host_job *job)
+{
+    job->carried = false;
+    enqueue(job, true);
+    if (job->cancelled)
+        (void)host_job_cancel(host, job, NULL); /* never refused for a waiting job */
+}
+
+void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
+{
+    pf_buffer *kept = &job->output[stream];
+    size_t room = kept->length < HOST_OUTPUT_KEPT ? HOST_OUTPUT_KEPT - kept->length : 0;
+    if (!job->truncated[stream])
+        job->truncated[stream] =
+            pf_buffer_append(kept, bytes, length < room ? length : room, NULL) != SLUICE_OK || length > room;
+    host_rpc_output(host, job, stream, bytes, length);
+    host_runner_pace(host, job);
 }
 
 /* Each crash in a row of a graph's runners doubles the pause before its next job; others go on as before. */
@@ -572,6 +603,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
 {
     host_graph *graph = job->graph;
     sluice_error error = {0};
+    host_group_end(host, job, NULL, 0);
     graph->restarts += !job->reads || !job->cancelled;
     job->in_doubt |= !job->reads && !host_is_change(job->command);
     if (job->fates > 0) {

@@ -558,6 +558,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     host_ledger_describe(job, request->params);
     job->attached = request->id.length > 0 && is_true(request, "wait", true);
     job->once = is_true(request, "once", false) || is_true(request, "output", false);
+    job->group = host_group_key(job, request->params);
     uint64_t workers = number_of(request, "workers");
     workers = workers ? workers : op_member_number(op_member(request->params, "request"), "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;

@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 
 #define READ_STEP    65536u
+#define ANSWER_STEP  8192u
 #define QUERY_CPU_NS INT64_C(250000000) /* after which a query yields to other jobs; it holds no lock that they need */
 
 static uint32_t number_of(const host_server *host, const host_runner *runner)
@@ -122,6 +123,8 @@ static bool is_idle(const host_runner *runner, const host_graph *graph)
 
 static host_runner *find_idle(host_server *host, const host_graph *graph)
 {
+    if (graph->last_idle && is_idle(graph->last_idle, graph))
+        return graph->last_idle;
     for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++) {
         if (is_idle(&host->runners[i], graph))
             return &host->runners[i];
@@ -207,8 +210,11 @@ static void send_orders(host_server *host, host_runner *runner)
     if (done < runner->orders.length)
         memmove(runner->orders.data, runner->orders.data + done, runner->orders.length - done);
     runner->orders.length -= done;
+    if (runner->sends == (runner->orders.length > 0))
+        return;
+    runner->sends = !runner->sends;
     pf_watch_descriptor_change(host->watch, runner->channel, HOST_TAG(HOST_TAG_CHANNEL, number_of(host, runner)), true,
-                               runner->orders.length > 0);
+                               runner->sends);
 }
 
 sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err)
@@ -235,15 +241,18 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     }
     runner->orders.length = 0;
     if (pf_buffer_append(&runner->orders, &order, sizeof order, NULL) != SLUICE_OK ||
-        pf_buffer_append(&runner->orders, job->line, job->length, NULL) != SLUICE_OK) {
+        pf_buffer_append(&runner->orders, job->line, job->length, NULL) != SLUICE_OK ||
+        host_group_put_orders(job, &runner->orders, NULL) != SLUICE_OK) {
         dismiss(host, runner);
         return pf_fail_memory(err);
     }
+    order.companions = runner->orders.length - sizeof order - job->length;
+    memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
     runner->job = job;
     job->runner = runner;
     runner->jobs++;
-    runner->answer_length = 0;
+    runner->answer.length = 0;
     runner->tail_length[0] = runner->tail_length[1] = 0;
     memcpy(runner->descriptors, job->descriptors, sizeof job->descriptors);
     runner->descriptor_count = order.descriptors;
@@ -287,17 +296,6 @@ static uint32_t open_end(const uint8_t *bytes, size_t length)
     return 0;
 }
 
-static void say(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
-{
-    pf_buffer *kept = &job->output[stream];
-    size_t room = kept->length < HOST_OUTPUT_KEPT ? HOST_OUTPUT_KEPT - kept->length : 0;
-    if (!job->truncated[stream])
-        job->truncated[stream] =
-            pf_buffer_append(kept, bytes, length < room ? length : room, NULL) != SLUICE_OK || length > room;
-    host_rpc_output(host, job, stream, bytes, length);
-    host_runner_pace(host, job);
-}
-
 /* Reads what is there, at most so many times; true when there was no more. */
 static bool read_output(host_server *host, host_runner *runner, unsigned stream, unsigned times)
 {
@@ -319,7 +317,7 @@ static bool read_output(host_server *host, host_runner *runner, unsigned stream,
         memcpy(runner->tail[stream], bytes + got - tail, tail);
         runner->tail_length[stream] = tail;
         if (runner->job)
-            say(host, runner->job, stream, bytes, got - tail);
+            host_job_output(host, runner->job, stream, bytes, got - tail);
     }
     return false;
 }
@@ -342,7 +340,7 @@ static void drain(host_server *host, host_runner *runner)
         while (runner->output[stream] >= 0 && !read_output(host, runner, stream, UINT32_MAX))
             continue;
         if (runner->tail_length[stream] > 0 && runner->job)
-            say(host, runner->job, stream, runner->tail[stream], runner->tail_length[stream]);
+            host_job_output(host, runner->job, stream, runner->tail[stream], runner->tail_length[stream]);
         runner->tail_length[stream] = 0;
         listen_to(host, runner, stream, true);
     }
@@ -350,16 +348,23 @@ static void drain(host_server *host, host_runner *runner)
 
 /* ---- answers and ends ---- */
 
+/* Does nothing until it is complete. */
 static void take_answer(host_server *host, host_runner *runner)
 {
     host_answer answer;
     host_job *job = runner->job;
-    memcpy(&answer, runner->answer, sizeof answer);
+    if (!job || runner->answer.length < sizeof answer)
+        return;
+    memcpy(&answer, runner->answer.data, sizeof answer);
+    if (runner->answer.length - sizeof answer < answer.replies)
+        return;
+    host_group_end(host, job, runner->answer.data + sizeof answer, answer.replies);
     drain(host, runner);
     if (job->fates == 0)
         runner->graph->crashes = 0;
     runner->job = NULL;
-    runner->answer_length = 0;
+    runner->answer.length = 0;
+    runner->graph->last_idle = runner->stays ? runner : runner->graph->last_idle;
     runner->state = HOST_RUNNER_IDLE;
     runner->idle_since_ns = pf_monotonic_ns();
     if (!runner->stays || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
@@ -388,9 +393,16 @@ void host_runner_channel(host_server *host, uint32_t number, bool readable, bool
         send_orders(host, runner);
     if (!readable)
         return;
+    if (runner->answer.length > HOST_REPLIES_MAX ||
+        pf_buffer_reserve(&runner->answer, ANSWER_STEP, NULL) != SLUICE_OK) {
+        runner->answer.length = 0;
+        host_runner_kill(runner);
+        dismiss(host, runner);
+        return;
+    }
     sluice_status status =
-        pf_socket_receive(runner->channel, runner->answer + runner->answer_length,
-                          sizeof runner->answer - runner->answer_length, NULL, 0, &count, &lost, &got, &again, NULL);
+        pf_socket_receive(runner->channel, runner->answer.data + runner->answer.length,
+                          runner->answer.capacity - runner->answer.length, NULL, 0, &count, &lost, &got, &again, NULL);
     if (again)
         return;
     if (status != SLUICE_OK || got == 0) { /* its end comes as an event of its own */
@@ -400,9 +412,8 @@ void host_runner_channel(host_server *host, uint32_t number, bool readable, bool
             runner->state = HOST_RUNNER_LEAVING;
         return;
     }
-    runner->answer_length += (uint32_t)got;
-    if (runner->answer_length == sizeof runner->answer && runner->job)
-        take_answer(host, runner);
+    runner->answer.length += got;
+    take_answer(host, runner);
 }
 
 /* A pool goes with the runner above it, and nothing is decided before all of it is gone: then nobody is left who could
@@ -460,6 +471,7 @@ void host_runner_ended(host_server *host, uint32_t number)
         pf_watch_descriptor_forget(host->watch, runner->channel);
     pf_descriptor_close(&runner->channel);
     pf_buffer_free(&runner->orders);
+    pf_buffer_free(&runner->answer);
     if (runner->job)
         runner->job->runner = NULL;
     runner->state = HOST_RUNNER_DEAD;

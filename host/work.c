@@ -5,6 +5,7 @@
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
 #include "adapters/registry.h"
+#include "host/companions.h"
 #include "host/files.h"
 #include "host/host.h"
 #include "platform/check.h"
@@ -32,7 +33,8 @@ typedef struct work_state {
     host_order order;
     int64_t heap_told_ns;
     host_answer answer;
-    char *line;
+    pf_buffer replies; /* `answer`, and what follows it */
+    char *line;        /* and after it the orders of its companions */
     host_files files;
     bool confined;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
@@ -64,8 +66,11 @@ static bool next_order(work_state *worker)
     if (!receive(worker, &worker->order, sizeof worker->order))
         return false;
     PF_ALWAYS(worker->order.length <= HOST_LINE_MAX);
-    worker->line = malloc(worker->order.length + 1);
-    return worker->line && receive(worker, worker->line, worker->order.length) &&
+    size_t length = worker->order.length + worker->order.companions;
+    worker->line = malloc(length + 1);
+    worker->replies.length = 0;
+    return worker->line && receive(worker, worker->line, length) &&
+           pf_buffer_append(&worker->replies, &worker->answer, sizeof worker->answer, NULL) == SLUICE_OK &&
            worker->descriptor_count == worker->order.descriptors;
 }
 
@@ -165,8 +170,13 @@ static int run(work_state *worker, const st_node *params)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         if (is_true(params, "confirm") && !task.looks)
             pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
+        host_companions *companions =
+            worker->order.companions
+                ? host_companions_begin(&task, worker->line + worker->order.length, worker->order.companions)
+                : NULL;
         exit =
             words ? worker->place->run_words(op->name, given.words, words->count, &task) : host_task_serve(&task, op);
+        host_companions_end(companions, &worker->replies);
         worker->answer.fate = (uint32_t)task.fate;
         worker->answer.commit = task.commit;
         note_failure(worker, &task.failure);
@@ -258,8 +268,10 @@ static bool answer(work_state *worker, int exit)
 {
     size_t done = 0;
     worker->answer.exit = (uint32_t)exit;
+    worker->answer.replies = (uint32_t)(worker->replies.length - sizeof worker->answer);
+    memcpy(worker->replies.data, &worker->answer, sizeof worker->answer);
     (void)fflush(NULL);
-    return pf_socket_send(worker->place->channel, &worker->answer, sizeof worker->answer, NULL, 0, &done, NULL) ==
+    return pf_socket_send(worker->place->channel, worker->replies.data, worker->replies.length, NULL, 0, &done, NULL) ==
            SLUICE_OK;
 }
 
@@ -313,6 +325,7 @@ int host_work(const host_place *place)
             break;
     }
     drop_order(&worker);
+    pf_buffer_free(&worker.replies);
     st_graph_close(worker.graph);
     pf_watch_close(worker.watch);
     return 0;

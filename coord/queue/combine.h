@@ -21,11 +21,13 @@
 #ifndef COORD_QUEUE_COMBINE_H
 #define COORD_QUEUE_COMBINE_H
 
+#include "coord/queue/companion.h"
 #include "coord/queue/queue.h"
 #include "coord/stages/publish.h"
 
 typedef struct co_guest { /* a member's write, in the leader */
     co_run run;
+    co_companion *companion; /* NULL: it is an offer, with a slot and a token */
     uint32_t slot;
     uint64_t token;
     bool voidable; /* its epoch */
@@ -40,6 +42,8 @@ typedef struct co_combiner { /* kept with the graph handle */
     bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;
     co_queue_offer offer; /* scratch */
+    co_companion *companions;
+    uint32_t companion_count;
     /* while leading: */
     co_guest *guests[CO_QUEUE_SLOTS];
     uint32_t guest_count;
@@ -60,7 +64,7 @@ void co_combine_leave(co_run *run);
 
 /* ---- leader.c; all require run->leading ---- */
 
-/* Stage B: plans the waiting offers on the run's base. */
+/* Stage B: plans the waiting offers, and the handle's companions, on the run's base. */
 void co_guests_plan(co_run *run);
 /* Stage C. Declines all guests if their gates are busy or recovery is due. */
 void co_guests_take_gates(co_run *run);

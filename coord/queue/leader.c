@@ -7,6 +7,7 @@
 #include "coord/recovery/recovery.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "platform/tally.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,47 +35,76 @@ void co_guests_drop(co_combiner *combiner)
         free_guest(combiner->guests[--combiner->guest_count]);
 }
 
-static bool is_new_operation(const co_run *run, const co_queue_offer *offer)
+static bool is_new_operation(const co_run *run, const co_request *request)
 {
     st_receipt receipt;
     bool found = false;
-    return !offer->operation_given ||
-           (st_receipt_find(run->write.graph, run->log, &offer->operation, &found, &receipt, NULL) == SLUICE_OK &&
+    return !request->operation_given ||
+           (st_receipt_find(run->write.graph, run->log, &request->operation, &found, &receipt, NULL) == SLUICE_OK &&
             !found && !receipt.expired);
 }
 
-/* NULL: the offer is to be declined. */
-static co_guest *plan_guest(const co_run *run, uint32_t slot, const co_queue_offer *offer)
+/* Adds a guest, or returns NULL if the request is to be declined. */
+static co_guest *plan_guest(const co_run *run, const co_request *request, const pf_id *epoch, uint64_t since)
 {
-    if (strcmp(offer->kind, run->adapter->kind) != 0 || !is_new_operation(run, offer))
-        return NULL;
-    co_guest *guest = malloc(sizeof *guest);
+    co_combiner *combiner = run->leading;
+    co_guest *guest = is_new_operation(run, request) ? malloc(sizeof *guest) : NULL;
     if (!guest)
         return NULL;
-    *guest = (co_guest){.slot = slot,
-                        .token = offer->token,
-                        .voidable = offer->voidable != 0,
-                        .run = {.write = {.graph = run->write.graph,
+    *guest = (co_guest){.run = {.write = {.graph = run->write.graph,
                                           .request = &guest->run.request,
                                           .executor = run->write.executor,
                                           .base = run->write.base,
                                           .row_records = run->write.row_records},
-                                .request = {.branch = run->request.branch,
-                                            .operation = offer->operation,
-                                            .operation_given = offer->operation_given != 0,
-                                            .request = offer->request,
-                                            .actor = offer->actor,
-                                            .message = offer->has_message ? offer->message : NULL,
-                                            .text = offer->text,
-                                            .text_length = offer->length},
+                                .request = *request,
                                 .adapter = run->adapter,
                                 .log = run->log,
-                                .claim.seen = PF_SABOTAGE(queue_repeat_ignored) ? UINT64_MAX : offer->since,
+                                .claim.seen = PF_SABOTAGE(queue_repeat_ignored) ? UINT64_MAX : since,
                                 .is_guest = true}};
-    if (co_run_plan_guest(&guest->run, &offer->epoch, NULL) == SLUICE_OK && guest->run.write.delta.edit_count > 0)
-        return guest;
-    free_guest(guest);
-    return NULL;
+    guest->run.request.branch = run->request.branch;
+    if (co_run_check_limits(&guest->run, NULL) != SLUICE_OK ||
+        co_run_plan_guest(&guest->run, epoch, NULL) != SLUICE_OK || guest->run.write.delta.edit_count == 0) {
+        free_guest(guest);
+        return NULL;
+    }
+    combiner->guests[combiner->guest_count++] = guest;
+    return guest;
+}
+
+static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *offer)
+{
+    const co_request request = {.operation = offer->operation,
+                                .operation_given = offer->operation_given != 0,
+                                .request = offer->request,
+                                .actor = offer->actor,
+                                .message = offer->has_message ? offer->message : NULL,
+                                .text = offer->text,
+                                .text_length = offer->length};
+    co_guest *guest =
+        strcmp(offer->kind, run->adapter->kind) == 0 ? plan_guest(run, &request, &offer->epoch, offer->since) : NULL;
+    if (!guest)
+        return false;
+    guest->slot = slot;
+    guest->token = offer->token;
+    guest->voidable = offer->voidable != 0;
+    return true;
+}
+
+/* They were in hand before the base was pinned, and share the run's epoch. Each is tried once. */
+static void plan_companions(const co_run *run)
+{
+    co_combiner *combiner = run->leading;
+    uint64_t base = st_snapshot_view(run->write.base)->generation;
+    for (uint32_t i = 0; i < combiner->companion_count && combiner->guest_count + 1 < CO_QUEUE_SLOTS; i++) {
+        co_companion *companion = &combiner->companions[i];
+        const char *branch = companion->request.branch ? companion->request.branch : ST_MAIN_BRANCH;
+        co_guest *guest = strcmp(branch, run->request.branch) == 0
+                              ? plan_guest(run, &companion->request, &run->write.executor->epoch, base)
+                              : NULL;
+        if (guest)
+            guest->companion = companion;
+    }
+    combiner->companion_count = 0;
 }
 
 void co_guests_plan(co_run *run)
@@ -95,15 +125,13 @@ void co_guests_plan(co_run *run)
             bool intact = co_queue_fetch(queue, slot, offer);
             if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
                 continue;
-            co_guest *guest = intact ? plan_guest(run, slot, offer) : NULL;
-            if (guest) {
-                combiner->guests[combiner->guest_count++] = guest;
+            if (intact && plan_offer(run, slot, offer))
                 bytes += offer->length;
-            } else {
+            else
                 decline(queue, slot, queue->board.tokens[slot]);
-            }
         }
     }
+    plan_companions(run);
 }
 
 static bool has_gate(const pf_buffer *gates, const lk_gate_key *key)
@@ -137,7 +165,8 @@ static sluice_status take_gates(co_run *run, pf_buffer *gates, pf_buffer *tables
 static void decline_all(co_combiner *combiner)
 {
     for (uint32_t i = 0; i < combiner->guest_count; i++)
-        decline(&combiner->queue, combiner->guests[i]->slot, combiner->guests[i]->token);
+        if (!combiner->guests[i]->companion)
+            decline(&combiner->queue, combiner->guests[i]->slot, combiner->guests[i]->token);
 }
 
 void co_guests_take_gates(co_run *run)
@@ -166,6 +195,27 @@ static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer 
                                         .deleted = commit->deleted});
 }
 
+static void answer_companion(const co_run *run, const co_guest *guest, const co_answer *answer)
+{
+    const st_commit *commit = &guest->run.write.delta.commit;
+    co_companion *companion = guest->companion;
+    companion->in_doubt |= answer->tried && answer->outcome != ST_APPEND_ACKNOWLEDGED;
+    if (!answer->tried || companion->in_doubt)
+        return;
+    companion->receipt = (co_receipt){.committed = true,
+                                      .acknowledged = true,
+                                      .commit = commit->id,
+                                      .operation = companion->request.operation,
+                                      .incarnation = run->incarnation,
+                                      .generation = answer->generation,
+                                      .index = answer->index,
+                                      .time_us = commit->time_us,
+                                      .inserted = commit->inserted,
+                                      .updated = commit->updated,
+                                      .deleted = commit->deleted};
+    pf_tally_add(PF_TALLY_COMMITS, 1);
+}
+
 /* `checked`: the last epoch found valid under this hold of the publish lock. Guests mostly share one. */
 static bool has_valid_epoch(const co_guest *guest, pf_id *checked)
 {
@@ -185,6 +235,8 @@ static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_
     pf_id checked = {0};
     for (uint32_t i = 0; i < combiner->guest_count; i++) {
         members[i + 1] = (co_member){.run = &combiner->guests[i]->run};
+        if (combiner->guests[i]->companion)
+            continue;
         if (!co_queue_is_offered(&combiner->queue, combiner->guests[i]->token) ||
             !has_valid_epoch(combiner->guests[i], &checked))
             members[i + 1].answer.status = SLUICE_CANCELLED;
@@ -193,7 +245,9 @@ static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_
     PF_TRY(co_publish_members(run, members, combiner->guest_count + 1, ret_block, err));
     for (uint32_t i = 0; i < combiner->guest_count; i++) {
         const co_answer *answer = &members[i + 1].answer;
-        if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
+        if (combiner->guests[i]->companion)
+            answer_companion(run, combiner->guests[i], answer);
+        else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
             acknowledge(&combiner->queue, combiner->guests[i], answer);
     }
     return SLUICE_OK;

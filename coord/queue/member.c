@@ -203,9 +203,25 @@ static void note_prospect(co_combiner *combiner, bool soon)
     combiner->doubts = soon ? 0 : combiner->doubts + (combiner->doubts < LEASE_MISSES_MAX);
 }
 
+void co_combine_bring(st_graph *graph, co_companion *companions, uint32_t count)
+{
+    co_combiner *combiner = count > 0 ? st_graph_keep(graph, ST_KEPT_QUEUE, sizeof *combiner, release_combiner)
+                                      : st_graph_kept(graph, ST_KEPT_QUEUE)->data;
+    if (!combiner)
+        return;
+    combiner->companions = companions;
+    combiner->companion_count = count;
+}
+
+static bool has_companions(const co_run *run)
+{
+    const co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
+    return combiner && combiner->companion_count > 0;
+}
+
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
 {
-    if (!is_eligible(run) || !(is_attached(run) || (starts_among_writers(run) && attach(run))))
+    if (!is_eligible(run) || !(is_attached(run) || ((has_companions(run) || starts_among_writers(run)) && attach(run))))
         return SLUICE_OK;
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;

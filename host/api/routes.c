@@ -47,20 +47,26 @@ static bool has_route(const op_def *op)
     return !(op->traits & OP_LOCAL) && op != &op_operations_def;
 }
 
+/* Filled by the first call, which describes the routes before the gateway has threads. */
 bool api_route_at(uint32_t position, api_route *ret_route)
 {
-    for (const op_def *const *op = op_all; *op; op++) {
-        if (!has_route(*op) || position-- > 0)
-            continue;
-        bool posts = (*op)->traits & OP_WRITES || body_of(*op) != API_BODY_REQUEST;
-        *ret_route =
-            (api_route){*op, "submit", posts ? "POST" : "GET", host_role_of(*op), body_of(*op), has_one_document(*op)};
-        return true;
+#define ONE(name) +1 /* NOLINT(bugprone-macro-parentheses) */
+    static api_route routes[sizeof of_host / sizeof *of_host OP_EACH_OPERATION(ONE)];
+#undef ONE
+    static uint32_t count;
+    if (count == 0) {
+        for (const op_def *const *op = op_all; *op; op++) {
+            bool posts = (*op)->traits & OP_WRITES || body_of(*op) != API_BODY_REQUEST;
+            if (has_route(*op))
+                routes[count++] = (api_route){
+                    *op, "submit", posts ? "POST" : "GET", host_role_of(*op), body_of(*op), has_one_document(*op)};
+        }
+        memcpy(routes + count, of_host, sizeof of_host);
+        count += sizeof of_host / sizeof *of_host;
     }
-    if (position >= sizeof of_host / sizeof *of_host)
-        return false;
-    *ret_route = of_host[position];
-    return true;
+    if (position < count)
+        *ret_route = routes[position];
+    return position < count;
 }
 
 bool api_is_parameter(const op_field *field)

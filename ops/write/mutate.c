@@ -1,7 +1,8 @@
 /*
  * mutate: inserts, updates, deletes and assertions, given as JSON Lines, as one commit.
  */
-#include "adapters/mutate/mutate.h"
+#include "ops/write/mutate.h"
+#include "adapters/mutate/mutate_input.h"
 #include "ops/operation.h"
 #include "platform/spill.h"
 
@@ -14,6 +15,30 @@ static const op_field fields[] = {
     OP_COMMIT_FIELDS,
     {0},
 };
+
+sluice_status op_mutate_prepare(const op_call *call, co_companion *ret_companion, sluice_error *err)
+{
+    const op_value *text = op_arg(call, "text");
+    *ret_companion = (co_companion){.request = {.branch = op_text(call, "branch"),
+                                                .operation = op_arg(call, "op-id")->id,
+                                                .operation_given = true,
+                                                .actor = call->actor,
+                                                .message = op_text(call, "message"),
+                                                .text = text->text,
+                                                .text_length = text->number}};
+    return mut_request_digest(&(co_mutate_options){0}, text->text, text->number, &ret_companion->request.request, err);
+}
+
+sluice_status op_mutate_report(op_call *call, sluice_error *err)
+{
+    st_json *json = op_begin(call);
+    op_put_commit(call);
+    op_put_changes(call);
+    op_put_number(json, "skipped", call->skipped);
+    op_put_bool(json, "dry_run", op_given(call, "dry-run"));
+    op_put_operation(call);
+    return op_end(call, err);
+}
 
 static sluice_status run_mutate(op_call *call, sluice_error *err)
 {
@@ -55,13 +80,7 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     call->skipped = result.skipped;
     if (!call->out && !call->each) /* sluice_commit reads only the receipt, and is a hot path */
         return SLUICE_OK;
-    st_json *json = op_begin(call);
-    op_put_commit(call);
-    op_put_changes(call);
-    op_put_number(json, "skipped", result.skipped);
-    op_put_bool(json, "dry_run", options.dry_run);
-    op_put_operation(call);
-    return op_end(call, err);
+    return op_mutate_report(call, err);
 }
 
 const op_def op_mutate_def = {

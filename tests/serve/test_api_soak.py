@@ -23,6 +23,7 @@ from support.program import workers
 
 SECONDS = float(os.environ.get("SLUICE_SOAK_SECONDS") or (600 if os.environ.get("SLUICE_LONG") else 3))
 SEED = int(os.environ.get("SLUICE_SEED", "1"))
+BEAT = 0.05  # seconds; the writers start together on it, so that the host commits them in groups
 ROWS = 3  # of each write
 VICTIMS = ("client", "runner", "gateway", "runner", "client", "supervisor")
 
@@ -60,7 +61,7 @@ class Soak(ApiTest):
                     return commits
             commits[number] = result["commit"]["id"]
             self.repeated += result["repeated"]
-            if self.stop.is_set():
+            if self.stop.wait(BEAT - time.monotonic() % BEAT):
                 return commits
 
     def kill(self, victim, chance):
@@ -85,7 +86,7 @@ class Soak(ApiTest):
         self.serve()
         self.stop, self.abandoned, self.repeated, self.client = threading.Event(), threading.Event(), 0, None
         chance, kills, deadline = random.Random(SEED), collections.Counter(), time.monotonic() + SECONDS
-        attempts = (self.by_http, self.by_http, self.by_http, self.by_command)
+        attempts = (*[self.by_http] * 5, self.by_command)
         with concurrent.futures.ThreadPoolExecutor(len(attempts)) as pool:
             writers = [pool.submit(self.write_until_stopped, each, i, len(attempts)) for i, each in enumerate(attempts)]
             try:
@@ -102,9 +103,11 @@ class Soak(ApiTest):
                 self.stop.set()
         stored = collections.Counter(row["write"] for row in self.ok("GET", "scan", type="W").lines)
         self.assertEqual(stored, dict.fromkeys(acknowledged, ROWS))
-        self.assertLessEqual(set(acknowledged.values()), {commit["commit"] for commit in self.ok("GET", "log").lines})
+        log = self.ok("GET", "log").lines
+        self.assertLessEqual(set(acknowledged.values()), {commit["commit"] for commit in log})
         self.ok("GET", "verify")
-        print("%d writes, %d found by a retry; kills: %s" % (len(acknowledged), self.repeated, dict(kills)))
+        counts = len(acknowledged), sum(commit["index"] > 0 for commit in log), self.repeated, dict(kills)
+        print("%d writes, %d in another's generation, %d found by a retry; kills: %s" % counts)
         self.end()
 
 

@@ -1,0 +1,24 @@
+/*
+ * Companions: requests that a process holds besides the write that it is about to run, as a host's runner does.
+ *
+ * If that write leads its branch's commit queue (coord/queue/combine.h), it takes them along like offers, each as a commit
+ * of its own in one generation. As for a member, the only result is an acknowledged commit. The caller runs any other
+ * companion by itself, under the same operation id.
+ */
+#ifndef COORD_QUEUE_COMPANION_H
+#define COORD_QUEUE_COMPANION_H
+
+#include "coord/write.h"
+
+typedef struct co_companion {
+    /* With its text, digest and a given operation id; on the write's branch and for its adapter; neither a dry run nor
+     * conditional. */
+    co_request request;
+    co_receipt receipt; /* set if it was committed */
+    bool in_doubt;      /* its record may have been appended, but was not acknowledged */
+} co_companion;
+
+/* For the handle's next write. `companions` is borrowed until the next call, with a count of 0 at the latest. */
+void co_combine_bring(st_graph *graph, co_companion *companions, uint32_t count);
+
+#endif

@@ -1,0 +1,121 @@
+/*
+ * Groups of small mutations, in the supervisor (see host/host.h). host/companions.c is the runner's side.
+ *
+ * One runner commits many mutations for less than several runners need to share a flush. So a mutation waits, briefly,
+ * while another one of its branch is running. The next to start is the carrier, and takes those that wait behind it along
+ * as its companions. They are running, but hold no place.
+ *
+ * A companion's only result is an acknowledged commit. Otherwise, and when the runner dies, it returns to the queue and runs
+ * alone, so errors, retries and the outcome of a lost attempt have one path. Its operation id makes that safe.
+ */
+#include "host/host.h"
+#include "ops/table.h"
+#include <string.h>
+
+#define HOLD_NS     INT64_C(20000000) /* outlasts a commit that compacts or starts a segment */
+#define REQUEST_MAX 8192u             /* bytes */
+#define GROUP_BYTES ((size_t)128 << 10)
+
+uint64_t host_group_key(const host_job *job, const st_node *params)
+{
+    const st_node *request = op_member(params, "request");
+    const char *branch = op_member_text(request, "branch");
+    if (job->command != &op_mutate_def || job->length > REQUEST_MAX || job->descriptor_count > 0 || job->once ||
+        op_member(params, "words") || op_member(params, "text") || !op_member(request, "text") ||
+        op_member_bool(request, "dry_run") || op_member_text(request, "if_head"))
+        return 0;
+    branch = branch ? branch : ST_MAIN_BRANCH;
+    return pf_xxh64_of(branch, strlen(branch)) | 1;
+}
+
+/* Waiting here must not fill the queue. */
+int64_t host_group_held_until(const host_job *job)
+{
+    const host_graph *graph = job->graph;
+    const host_job *carrier = graph->carrier;
+    bool held = job->group && carrier && carrier->group == job->group && graph->queued <= graph->config.queue / 2 &&
+                graph->queued < HOST_COMPANIONS_MAX;
+    return held ? carrier->started_ns + HOLD_NS : 0;
+}
+
+void host_group_gather(host_server *host, host_job *carrier)
+{
+    host_graph *graph = carrier->graph;
+    host_job **end = &carrier->companions;
+    uint32_t count = 0;
+    size_t bytes = 0;
+    if (!carrier->group || graph->mode != HOST_OPTIMISTIC)
+        return;
+    graph->carrier = carrier;
+    for (host_job *job = graph->queue, *next; job && count < HOST_COMPANIONS_MAX && bytes < GROUP_BYTES; job = next) {
+        next = job->queued_next;
+        if (job->group != carrier->group)
+            continue;
+        host_job_begin(host, job);
+        job->carried = true;
+        *end = job;
+        end = &job->queued_next;
+        bytes += job->length;
+        count++;
+    }
+}
+
+sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err)
+{
+    for (const host_job *job = carrier->companions; job; job = job->queued_next) {
+        host_companion_order order = {.length = job->length, .operation = job->operation};
+        memcpy(order.actor, job->actor, sizeof order.actor);
+        PF_TRY(pf_buffer_append(orders, &order, sizeof order, err));
+        PF_TRY(pf_buffer_append(orders, job->line, job->length, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Consumes the next reply. One that is missing or malformed leaves its companion in doubt. */
+static host_companion_outcome take_reply(host_server *host, host_job *job, const uint8_t **at, size_t *left)
+{
+    host_companion_reply reply;
+    if (*left < sizeof reply)
+        return HOST_IN_DOUBT;
+    memcpy(&reply, *at, sizeof reply);
+    const uint8_t *output = *at + sizeof reply;
+    uint64_t length = sizeof reply + (uint64_t)reply.lengths[0] + reply.lengths[1];
+    if (length > *left) {
+        *left = 0;
+        return HOST_IN_DOUBT;
+    }
+    *at += length;
+    *left -= length;
+    if (reply.outcome != HOST_COMMITTED)
+        return reply.outcome == HOST_RETURNED ? HOST_RETURNED : HOST_IN_DOUBT;
+    host_job_output(host, job, 0, output, reply.lengths[0]);
+    host_job_output(host, job, 1, output + reply.lengths[0], reply.lengths[1]);
+    return HOST_COMMITTED;
+}
+
+void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length)
+{
+    host_job *returned = NULL; /* in reverse */
+    if (carrier->graph->carrier == carrier)
+        carrier->graph->carrier = NULL;
+    carrier->group = 0;
+    while (carrier->companions) {
+        host_job *job = carrier->companions;
+        carrier->companions = job->queued_next;
+        job->group = 0;
+        host_companion_outcome outcome = take_reply(host, job, &replies, &length);
+        if (outcome == HOST_COMMITTED) {
+            host_job_end(host, job, 0, NULL);
+            continue;
+        }
+        job->in_doubt = outcome == HOST_IN_DOUBT;
+        job->attempts -= !job->in_doubt;
+        job->queued_next = returned;
+        returned = job;
+    }
+    while (returned) {
+        host_job *job = returned;
+        returned = job->queued_next;
+        host_job_return(host, job);
+    }
+}
