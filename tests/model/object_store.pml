@@ -149,17 +149,20 @@ done:
     }
 }
 
-proctype collector()
+/* A second collector finds nothing to evict or expire, which keeps the number of states down. */
+proctype collector(bool expires)
 {
-    byte listed, marked;
-    listed = store;
-    atomic {
+    byte garbage, kept;
+    garbage = store; /* the listing */
+    if
+    :: atomic {
+        expires;
         if :: drop_lease(0) :: skip fi;
         if :: drop_lease(1) :: skip fi;
         if
-        :: marked = (defect == PINS_IGNORED -> 0 : PINNED);
-           history[0] = history[0] & marked;
-           history[1] = history[1] & marked
+        :: kept = (defect == PINS_IGNORED -> 0 : PINNED);
+           history[0] = history[0] & kept;
+           history[1] = history[1] & kept
         :: skip
         fi;
         if
@@ -168,15 +171,20 @@ proctype collector()
             history[1] = 0
         :: else
         fi;
-        marked = 0;
+        kept = 0;
         root_moved()
+    }
+    :: !expires
+    fi;
+    d_step { /* marks from one ROOT */
+        kept = (defect == ONLY_MAIN_MARKED -> head[0] | history[0] : RETAINED);
+        kept = kept | (defect == LEASES_NOT_MARKED -> 0 : leases);
+        garbage = (defect == LISTED_AFTER_MARKING -> 255 : garbage) & ~kept;
+        kept = 0
     };
-    marked = (defect == ONLY_MAIN_MARKED -> head[0] | history[0] : RETAINED) | (defect == LEASES_NOT_MARKED -> 0 : leases);
-    if :: defect == LISTED_AFTER_MARKING -> listed = store :: else fi;
     d_step { /* the DELETEs may arrive at any time */
-        store = store & ~(listed & ~marked);
-        listed = 0;
-        marked = 0;
+        store = store & ~garbage;
+        garbage = 0;
         assert(((RETAINED | PINNED) & ~store) == 0)
     }
 }
@@ -190,6 +198,6 @@ init
         history[0] = OLD;
         head[1] = SIDE;
         for (i : 0 .. 1) { run writer(i); run network(i) };
-        for (i : 1 .. COLLECTORS) { run collector() }
+        for (i : 1 .. COLLECTORS) { run collector(i == 1) }
     }
 }

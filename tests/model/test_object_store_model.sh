@@ -12,7 +12,7 @@ cd "$directory"
 
 build() { # COLLECTORS SYMMETRIC OPTIMIZATION
   spin -DCOLLECTORS="$1" -DSYMMETRIC="$2" -a "$model"
-  gcc -w "$3" -DSAFETY -DMEMLIM=3000 -o pan pan.c
+  gcc -w "$3" -DSAFETY -DMEMLIM=1500 -o pan pan.c
 }
 
 expect() {
