@@ -119,7 +119,7 @@ static const char backup_text[] = "{first?backed up|brought up to date} {branche
 
 const cli_command cli_backup = {.name = "backup",
                                 .operands = "GRAPH DEST",
-                                .summary = "Copy a live graph to another directory, incrementally.",
+                                .summary = "Copy a live graph to another directory or s3:// prefix, incrementally.",
                                 .least = 2,
                                 .most = 2,
                                 .forms = {{&op_backup_def, .text = backup_text}}};

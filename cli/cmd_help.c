@@ -8,7 +8,7 @@
 
 #define HELP_INDENT 32
 
-#define WHAT_IT_IS "A crash-safe property-graph store for one Linux machine, written by many processes at once."
+#define WHAT_IT_IS "A crash-safe property-graph store in a local directory or on S3, written by many processes at once."
 
 static const struct {
     int status;

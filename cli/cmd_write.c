@@ -8,7 +8,7 @@
 
 const cli_command cli_init = {.name = "init",
                               .operands = "GRAPH --schema FILE | GRAPH --infer TYPE=FILE...",
-                              .summary = "Create a graph in the directory GRAPH.",
+                              .summary = "Create a graph at GRAPH: a directory, or s3://BUCKET/PREFIX.",
                               .least = 1,
                               .most = UINT32_MAX,
                               .forms = {{&op_init_def, .text = "{path}\ngraph {graph_id}\n"}}};

@@ -9,6 +9,7 @@
  * judges, never meets a folder whose maker is between the two. Crash rules: a folder without a lock file is a dead
  * maker's; the lock file goes last before the folder, so that a removal cut short is found again.
  */
+#include "coord/lease.h"
 #include "coord/objects.h"
 #include "coord/recovery/recovery.h"
 #include "coord/roots.h"
@@ -19,6 +20,9 @@
 
 #define FOLDER  "attempts"
 #define JOIN_MS 2000
+#define MADE_MS 60000 /* by then an attempt's maker holds its lock */
+
+static sluice_status remove_if_dead(void *context, const char *name, pf_kind kind, sluice_error *err);
 
 static void attempt_paths(const pf_id *id, char ret_folder[64], char ret_lock[80])
 {
@@ -44,6 +48,10 @@ sluice_status co_attempt_make(st_graph *graph, co_attempt *ret_attempt, sluice_e
     char lock[80];
     co_attempt attempt = {.id = pf_id_new()};
     attempt_paths(&attempt.id, attempt.folder, lock);
+    if (st_is_bucket(volume)) { /* gc may run on another machine, which does not see this one's cache */
+        (void)pf_list(volume, FOLDER, remove_if_dead, graph, NULL);
+        st_bucket_set_fresh(volume, false); /* other processes of the job will commit */
+    }
     PF_TRY(lk_lockfile_open(volume, "locks/graph", &graph_locks, err));
     sluice_status status = lk_take(graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, pf_deadline_in_ms(CO_WAIT_MS), err);
     if (status == SLUICE_OK)
@@ -236,10 +244,56 @@ static sluice_status end_attempt(st_graph *graph, const co_attempt *attempt, boo
     return status;
 }
 
+/* ---- on an object store, where only gc removes objects ---- */
+
+static void lease_mark_path(const co_attempt *attempt, char ret_path[80])
+{
+    char folder[64];
+    attempt_paths(&attempt->id, folder, ret_path);
+    (void)snprintf(ret_path, 80, "%s/leased", folder);
+}
+
+sluice_status co_attempt_is_leased(st_graph *graph, const co_attempt *attempt, bool *ret_leased, sluice_error *err)
+{
+    char path[80];
+    lease_mark_path(attempt, path);
+    return pf_is_there(st_graph_volume(graph), path, ret_leased, err);
+}
+
+sluice_status co_attempt_note_lease(st_graph *graph, const co_attempt *attempt, sluice_error *err)
+{
+    char path[80];
+    pf_file *mark = NULL;
+    lease_mark_path(attempt, path);
+    PF_TRY(pf_create(st_graph_volume(graph), path, &mark, err));
+    return pf_close(mark, err);
+}
+
+/* The cache's attempts may be of any graph, so this touches no lease. */
+static sluice_status remove_if_dead(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    co_attempt attempt = {0};
+    folder_sweep sweep;
+    (void)err;
+    if (kind == PF_KIND_FOLDER && pf_id_parse(name, &attempt.id) &&
+        pf_id_time_ms(&attempt.id) < pf_wall_us() / 1000 - MADE_MS)
+        (void)end_attempt(context, &attempt, false, MEASURE_NONE, &sweep, NULL); /* else the next attempt does */
+    return SLUICE_OK;
+}
+
+/* Dropping the lease is safe whatever the outcome: a commit that has not landed by then never will. */
+static sluice_status end_in_bucket(st_graph *graph, const co_attempt *attempt, folder_sweep *sweep, sluice_error *err)
+{
+    PF_TRY(end_attempt(graph, attempt, false, MEASURE_NONE, sweep, err));
+    return co_lease_drop(graph, &attempt->id, err);
+}
+
 sluice_status co_attempt_finish(st_graph *graph, co_attempt *attempt, sluice_error *err)
 {
     folder_sweep sweep;
     co_attempt_leave(attempt);
+    if (st_graph_in_bucket(graph))
+        return end_in_bucket(graph, attempt, &sweep, err);
     if (attempt->uncertain)
         return SLUICE_OK;
     measure_of measure = attempt->incarnation ? MEASURE_SINCE : MEASURE_NONE;
@@ -257,7 +311,8 @@ sluice_status co_attempt_sweep(st_graph *graph, const pf_id *id, uint64_t *ret_f
 {
     folder_sweep sweep;
     co_attempt attempt = {.id = *id};
-    sluice_status status = end_attempt(graph, &attempt, true, MEASURE_ALL, &sweep, err);
+    sluice_status status = st_graph_in_bucket(graph) ? end_in_bucket(graph, &attempt, &sweep, err)
+                                                     : end_attempt(graph, &attempt, true, MEASURE_ALL, &sweep, err);
     *ret_files = sweep.files;
     *ret_bytes = sweep.bytes;
     return status;

@@ -28,6 +28,18 @@ bool co_attempt_of_name(const char *name, pf_id *ret_attempt)
     return pf_id_parse(text, ret_attempt);
 }
 
+bool co_attempt_of_path(const char *path, pf_id *ret_attempt)
+{
+    char folder[16];
+    int name = 0;
+    if (sscanf(path, "tables/%*20[0-9]/%15[a-z]/%n", folder, &name) != 1 || name == 0 || strchr(path + name, '/'))
+        return false;
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+        if (strcmp(folder, folders[i]) == 0)
+            return co_attempt_of_name(path + name, ret_attempt);
+    return false;
+}
+
 typedef struct object_walk {
     st_graph *graph;
     const pf_id *attempt;

@@ -43,5 +43,7 @@ sluice_status co_objects_mark_kept(st_graph *graph, co_objects *objects, co_reco
                                    const st_boundary *boundary, uint64_t floor, uint64_t *ret_end, sluice_error *err);
 /* The attempt id that a name begins with; false when it begins otherwise. */
 bool co_attempt_of_name(const char *name, pf_id *ret_attempt);
+/* The same of a path, which must be tables/<id>/<one of the five>/<name>. */
+bool co_attempt_of_path(const char *path, pf_id *ret_attempt);
 
 #endif

@@ -8,6 +8,7 @@
  * either has its pin by now or will not be let in.
  */
 #include "coord/roots.h"
+#include "coord/lease.h"
 #include "coord/recovery/recovery.h"
 #include "coord/write.h"
 #include "platform/check.h"
@@ -94,6 +95,13 @@ typedef struct pin_walk {
     st_graph *graph;
     co_roots *roots;
 } pin_walk;
+
+static sluice_status on_leased(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err)
+{
+    const pin_walk *walk = context;
+    (void)generation;
+    return add_if_there(walk->graph, walk->roots, incarnation, err);
+}
 
 static sluice_status on_folder(void *context, uint64_t incarnation, sluice_error *err)
 {
@@ -201,6 +209,7 @@ static sluice_status collect(st_graph *graph, co_roots *roots, co_roots *intents
         PF_TRY(add(roots, intents->incarnations[i], err));
     roots->made_end = roots->count;
     PF_TRY(st_branch_list(graph, on_folder, &pins, err));
+    PF_TRY(co_leases_list_pins(graph, on_leased, &pins, err));
     PF_TRY(add_checkpoints(graph, roots, err));
     return add_parents(graph, roots, err);
 }

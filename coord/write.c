@@ -13,6 +13,7 @@
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
 #include "coord/stages/run.h"
+#include "coord/stages/swap.h"
 #include "locks/line.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -239,6 +240,8 @@ static sluice_status pass(co_run *run, co_next *ret_next, sluice_error *err)
     co_run_enter(run, SLUICE_PHASE_ARM);
     PF_TRY(co_stage_arm(run, err));
     co_run_enter(run, SLUICE_PHASE_PUBLISH);
+    if (st_is_bucket(run->volume))
+        return co_swap_publish(run, ret_next, err);
     if (run->request.creates) {
         *ret_next = CO_DONE;
         return co_new_publish(run, err);
@@ -337,6 +340,7 @@ static sluice_status look_for_operation(co_run *run, bool *ret_none, sluice_erro
     st_receipt receipt = {0};
     bool unreadable = false, found = false;
     *ret_none = false;
+    PF_TRY(st_bucket_fence(run->volume, err));
     PF_TRY(co_recovery_scopes(run->write.graph, is_of_operation, run, &unreadable, err));
     if (unreadable || run->committed != SLUICE_FALSE)
         return SLUICE_OK;
@@ -453,6 +457,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     run.write.plan_number = attempt ? (uint32_t)pf_random_u64() & 0x7fffff00u : 0;
 
     sluice_status status = co_locks_open(graph, "locks/graph", &run.graph_locks, err);
+    if (status == SLUICE_OK && st_is_bucket(run.volume))
+        status = co_swap_begin(&run, err);
     if (status == SLUICE_OK)
         status = co_epochs_void(graph, executor, co_run_deadline(&run), err);
     if (status == SLUICE_OK)

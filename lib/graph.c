@@ -2,6 +2,7 @@
  * Graph handles: creating, opening and closing.
  */
 #include "lib/call.h"
+#include "platform/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,8 @@ static sluice_status make_absolute(const char *path, char **ret_path, sluice_err
 {
     const char *slash = strrchr(path, '/');
     char *folder, *absolute;
+    if (pf_is_s3_url(path))
+        return (*ret_path = strdup(path)) ? SLUICE_OK : pf_fail_memory(err);
     PF_TRY(pf_path_folder(path, &folder, err));
     *ret_path = asprintf(&absolute, "%s%s", folder, slash ? slash + 1 : path) < 0 ? NULL : absolute;
     free(folder);

@@ -6,6 +6,7 @@
 #include "ops/remote/remote.h"
 #include "platform/check.h"
 #include "platform/memory.h"
+#include "store/bucket/bucket.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <string.h>
@@ -22,6 +23,7 @@ sluice_status op_open(op_call *call, pf_access access, sluice_error *err)
     PF_TRY(op_graph_open(call->path, access, &call->graph, err));
     if (!call->owns_process) /* a child that the program forks must not inherit the locks */
         pf_volume_leave_to_parent(st_graph_volume(call->graph));
+    st_bucket_set_fresh(st_graph_volume(call->graph), true);
     return SLUICE_OK;
 }
 
@@ -146,6 +148,17 @@ static void hint_at_branches(op_call *call, sluice_error *err)
             hint_at_nearest(call->graph, call->values[i].text, err);
 }
 
+/* The damage may be in the cached copy alone. */
+static void drop_damaged_copy(pf_volume *volume, sluice_error *err)
+{
+    const char *named = strstr(err->message, "tables/");
+    char path[160];
+    if (named && sscanf(named, "%159[^ :]", path) == 1 && st_bucket_evict(volume, path))
+        pf_hint(
+            err,
+            "its cached copy was removed, so try again; if the error stays, `sluice verify GRAPH` shows all damage");
+}
+
 void op_mark_committed(const op_call *call, sluice_error *err)
 {
     if (!call->receipt.committed || !err)
@@ -185,6 +198,21 @@ static sluice_status validate(const op_call *call, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* On an object store, a call on a borrowed handle starts from the current ROOT. */
+static sluice_status run_current(op_call *call, sluice_error *err)
+{
+    if (call->graph && !call->snapshot) {
+        PF_TRY(st_bucket_refresh(st_graph_volume(call->graph), err));
+        st_bucket_set_fresh(st_graph_volume(call->graph), true);
+    }
+    sluice_status status = call->op->run(call, err);
+    if (call->graph)
+        st_bucket_set_fresh(st_graph_volume(call->graph), false);
+    if (status == SLUICE_CORRUPT && call->graph && err)
+        drop_damaged_copy(st_graph_volume(call->graph), err);
+    return status;
+}
+
 sluice_status op_run(op_call *call, sluice_error *err)
 {
     st_graph *borrowed_graph = call->graph;
@@ -193,7 +221,7 @@ sluice_status op_run(op_call *call, sluice_error *err)
     if (!call->graph && op_is_url(call->path))
         return op_run_remote(call, err);
     call->began_ns = pf_monotonic_ns();
-    sluice_status status = call->op->run(call, err);
+    sluice_status status = run_current(call, err);
     if (status == SLUICE_NOT_FOUND && err && call->path)
         hint_at_branches(call, err);
     if (status != SLUICE_OK)

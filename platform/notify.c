@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/inotify.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #define EVENTS                                                                                                         \
@@ -43,6 +44,16 @@ static sluice_status add_folder(pf_notify *notify, pf_posix_volume *volume, cons
     return status;
 }
 
+/* An object store sends no notifications, so there may be a change every second. */
+static sluice_status open_timer(pf_notify *notify, sluice_error *err)
+{
+    const struct itimerspec every_second = {.it_interval.tv_sec = 1, .it_value.tv_sec = 1};
+    notify->fd = PF_DESCRIPTOR(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK));
+    return notify->fd >= 0 && timerfd_settime(notify->fd, 0, &every_second, NULL) == 0
+               ? SLUICE_OK
+               : pf_fail_errno(err, errno, "creating a timer");
+}
+
 sluice_status pf_notify_open(pf_volume *volume, const char *const *folders, uint32_t count, pf_notify **ret_notify,
                              sluice_error *err)
 {
@@ -52,10 +63,11 @@ sluice_status pf_notify_open(pf_volume *volume, const char *const *folders, uint
     pf_notify *notify = malloc(sizeof *notify);
     if (!notify)
         return pf_fail_memory(err);
-    notify->fd = PF_DESCRIPTOR(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
-    if (notify->fd < 0)
+    if (volume->local)
+        status = open_timer(notify, err);
+    else if ((notify->fd = PF_DESCRIPTOR(inotify_init1(IN_CLOEXEC | IN_NONBLOCK))) < 0)
         status = fail_notify(errno, err);
-    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)
+    for (uint32_t i = 0; !volume->local && i < count && status == SLUICE_OK; i++)
         status = add_folder(notify, pf_posix_of(volume), folders[i], err);
     if (status == SLUICE_OK)
         *ret_notify = notify;

@@ -63,6 +63,7 @@ struct pf_volume { /* first member of each implementation's own */
     bool (*allowed)(void *context);
     void *allowed_context;
     pf_counters counters;
+    pf_volume *local; /* of a volume on an object store: the one that holds its descriptors; else NULL */
 };
 
 typedef struct pf_held_lock {

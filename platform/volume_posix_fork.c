@@ -107,6 +107,7 @@ void pf_posix_fork_unlist(pf_posix_volume *volume)
 
 void pf_volume_leave_to_parent(pf_volume *base)
 {
+    base = base->local ? base->local : base;
     pf_posix_volume *volume = pf_posix_of(base);
     if (base->simulated || volume->guarded)
         return;
@@ -123,5 +124,5 @@ void pf_volume_leave_to_parent(pf_volume *base)
 
 bool pf_volume_is_left(const pf_volume *volume)
 {
-    return volume->left;
+    return (volume->local ? volume->local : volume)->left;
 }

@@ -10,6 +10,7 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
+#include "store/graph/transaction.h"
 #include "store/read/reader.h"
 #include "store/schema/merge.h"
 #include <stdio.h>
@@ -302,5 +303,5 @@ sluice_status mrg_put_schema(mrg_job *job, sluice_error *err)
         PF_TRY(st_changes_add_whole(&write->delta.changes, entry->id, err));
     }
     job->result->deleted = write->delta.commit.deleted;
-    return st_schema_store(st_graph_volume(write->graph), job->schema, &write->delta.new_schema, err);
+    return st_graph_store_schema(write->graph, job->schema, &write->delta.new_schema, err);
 }

@@ -10,6 +10,7 @@
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "store/graph/transaction.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -183,7 +184,7 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
     write->gates[0] = (lk_gate_key){
         .kind = LK_GATE_SCHEMA, .incarnation = st_snapshot_view(write->base)->incarnation, .exclusive = true};
     write->gate_count = 1;
-    status = st_schema_store(st_graph_volume(write->graph), plan.newer, &write->delta.new_schema, err);
+    status = st_graph_store_schema(write->graph, plan.newer, &write->delta.new_schema, err);
 done:
     co_schema_plan_free(&plan);
     return status;

@@ -16,6 +16,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/failpoint.h"
+#include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -125,18 +126,34 @@ done:
     return status;
 }
 
+typedef struct creation {
+    st_graph *graph;
+    const co_branch_request *request;
+    co_branch_receipt *receipt;
+} creation;
+
+static sluice_status create_once(void *context, sluice_error *err)
+{
+    const creation *call = context;
+    pf_sha256 digest;
+    bool tried = false;
+    *call->receipt = (co_branch_receipt){0};
+    sluice_status status = digest_request(call->request, &digest, err);
+    if (status == SLUICE_OK)
+        status = create(call->graph, call->request, &digest, call->receipt, &tried, err);
+    if (status != SLUICE_OK && !tried)
+        co_branch_not_committed(err);
+    return status;
+}
+
 sluice_status co_branch_create(st_graph *graph, const co_branch_request *request, co_branch_receipt *ret_receipt,
                                sluice_error *err)
 {
-    pf_sha256 digest;
-    bool tried = false;
-    PF_ASSERT(!pf_id_is_nil(&request->operation));
     *ret_receipt = (co_branch_receipt){0};
-    sluice_status status = digest_request(request, &digest, err);
-    if (status == SLUICE_OK)
-        status = create(graph, request, &digest, ret_receipt, &tried, err);
-    if (status != SLUICE_OK && !tried)
-        co_branch_not_committed(err);
+    creation call = {graph, request, ret_receipt};
+    PF_ASSERT(!pf_id_is_nil(&request->operation));
+    sluice_status status = st_graph_transact(graph, create_once, &call,
+                                             pf_deadline_in_ms(request->wait_ms ? request->wait_ms : CO_WAIT_MS), err);
     if (status != SLUICE_OK && err)
         pf_id_text(&request->operation, err->operation_id);
     return status;

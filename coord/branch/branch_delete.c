@@ -22,6 +22,7 @@
 #include "platform/clock.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -292,6 +293,13 @@ static sluice_status run(deletion *del, sluice_error *err)
     return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "new intents of dead writers keep appearing");
 }
 
+static sluice_status delete_once(void *context, sluice_error *err)
+{
+    deletion *del = context;
+    del->done = del->tried = false;
+    return run(del, err);
+}
+
 sluice_status co_branch_delete(st_graph *graph, const co_branch_request *request, co_branch_receipt *ret_receipt,
                                sluice_error *err)
 {
@@ -304,7 +312,7 @@ sluice_status co_branch_delete(st_graph *graph, const co_branch_request *request
     *ret_receipt = (co_branch_receipt){0};
     PF_GOTO(status, done, digest_request(request, &del.digest, err));
     PF_GOTO(status, done, lk_lockfile_open(st_graph_volume(graph), "locks/graph", &del.graph_locks, err));
-    status = run(&del, err);
+    status = st_graph_transact(graph, delete_once, &del, del.deadline, err);
 done:
     lk_lockfile_close(del.graph_locks);
     if (status != SLUICE_OK && !del.tried)

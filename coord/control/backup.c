@@ -21,7 +21,9 @@
 #include "coord/control/gc.h"
 #include "coord/roots.h"
 #include "platform/check.h"
+#include "platform/s3.h"
 #include "platform/user_file.h"
+#include "store/bucket/bucket.h"
 #include "store/graph/format.h"
 #include "store/state/init.h"
 #include <stdio.h>
@@ -389,10 +391,15 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
 {
     pf_volume *volume = NULL;
     *ret_report = (co_backup_report){0};
-    PF_TRY(check_paths(graph_path, destination, err));
-    PF_TRY(st_folder_prepare(destination, &volume, err));
-    pf_volume_leave_to_parent(volume);
-    PF_TRY(co_backup_on(graph, volume, progress, context, ret_report, err));
+    if (pf_is_s3_url(destination)) {
+        PF_TRY(st_bucket_open(destination, PF_WRITE, &volume, err));
+        PF_TRY(co_backup_into_bucket(graph, volume, progress, context, ret_report, err));
+    } else {
+        PF_TRY(check_paths(graph_path, destination, err));
+        PF_TRY(st_folder_prepare(destination, &volume, err));
+        pf_volume_leave_to_parent(volume);
+        PF_TRY(co_backup_on(graph, volume, progress, context, ret_report, err));
+    }
     if (!ret_report->first)
         collect(graph, destination, ret_report);
     return SLUICE_OK;

@@ -7,6 +7,7 @@
  */
 #include "coord/control/backup_job.h"
 #include "platform/check.h"
+#include "store/bucket/bucket.h"
 #include "store/read/snapshot.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,13 +46,14 @@ static sluice_status copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluic
     return status;
 }
 
-/* The copy under its temporary name, synced. */
-static sluice_status write_copy(co_backup_job *job, const char *path, uint64_t size, sluice_error *err)
+/* The copy under `name`, synced. */
+static sluice_status write_copy(co_backup_job *job, const char *path, const char *name, uint64_t size,
+                                sluice_error *err)
 {
     pf_file *from = NULL, *to = NULL;
     sluice_status status;
     PF_TRY(pf_open(st_graph_volume(job->source), path, PF_READ, &from, err));
-    PF_GOTO(status, done, pf_create(job->to, COPY_NAME, &to, err));
+    PF_GOTO(status, done, pf_create(job->to, name, &to, err));
     PF_GOTO(status, done, copy_bytes(from, to, size, err));
     PF_GOTO(status, done, pf_sync(to, err));
     status = pf_close(to, err);
@@ -79,9 +81,13 @@ static sluice_status copy_file(co_backup_job *job, const char *path, sluice_erro
         PF_TRY(pf_remove(job->to, path, err));
     else if (status != SLUICE_NOT_FOUND)
         return hand_on(&local, err);
-    PF_TRY(pf_remove_if_there(job->to, COPY_NAME, err));
-    PF_TRY(write_copy(job, path, here.size, err));
-    PF_TRY(pf_publish(job->to, COPY_NAME, path, err));
+    if (st_is_bucket(job->to)) { /* an upload is atomic */
+        PF_TRY(write_copy(job, path, path, here.size, err));
+    } else {
+        PF_TRY(pf_remove_if_there(job->to, COPY_NAME, err));
+        PF_TRY(write_copy(job, path, COPY_NAME, here.size, err));
+        PF_TRY(pf_publish(job->to, COPY_NAME, path, err));
+    }
     job->report->files++;
     job->report->bytes += here.size;
     if (job->progress && !job->progress(job->context, job->report))
@@ -187,7 +193,8 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
     for (size_t i = 0; i < job->objects.count; i++)
         job->report->all_files += job->objects.items[i].named;
     PF_TRY(copy_documents(job, "schema", err));
-    PF_TRY(copy_documents(job, "audit", err));
+    if (!st_is_bucket(job->to)) /* every commit there would carry them */
+        PF_TRY(copy_documents(job, "audit", err));
     PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
     PF_TRY(copy_objects(job, err));
     return pf_sync_dir(job->to, "trash", err);

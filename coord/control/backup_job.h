@@ -35,5 +35,8 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err);
 /* Everything of the copy that the state before did not have, byte by byte. CORRUPT with the first damage; damaged
  * objects are removed, so that the next backup copies them anew. */
 sluice_status co_backup_check(co_backup_job *job, sluice_error *err);
+/* co_backup_on for a volume on an object store, which is closed in any case. */
+sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress,
+                                    void *context, co_backup_report *ret_report, sluice_error *err);
 
 #endif

@@ -9,6 +9,7 @@
 #include "coord/write.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "store/graph/transaction.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -184,20 +185,35 @@ static sluice_status named(st_graph *graph, const co_checkpoint_request *request
     return run_change(graph, &change, kind, deadline_of(request), ret_receipt, err);
 }
 
+typedef struct checkpoint_call {
+    st_graph *graph;
+    const co_checkpoint_request *request;
+    bool creates;
+    co_checkpoint_receipt *receipt;
+} checkpoint_call;
+
+static sluice_status call_once(void *context, sluice_error *err)
+{
+    const checkpoint_call *call = context;
+    return named(call->graph, call->request, call->creates, call->receipt, err);
+}
+
+static sluice_status transact(checkpoint_call call, sluice_error *err)
+{
+    sluice_status status = st_graph_transact(call.graph, call_once, &call, deadline_of(call.request), err);
+    if (status != SLUICE_OK && err)
+        pf_id_text(&call.request->operation, err->operation_id);
+    return status;
+}
+
 sluice_status co_checkpoint_create(st_graph *graph, const co_checkpoint_request *request,
                                    co_checkpoint_receipt *ret_receipt, sluice_error *err)
 {
-    sluice_status status = named(graph, request, true, ret_receipt, err);
-    if (status != SLUICE_OK && err)
-        pf_id_text(&request->operation, err->operation_id);
-    return status;
+    return transact((checkpoint_call){graph, request, true, ret_receipt}, err);
 }
 
 sluice_status co_checkpoint_delete(st_graph *graph, const co_checkpoint_request *request,
                                    co_checkpoint_receipt *ret_receipt, sluice_error *err)
 {
-    sluice_status status = named(graph, request, false, ret_receipt, err);
-    if (status != SLUICE_OK && err)
-        pf_id_text(&request->operation, err->operation_id);
-    return status;
+    return transact((checkpoint_call){graph, request, false, ret_receipt}, err);
 }

@@ -23,6 +23,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -295,7 +296,7 @@ static sluice_status mark_log(gc_job *gc, uint64_t incarnation, sluice_error *er
     }
     uint64_t end = 0;
     PF_TRY(mark_kept(gc, incarnation, &end, err));
-    gc->logs[gc->log_count++] = (gc_log){incarnation, end};
+    gc->logs[gc->log_count++] = (gc_log){.incarnation = incarnation, .end = end, .recorded = end};
     return SLUICE_OK;
 }
 
@@ -516,6 +517,11 @@ static sluice_status collect(st_graph *graph, const co_gc_options *options, co_g
     PF_TRY(lk_lockfile_open(gc.volume, "locks/graph", &gc.graph_locks, err));
     sluice_status status;
     PF_GOTO(status, done, lk_claim_take(gc.volume, LK_CLAIM_RETENTION, gc.deadline, &gc.claim, err));
+    if (st_is_bucket(gc.volume)) {
+        status = gc_bucket(&gc, err);
+        end_pass(&gc);
+        goto done;
+    }
     PF_GOTO(status, done, settle_intents(&gc, err));
     PF_GOTO(status, done, pf_list(gc.volume, GC_TRASH, on_trash, &gc, err));
     PF_GOTO(status, done, remove_temporaries(&gc, err));

@@ -129,8 +129,9 @@ static sluice_status move_segment(gc_job *gc, st_log *log, const st_log_segment 
     return gc_delete(gc, target, err);
 }
 
-static sluice_status segments_of(gc_job *gc, uint64_t incarnation, sluice_error *err)
+static sluice_status segments_of(gc_job *gc, const gc_log *marked, sluice_error *err)
 {
+    const uint64_t incarnation = marked->incarnation;
     st_log *log = NULL;
     st_log_segment *segments = NULL;
     size_t count = 0;
@@ -143,7 +144,8 @@ static sluice_status segments_of(gc_job *gc, uint64_t incarnation, sluice_error 
         char path[128];
         pf_stat stat;
         st_log_segment_path(log, segment->number, path);
-        if (segment->active || co_records_have(&gc->records, incarnation, segment->first, segment->last) ||
+        if (segment->active || segment->last > marked->recorded ||
+            co_records_have(&gc->records, incarnation, segment->first, segment->last) ||
             pf_stat_path(gc->volume, path, &stat, NULL) != SLUICE_OK)
             continue;
         if (gc->options->dry_run) {
@@ -162,6 +164,6 @@ done:
 sluice_status gc_segments(gc_job *gc, sluice_error *err)
 {
     for (uint32_t i = 0; i < gc->log_count; i++)
-        PF_TRY(segments_of(gc, gc->logs[i].incarnation, err));
+        PF_TRY(segments_of(gc, &gc->logs[i], err));
     return SLUICE_OK;
 }

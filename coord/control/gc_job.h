@@ -3,6 +3,7 @@
  *
  *   gc.c          one run: claim, recovery, trash, passes over staged objects and attempts
  *   gc_branch.c   folders of branches that nothing leads to
+ *   gc_bucket.c   one run on an object store
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
  *   retention.c   the decision what is kept
  */
@@ -25,6 +26,7 @@ typedef struct gc_dead { /* an attempt that is over */
 
 typedef struct gc_log { /* a log that was gone through, up to this generation */
     uint64_t incarnation, end;
+    uint64_t recorded; /* gc_job.records says nothing of later generations */
 } gc_log;
 
 typedef struct gc_job {
@@ -53,6 +55,9 @@ sluice_status gc_delete(gc_job *gc, const char *path, sluice_error *err);
 /* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/roots.h) to trash/, and empties and
  * removes what lies in trash/ of such. */
 sluice_status gc_branches(gc_job *gc, sluice_error *err);
+
+/* gc_bucket.c: all of a run but taking the claim. */
+sluice_status gc_bucket(gc_job *gc, sluice_error *err);
 
 /* gc_history.c */
 

@@ -2,6 +2,7 @@
  * The decision what is kept (coord/control/retention.h). Reads only.
  */
 #include "coord/control/retention.h"
+#include "coord/lease.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -107,6 +108,7 @@ sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t
         return status;
     }
     PF_TRY(co_recovery_bases(graph, on_base, &bases, err)); /* after the pins: who arms holds one until then */
+    PF_TRY(co_leases_list_pins(graph, on_base, &bases, err));
     *ret_floor = pinned < bases.lowest && !PF_SABOTAGE(pins_not_looked_at) ? pinned : bases.lowest;
     return SLUICE_OK;
 }

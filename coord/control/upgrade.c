@@ -3,6 +3,7 @@
 #include "coord/stages/append.h"
 #include "coord/write.h"
 #include "platform/check.h"
+#include "store/graph/transaction.h"
 #include <stdio.h>
 
 static sluice_status upgrade_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
@@ -29,8 +30,9 @@ done:
     return status;
 }
 
-sluice_status co_upgrade(st_graph *graph, sluice_error *err)
+static sluice_status upgrade_all(void *context, sluice_error *err)
 {
+    st_graph *graph = context;
     lk_lockfile *locks = NULL;
     sluice_status status;
     PF_TRY(lk_lockfile_open(st_graph_volume(graph), "locks/graph", &locks, err));
@@ -40,4 +42,9 @@ sluice_status co_upgrade(st_graph *graph, sluice_error *err)
 done:
     lk_lockfile_close(locks);
     return status;
+}
+
+sluice_status co_upgrade(st_graph *graph, sluice_error *err)
+{
+    return st_graph_transact(graph, upgrade_all, graph, pf_deadline_in_ms(CO_WAIT_MS), err);
 }

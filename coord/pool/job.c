@@ -5,6 +5,7 @@
 #include "coord/pool/memory.h"
 #include "coord/recovery/fate.h"
 #include "platform/clock.h"
+#include "store/bucket/bucket.h"
 #include <stdio.h>
 
 #define LEADER_MARKER "conducted" /* in the spool: a leader has begun the write */
@@ -99,7 +100,7 @@ sluice_status co_job_run(co_job *job, const wk_job *tasks, co_job_answer *answer
     PF_TRY(job->graph_path ? run_pool(job, tasks, answer, err) : run_inline(job, tasks, answer, err));
     job->answered = true;
     job->seconds = (double)(pf_monotonic_ns() - job->started_ns) / 1e9;
-    return SLUICE_OK;
+    return job->graph_path ? st_bucket_refresh(st_graph_volume(job->graph), err) : SLUICE_OK; /* to see the commit */
 }
 
 /* Errors of the cleanup are ignored: gc removes what it leaves. */

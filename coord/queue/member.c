@@ -6,6 +6,7 @@
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
+#include "store/bucket/bucket.h"
 #include "store/state/commit_edit.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,7 +42,7 @@ static bool is_eligible(const co_run *run)
     const co_request *request = &run->request;
     return request->text && request->text_length <= CO_QUEUE_TEXT_MAX && !request->dry_run &&
            pf_id_is_nil(&request->if_head) && st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC &&
-           co_run_check_limits(run, NULL) == SLUICE_OK;
+           !st_is_bucket(run->volume) && co_run_check_limits(run, NULL) == SLUICE_OK;
 }
 
 static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)

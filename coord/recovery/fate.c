@@ -7,6 +7,7 @@
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
 #include "coord/write.h"
+#include "store/bucket/bucket.h"
 
 #define LOOK_AGAIN_MS 5
 
@@ -69,6 +70,7 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
     st_receipt receipt = {0};
     sluice_error missing = {0};
     *ret_fate = (co_fate){0};
+    PF_TRY(st_bucket_fence(st_graph_volume(graph), err));
     PF_TRY(settle(graph, operation, deadline, err));
     sluice_status status = st_ref_read(graph, branch, &incarnation, &missing);
     if (status == SLUICE_NOT_FOUND)

@@ -12,6 +12,7 @@
 #include "platform/sabotage.h"
 #include "platform/tally.h"
 #include "store/graph/format.h"
+#include "store/graph/transaction.h"
 #include "store/state/workspace.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -231,10 +232,12 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     if (guarded)
         PF_TRY(lk_take(append->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, append->deadline, err));
     sluice_status status;
-    PF_GOTO(status, done, check_objects(append, err));
+    bool swaps = st_graph_in_bucket(append->graph); /* then swap.c answers for the objects, and counts the commit */
+    if (!swaps)
+        PF_GOTO(status, done, check_objects(append, err));
     PF_GOTO(status, done, st_view_load(append->graph, append->log, false, &head, err));
     status = append_under_reclaim(append, head, err);
-    if (status == SLUICE_OK && append->tried) {
+    if (status == SLUICE_OK && append->tried && !swaps) {
         pf_tally_add(PF_TALLY_COMMITS, append->count - append->guests);
         pf_tally_value(PF_SERIES_GROUP, append->count);
     }

@@ -6,6 +6,7 @@
  * told is not committed; when it cannot, the answer is that the outcome is unknown.
  */
 #include "coord/stages/run.h"
+#include "coord/stages/swap.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <stdio.h>
@@ -19,7 +20,7 @@ static sluice_status retire(co_run *run, sluice_error *err)
 }
 
 /* What the commit said would come after it. Its failure changes nothing of the commit: it is told (M-07). */
-static void follow_up(co_run *run)
+void co_run_follow_up(co_run *run)
 {
     for (uint32_t i = 0; run->armed && i < run->intent.effect_count; i++) {
         const ad_effect *effect = &run->intent.effects[i];
@@ -38,7 +39,8 @@ static void follow_up(co_run *run)
 
 void co_stage_finalize(co_run *run)
 {
-    follow_up(run);
+    if (!st_graph_in_bucket(run->write.graph)) /* there they were part of the commit */
+        co_run_follow_up(run);
     if (run->armed && PF_FAILPOINT(FINALIZE_BEFORE_AUDIT, NULL) == SLUICE_OK)
         (void)retire(run, NULL); /* no user error: the next barrier proves the commit and removes the intent */
     co_slot_release(&run->slot);

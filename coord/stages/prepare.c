@@ -11,6 +11,7 @@
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
 #include "coord/stages/run.h"
+#include "coord/stages/swap.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
@@ -185,7 +186,7 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err)
     run->own.incarnation = run->incarnation;
     run->own.since = run->first_base;
     write->attempt = &run->own;
-    return SLUICE_OK;
+    return st_is_bucket(run->volume) ? co_swap_lease(run, err) : SLUICE_OK;
 }
 
 bool co_run_request_known(const co_run *run)
@@ -257,7 +258,7 @@ static sluice_status pin(co_run *run, sluice_error *err)
         attempt->incarnation = view->incarnation;
         attempt->since = run->first_base;
     }
-    return SLUICE_OK;
+    return attempt && st_is_bucket(run->volume) ? co_swap_lease(run, err) : SLUICE_OK;
 }
 
 /* The parts of the plan that are the machine's: identities, times, what every read set holds. */
@@ -400,7 +401,7 @@ static bool take_folder(void *context, uint64_t table)
     for (uint32_t i = 0; i < run->folder_count; i++)
         if (run->folders[i] == table)
             return true;
-    if (run->folder_count == CO_FOLDERS_MAX ||
+    if (run->folder_count == CO_FOLDERS_MAX || (st_is_bucket(run->volume) && !co_swap_is_alone(run)) ||
         lk_take(run->locks, LK_FOLDER + table, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) != SLUICE_OK)
         return false;
     if (run->write.executor->gates && was_folded(run, table)) {
@@ -431,6 +432,8 @@ static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
     run->only_folds = false;
     if (!st_delta_wants_folds(run->write.graph, st_snapshot_view(run->write.base), delta, take_folder, run))
         return SLUICE_OK;
+    if (st_is_bucket(run->volume)) /* there every upload needs a lease */
+        PF_TRY(co_write_need_attempt(&run->write, err));
     co_attempt *attempt = attempt_of_folds(run);
     run->only_folds = attempt == &run->folds && !attempt->litter;
     attempt->litter = true;

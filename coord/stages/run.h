@@ -53,6 +53,7 @@ typedef struct co_run {
     co_slot slot;        /* held from arming to retiring */
     co_intent intent;
     bool armed, applied;
+    uint64_t lock_count; /* st_bucket_lock_count when the run began: later pins are its own */
     unsigned barriers, restarts;
     sluice_phase phase;
     int64_t phase_since;                  /* by pf_tally_clock */

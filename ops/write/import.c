@@ -12,6 +12,7 @@
 #include "adapters/schema/schema_change.h"
 #include "coord/recovery/fate.h"
 #include "ops/write/inputs.h"
+#include "platform/s3.h"
 #include "platform/user_tree.h"
 #include "platform/watch.h"
 #include "store/state/init.h"
@@ -59,12 +60,25 @@ static void name_target(char *message)
     }
 }
 
+/* Can a new graph be built under another name, and renamed to `path`? */
+static bool can_draft(const char *path)
+{
+    return !pf_is_s3_url(path) && !pf_path_exists(path);
+}
+
 static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice_error *err)
 {
     const char *path = job->call->path;
     pf_draft *draft = NULL;
 
-    if (pf_path_exists(path) && !job->options.dry_run) {
+    char scratch[PF_SPILL_PATH];
+    if (pf_is_s3_url(path) && job->options.dry_run) {
+        pf_spill_directory(scratch);
+        if (!scratch[0])
+            return pf_fail(err, SLUICE_USAGE, "--dry-run needs a writable TMPDIR");
+        path = scratch;
+    }
+    if (!can_draft(path) && !job->options.dry_run) {
         PF_TRY(imp_need_all_rows(job, err));
         if (!job->options.skip_bad_rows)
             PF_TRY(imp_check_rows(job, err));
@@ -253,8 +267,7 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
 {
     op_call *call = job->call;
     /* With these options the load would skip what contradicts a sample, not fail. */
-    bool sample =
-        !job->options.skip_bad_rows && !job->options.ignore_unknown && (job->base || !pf_path_exists(call->path));
+    bool sample = !job->options.skip_bad_rows && !job->options.ignore_unknown && (job->base || can_draft(call->path));
     PF_TRY(find_earlier_merge(job, result, err));
     if (result->receipt.repeated)
         return op_load_report(call, result, err);

@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/format/json.h"
+#include "store/graph/transaction.h"
 #include <string.h>
 
 #define CONTROL_INCARNATION UINT64_C(0)
@@ -184,14 +185,28 @@ done:
     return status;
 }
 
+typedef struct control_update {
+    st_graph *graph;
+    st_control_change_fn *change;
+    void *context;
+    pf_deadline deadline;
+} control_update;
+
+static sluice_status lock_and_update(void *context, sluice_error *err)
+{
+    const control_update *update = context;
+    st_log *log = NULL;
+    PF_TRY(lock_log(update->graph, update->deadline, &log, err));
+    sluice_status status = update_locked(log, update->change, update->context, err);
+    lk_release(update->graph->control_locks, LK_BYTE_PUBLISH);
+    return status;
+}
+
 sluice_status st_control_update(st_graph *graph, st_control_change_fn *change, void *context, pf_deadline deadline,
                                 sluice_error *err)
 {
-    st_log *log = NULL;
-    PF_TRY(lock_log(graph, deadline, &log, err));
-    sluice_status status = update_locked(log, change, context, err);
-    lk_release(graph->control_locks, LK_BYTE_PUBLISH);
-    return status;
+    control_update update = {graph, change, context, deadline};
+    return st_graph_transact(graph, lock_and_update, &update, deadline, err);
 }
 
 static sluice_status take_row_block(void *context, st_control *control, sluice_error *err)

@@ -4,6 +4,8 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
+#include "platform/s3.h"
+#include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +17,8 @@ sluice_status st_graph_open_damaged(const char *path, st_graph **ret_graph, slui
 {
     pf_volume *volume = NULL;
     st_graph_info info = {0};
-    PF_TRY(pf_volume_open(path, PF_READ, &volume, err));
+    PF_TRY(pf_is_s3_url(path) ? st_bucket_open(path, PF_READ, &volume, err)
+                              : pf_volume_open(path, PF_READ, &volume, err));
     st_graph *graph = calloc(1, sizeof(*graph));
     if (!graph) {
         pf_volume_close(volume);

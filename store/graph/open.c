@@ -5,6 +5,8 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
+#include "platform/s3.h"
+#include "store/bucket/bucket.h"
 #include "store/format/json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,11 +104,25 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
     graph->mode = info.mode;
     if (pf_volume_is_sim(volume))
         graph->filesystem = (pf_filesystem){.class_name = "sim", .journal = true};
+    if (st_is_bucket(volume))
+        graph->filesystem = (pf_filesystem){.class_name = "s3", .journal = true};
     *ret_graph = graph;
     return SLUICE_OK;
 failed:
     st_graph_close(graph);
     return status;
+}
+
+static sluice_status open_in_bucket(const char *url, pf_access access, st_graph **ret_graph, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    PF_TRY(st_bucket_open(url, access, &volume, err));
+    if (st_bucket_sequence(volume) > 0)
+        return st_graph_open_on(volume, access, ret_graph, err);
+    pf_volume_close(volume);
+    pf_fail_private(err, SLUICE_NOT_FOUND, "there is no graph at this address", "there is no graph at %s", url);
+    pf_hint(err, "check the address and AWS_ENDPOINT_URL; sluice init GRAPH --schema FILE creates a graph");
+    return SLUICE_NOT_FOUND;
 }
 
 sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_graph, sluice_error *err)
@@ -116,6 +132,8 @@ sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_g
     pf_stat stat;
     char evidence[4096];
 
+    if (pf_is_s3_url(path))
+        return open_in_bucket(path, access, ret_graph, err);
     /* Opened before it is judged, so that a missing folder and a link on the way are said as such; nothing is written.
      */
     sluice_status status = pf_volume_open(path, access, &volume, err);

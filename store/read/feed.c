@@ -1,6 +1,7 @@
 /* See feed.h. */
 #include "store/read/feed.h"
 #include "platform/check.h"
+#include "store/bucket/bucket.h"
 #include "store/read/row_json.h"
 #include "store/schema/scalar.h"
 #include "store/state/lineage.h"
@@ -131,6 +132,7 @@ static sluice_status open_feed(st_feed *feed, const char *since, sluice_error *e
 {
     st_cursor cursor;
     bool whole = false;
+    PF_TRY(st_bucket_refresh(st_graph_volume(feed->graph), err));
     PF_TRY(st_ref_read(feed->graph, feed->branch, &feed->incarnation, err));
     PF_TRY(st_graph_log(feed->graph, feed->incarnation, &feed->log, err));
     PF_TRY(st_log_refresh(feed->log, err));
@@ -396,6 +398,7 @@ sluice_status st_feed_read(st_feed *feed, st_feed_fn *each, void *context, sluic
 {
     sluice_error failure = {0}, local = {0};
     uint64_t now = 0;
+    PF_TRY(st_bucket_refresh(st_graph_volume(feed->graph), err));
     sluice_status status = go_on(feed, each, context, &failure);
     sluice_status there = st_ref_read(feed->graph, feed->branch, &now, &local);
     /* What failed may have failed because the branch is gone; what somebody told us to fail with has not. */

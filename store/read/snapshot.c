@@ -10,6 +10,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/failpoint.h"
+#include "store/bucket/bucket.h"
 #include "store/read/reader.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -221,6 +222,7 @@ static sluice_status open_snapshot(st_graph *graph, const char *branch, const ch
 sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *at, st_snapshot **ret_snapshot,
                                sluice_error *err)
 {
+    PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
     return open_snapshot(graph, branch, at, false, ret_snapshot, err);
 }
 

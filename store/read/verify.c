@@ -13,6 +13,7 @@
  */
 #include "store/read/verify.h"
 #include "platform/check.h"
+#include "store/bucket/bucket.h"
 #include "store/state/commit_edit.h"
 #include "store/state/lineage.h"
 #include "store/state/page.h"
@@ -503,6 +504,7 @@ sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn
                                       void *context, uint64_t *ret_checked, sluice_error *err)
 {
     st_verify verify = {.graph = graph, .quick = quick, .each = each, .watch = watch, .context = context};
+    st_bucket_distrust_cache(st_graph_volume(graph));
     return verify_all(&verify, true, ret_checked, err);
 }
 

@@ -7,6 +7,8 @@
  * afresh. A folder that holds anything and neither of the two names is somebody else's: refused, nothing is touched.
  */
 #include "store/state/init.h"
+#include "platform/s3.h"
+#include "store/bucket/bucket.h"
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
@@ -324,10 +326,51 @@ sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice
     return status;
 }
 
+typedef struct bucket_init {
+    pf_volume *volume;
+    st_schema *schema;
+    pf_id id;
+} bucket_init;
+
+static sluice_status init_once(void *context, sluice_error *err)
+{
+    bucket_init *init = context;
+    return init_on(init->volume, ST_FORMAT, init->schema, ST_MODE_OPTIMISTIC, true, init->id, &init->id, err);
+}
+
+sluice_status st_graph_init_in_bucket(pf_volume *volume, st_schema *schema, pf_id id, sluice_error *err)
+{
+    bucket_init init = {volume, schema, id};
+    const st_transaction transaction = {
+        .context = &init, .run = init_once, .deadline = pf_deadline_in_ms(INIT_WAIT_MS)};
+
+    PF_TRY(check_place(volume, err));
+    PF_TRY(st_bucket_prepare(volume, err));
+    return st_bucket_transact(volume, &transaction, err);
+}
+
+static sluice_status init_at_url(const char *url, st_schema *schema, st_write_mode mode, pf_id id, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    if (mode != ST_MODE_OPTIMISTIC) {
+        pf_fail(err, SLUICE_USAGE, "the modes single and queued need a local directory");
+        pf_hint(err, "omit --mode: a graph on an object store is optimistic");
+        return SLUICE_USAGE;
+    }
+    PF_TRY(st_bucket_open(url, PF_WRITE, &volume, err));
+    sluice_status status = st_graph_init_in_bucket(volume, schema, id, err);
+    pf_volume_close(volume);
+    return status;
+}
+
 static sluice_status init_at(const char *path, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
                              pf_id *ret_graph_id, sluice_error *err)
 {
     pf_volume *volume = NULL;
+    if (pf_is_s3_url(path)) {
+        *ret_graph_id = id;
+        return init_at_url(path, schema, mode, id, err);
+    }
     sluice_status status = prepare_folder(path, true, &volume, err);
     if (status == SLUICE_OK)
         status = init_on(volume, ST_FORMAT, schema, mode, compact, id, ret_graph_id, err);

@@ -23,5 +23,7 @@ sluice_status st_graph_init_as(pf_volume *volume, unsigned format, st_schema *sc
                                sluice_error *err);
 /* The folder for a graph that is copied to `path`: opened, or made; preflight as for init, and nothing else. */
 sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice_error *err);
+/* On a volume of st_bucket_open_on, which stays the caller's. The commit point is the creation of ROOT. */
+sluice_status st_graph_init_in_bucket(pf_volume *volume, st_schema *schema, pf_id id, sluice_error *err);
 
 #endif

@@ -1,0 +1,63 @@
+/*
+ * Finding and creating the cache directory. The files are in a subdirectory named after their layout, so the user's
+ * directory may be shared with other programs and other versions.
+ */
+#include "platform/cache_directory.h"
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define LAYOUT "sluice-cache-1"
+
+static const char *setting(const char *name)
+{
+    const char *value = getenv(name);
+    return value && value[0] ? value : NULL;
+}
+
+static sluice_status unusable(const char *path, int error_number, sluice_error *err)
+{
+    char reason[128];
+    pf_fail_private(err, SLUICE_USAGE, "the cache directory cannot be created", "the cache directory %s: %s", path,
+                    strerror_r(error_number, reason, sizeof reason));
+    pf_hint(err, "set SLUICE_CACHE_DIR to a writable directory on a local disk");
+    return SLUICE_USAGE;
+}
+
+sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
+{
+    const char *own = setting("SLUICE_CACHE_DIR"), *shared = setting("XDG_CACHE_HOME"), *home = setting("HOME");
+    char path[PATH_MAX];
+
+    if (!own && !shared && !home)
+        return unusable("~/.cache/sluice", ENOENT, err);
+    int length = own      ? snprintf(path, sizeof path, "%s/" LAYOUT "/", own)
+                 : shared ? snprintf(path, sizeof path, "%s/sluice/" LAYOUT "/", shared)
+                          : snprintf(path, sizeof path, "%s/.cache/sluice/" LAYOUT "/", home);
+    if (length < 0 || (size_t)length >= sizeof path)
+        return unusable(path, ENAMETOOLONG, err);
+    if ((*ret_path = pf_adopt_text(realpath(path, NULL))))
+        return SLUICE_OK;
+    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+            return unusable(path, errno, err);
+        *slash = '/';
+    }
+    *ret_path = pf_adopt_text(realpath(path, NULL));
+    return *ret_path ? SLUICE_OK : unusable(path, errno, err);
+}
+
+sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err)
+{
+    char *path = NULL;
+    PF_TRY(pf_cache_directory(&path, err));
+    sluice_status status = pf_volume_open(path, PF_WRITE, ret_volume, err);
+    free(path);
+    if (status != SLUICE_OK)
+        pf_hint(err, "this is the cache directory: set SLUICE_CACHE_DIR to one that only this user can write");
+    return status;
+}

@@ -1,0 +1,14 @@
+/*
+ * The directory for local copies of objects: SLUICE_CACHE_DIR, else sluice/ in XDG_CACHE_HOME or in ~/.cache.
+ */
+#ifndef PLATFORM_CACHE_DIRECTORY_H
+#define PLATFORM_CACHE_DIRECTORY_H
+
+#include "platform/volume.h"
+
+/* Creates it if need be, for this user only, and returns its absolute path without links. The caller frees it. */
+sluice_status pf_cache_directory(char **ret_path, sluice_error *err);
+/* The same, opened for writing. */
+sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err);
+
+#endif

@@ -1,0 +1,275 @@
+/*
+ * The cache: local copies of immutable objects, shared by all graphs and processes that use the directory.
+ *
+ *   objects/<hash>  a complete, synced copy
+ *   incoming/<id>   a file being written, whose writer locks its first byte
+ *   attempts/<id>/  a job's scratch files
+ *   index           the bytes in objects/, then a table of last uses by hash. Its first byte locks admission
+ *
+ * Nothing here is authority. An eviction only unlinks, so open files and mappings stay valid; their space is freed when
+ * they are closed. The total may be too high after a crash or a removal by hand, and each eviction counts again.
+ */
+#include "platform/bytes.h"
+#include "platform/digest.h"
+#include "platform/ids.h"
+#include "store/bucket/internal.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INDEX        "index"
+#define USES_AT      4096u
+#define USE_SLOTS    65536u
+#define HASH_DIGITS  32u
+#define LOCK_WAIT_MS 2000
+#define ORPHAN_MS    60000 /* by then the writer of an incoming file has locked it */
+
+/* A failure of the cache must not pass for a missing or damaged file of the graph. */
+static sluice_status cache_failure(sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || status == SLUICE_FENCED) {
+        pf_error_clear(err);
+        status = pf_fail(err, SLUICE_IO, "the cache directory was removed or damaged while in use");
+    }
+    if (status != SLUICE_OK)
+        pf_hint(err, "SLUICE_CACHE_DIR names the cache, which is safe to delete, and SLUICE_CACHE_SIZE bounds it");
+    return status;
+}
+
+static sluice_status unless_exists(sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_ALREADY_EXISTS)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+sluice_status bk_cache_prepare(bk_volume *bucket, sluice_error *err)
+{
+    static const char *const folders[] = {"objects", "incoming", "attempts"};
+    pf_volume *local = bucket->base.local;
+
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
+        PF_TRY(cache_failure(unless_exists(pf_make_folder(local, folders[i], err), err), err));
+    PF_TRY(cache_failure(unless_exists(pf_create(local, INDEX, &bucket->cache_index, err), err), err));
+    return bucket->cache_index ? SLUICE_OK
+                               : cache_failure(pf_open(local, INDEX, PF_WRITE, &bucket->cache_index, err), err);
+}
+
+void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key, char ret_path[2 * BK_NAME_BYTES])
+{
+    const pf_xxh128 parts[2] = {pf_xxh128_of(bucket->location, strlen(bucket->location)),
+                                pf_xxh128_of(key, strlen(key))};
+    char hash[PF_XXH128_TEXT];
+
+    pf_xxh128_text(pf_xxh128_of(parts, sizeof parts), hash);
+    (void)snprintf(ret_path, 2 * (size_t)BK_NAME_BYTES, "%s/%s", folder, hash);
+}
+
+/* ---- the index ---- */
+
+/* What cannot be read counts as 0. */
+static uint64_t read_number(bk_volume *bucket, uint64_t offset)
+{
+    uint8_t bytes[sizeof(uint64_t)] = {0};
+    size_t got;
+    return pf_read(bucket->cache_index, offset, bytes, sizeof bytes, &got, NULL) == SLUICE_OK ? pf_get_u64(bytes) : 0;
+}
+
+static uint64_t use_slot(const char *path)
+{
+    return USES_AT + pf_xxh64_of(path, strlen(path)) % USE_SLOTS * sizeof(uint64_t);
+}
+
+/* A use that is not recorded only makes the eviction earlier. */
+static void note_use(bk_volume *bucket, const char *path)
+{
+    int64_t now = pf_wall_us();
+    (void)pf_write(bucket->cache_index, use_slot(path), &now, sizeof now, NULL);
+}
+
+/* ---- eviction ---- */
+
+typedef struct copy {
+    char path[sizeof "objects/" + HASH_DIGITS];
+    uint64_t size, used;
+} copy;
+
+typedef struct census {
+    bk_volume *bucket;
+    pf_buffer copies;
+    uint64_t total;
+} census;
+
+static sluice_status count_copy(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    census *all = context;
+    copy one = {0};
+    pf_stat stat;
+
+    if (kind != PF_KIND_FILE || strlen(name) != HASH_DIGITS)
+        return SLUICE_OK;
+    (void)snprintf(one.path, sizeof one.path, "objects/%s", name);
+    if (pf_stat_path(all->bucket->base.local, one.path, &stat, NULL) != SLUICE_OK) /* removed meanwhile */
+        return SLUICE_OK;
+    one.size = stat.size;
+    one.used = read_number(all->bucket, use_slot(one.path));
+    all->total += one.size;
+    return pf_buffer_append(&all->copies, &one, sizeof one, err);
+}
+
+static sluice_status remove_orphan(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    pf_volume *local = context;
+    char path[BK_NAME_BYTES];
+    pf_file *file = NULL;
+    bool is_free = false;
+    pf_id id;
+
+    if (kind != PF_KIND_FILE || !pf_id_parse(name, &id) || pf_id_time_ms(&id) > pf_wall_us() / 1000 - ORPHAN_MS)
+        return SLUICE_OK;
+    (void)snprintf(path, sizeof path, "incoming/%s", name);
+    if (pf_open(local, path, PF_READ, &file, NULL) == SLUICE_OK)
+        (void)pf_lock_is_free(file, 0, 1, &is_free, NULL);
+    (void)pf_close(file, NULL);
+    return is_free ? pf_remove_if_there(local, path, err) : SLUICE_OK;
+}
+
+static int by_use(const void *a, const void *b)
+{
+    const copy *left = a, *right = b;
+    return (left->used > right->used) - (left->used < right->used);
+}
+
+/* Removes the least recently used copies until `size` more bytes leave an eighth of the cache free. */
+static sluice_status evict(bk_volume *bucket, uint64_t size, uint64_t *ret_total, sluice_error *err)
+{
+    pf_volume *local = bucket->base.local;
+    census all = {.bucket = bucket};
+    sluice_status status;
+
+    PF_GOTO(status, done, pf_list(local, "incoming", remove_orphan, local, err));
+    PF_GOTO(status, done, pf_list(local, "objects", count_copy, &all, err));
+    copy *copies = (void *)all.copies.data;
+    size_t count = all.copies.length / sizeof *copies;
+    if (count > 0)
+        qsort(copies, count, sizeof *copies, by_use);
+    for (size_t i = 0; i < count && all.total + size > bucket->cache_bytes - bucket->cache_bytes / 8; i++) {
+        PF_GOTO(status, done, pf_remove_if_there(local, copies[i].path, err));
+        all.total -= copies[i].size;
+    }
+    *ret_total = all.total;
+done:
+    pf_buffer_free(&all.copies);
+    return status;
+}
+
+bool st_bucket_evict(pf_volume *volume, const char *path)
+{
+    char cached[2 * BK_NAME_BYTES];
+    if (!st_is_bucket(volume))
+        return false;
+    bk_cache_path(bk_of(volume), "objects", path, cached);
+    return pf_remove(volume->local, cached, NULL) == SLUICE_OK;
+}
+
+void st_bucket_distrust_cache(pf_volume *volume)
+{
+    if (st_is_bucket(volume))
+        bk_of(volume)->distrusts_cache = true;
+}
+
+/* ---- admission ---- */
+
+sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluice_error *err)
+{
+    char name[PF_ID_TEXT];
+    pf_id id = pf_id_new();
+
+    pf_id_text(&id, name);
+    *ret_incoming = (bk_incoming){0};
+    (void)snprintf(ret_incoming->path, sizeof ret_incoming->path, "incoming/%s", name);
+    sluice_status status = pf_create(bucket->base.local, ret_incoming->path, &ret_incoming->file, err);
+    if (status == SLUICE_OK)
+        status = pf_lock(ret_incoming->file, 0, 1, PF_LOCK_SHARED, PF_AT_ONCE, err);
+    if (status != SLUICE_OK)
+        bk_cache_end(bucket, ret_incoming);
+    return cache_failure(status, err);
+}
+
+void bk_cache_end(bk_volume *bucket, bk_incoming *incoming)
+{
+    (void)pf_close(incoming->file, NULL);
+    if (incoming->path[0])
+        (void)pf_remove(bucket->base.local, incoming->path, NULL); /* else an eviction does */
+    *incoming = (bk_incoming){0};
+}
+
+/* Under the lock. The total rises first, so that a crash leaves it too high. */
+static sluice_status enter(bk_volume *bucket, bk_incoming *incoming, const char *path, uint64_t size, sluice_error *err)
+{
+    uint64_t total = read_number(bucket, 0);
+
+    if (total == 0 || total > bucket->cache_bytes - size)
+        PF_TRY(evict(bucket, size, &total, err));
+    total += size;
+    PF_TRY(pf_write(bucket->cache_index, 0, &total, sizeof total, err));
+    note_use(bucket, path);
+    sluice_status status = pf_publish(bucket->base.local, incoming->path, path, err);
+    if (status == SLUICE_OK)
+        incoming->path[0] = '\0';
+    return unless_exists(status, err);
+}
+
+sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const char *key, sluice_error *err)
+{
+    char path[2 * BK_NAME_BYTES];
+    pf_stat stat;
+
+    PF_TRY(cache_failure(pf_file_stat(incoming->file, &stat, err), err));
+    if (stat.size > bucket->cache_bytes)
+        return SLUICE_OK;
+    PF_TRY(cache_failure(pf_sync(incoming->file, err), err));
+    /* Behind a stopped process the file is simply not kept. */
+    if (pf_lock(bucket->cache_index, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_WAIT_MS), NULL) != SLUICE_OK)
+        return SLUICE_OK;
+    bk_cache_path(bucket, "objects", key, path);
+    sluice_status status = enter(bucket, incoming, path, stat.size, err);
+    (void)pf_unlock(bucket->cache_index, 0, 1, NULL);
+    return cache_failure(status, err);
+}
+
+static sluice_status fetch(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err)
+{
+    bk_incoming incoming;
+    sluice_status status;
+
+    PF_TRY(bk_cache_begin(bucket, &incoming, err));
+    pf_object_request get = {.verb = PF_OBJECT_GET, .key = key, .file = incoming.file};
+    status = pf_objects_run(bucket->objects, &get, 1, err);
+    if (status == SLUICE_NOT_FOUND) /* the bucket, not the file */
+        status = pf_fail(err, SLUICE_IO, "the bucket no longer exists");
+    if (status != SLUICE_OK || get.outcome != PF_OBJECT_DONE)
+        goto done;
+    PF_GOTO(status, done, bk_cache_admit(bucket, &incoming, key, err));
+    *ret_file = incoming.file;
+    incoming.file = NULL;
+done:
+    bk_cache_end(bucket, &incoming);
+    return status;
+}
+
+sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err)
+{
+    char path[2 * BK_NAME_BYTES];
+
+    *ret_file = NULL;
+    bk_cache_path(bucket, "objects", key, path);
+    if (bucket->distrusts_cache && bk_listing_first_use(bucket, key))
+        (void)st_bucket_evict(&bucket->base, key);
+    if (pf_open(bucket->base.local, path, PF_READ, ret_file, NULL) != SLUICE_OK)
+        return fetch(bucket, key, ret_file, err);
+    note_use(bucket, path);
+    return SLUICE_OK;
+}

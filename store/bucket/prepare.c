@@ -1,0 +1,67 @@
+/*
+ * Checks before a graph is created below a prefix.
+ *
+ * gc deletes by listing, so the prefix must hold nothing of anybody else's. The object CLAIM is written first and
+ * shows that what follows it is ours. It also serves to test the conditional headers, on which every commit relies.
+ */
+#include "store/bucket/internal.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CLAIM     "CLAIM"
+#define TRIES_MAX 8u
+
+static sluice_status refuse_object(void *context, const pf_object_entry *entry, sluice_error *err)
+{
+    bool *claimed = context;
+    *claimed |= strcmp(entry->key, CLAIM) == 0; /* it sorts before all other names of ours */
+    if (*claimed || entry->key[0] == '\0')      /* a console's marker for a directory */
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "the prefix is not empty and is not an unfinished graph");
+    pf_hint(err, "choose a prefix that no object has");
+    return SLUICE_ALREADY_EXISTS;
+}
+
+/* Writes new bytes, and so a new ETag, until the server gives a definite answer. */
+static sluice_status put_claim(pf_objects *objects, pf_object_request *put, sluice_error *err)
+{
+    for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
+        char text[32];
+        put->verb = PF_OBJECT_PUT;
+        put->key = CLAIM;
+        put->bytes = text;
+        put->length = (uint64_t)snprintf(text, sizeof text, "%016" PRIx64 "\n", pf_random_u64());
+        sluice_status status = pf_objects_run(objects, put, 1, err);
+        put->bytes = NULL;
+        if (status != SLUICE_OK || put->outcome != PF_OBJECT_UNKNOWN)
+            return status;
+        /* Some servers close the connection after a refusal, which would put the next PUT in doubt as well. */
+        PF_TRY(pf_objects_list(objects, CLAIM, refuse_object, &(bool){true}, err));
+    }
+    return pf_fail(err, SLUICE_IO, "the object store does not answer conditional writes");
+}
+
+static sluice_status expect_refusal(pf_objects *objects, const char *header, pf_object_request *put, sluice_error *err)
+{
+    PF_TRY(put_claim(objects, put, err));
+    if (put->outcome != PF_OBJECT_DONE)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM,
+            "the object store ignores %s on PUT, so writers could overwrite each other's commits", header);
+    pf_hint(err, "use a server, or a newer version of it, that supports conditional writes");
+    return SLUICE_UNSUPPORTED_FILESYSTEM;
+}
+
+sluice_status st_bucket_prepare(pf_volume *volume, sluice_error *err)
+{
+    pf_objects *objects = bk_of(volume)->objects;
+    pf_object_request first = {0}, second = {0};
+    bool claimed = false;
+
+    PF_TRY(pf_objects_list(objects, "", refuse_object, &claimed, err));
+    PF_TRY(put_claim(objects, &first, err));
+    PF_TRY(put_claim(objects, &second, err));
+    PF_TRY(expect_refusal(objects, "If-None-Match", &(pf_object_request){.if_absent = true}, err));
+    return expect_refusal(objects, "If-Match", &(pf_object_request){.if_match = first.etag}, err);
+}

@@ -1,0 +1,82 @@
+/*
+ * Transactions on a graph handle (store/graph/transaction.h). Logs only grow and their caches rely on it, so after an
+ * undone transaction the logs are rewound and the caches dropped.
+ */
+#include "store/graph/transaction.h"
+#include "store/graph/internal.h"
+#include "store/log/rewind.h"
+
+#define SCHEMA_WAIT_MS 30000
+
+typedef struct graph_transaction {
+    st_graph *graph;
+    st_transaction_fn *run;
+    void *context;
+    unsigned format;
+    uint32_t log_count; /* logs opened later may be of branches that the transaction created */
+} graph_transaction;
+
+bool st_graph_in_bucket(st_graph *graph)
+{
+    return st_is_bucket(graph->volume);
+}
+
+static sluice_status run_once(void *context, sluice_error *err)
+{
+    graph_transaction *transaction = context;
+    transaction->log_count = transaction->graph->log_count;
+    return transaction->run(transaction->context, err);
+}
+
+static sluice_status forget_changes(void *context, sluice_error *err)
+{
+    /* Whatever may remember a generation that this handle appended. */
+    static const st_kept_kind derived[] = {ST_KEPT_WORKSPACE, ST_KEPT_OPERATIONS, ST_KEPT_RECEIPTS, ST_KEPT_HEADS,
+                                           ST_KEPT_RECORDS};
+    const graph_transaction *transaction = context;
+    st_graph *graph = transaction->graph;
+
+    for (size_t i = 0; i < sizeof derived / sizeof *derived; i++) {
+        st_kept *kept = &graph->kept[derived[i]];
+        if (kept->data)
+            kept->release(kept->data);
+        *kept = (st_kept){0};
+    }
+    graph->now_at = 0;
+    graph->format = transaction->format;
+    while (graph->log_count > transaction->log_count)
+        st_log_close(graph->logs[--graph->log_count].log);
+    for (uint32_t i = 0; i < graph->log_count; i++)
+        PF_TRY(st_log_rewind(graph->logs[i].log, err));
+    return graph->control ? st_log_rewind(graph->control, err) : SLUICE_OK;
+}
+
+sluice_status st_graph_transact(st_graph *graph, st_transaction_fn *run, void *context, pf_deadline deadline,
+                                sluice_error *err)
+{
+    graph_transaction state = {.graph = graph, .run = run, .context = context, .format = graph->format};
+    const st_transaction transaction = {
+        .context = &state, .run = run_once, .undone = forget_changes, .deadline = deadline};
+    return st_bucket_transact(graph->volume, &transaction, err);
+}
+
+typedef struct schema_storing {
+    pf_volume *volume;
+    const st_schema *schema;
+    pf_sha256 identity;
+} schema_storing;
+
+static sluice_status store_schema(void *context, sluice_error *err)
+{
+    schema_storing *storing = context;
+    return st_schema_store(storing->volume, storing->schema, &storing->identity, err);
+}
+
+sluice_status st_graph_store_schema(st_graph *graph, const st_schema *schema, pf_sha256 *ret_identity,
+                                    sluice_error *err)
+{
+    schema_storing storing = {.volume = graph->volume, .schema = schema};
+    PF_TRY(st_graph_transact(graph, store_schema, &storing, pf_deadline_in_ms(SCHEMA_WAIT_MS), err));
+    *ret_identity = storing.identity;
+    return SLUICE_OK;
+}

@@ -1,0 +1,12 @@
+/*
+ * A log on a volume with transactions: what was appended in one that is undone disappears again.
+ */
+#ifndef STORE_LOG_REWIND_H
+#define STORE_LOG_REWIND_H
+
+#include "store/log/log.h"
+
+/* Forgets the records above the stored watermark, which on such a volume is always the committed tail. */
+sluice_status st_log_rewind(st_log *log, sluice_error *err);
+
+#endif

@@ -1,0 +1,222 @@
+"""Commands on an s3:// graph do what they do in a directory."""
+
+import os
+import re
+import shutil
+import socket
+
+from s3.graphs import SCHEMA, GraphTest, insert
+from support.program import main
+from support.s3 import environment
+
+VARYING = re.compile(
+    r'[0-9a-f]{8}-[0-9a-f-]{27}|"(time|seconds|memory\w*|cursor|\w+_per_second)": ?("[^"]*"|[\d.e+-]+)'
+)
+
+
+class Commands(GraphTest):
+    def test_every_command_answers_as_in_a_directory(self):
+        self.init(SCHEMA)
+        wider = {**SCHEMA, "nodes": {**SCHEMA["nodes"], "Q": {"key": "id", "properties": {"id": "int64"}}}}
+        change = self.records(insert(900), {"op": "delete", "node": "P", "key": 3, "detach": True})
+        steps = [
+            (0, "load", "G", self.people(0, 500), self.links(0, 400)),
+            (4, "load", "G", self.people(499, 2)),
+            (4, "load", "G", self.links(499, 1)),
+            (0, "load", "G", self.people(490, 20), "--mode", "upsert"),
+            (0, "mutate", "G", change),
+            (4, "mutate", "G", self.records(insert(900))),
+            (0, "checkpoint", "create", "G", "early"),
+            (0, "branch", "create", "G", "side"),
+            (8, "branch", "create", "G", "side"),
+            (0, "load", "G", self.people(1000, 10), "--branch", "side"),
+            (0, "load", "G", self.people(2000, 10), "--branch", "new", "--create-branch"),
+            (0, "schema", "apply", "G", self.write("wider.json", wider)),
+            (0, "merge", "G", "side", "--delete-source"),
+            (0, "branch", "list", "G"),
+            (0, "branch", "delete", "G", "new"),
+            (0, "optimize", "G"),
+            (0, "index", "G"),
+            (0, "neighbors", "G", "P", "5", "--depth", "3"),
+            (0, "get", "G", "P", "1005"),
+            (0, "sql", "G", "select count(*) n, sum(id) s from P"),
+            (0, "diff", "G", "early", "main"),
+            (0, "revert", "G", "--to", "early"),
+            (0, "changes", "G", "--since", "early"),
+            (0, "log", "G"),
+            (0, "upgrade", "G"),
+            (0, "recover", "G"),
+            (0, "scan", "G", "E"),
+        ]
+        for code, *words in steps:
+            local = self.run_program(*words, "--json")
+            remote = self.run_program(*(self.graph if w == "G" else w for w in words), "--json", env=self.elsewhere())
+            self.assertEqual((local.code, remote.code), (code, code), (words, local.out, remote.out, remote.err))
+            self.assertEqual(VARYING.sub("", remote.out), VARYING.sub("", local.out), words)
+        before = self.objects()
+        would = self.done("gc", self.graph, "--keep", "1", "--dry-run", "--json").document
+        self.assertEqual(self.objects(), before)
+        did = self.done("gc", self.graph, "--keep", "1", "--json").document
+        freed = sum(before.values()) - sum(self.objects().values())
+        self.assertGreater(freed, 0)
+        self.assertEqual((would["bytes"], did["bytes"]), (freed, freed))
+        self.assertEqual(self.ids("--at", "early"), self.ids("--at", "early", graph="G"))
+        self.assertEqual(self.content(self.graph), self.content())
+        self.clean(self.graph)
+        self.done("status", self.graph)
+        self.done("salvage", self.graph, "P", "--into", "saved")
+        self.assertEqual(self.ids(graph="saved"), self.ids())
+
+    def test_a_cold_get_takes_few_requests_and_a_warm_one_only_root(self):
+        self.load(self.people(0, 5000), self.links(0, 4000), graph=self.graph)
+        self.done("optimize", self.graph)
+        proxy, machine = self.use_proxy(), self.elsewhere()
+        self.done("get", self.graph, "P", "77", env=machine)
+        self.assertLessEqual(len(proxy.requests), 5, [request.target for request in proxy.requests])
+        proxy.requests.clear()
+        self.done("get", self.graph, "P", "78", env=machine)
+        self.assertEqual([request.key for request in proxy.requests], ["g/ROOT"])
+
+    def test_readers_write_nothing_to_the_store(self):
+        self.load(self.people(0, 50), graph=self.graph)
+        self.use_proxy(lambda request: None if request.method == "GET" else (403, "AccessDenied"))
+        self.assertEqual(self.ids(), list(range(50)))
+        self.clean(self.graph)
+        self.done("backup", self.graph, "copy")
+        error = self.refused(2, "mutate", self.graph, self.records(insert(60)), "--json").error
+        self.assertEqual((error["code"], error["committed"]), ("PERMISSION", False))
+
+
+class Creating(GraphTest):
+    def test_a_server_that_ignores_conditions_is_refused(self):
+        for header in ("if-match", "if-none-match"):
+            self.use_proxy(lambda request, header=header: "ignore-conditions" if header in request.headers else None)
+            said = self.refused(7, "init", self.url(header), "--schema", "schema.json").err
+            self.assertIn("ignores " + header, said.lower())
+            self.assertEqual(self.server.sizes(self.bucket, header + "/ROOT"), {})
+        self.use_proxy()
+        self.init(SCHEMA, self.url("if-match"))
+
+    def test_a_used_prefix_and_other_modes_are_refused(self):
+        self.server.put(self.bucket, "data/tables/sales.csv", b"1")
+        self.assertIn("not empty", self.refused(8, "init", self.url("data"), "--schema", "schema.json").err)
+        self.assertEqual(list(self.server.sizes(self.bucket, "data/")), ["data/tables/sales.csv"])
+        self.assertIn("already exists", self.refused(8, "init", self.graph, "--schema", "schema.json").err)
+        said = self.refused(2, "init", self.url("h"), "--schema", "schema.json", "--mode", "queued").err
+        self.assertIn("local directory", said)
+
+    def test_each_wrong_setting_has_its_error(self):
+        self.assertIn("no graph at", self.refused(8, "count", self.url("other")).err)
+        self.assertIn("bucket", self.refused(8, "count", "s3://no-such-bucket/g").err)
+        self.refused(2, "count", self.graph, env={"AWS_SECRET_ACCESS_KEY": "wrong"})
+        self.assertIn("SLUICE_CACHE_SIZE", self.refused(2, "count", self.graph, env={"SLUICE_CACHE_SIZE": "x"}).err)
+        said = self.refused(2, "count", self.graph, env={"SLUICE_CACHE_DIR": self.path("schema.json")}).err
+        self.assertIn("SLUICE_CACHE_DIR", said)
+        with socket.socket() as held:
+            held.bind(("127.0.0.1", 0))
+            self.environment["AWS_MAX_ATTEMPTS"] = "2"
+            port = str(held.getsockname()[1])
+            self.assertIn(port, self.refused(1, "count", self.graph, env=environment("http://127.0.0.1:" + port)).err)
+
+    def test_a_damaged_root_is_reported(self):
+        root = bytearray(self.server.get(self.bucket, "g/ROOT"))
+        root[-20] ^= 1
+        self.server.put(self.bucket, "g/ROOT", bytes(root))
+        self.assertIn("ROOT is damaged", self.refused(6, "count", self.graph).err)
+
+
+class Cache(GraphTest):
+    def cached(self, folder):
+        objects = os.path.join(folder, "sluice-cache-1", "objects")
+        return {entry.path: entry.stat().st_size for entry in os.scandir(objects)}
+
+    def test_a_graph_of_four_times_the_cache_scans_and_optimizes(self):
+        for first in range(0, 24000, 2000):
+            self.load(self.people(first, 2000), graph=self.graph)
+        bound = sum(self.objects().values()) // 4
+        small = self.elsewhere(SLUICE_CACHE_SIZE=str(bound))
+        for words in (("scan", self.graph, "P"), ("optimize", self.graph), ("verify", self.graph)):
+            self.done(*words, env=small)
+            self.assertTrue(0 < sum(self.cached(small["SLUICE_CACHE_DIR"]).values()) <= bound, words)
+        self.assertEqual(len(self.done("scan", self.graph, "P", "--json", env=small).lines), 24000)
+
+    def test_losing_or_damaging_the_cache_loses_nothing(self):
+        self.load(self.people(0, 3000), graph=self.graph)
+        shutil.rmtree(self.path("cache"))
+        rows = self.rows("P", self.graph)
+        self.assertEqual(len(rows), 3000)
+        for path, size in self.cached(self.path("cache")).items():
+            with open(path, "r+b") as file:
+                file.seek(size // 2)
+                file.write(b"damage")
+        self.assertIn("cached copy was removed", self.refused(6, "scan", self.graph, "P").err)
+        self.assertEqual(self.rows("P", self.graph), rows)
+
+    def test_verify_checks_the_store_and_not_the_cache(self):
+        self.load(self.people(0, 3000), graph=self.graph)
+        key = next(key for key in self.objects() if key.endswith(".arrow"))
+        content = bytearray(self.server.get(self.bucket, key))
+        content[len(content) // 2] ^= 1
+        self.server.put(self.bucket, key, bytes(content))
+        self.assertIn(key[2:], self.refused(6, "verify", self.graph).out)
+        self.server.delete(self.bucket, key)
+        self.assertIn("missing", self.refused(6, "scan", self.graph, "P", env=self.elsewhere()).err)
+
+
+class Backup(GraphTest):
+    def history(self, graph):
+        return [
+            self.done(*words, graph, "--json").out for words in (("log",), ("branch", "list"), ("checkpoint", "list"))
+        ]
+
+    def test_to_the_store_and_back_incrementally_with_history(self):
+        copy = self.url("copy")
+        self.init(SCHEMA)
+        self.load(self.people(0, 500), self.links(0, 400))
+        self.done("checkpoint", "create", "G", "early")
+        self.load(self.people(500, 10), "--branch", "side", "--create-branch")
+        first = [self.done("backup", *pair, "--json").document for pair in (("G", copy), (copy, "back"))]
+        self.load(self.people(600, 10))
+        self.done("mutate", "G", self.records(insert(700)))
+        again = [self.done("backup", *pair, "--json").document for pair in (("G", copy), (copy, "back"))]
+        for one, two in zip(first, again):
+            self.assertEqual((one["first"], two["first"]), (True, False))
+            self.assertGreater(two["reused"]["bytes"], two["copied"]["bytes"] / 100)
+            self.assertLess(two["copied"]["files"], one["copied"]["files"])
+        for graph in (copy, "back"):
+            self.assertEqual(self.history(graph), self.history("G"))
+            self.assertEqual(self.content(graph), self.content())
+            self.assertEqual(self.ids("--branch", "side", graph=graph), list(range(510)))
+            self.assertEqual(self.ids("--at", "early", graph=graph), list(range(500)))
+            self.clean(graph)
+        self.assertIn("another graph", self.refused(8, "backup", "G", self.graph).err)
+        self.done("mutate", copy, self.records(insert(701)))
+        self.assertNotEqual(self.run_program("backup", "G", copy).code, 0)
+        self.assertIn(701, self.ids(graph=copy))
+
+    def test_an_interrupted_backup_changes_nothing_and_is_resumed(self):
+        copy = self.url("copy")
+        self.init(SCHEMA)
+        for first in (0, 100):
+            self.load(self.people(first, 100))
+            uploaded = []
+
+            def fail_the_commit(request, uploaded=uploaded):
+                if request.method == "PUT" and "/tables/" in request.key:
+                    uploaded.append(request.key)
+                return (403, "AccessDenied") if uploaded and request.key == "copy/ROOT" else None
+
+            self.use_proxy(fail_the_commit)
+            self.refused(2, "backup", "G", copy)
+            proxy = self.use_proxy()
+            if first:
+                self.assertEqual(self.ids(graph=copy), list(range(100)))
+                self.done("gc", copy)
+            self.done("backup", "G", copy, env=self.elsewhere())
+            self.assertFalse({request.key for request in proxy.requests if request.method != "GET"} & set(uploaded))
+            self.assertEqual(self.ids(graph=copy), list(range(first + 100)))
+        self.clean(copy)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,396 @@
+/*
+ * A graph on the simulated object store. Writers, a maintainer and two collectors, each with a small cache of its own,
+ * are interleaved at every request, and meet lost, late and repeated requests, long stops and deaths. The collectors
+ * expire nearly all history and sometimes evict every lease. The graph must verify whenever it is looked at, its log
+ * must agree with every answer given, and a last collection must leave no object that nothing names.
+ *
+ * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
+ */
+#include "adapters/maintain/maintain.h"
+#include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
+#include "adapters/revert/revert.h"
+#include "coord/branch/branch.h"
+#include "coord/control/gc.h"
+#include "coord/objects.h"
+#include "fiber.h"
+#include "store.h"
+#include "store/bucket/bucket.h"
+#include "store/state/init.h"
+#include "tests/simdisk/sim.h"
+#include "tests/support/test.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WRITERS     3u
+#define WRITES      12u
+#define KEYS        4u
+#define CACHE_BYTES (256u * 1024u)
+#define MS          INT64_C(1000000)
+#define STAGED_TEXT 70000u /* too much for a log record */
+
+typedef struct outcome {
+    int key; /* that it competes for; -1: none */
+    sluice_truth committed;
+    pf_id commit;
+    unsigned in_log;
+} outcome;
+
+typedef struct history {
+    uint64_t seed;
+    uint32_t fault_one_in; /* 0: no faults */
+    pf_sim_disk *disk;
+    sim_store *store;
+    fibers *fibers;
+    unsigned writing, machines;
+    outcome outcomes[WRITERS * WRITES];
+} history;
+
+static struct {
+    unsigned committed, unknown, fenced, images, segments;
+} seen; /* over all histories */
+
+#define REQUIRE(condition)                                                                                             \
+    do {                                                                                                               \
+        if (!(condition))                                                                                              \
+            fail_msg("seed %llu: %s", (unsigned long long)run->seed, #condition);                                      \
+    } while (0)
+
+static uint32_t below(uint32_t bound)
+{
+    return (uint32_t)(pf_random_u64() % bound);
+}
+
+static void on_sleep(void *context, int64_t until_ns)
+{
+    fibers_sleep(((history *)context)->fibers, until_ns);
+}
+
+static void on_clock(void *context)
+{
+    (void)context;
+}
+
+static sim_request_fate on_request(void *context, const pf_object_request *request)
+{
+    history *run = context;
+    bool swaps = request && request->if_match;
+    seen.images += request && request->verb == PF_OBJECT_PUT && strncmp(request->key, ST_BUCKET_IMAGES, 4) == 0;
+    on_sleep(run, pf_sim_world_now() + (below(swaps ? 8 : 40) == 0 ? below(1500) : below(10)) * MS);
+    if (run->fault_one_in == 0 || below(swaps ? run->fault_one_in : 4 * run->fault_one_in) > 0)
+        return SIM_DELIVERED;
+    return (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH));
+}
+
+static sluice_status open_volume(history *run, sim_fate_fn *fate, pf_volume **ret_volume, sluice_error *err)
+{
+    char name[32];
+    pf_volume *cache = NULL;
+    (void)snprintf(name, sizeof name, "cache-%u", run->machines++);
+    PF_TRY(pf_sim_actor(run->disk, name, &cache, err));
+    return st_bucket_open_on(sim_store_client(run->store, fate, run), "sim", cache, CACHE_BYTES, PF_WRITE, ret_volume,
+                             err);
+}
+
+static st_graph *open_graph(history *run, sim_fate_fn *fate)
+{
+    pf_volume *volume = NULL;
+    st_graph *graph = NULL;
+    while (open_volume(run, fate, &volume, NULL) != SLUICE_OK ||
+           co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL) != SLUICE_OK)
+        REQUIRE(fate);
+    return graph;
+}
+
+/* Judges a failure, and replaces a process that has died. True if it had. */
+static bool after_call(history *run, st_graph **graph, sluice_status status, const sluice_error *err)
+{
+    if (sim_store_client_is_dead(st_bucket_objects(st_graph_volume(*graph)))) {
+        st_graph_close(*graph);
+        *graph = open_graph(run, on_request);
+        return true;
+    }
+    seen.fenced += status == SLUICE_FENCED;
+    if (status == SLUICE_CORRUPT || status == SLUICE_INTERNAL || status == SLUICE_SUSPECT ||
+        status == SLUICE_RECOVERY_REQUIRED || (status == SLUICE_IO && run->fault_one_in == 0))
+        fail_msg("seed %llu: %s", (unsigned long long)run->seed, err->text);
+    return false;
+}
+
+static void append_record(pf_buffer *text, uint32_t number, int key, uint32_t filler)
+{
+    sluice_error err = {0};
+    ASSERT_OK(pf_buffer_append_format(text, &err, "{\"op\":\"insert\",\"node\":\"Q\",\"set\":{\"n\":%u,", number));
+    if (key >= 0)
+        ASSERT_OK(pf_buffer_append_format(text, &err, "\"u\":%d,", key));
+    ASSERT_OK(pf_buffer_append_format(text, &err, "\"text\":\"%0*u\"}}\n", (int)filler, number));
+}
+
+/* ---- the actors ---- */
+
+/* Q has no key, so only the protocol keeps a write from being applied twice. */
+static void run_writer(void *context)
+{
+    history *run = context;
+    uint32_t me = fibers_current(run->fibers);
+    st_graph *graph = open_graph(run, on_request);
+
+    for (uint32_t number = me * WRITES; number < (me + 1) * WRITES; number++) {
+        outcome *write = &run->outcomes[number];
+        char message[16];
+        pf_buffer text = {0};
+        const co_mutate_options options = {.operation = below(2) ? pf_id_new() : (pf_id){{0}}, .message = message};
+        (void)snprintf(message, sizeof message, "%u", number);
+        write->key = below(4) == 0 ? (int)below(KEYS) : -1;
+        append_record(&text, number, write->key, below(3) == 0 ? STAGED_TEXT : 1 + below(24000));
+        for (unsigned tries = pf_id_is_nil(&options.operation) ? 1 : 3; tries > 0; tries--) {
+            wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+            co_mutate_result result = {0};
+            sluice_error err = {0};
+            sluice_status status =
+                co_mutate_text(graph, &options, &executor, (char *)text.data, text.length, &result, &err);
+            bool died = after_call(run, &graph, status, &err);
+            write->committed = died ? SLUICE_UNKNOWN : status == SLUICE_OK ? SLUICE_TRUE : err.committed;
+            write->commit = result.receipt.commit;
+            REQUIRE(died || status == SLUICE_OK || err.committed != SLUICE_TRUE);
+            if (write->committed != SLUICE_UNKNOWN)
+                break;
+        }
+        pf_buffer_free(&text);
+    }
+    st_graph_close(graph);
+    run->writing--;
+}
+
+/* A generation of main that gc may be about to expire. */
+static void recent_place(st_graph *graph, char ret_place[24])
+{
+    st_log *log = NULL;
+    uint64_t end = st_graph_log(graph, ST_MAIN_INCARNATION, &log, NULL) == SLUICE_OK ? st_log_end(log).number : 1;
+    (void)snprintf(ret_place, 24, "%llu", (unsigned long long)(end > 3 ? end - below(3) : end));
+}
+
+static sluice_status maintain_once(st_graph *graph, sluice_error *err)
+{
+    char place[24];
+    co_branch_request branch = {.name = "side", .operation = pf_id_new()};
+    co_maintain_options optimize = {.kind = CO_OPTIMIZE};
+    co_maintain_result result = {0};
+    co_receipt receipt;
+    st_snapshot *snapshot = NULL;
+
+    PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
+    recent_place(graph, place);
+    switch (below(8)) {
+    case 0:
+        return co_branch_delete(graph, &branch, &(co_branch_receipt){0}, err);
+    case 1:
+    case 2:
+        branch.at = place;
+        return co_branch_create(graph, &branch, &(co_branch_receipt){0}, err);
+    case 3:
+    case 4: /* to a commit of main, whose files nothing else may name by then */
+        PF_TRY(st_snapshot_open(graph, NULL, place, &snapshot, err));
+        char commit[PF_ID_TEXT];
+        pf_id_text(&st_snapshot_view(snapshot)->head, commit);
+        st_snapshot_close(snapshot);
+        return co_revert(graph, &(co_revert_request){.branch = "side", .to = commit, .operation = pf_id_new()},
+                         &receipt, err);
+    default:
+        optimize.branch = below(4) == 0 ? "side" : NULL;
+        sluice_status status = co_maintain_inline(graph, &optimize, &result, err);
+        co_maintain_result_free(&result);
+        return status;
+    }
+}
+
+static void run_maintainer(void *context)
+{
+    history *run = context;
+    st_graph *graph = open_graph(run, on_request);
+    while (run->writing > 0) {
+        sluice_error err = {0};
+        (void)after_call(run, &graph, maintain_once(graph, &err), &err);
+        on_sleep(run, pf_sim_world_now() + below(300) * MS);
+    }
+    st_graph_close(graph);
+}
+
+static sluice_status collect(st_graph *graph, uint64_t keep, bool evicts, sluice_error *err)
+{
+    co_gc_report report;
+    assert_int_equal(setenv("SLUICE_LEASE_SECONDS", evicts ? "0" : "5", 1), 0); /* read before its first request */
+    sluice_status status = co_gc_with(graph, &(co_gc_options){.keep = keep}, &report, err);
+    seen.segments += (unsigned)report.segments;
+    return status;
+}
+
+static sluice_status on_problem(void *context, const char *object, const char *type, const char *problem,
+                                sluice_error *err)
+{
+    (void)type, (void)err;
+    fail_msg("seed %llu: %s: %s", (unsigned long long)((history *)context)->seed, object, problem);
+    return SLUICE_CORRUPT;
+}
+
+/* No other actor runs meanwhile. */
+static void verify(history *run)
+{
+    sluice_error err = {0};
+    uint64_t checked = 0;
+    st_graph *graph = open_graph(run, NULL);
+    ASSERT_OK(st_graph_verify(graph, false, on_problem, run, &checked, &err));
+    st_graph_close(graph);
+}
+
+static void run_collector(void *context)
+{
+    history *run = context;
+    st_graph *graph = open_graph(run, on_request);
+    while (run->writing > 0) {
+        sluice_error err = {0};
+        (void)after_call(run, &graph, collect(graph, 1 + below(3), below(4) == 0, &err), &err);
+        if (below(6) == 0)
+            verify(run);
+        on_sleep(run, pf_sim_world_now() + below(1000) * MS);
+    }
+    st_graph_close(graph);
+}
+
+/* ---- the verdict ---- */
+
+static void check_commit(history *run, const st_commit *commit)
+{
+    unsigned long number = strtoul(commit->message, NULL, 10);
+    REQUIRE(number < (unsigned long)WRITERS * WRITES);
+    outcome *write = &run->outcomes[number];
+    REQUIRE(++write->in_log == 1 && write->committed != SLUICE_FALSE);
+    REQUIRE(write->committed != SLUICE_TRUE || pf_id_equal(&write->commit, &commit->id));
+}
+
+static void check_log(history *run, st_graph *graph)
+{
+    sluice_error err = {0};
+    st_log *log = NULL;
+    st_snapshot *snapshot = NULL;
+    unsigned owners[KEYS] = {0}, rows = 0;
+
+    ASSERT_OK(st_graph_log(graph, ST_MAIN_INCARNATION, &log, &err));
+    for (uint64_t number = 2; number <= st_log_end(log).number; number++) {
+        st_record record = {0};
+        st_generation generation = {0};
+        ASSERT_OK(st_log_read_lineage(log, number, &record, &err));
+        ASSERT_OK(st_generation_decode(&record, &generation, &err));
+        if (strcmp(generation.commits[0].kind, "mutate") == 0)
+            check_commit(run, &generation.commits[0]);
+        st_generation_free(&generation);
+        st_record_free(&record);
+    }
+    for (const outcome *write = run->outcomes; write < run->outcomes + WRITERS * WRITES; write++) {
+        REQUIRE(write->in_log || write->committed != SLUICE_TRUE);
+        REQUIRE(write->key < 0 || (owners[write->key] += write->in_log) <= 1);
+        rows += write->in_log;
+        seen.unknown += write->committed == SLUICE_UNKNOWN;
+    }
+    seen.committed += rows;
+    ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &snapshot, &err));
+    REQUIRE(st_view_table(st_snapshot_view(snapshot), ST_FIRST_TABLE)->rows == rows);
+    st_snapshot_close(snapshot);
+}
+
+static void check_no_garbage(history *run, st_graph *graph)
+{
+    sluice_error err = {0};
+    co_objects objects = {0};
+    co_records records = {0};
+    st_control control = {0};
+    uint64_t end;
+
+    (void)co_branch_delete(graph, &(co_branch_request){.name = "side", .operation = pf_id_new()},
+                           &(co_branch_receipt){0}, NULL);
+    ASSERT_OK(collect(graph, 1, true, &err));
+    ASSERT_OK(co_objects_list(graph, NULL, &objects, &err));
+    ASSERT_OK(st_control_read(graph, &control, &err));
+    ASSERT_OK(co_objects_mark_kept(graph, &objects, &records, ST_MAIN_INCARNATION,
+                                   st_control_find_boundary(&control, ST_MAIN_INCARNATION), UINT64_MAX, &end, &err));
+    for (size_t i = 0; i < objects.count; i++)
+        REQUIRE(objects.items[i].named);
+    st_control_free(&control);
+    free(records.items);
+    co_objects_free(&objects);
+}
+
+static void create_graph(history *run)
+{
+    static const char text[] =
+        "{\"nodes\":{\"Q\":{\"properties\":{\"n\":\"int64\",\"u\":\"int64?\",\"text\":\"string\"},"
+        "\"unique\":[[\"u\"]]}}}";
+    sluice_error err = {0};
+    pf_volume *volume = NULL;
+    st_schema *schema = NULL;
+    ASSERT_OK(st_schema_parse(text, sizeof text - 1, "schema", &schema, &err));
+    ASSERT_OK(open_volume(run, NULL, &volume, &err));
+    ASSERT_OK(st_graph_init_in_bucket(volume, schema, pf_id_new(), &err));
+    pf_volume_close(volume);
+    st_schema_free(schema);
+}
+
+static void run_history(uint64_t seed)
+{
+    sluice_error err = {0};
+    history *run = &(history){.seed = seed, .fault_one_in = (uint32_t)(seed % 4 * 3), .writing = WRITERS};
+    const pf_sim_sleeper sleeper = {.context = run, .look = on_clock, .sleep = on_sleep};
+
+    pf_sim_world_install(seed);
+    ASSERT_OK(pf_sim_disk_new(seed, &run->disk, &err));
+    run->store = sim_store_new();
+    create_graph(run);
+    run->fibers = fibers_new(seed, &(fiber_turns){.one_in = 1});
+    for (uint32_t i = 0; i < WRITERS + 3; i++)
+        (void)fibers_add(run->fibers, i < WRITERS ? run_writer : i == WRITERS ? run_maintainer : run_collector, run);
+    pf_sim_world_set_sleeper(&sleeper);
+    REQUIRE(fibers_run(run->fibers, 1000000));
+    pf_sim_world_set_sleeper(NULL);
+    sim_store_deliver_all(run->store);
+    verify(run);
+    st_graph *graph = open_graph(run, NULL);
+    check_log(run, graph);
+    check_no_garbage(run, graph);
+    st_graph_close(graph);
+    verify(run);
+    fibers_free(run->fibers);
+    sim_store_free(run->store);
+    pf_sim_disk_free(run->disk);
+    pf_sim_world_remove();
+}
+
+static uint64_t setting(const char *name, uint64_t otherwise)
+{
+    const char *text = getenv(name);
+    return text ? strtoull(text, NULL, 10) : otherwise;
+}
+
+static void every_answer_is_true_and_nothing_is_lost(void **state)
+{
+#ifdef __SANITIZE_ADDRESS__
+    const uint64_t usual = 4;
+#else
+    const uint64_t usual = 16;
+#endif
+    uint64_t first = setting("SLUICE_SIM_FIRST", 1);
+    uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 2000 : usual);
+    (void)state;
+    for (uint64_t seed = first; seed < first + count; seed++)
+        run_history(seed);
+    print_message("%u committed, %u unknown, %u fenced, %u images, %u segments collected\n", seen.committed,
+                  seen.unknown, seen.fenced, seen.images, seen.segments);
+    assert_true(count < usual ||
+                (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images && seen.segments));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_answer_is_true_and_nothing_is_lost)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
