@@ -1,5 +1,6 @@
 #include "adapters/load/load_parts.h"
 #include "adapters/load/load_job.h"
+#include "coord/lease.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,6 +38,20 @@ static void put_id(st_json *json, const char *name, const pf_id *id)
     st_json_id(json, id);
 }
 
+/* The lease also keeps the history from the pins taken after `since` on, and with it the base of a slow commit. */
+static sluice_status make_attempt(st_graph *graph, uint64_t since, co_attempt *ret_attempt, sluice_error *err)
+{
+    PF_TRY(co_attempt_make(graph, ret_attempt, err));
+    if (!st_graph_in_bucket(graph))
+        return SLUICE_OK;
+    sluice_status status = co_lease_take(graph, &ret_attempt->id, since, err);
+    if (status == SLUICE_OK)
+        status = co_attempt_note_lease(graph, ret_attempt, err);
+    if (status != SLUICE_OK)
+        co_parts_end(graph, ret_attempt, false);
+    return status;
+}
+
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
                              co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err)
 {
@@ -46,8 +61,9 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
 
     if (part_count < 1 || part_count > CO_PARTS_MAX)
         return pf_fail(err, SLUICE_USAGE, "a load has from 1 to %u parts", CO_PARTS_MAX);
+    uint64_t since = st_graph_in_bucket(graph) ? st_bucket_lock_count(st_graph_volume(graph)) : 0;
     PF_TRY(st_snapshot_open(graph, request.branch, NULL, &snapshot, err));
-    sluice_status status = co_attempt_make(graph, ret_attempt, err);
+    sluice_status status = make_attempt(graph, since, ret_attempt, err);
     if (status == SLUICE_OK) {
         st_json_begin(&json, ticket);
         st_json_object(&json);
@@ -194,9 +210,23 @@ static sluice_status conduct_stage(void *context, wk_executor *executor, void *a
     return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
 }
 
-static sluice_status join(st_graph *graph, const load_parts *parts, co_attempt *ret_attempt, sluice_error *err)
+static sluice_status find_lease(void *context, const pf_id *attempt, int64_t taken_us, sluice_error *err)
 {
-    sluice_status status = co_attempt_join(graph, &parts->attempt, ret_attempt, err);
+    (void)taken_us, (void)err;
+    return pf_id_equal(attempt, context) ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
+}
+
+/* On an object store the attempt's directory is on the driver's machine, and there is nothing to hold: if the lease
+ * ends after this check, the uploads are garbage that no commit can name. */
+static sluice_status join(st_graph *graph, load_parts *parts, co_attempt *ret_attempt, sluice_error *err)
+{
+    sluice_status status;
+    if (st_graph_in_bucket(graph)) {
+        status = co_leases_list(graph, find_lease, &parts->attempt, err);
+        status = status == SLUICE_ALREADY_EXISTS ? SLUICE_OK : status == SLUICE_OK ? SLUICE_NOT_FOUND : status;
+    } else {
+        status = co_attempt_join(graph, &parts->attempt, ret_attempt, err);
+    }
     return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended") : status;
 }
 
@@ -327,7 +357,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     own.inputs = given;
     own.operation = parts.operation;
     spec.job = load_job_of(&own);
-    spec.job.attempt.id = parts.attempt;
+    spec.job.borrowed = &parts.attempt;
     status = load_run(graph, &spec, ret_result, err);
 done:
     load_spec_close(&spec);

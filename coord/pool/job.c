@@ -94,8 +94,8 @@ static sluice_status run_pool(co_job *job, const wk_job *tasks, co_job_answer *a
 sluice_status co_job_run(co_job *job, const wk_job *tasks, co_job_answer *answer, sluice_error *err)
 {
     job->started_ns = pf_monotonic_ns();
-    PF_TRY(pf_id_is_nil(&job->attempt.id) ? co_attempt_make(job->graph, &job->attempt, err)
-                                          : co_attempt_join(job->graph, &job->attempt.id, &job->attempt, err));
+    PF_TRY(job->borrowed ? co_attempt_join(job->graph, job->borrowed, &job->attempt, err)
+                         : co_attempt_make(job->graph, &job->attempt, err));
     job->spool = spool_of(job->graph, &job->attempt);
     PF_TRY(job->graph_path ? run_pool(job, tasks, answer, err) : run_inline(job, tasks, answer, err));
     job->answered = true;
@@ -109,7 +109,9 @@ void co_job_end(co_job *job, const co_job_answer *answer, sluice_status status, 
     co_attempt *attempt = &job->attempt;
     uint64_t files, bytes;
 
-    if (job->answered) {
+    if (job->borrowed) {
+        co_attempt_leave(attempt);
+    } else if (job->answered) {
         attempt->litter = answer->litter;
         attempt->uncertain = answer->uncertain;
         attempt->incarnation = answer->incarnation;

@@ -42,7 +42,10 @@ class Local:
         self.reader = open_handle()
         Call().run(lib.sluice_share_streams, self.reader, _WARN_OF_REREAD)
         self._writable = write
-        self._path, self._identity, self._pid = os.path.realpath(path), os.stat(path), os.getpid()
+        on_s3 = isinstance(path, str) and path.startswith("s3://")
+        self._path = str(path) if on_s3 else os.path.realpath(path)
+        self._identity = None if on_s3 else os.stat(path)
+        self._pid = os.getpid()
 
     def close(self) -> None:
         self.writer.close()
@@ -57,7 +60,8 @@ class Local:
         """Whether opening the path again is the same as using a handle, which otherwise decides."""
         self.writer.pointer()
         try:
-            return self._pid == os.getpid() and os.path.samestat(self._identity, os.stat(self._path))
+            moved = self._identity is not None and not os.path.samestat(self._identity, os.stat(self._path))
+            return self._pid == os.getpid() and not moved
         except OSError:
             return False
 

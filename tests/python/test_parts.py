@@ -3,10 +3,13 @@
 import os
 import signal
 import sys
+import threading
 import uuid
 from pathlib import Path
+from unittest import mock
 
-from support.program import SANITIZED, ProgramTest, main
+from support.program import SANITIZED, TIMEOUT, ProgramTest, main
+from support.s3 import S3Test, without_aws
 
 if SANITIZED:
     print("skipped: a sanitized library does not load into this Python")
@@ -42,6 +45,7 @@ def dying_once(function, markers):
     """The function, but its process is killed after the first call for each of the markers, before it returns."""
 
     def call(path, ticket, number, *rest):
+        os.environ["SLUICE_CACHE_DIR"] = f"{markers[1]}-cache-{os.getpid()}"  # each worker is a machine
         result = function(path, ticket, number, *rest)
         if number in markers and not os.path.exists(markers[number]):
             Path(markers[number]).touch()
@@ -54,8 +58,7 @@ def dying_once(function, markers):
 class Parts:
     """Subclasses provide `location` and `stored`."""
 
-    def setUp(self):
-        super().setUp()
+    def create(self):
         self.graph = sluice.Graph.create(self.location("g"), SCHEMA)
         self.addCleanup(self.graph.close)
 
@@ -162,7 +165,48 @@ class Parts:
         other.close()
         self.fails("FENCED", "has ended", self.stage, other, people(3))
 
-    def load_on_a_cluster(self):
+
+class Local(Parts, ProgramTest):
+    def setUp(self):
+        super().setUp()
+        self.create()
+
+    def location(self, name):
+        return self.path(name)
+
+    def stored(self, kind):
+        return list(Path(self.graph.path).glob(f"tables/*/{kind}/*"))
+
+    def test_closing_removes_what_was_staged(self):
+        with self.begin(1) as load:
+            self.stage(load, people(1))
+            self.assertEqual(len(self.stored("fragments")), 1)
+        self.assertEqual(self.stored("*") + os.listdir(self.path("g/attempts")), [])
+
+
+class OnS3(Parts, S3Test):
+    """Each part is staged with a cache of its own, as on another machine."""
+
+    def setUp(self):
+        super().setUp()
+        self.proxy = self.use_proxy()
+        self.enterContext(mock.patch.dict(os.environ, {**without_aws(os.environ), **self.environment}, clear=True))
+        self.create()
+
+    def location(self, name):
+        return self.url(name)
+
+    def stored(self, kind):
+        return [key for key in self.server.sizes(self.bucket, "g/tables/") if f"/{kind}/" in key]
+
+    def stage(self, load, *parts):
+        results = []
+        for number, data in enumerate(parts):
+            with mock.patch.dict(os.environ, SLUICE_CACHE_DIR=self.path(uuid.uuid4().hex)):
+                results.append(sluice.stage(self.graph.path, load.ticket, number, data))
+        return results
+
+    def test_a_dask_cluster_whose_workers_are_killed(self):
         import dask
         import dask.bag
         import dask.dataframe
@@ -200,22 +244,74 @@ class Parts:
         self.assertEqual([self.graph.count(name) for name in ("P", "K", "SAW")], [3000, 2000, 4])
         self.assertEqual((len(self.stored("fragments")), self.graph.verify()["problems"]), (7, []))
 
+    def test_staging_never_writes_root_and_reads_inputs_from_the_store(self):
+        self.server.put(self.bucket, "in/p.csv", b"id\n1\n2\n")
+        load = self.begin(2)
+        self.proxy.requests.clear()
+        results = self.stage(load, {"P": self.url("in")}, edges("K", (1, 2)))
+        written = {request.key.split("/")[1] for request in self.proxy.requests if request.method == "PUT"}
+        self.assertEqual(written, {"tables"})
+        self.assertEqual(load.commit(results).inserted, 3)
+        self.graph.load({"P": self.url("in/*.csv")}, mode="upsert")
+        self.graph.export(self.url("out"))
+        self.assertEqual(self.server.get(self.bucket, "out/K.csv"), b"from,to\n1,2\n")
 
-class Local(Parts, ProgramTest):
-    def location(self, name):
-        return self.path(name)
+    def test_a_load_whose_lease_was_evicted_commits_nothing(self):
+        load = self.begin(1)
+        results = self.stage(load, {"Note": [{"text": "x"}]})
+        self.proxy.rule = lambda request: "late" if request.method == "DELETE" else None
+        gc = self.start("gc", self.graph.path, env={"SLUICE_LEASE_SECONDS": "0", "AWS_MAX_ATTEMPTS": "1"})
+        self.assertEqual(self.finish(gc).code, 1)
+        self.assertEqual(len(self.stored("fragments")), 1)  # only the lease can tell that the file is doomed
+        self.fails("FENCED", "evicted", load.commit, results)
+        self.fails("FENCED", "has ended", self.stage, load, people(1))
+        self.proxy.deliver_late()
+        self.assertEqual((self.graph.count("Note"), self.graph.verify()["problems"]), (0, []))
 
-    def stored(self, kind):
-        return list(Path(self.graph.path).glob(f"tables/*/{kind}/*"))
+    def test_a_commit_without_an_answer_can_be_repeated(self):
+        for fault in ("drop-request", "drop-reply"):
+            with mock.patch.dict(os.environ, AWS_MAX_ATTEMPTS="1"):
+                self.graph = sluice.Graph.open(self.graph.path)
+            self.addCleanup(self.graph.close)
+            before, swaps = self.graph.count("Note"), []
 
-    def test_dask(self):
-        self.load_on_a_cluster()
+            def break_off_at_the_commit(request, fault=fault, swaps=swaps):
+                swaps += [request] if request.conditional else []
+                return (
+                    None if len(swaps) < self.swaps_of_a_commit else fault if request is swaps[-1] else "drop-request"
+                )
 
-    def test_closing_removes_what_was_staged(self):
-        with self.begin(1) as load:
-            self.stage(load, people(1))
-            self.assertEqual(len(self.stored("fragments")), 1)
-        self.assertEqual(self.stored("*") + os.listdir(self.path("g/attempts")), [])
+            load = self.begin(1)
+            results = self.stage(load, {"Note": [{"text": "x"}]})
+            self.proxy.rule = break_off_at_the_commit
+            self.fails("IO", "may be committed", load.commit, results)
+            self.proxy.rule = None
+            self.assertEqual(load.commit(results).repeated, fault == "drop-reply")
+            self.assertEqual(self.graph.count("Note"), before + 1)
+
+    swaps_of_a_commit = 2
+
+    def test_tables_are_optimized_from_separate_caches_at_once(self):
+        for first in range(0, 30, 10):
+            ids = range(first, first + 10)
+            self.graph.load({**people(*ids), **edges("K", *((each, 0) for each in ids))})
+        both, seen = threading.Barrier(2), set()
+
+        def meet_at_the_first_upload(request):
+            table = request.key.split("/")[2] if request.method == "PUT" and "/fragments/" in request.key else None
+            if table and table not in seen:
+                seen.add(table)
+                both.wait(TIMEOUT)
+
+        self.proxy.rule = meet_at_the_first_upload
+        jobs = [
+            self.start("optimize", self.graph.path, name, env={"SLUICE_CACHE_DIR": self.path(name)}) for name in "PK"
+        ]
+        self.assertEqual([self.finish(job).code for job in jobs], [0, 0])
+        self.assertEqual((len(seen), both.broken), (2, False))
+        self.graph.gc(keep=1)
+        self.assertEqual((len(self.stored("fragments")), self.ids(), self.graph.count("K")), (2, list(range(30)), 30))
+        self.assertEqual(self.graph.verify()["problems"], [])
 
 
 if __name__ == "__main__":
