@@ -371,11 +371,6 @@ void pf_socket_break(int fd)
     (void)shutdown(fd, SHUT_RDWR);
 }
 
-void pf_pipe_widen(int fd, size_t bytes)
-{
-    (void)fcntl(fd, F_SETPIPE_SZ, (int)bytes);
-}
-
 bool pf_await_input(const int descriptors[2], int socket, int timeout_ms, bool ret_ready[2])
 {
     struct pollfd waits[] = {{descriptors[0], POLLIN, 0}, {descriptors[1], POLLIN, 0}, {socket, POLLRDHUP, 0}};

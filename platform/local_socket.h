@@ -60,8 +60,6 @@ sluice_status pf_pipe_read(int fd, void *bytes, size_t room, size_t *ret_got, bo
 void pf_socket_finish(int fd);
 /* Ends both directions, which wakes threads that wait for it. The descriptor stays open. */
 void pf_socket_break(int fd);
-/* Lets a pipe hold more, if the kernel allows. */
-void pf_pipe_widen(int fd, size_t bytes);
 /* Waits until one of two descriptors (-1: none) can be read or has ended, or the peer of `socket` has hung up. Returns
  * false in the last case. A negative timeout is none. */
 bool pf_await_input(const int descriptors[2], int socket, int timeout_ms, bool ret_ready[2]);

@@ -417,7 +417,7 @@ int pf_output_descriptor(const pf_output *output)
 
 bool pf_output_is_unread(const pf_output *output)
 {
-    return output->failed == EPIPE;
+    return output->failed == EPIPE || output->failed == ECONNRESET;
 }
 
 sluice_status pf_output_make_folder(const char *path, sluice_error *err)

@@ -102,7 +102,7 @@ typedef struct api_request {
     pf_scratch *file; /* that the job writes as its output file; or NULL */
     bool sends_file;  /* the job is done, and `running` means that `file` is being sent */
     uint64_t file_sent;
-    int pipe;          /* with the output of a read; -1: none */
+    int stream;        /* with the output of a read; -1: none */
     uint64_t attempt;  /* that `held` came from */
     pf_buffer held;    /* output that is sent only when the job has ended */
     pf_buffer line;    /* an unfinished event */

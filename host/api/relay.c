@@ -1,5 +1,5 @@
 /*
- * A request's call to the supervisor. A read writes its output to a pipe of ours; everything else comes through the
+ * A request's call to the supervisor. A read writes its output to a socket pair of ours, which is cheaper than a pipe; everything else comes through the
  * control socket. The job's reply follows its last output, and only that reply makes a response complete.
  */
 #include "host/api/api.h"
@@ -127,8 +127,8 @@ sluice_status api_submit(api_request *request)
     if (request->file)
         descriptors[count++] = pf_scratch_descriptor(request->file);
     if (is_read(request)) {
-        PF_GOTO(status, done, pf_pipe_make(ends, &request->error));
-        request->pipe = ends[0];
+        PF_GOTO(status, done, pf_socket_pair(ends, &request->error));
+        request->stream = ends[0];
         descriptors[count++] = ends[1];
     }
     status = co_call_send(*request->link, request->route.method, (const char *)params.data, descriptors, count,
@@ -155,12 +155,12 @@ size_t api_read_output(api_request *request, char *bytes, size_t room)
 {
     size_t head = request->framed ? HEAD_BYTES : 0, got = 0;
     bool again = false;
-    if (request->pipe < 0 || room <= head)
+    if (request->stream < 0 || room <= head)
         return 0;
     room = room - head < READ_STEP ? room - head : READ_STEP;
-    PF_ALWAYS(pf_pipe_read(request->pipe, bytes + head, room, &got, &again, NULL) == SLUICE_OK); /* our own pipe */
+    PF_ALWAYS(pf_pipe_read(request->stream, bytes + head, room, &got, &again, NULL) == SLUICE_OK); /* our own pair */
     if (got == 0 && !again)
-        pf_descriptor_close(&request->pipe);
+        pf_descriptor_close(&request->stream);
     if (got > 0 && head > 0) {
         char line[32];
         (void)snprintf(line, sizeof line, "%0*zu\n", (int)head - 1, got);
@@ -169,7 +169,7 @@ size_t api_read_output(api_request *request, char *bytes, size_t room)
     return got > 0 ? head + got : 0;
 }
 
-static sluice_status read_pipe(api_request *request, bool *ret_empty, sluice_error *err)
+static sluice_status read_stream(api_request *request, bool *ret_empty, sluice_error *err)
 {
     pf_buffer *pending = &request->pending;
     PF_TRY(pf_buffer_reserve(pending, FIRST_STEP, err));
@@ -248,8 +248,8 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
         PF_TRY(take_text(request, 1, op_member(result, "stdout"), err));
         PF_TRY(take_text(request, 2, op_member(result, "stderr"), err));
     }
-    for (bool empty = request->pipe < 0; !empty;)
-        PF_TRY(read_pipe(request, &empty, err));
+    for (bool empty = request->stream < 0; !empty;)
+        PF_TRY(read_stream(request, &empty, err));
     PF_TRY(put_output(request, request->held.data, request->held.length, err));
     if (op_member_number(result, "exit") == 0)
         pf_error_clear(&request->error);
@@ -304,12 +304,12 @@ static sluice_status fail_lost(api_request *request, sluice_error *err)
 
 static sluice_status relay(api_request *request, int timeout_ms, sluice_error *err)
 {
-    const int descriptors[] = {co_call_descriptor(*request->link), request->pipe};
+    const int descriptors[] = {co_call_descriptor(*request->link), request->stream};
     bool ready[2], empty = false;
     if (!pf_await_input(descriptors, request->socket, timeout_ms, ready))
         return pf_fail(err, SLUICE_CANCELLED, "the client closed the connection");
     if (ready[1])
-        PF_TRY(read_pipe(request, &empty, err));
+        PF_TRY(read_stream(request, &empty, err));
     if (ready[0] && co_call_receive(*request->link, NULL) != SLUICE_OK)
         return fail_lost(request, err);
     while (ready[0] && request->running && !request->sends_file) {
@@ -356,7 +356,7 @@ void api_relay_free(api_request *request)
 {
     if (request->running)
         drop_link(request);
-    pf_descriptor_close(&request->pipe);
+    pf_descriptor_close(&request->stream);
     pf_scratch_close(request->file);
     pf_buffer_free(&request->held);
     pf_buffer_free(&request->line);

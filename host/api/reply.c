@@ -3,15 +3,13 @@
  * error drops the connection before the last chunk, which every HTTP/1.1 client reports.
  */
 #include "host/api/api.h"
-#include "platform/local_socket.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #define HELD_BYTES  (UINT32_C(64) << 10)
 #define BLOCK_BYTES (UINT32_C(16) << 10) /* unused for chunks, which go straight into the connection's buffer */
-#define PIPE_BYTES  (UINT32_C(512) << 10)
-#define HELD_MS     250 /* for a client that waits for events or changes */
+#define HELD_MS     250                  /* for a client that waits for events or changes */
 
 sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
 {
@@ -142,11 +140,8 @@ enum MHD_Result api_reply(api_request *request)
 {
     if (request->running)
         hold_back(request);
-    if (request->running && request->chunks) {
-        if (request->pipe >= 0 && request->pending.length >= HELD_BYTES)
-            pf_pipe_widen(request->pipe, PIPE_BYTES);
+    if (request->running && request->chunks)
         return queue(request, mhd.create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, produce, request, NULL));
-    }
     if (request->running) {
         api_refuse(request, MHD_HTTP_HTTP_VERSION_NOT_SUPPORTED, SLUICE_USAGE,
                    "a streamed result needs HTTP/1.1: in HTTP/1.0 a truncated one would look complete");

@@ -249,7 +249,7 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     request->http = http;
     request->link = &connection->link;
     request->socket = connection->socket;
-    request->pipe = -1;
+    request->stream = -1;
     request->media = API_JSON;
     request->chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0;
     lock();
