@@ -107,7 +107,7 @@ static sluice_status replace(host_server *host, const host_api_config *api, slui
                     api->idle_seconds == old->idle_seconds;
         return same ? SLUICE_OK : start(host, api, host->gateway.listener, err);
     }
-    PF_TRY(pf_socket_listen_local(api->listen, &listener, err));
+    PF_TRY(host_listen(host, api->listen, true, 0, &listener, err));
     sluice_status status = start(host, api, listener, err);
     pf_descriptor_close(status == SLUICE_OK ? &host->gateway.listener : &listener);
     if (status == SLUICE_OK)

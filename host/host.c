@@ -193,6 +193,20 @@ static sluice_status turn(host_server *host, sluice_error *err)
 
 /* ---- the whole ---- */
 
+sluice_status host_listen(const host_server *host, const char *place, bool tcp, uint32_t mode, int *ret_listener,
+                          sluice_error *err)
+{
+    pf_deadline deadline = host->listener < 0 ? pf_deadline_in_ms(HOST_TAKEOVER_MS) : PF_AT_ONCE;
+    for (unsigned attempt = 0;; attempt++) {
+        sluice_status status =
+            tcp ? pf_socket_listen_local(place, ret_listener, err) : pf_socket_listen(place, mode, ret_listener, err);
+        if (status != SLUICE_ALREADY_EXISTS || pf_deadline_passed(deadline))
+            return status;
+        pf_error_clear(err);
+        pf_backoff(attempt, deadline);
+    }
+}
+
 static sluice_status open_api(host_server *host, sluice_error *err)
 {
     host_api_config api = host->config.api;
@@ -217,7 +231,7 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     host_graphs_apply(host, &host->config);
     PF_TRY(open_api(host, err));
     /* Last: who is let in finds every graph hosted, and said so in its folder. */
-    PF_TRY(pf_socket_listen(host->config.socket, host->config.socket_mode, &host->listener, err));
+    PF_TRY(host_listen(host, host->config.socket, false, host->config.socket_mode, &host->listener, err));
     PF_TRY(pf_watch_descriptor(host->watch, host->listener, HOST_TAG(HOST_TAG_LISTENER, 0), true, false, err));
     host->watchdog_ms = pf_watchdog_ms();
     pf_notify_manager("READY=1");

@@ -424,6 +424,13 @@ typedef enum host_tag {
 void host_log_as(bool json);
 void host_log(const char *level, const char *event, const char *fmt, ...) PF_PRINTF(3, 4);
 
+/* ---- host.c ---- */
+
+/* At a Unix socket with this mode, or with `tcp` at ADDRESS:PORT. While the host starts, it waits for the address:
+ * a process of a killed host may still have it. */
+sluice_status host_listen(const host_server *host, const char *place, bool tcp, uint32_t mode, int *ret_listener,
+                          sluice_error *err);
+
 /* ---- graph.c ---- */
 
 /* Takes the graphs of a configuration over: new ones are opened, changed ones changed, missing ones leave. Never fails

@@ -209,10 +209,8 @@ sluice_status host_http_open(host_server *host, sluice_error *err)
     if (!place)
         return SLUICE_OK;
     PF_TRY(host_load_mhd(err));
-    if (place[0] == '/')
-        PF_TRY(pf_socket_listen(place, host->config.socket_mode & 0660, &listener, err)); /* operators, not tenants */
-    else
-        PF_TRY(pf_socket_listen_local(place, &listener, err));
+    uint32_t mode = host->config.socket_mode & 0660; /* operators, not tenants */
+    PF_TRY(host_listen(host, place, place[0] != '/', mode, &listener, err));
     host->http = mhd.start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, answer, host,
                                   MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS,
                                   MHD_OPTION_CONNECTION_TIMEOUT, TIMEOUT_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,

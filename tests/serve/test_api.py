@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 import unittest
 import uuid
 
@@ -213,6 +214,17 @@ class Api(ApiTest):
                 reply = Reply(connection.getresponse())
                 error = reply.document["error"]
                 self.assertEqual((reply.status, error["committed"], error["retryable"]), (503, None, bool(headers)))
+        self.end()
+
+    def test_a_host_waits_for_the_port_of_its_predecessor(self):
+        self.graphs("G")
+        self.configure_api("G")
+        with socket.create_server(("127.0.0.1", self.port)), open(self.path("log"), "ab") as log:
+            self.server = self.start("serve", "--config", "c.json", stdout=log, stderr=log)
+            self.until("it is about to listen", lambda: "event=graph-hosted" in self.read("log"))
+            time.sleep(0.05)  # time to give up wrongly
+        self.until("it serves", lambda: "event=serving" in self.read("log"))
+        self.assertEqual(self.count(), 0)
         self.end()
 
     def test_the_gateway_is_replaced_and_drains(self):
