@@ -17,6 +17,7 @@
 #include "locks/line.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/join.h"
 #include "platform/tally.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -130,7 +131,7 @@ static sluice_status check_run(void *context, sluice_error *err)
 static sluice_status admit(co_run *run, sluice_error *err)
 {
     st_write_mode mode = st_graph_mode(run->write.graph);
-    sluice_error busy = {0};
+    PF_ERROR(busy);
     if (run->admitted || run->request.creates) /* nobody else writes to a branch that is not there */
         return SLUICE_OK;
     pf_lock_mode lock = mode == ST_MODE_OPTIMISTIC ? PF_LOCK_SHARED : PF_LOCK_EXCLUSIVE;
@@ -150,8 +151,8 @@ static sluice_status admit(co_run *run, sluice_error *err)
  * recovery makes it then. */
 static sluice_status find_incarnation(co_run *run, uint64_t *ret_incarnation, sluice_error *err)
 {
-    sluice_error missing = {0};
-    sluice_status status = st_ref_read(run->write.graph, run->request.branch, ret_incarnation, &missing);
+    PF_ERROR(missing);
+    sluice_status status = st_ref_recall(run->write.graph, run->request.branch, ret_incarnation, &missing);
     if (status == SLUICE_NOT_FOUND) {
         PF_TRY(co_branch_settle(run->write.graph, 0, co_run_deadline(run), err));
         return st_ref_read(run->write.graph, run->request.branch, ret_incarnation, err);
@@ -165,7 +166,7 @@ static sluice_status open_branch(co_run *run, uint64_t incarnation, sluice_error
 {
     char folder[64], path[96];
     st_branch_folder(incarnation, folder);
-    (void)snprintf(path, sizeof path, "%s/locks", folder);
+    (void)PF_JOIN(path, sizeof path, folder, "/locks");
     PF_TRY(co_locks_open(run->write.graph, path, &run->locks, err));
     PF_TRY(st_graph_log(run->write.graph, incarnation, &run->log, err));
     return SLUICE_OK;
@@ -177,7 +178,7 @@ static sluice_status find_branch(co_run *run, sluice_error *err)
 {
     for (;;) {
         uint64_t incarnation = 0, now = 0;
-        sluice_error failed = {0};
+        PF_ERROR(failed);
         PF_TRY(find_incarnation(run, &incarnation, err));
         if (run->incarnation == incarnation)
             return SLUICE_OK;

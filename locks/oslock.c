@@ -191,7 +191,7 @@ static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, slui
 static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody,
                                     bool *ret_taken, sluice_error *err)
 {
-    sluice_error busy = {0};
+    PF_ERROR(busy);
     *ret_taken = false;
     if (!nobody)
         PF_TRY(pf_lock_is_free(lockfile->file, LK_TURNSTILE + byte, 1, &nobody, err));

@@ -36,6 +36,11 @@ const char *pf_word(char word[PF_WORD_BYTES], const char *text);
 void pf_details(sluice_error *err, const char *fmt, ...) PF_PRINTF(2, 3);
 /* Empties an error before a call. */
 void pf_error_clear(sluice_error *err);
+/* Declares an empty error without zeroing its 3 KB of texts, for code that every small commit or row runs. */
+#define PF_ERROR(name)                                                                                                 \
+    sluice_error name;                                                                                                 \
+    name.code = SLUICE_OK, name.phase = SLUICE_PHASE_NONE, name.committed = name.acknowledged = SLUICE_FALSE;          \
+    name.message[0] = name.text[0] = name.hint[0] = name.operation_id[0] = name.commit_id[0] = name.details[0] = '\0'
 
 #ifdef __clang_analyzer__
 /* What these functions promise, said so that an analyzer of one file can see it: they never return SLUICE_OK. */

@@ -5,6 +5,7 @@
  * (PERMISSION), fence (FENCED), count, failpoint. A refused call is not counted, so counts say what was asked of the
  * machine.
  */
+#include "platform/join.h"
 #include "platform/volume_impl.h"
 
 #include "platform/allowance.h"
@@ -98,7 +99,7 @@ sluice_status pf_volume_fail(sluice_error *err, int error_number, const char *do
     case ENOSYS:
         return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s %s: not supported by the system", doing, path);
     default:
-        (void)snprintf(what, sizeof what, "%s %s", doing, path);
+        (void)PF_JOIN(what, sizeof what, doing, " ", path);
         return pf_fail_errno(err, error_number, what);
     }
 }

@@ -32,7 +32,9 @@ int pf_posix_openat2(int folder, const char *path, int flags, uint64_t resolve)
     if ((flags & O_CREAT) != 0)
         how.mode = PF_FILE_MODE;
     do { /* EAGAIN: a rename raced with the walk; or for good, when somebody holds a lease on the file */
-        fd = PF_DESCRIPTOR((int)syscall(PF_SYS_OPENAT2, folder, path, &how, sizeof how));
+        if ((flags & O_PATH) == 0) /* nothing can be written through such a descriptor */
+            pf_standard_occupy();
+        fd = pf_descriptor_raise((int)syscall(PF_SYS_OPENAT2, folder, path, &how, sizeof how));
     } while (fd < 0 && (errno == EINTR || (errno == EAGAIN && again++ < OPEN_AGAIN_MAX)));
     return fd;
 }

@@ -9,6 +9,7 @@
 #include "adapters/common/mutate_job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/join.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
 #include "store/state/workspace.h"
@@ -156,7 +157,7 @@ static sluice_status attach_rows(table_edit *table, uint32_t count, const row_co
     const pf_sha256 *schema =
         job->schema == base->schema ? &base->schema_identity : NULL; /* a merge may have its own */
     pf_id_text(&job->write->delta.commit.id, id);
-    (void)snprintf(add->fragment.name, sizeof(add->fragment.name), "%s-%" PRIu64 ".arrow", id, job->staged++);
+    (void)PF_JOIN(add->fragment.name, sizeof(add->fragment.name), id, "-", PF_DECIMAL(job->staged++), ".arrow");
     add->fragment.rows = count;
     add->fragment.explicit_ids = from->count > table->type->count;
     if (add->fragment.explicit_ids) {

@@ -4,6 +4,7 @@
  */
 #include "coord/queue/combine.h"
 #include "platform/failpoint.h"
+#include "platform/join.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
 #include "store/bucket/bucket.h"
@@ -59,9 +60,9 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     offer->request = request->request;
     offer->has_message = request->message != NULL;
     offer->length = (uint32_t)request->text_length;
-    (void)snprintf(offer->kind, sizeof offer->kind, "%s", run->adapter->kind);
-    (void)snprintf(offer->actor, sizeof offer->actor, "%s", request->actor ? request->actor : "cli");
-    (void)snprintf(offer->message, sizeof offer->message, "%s", request->message ? request->message : "");
+    (void)PF_JOIN(offer->kind, sizeof offer->kind, run->adapter->kind);
+    (void)PF_JOIN(offer->actor, sizeof offer->actor, request->actor ? request->actor : "cli");
+    (void)PF_JOIN(offer->message, sizeof offer->message, request->message ? request->message : "");
     memcpy(offer->text, request->text, request->text_length);
     PF_TRY(co_queue_post(&combiner->queue, offer, err));
     return PF_FAILPOINT(PUBLISH_AFTER_LINE, err);

@@ -43,7 +43,7 @@ static sluice_status encode_healed(void *context, pf_buffer *manifest, pf_buffer
 
 sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err)
 {
-    sluice_error suspect_error = {0};
+    PF_ERROR(suspect_error);
     sluice_status status = st_log_check_suspect(log, &suspect_error);
     if (status == SLUICE_SUSPECT) {
         PF_TRY(st_log_refresh(log, err));

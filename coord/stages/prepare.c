@@ -14,6 +14,7 @@
 #include "coord/stages/swap.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/join.h"
 #include "platform/sabotage.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +24,7 @@
 
 sluice_status co_run_repair_log(co_run *run, sluice_error *err)
 {
-    sluice_error suspect_error = {0};
+    PF_ERROR(suspect_error);
     sluice_status status = st_log_check_suspect(run->log, &suspect_error);
     if (status == SLUICE_SUSPECT) {
         PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
@@ -215,14 +216,14 @@ sluice_status co_write_set_request(co_write *write, const pf_sha256 *request, bo
 static sluice_status find_first_base(co_run *run, uint64_t base, sluice_error *err)
 {
     pf_file *file = NULL;
-    sluice_error create_error = {0};
+    PF_ERROR(create_error);
     char path[80], text[32];
     size_t got = 0;
-    int length = snprintf(text, sizeof text, "%llu\n", (unsigned long long)base);
     run->first_base = base;
     run->first_known = true;
     if (!run->write.attempt) /* nothing staged, one process: no predecessor */
         return SLUICE_OK;
+    int length = snprintf(text, sizeof text, "%llu\n", (unsigned long long)base);
     (void)snprintf(path, sizeof path, "%s/since", run->write.attempt->folder);
     sluice_status status = pf_create(run->volume, path, &file, &create_error);
     if (status == SLUICE_OK) {
@@ -272,8 +273,8 @@ static sluice_status start_plan(co_run *run, sluice_error *err)
     commit->request = run->request.request;
     commit->minted_us = pf_wall_us();
     commit->epoch = run->write.executor->epoch;
-    (void)snprintf(commit->kind, sizeof commit->kind, "%s", run->adapter->kind);
-    (void)snprintf(commit->actor, sizeof commit->actor, "%s", actor);
+    (void)PF_JOIN(commit->kind, sizeof commit->kind, run->adapter->kind);
+    (void)PF_JOIN(commit->actor, sizeof commit->actor, actor);
     if (run->request.message && !(commit->message = strdup(run->request.message)))
         return pf_fail_memory(err);
     run->write.arms = run->adapter->arms;
@@ -428,7 +429,7 @@ static co_attempt *attempt_of_folds(co_run *run)
 static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
 {
     char stem[56], id[PF_ID_TEXT];
-    sluice_error gone = {0};
+    PF_ERROR(gone);
     run->only_folds = false;
     if (!st_delta_wants_folds(run->write.graph, st_snapshot_view(run->write.base), delta, take_folder, run))
         return SLUICE_OK;

@@ -26,7 +26,7 @@ static sluice_status check_identity(co_run *run, sluice_error *err)
 {
     uint64_t incarnation = 0;
     PF_TRY(pf_volume_check_identity(run->volume, err));
-    sluice_error read_error = {0};
+    PF_ERROR(read_error);
     sluice_status status = st_ref_read(run->write.graph, run->request.branch, &incarnation, &read_error);
     if (status == SLUICE_NOT_FOUND ||
         (status == SLUICE_OK && incarnation != run->incarnation && !PF_SABOTAGE(incarnation_not_compared))) {
@@ -61,7 +61,7 @@ static void drop_candidate(candidates *group, uint32_t at)
 static void judge_member(co_member *member, candidates *group)
 {
     co_answer *answer = &member->answer;
-    sluice_error error = {0};
+    PF_ERROR(error);
     sluice_status status = PF_SABOTAGE(verdict_not_renewed) ? SLUICE_OK
                                                             : co_arbitrate(&member->run->claim, CO_HORIZON,
                                                                            &answer->finding, &answer->found, &error);
@@ -102,7 +102,7 @@ static void ask_again(candidates *group, uint32_t from)
 static void append_group(co_run *run, candidates *group, bool *ret_block)
 {
     while (group->count > 0) {
-        sluice_error error = {0};
+        PF_ERROR(error);
         co_append append = {.graph = run->write.graph,
                             .log = run->log,
                             .graph_locks = run->graph_locks,

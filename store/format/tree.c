@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define BLOCK_BYTES 16384u
+#define FIRST_BYTES 960u /* a mutation record, in a size that allocators cache */
 
 typedef struct block {
     struct block *next;
@@ -29,7 +30,7 @@ static sluice_status arena_take(st_tree *tree, size_t size, void **ret_memory, s
     size_t wanted = (size + 15) & ~(size_t)15;
     block *top = tree->blocks;
     if (!top || top->size - top->used < wanted) {
-        size_t room = wanted > BLOCK_BYTES ? wanted : BLOCK_BYTES;
+        size_t usual = top ? BLOCK_BYTES : FIRST_BYTES, room = wanted > usual ? wanted : usual;
         block *fresh = malloc(sizeof(block) + room);
         if (!fresh)
             return pf_fail_memory(err);
@@ -119,7 +120,7 @@ static sluice_status check_names(const st_node *object, bool *ret_twice, uint64_
     *ret_twice = false;
     if (object->kind != ST_NODE_OBJECT || object->count < 2)
         return SLUICE_OK;
-    const st_node **members = malloc(object->count * sizeof(*members));
+    const st_node *few[16], **members = object->count <= 16 ? few : malloc(object->count * sizeof(*members));
     if (!members)
         return pf_fail_memory(err);
     uint32_t count = 0;
@@ -134,7 +135,8 @@ static sluice_status check_names(const st_node *object, bool *ret_twice, uint64_
             *ret_line = line;
         *ret_twice = true;
     }
-    free(members);
+    if (members != few)
+        free(members);
     return SLUICE_OK;
 }
 

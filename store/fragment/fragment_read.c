@@ -514,7 +514,7 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
 {
     stored_batch *in = &fragment->batches[number];
     st_arrow_message message = {0};
-    sluice_error inner = {0};
+    PF_ERROR(inner);
 
     if (in->decoded)
         return SLUICE_OK;
@@ -576,7 +576,7 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
                         .batch = &from->layout,
                         .context = &context,
                         .touch = is_row_block(fragment) ? NULL : touch};
-    sluice_error inner = {0};
+    PF_ERROR(inner);
     sluice_status status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column],
                                          fragment->buffers[column], owned, ret_column, &inner);
     return blame(fragment, status, &inner, err);

@@ -6,6 +6,7 @@
  * sync finds little left to do. A crash leaves a file that nothing names: litter.
  */
 #include "store/fragment/sealed.h"
+#include "platform/join.h"
 
 #include "platform/check.h"
 #include "platform/sabotage.h"
@@ -20,8 +21,8 @@
 sluice_status st_sealed_path(uint64_t table, const char *folder, const char *name, char ret_path[ST_PATH_MAX],
                              sluice_error *err)
 {
-    int length = snprintf(ret_path, ST_PATH_MAX, "tables/%llu/%s/%s", (unsigned long long)table, folder, name);
-    if (!*name || strchr(name, '/') || length < 0 || length >= (int)ST_PATH_MAX)
+    if (!PF_JOIN(ret_path, ST_PATH_MAX, "tables/", PF_DECIMAL(table), "/", folder, "/", name) || !*name ||
+        strchr(name, '/'))
         return pf_fail(err, SLUICE_INTERNAL, "a file of table %llu has an impossible name", (unsigned long long)table);
     return SLUICE_OK;
 }

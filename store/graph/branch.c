@@ -1,6 +1,7 @@
 /*
  * A branch's folder and its log.
  */
+#include "platform/join.h"
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
@@ -11,7 +12,7 @@
 
 void st_branch_folder(uint64_t incarnation, char *ret_path)
 {
-    (void)snprintf(ret_path, 64, "branches/%" PRIu64, incarnation);
+    (void)PF_JOIN(ret_path, 64, "branches/", PF_DECIMAL(incarnation));
 }
 
 sluice_status st_branch_make_on(pf_volume *volume, unsigned format, uint64_t incarnation, uint64_t number,

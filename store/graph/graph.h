@@ -105,6 +105,8 @@ sluice_status st_reserve_rebuild(st_graph *graph, sluice_error *err);
 /* The incarnation that a branch name stands for; NOT_FOUND, INVALID_NAME, or CORRUPT for that name only. On a graph
  * that is open for writing the name is made durable first, whoever created it. */
 sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incarnation, sluice_error *err);
+/* The same, but main's ref, which never changes, is not checked again. For a write before its publish, which checks. */
+sluice_status st_ref_recall(st_graph *graph, const char *name, uint64_t *ret_incarnation, sluice_error *err);
 /* Exclusive creation (temp name, sync, rename without replace, sync of refs/). A name that holds this incarnation
  * already is this call's own result after a lost answer: made durable, success. ALREADY_EXISTS when it holds another.
  * Once the name is there an error says committed true. The caller holds the branch's gate and publish lock, here and

@@ -149,7 +149,7 @@ sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incar
 {
     char file_name[80];
     char *inner = NULL;
-    sluice_error local = {0};
+    PF_ERROR(local);
 
     PF_TRY(check_name(name, err));
     if (graph->cut) {
@@ -185,6 +185,14 @@ sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incar
         status = pf_fail(err, SLUICE_CORRUPT, "refs/%s holds another name", file_name);
     free(inner);
     return status == SLUICE_OK ? make_durable(graph, *ret_incarnation, err) : status;
+}
+
+sluice_status st_ref_recall(st_graph *graph, const char *name, uint64_t *ret_incarnation, sluice_error *err)
+{
+    if (!graph->ref.name || graph->ref.incarnation != ST_MAIN_INCARNATION || strcmp(graph->ref.name, name) != 0)
+        return st_ref_read(graph, name, ret_incarnation, err);
+    *ret_incarnation = ST_MAIN_INCARNATION;
+    return SLUICE_OK;
 }
 
 sluice_status st_refs_sync(st_graph *graph, sluice_error *err)

@@ -154,7 +154,7 @@ static sluice_status look(st_log *log, sluice_error *err)
 
 sluice_status st_log_refresh(st_log *log, sluice_error *err)
 {
-    sluice_error local = {0};
+    PF_ERROR(local);
     sluice_status status = look(log, &local);
     if (status == SLUICE_CORRUPT) /* a record is called damaged only after it was read again */
         return look(log, err);

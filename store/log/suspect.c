@@ -12,6 +12,7 @@
  * CURRENT; remove the file last. Killed anywhere, the file stays and healing begins again: it appends nothing to the
  * old segment and takes a number that no CURRENT names, in the cache or on the medium.
  */
+#include "platform/join.h"
 #include "store/log/internal.h"
 
 #include "platform/check.h"
@@ -27,8 +28,7 @@ static const char magic[8] = {'S', 'L', 'U', 'I', 'C', 'E', 'S', '1'};
 
 static void suspect_path(const st_log *log, char path[128])
 {
-    int length = snprintf(path, 128, "%s/suspect", log->folder);
-    PF_ALWAYS(length > 0 && length < 128);
+    PF_ALWAYS(PF_JOIN(path, 128, log->folder, "/suspect"));
 }
 
 static sluice_status write_suspect(pf_file *file, const pf_buffer *record, sluice_error *err)

@@ -83,7 +83,7 @@ static void close_pins(st_snapshot *snapshot)
 static sluice_status pin(st_snapshot *snapshot, uint64_t incarnation, uint64_t generation, bool *ret_late,
                          sluice_error *err)
 {
-    sluice_error probe = {0};
+    PF_ERROR(probe);
     snapshot->pinned = (st_reach){.incarnation = incarnation, .generation = generation};
     *ret_late = false;
     if (pins_are_off())
@@ -179,8 +179,8 @@ static sluice_status open_once(st_snapshot *snapshot, const char *branch, const 
                                sluice_error *err)
 {
     uint64_t incarnation = 0, now = 0;
-    sluice_error opening = {0};
-    PF_TRY(st_ref_read(snapshot->graph, branch, &incarnation, err));
+    PF_ERROR(opening);
+    PF_TRY((snapshot->base ? st_ref_recall : st_ref_read)(snapshot->graph, branch, &incarnation, err));
     sluice_status status = open_in(snapshot, incarnation, at, ret_done, &opening);
     if (incarnation != ST_MAIN_INCARNATION) {
         PF_TRY(st_ref_read(snapshot->graph, branch, &now, err));
