@@ -10,6 +10,7 @@
 #include "ops/remote/upload.h"
 #include "ops/table.h"
 #include "platform/local_socket.h"
+#include "platform/s3.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -264,7 +265,7 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
     bool hinted = false, visible = false;
     if (op_is_url(call->path) && destination_of(call))
         return host_run_on_copy(NULL, &handover.job, destination_of(call), &(bool){true}, err);
-    if (op_is_url(call->path) || call->op->traits & OP_NO_GRAPH)
+    if (op_is_url(call->path) || call->op->traits & OP_NO_GRAPH || pf_is_s3_url(call->path))
         return op_run(call, err);
     if (call->op->traits & OP_LOCAL && !destination_of(call))
         return run_local(call, err);

@@ -5,6 +5,7 @@
 #include "host/config.h"
 #include "platform/local_socket.h"
 #include "platform/process.h"
+#include "platform/s3.h"
 #include "platform/user_file.h"
 #include "store/format/tree.h"
 #include "store/schema/nearest.h"
@@ -425,9 +426,13 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     const st_node *path = st_node_member(object, "path");
     if (!path)
         return fault(parser, object, "\"path\" is missing");
-    PF_TRY(read_path(parser, path, &graph->path));
+    bool in_bucket = path->kind == ST_NODE_STRING && pf_is_s3_url(path->text);
+    PF_TRY(in_bucket ? copy(parser, path->text, &graph->path) : read_path(parser, path, &graph->path));
     PF_TRY(read_name(parser, object, graph));
-    return read_settings(parser, object, graph);
+    PF_TRY(read_settings(parser, object, graph));
+    if (in_bucket && graph->quota)
+        return fault(parser, object, "\"quota\" needs a local directory: set the bucket's own quota instead");
+    return SLUICE_OK;
 }
 
 sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,

@@ -9,6 +9,7 @@
  * clients where to ask; it is a hint, and stays while the graph is inactive.
  */
 #include "store/graph/graph.h"
+#include "host/bucket.h"
 #include "host/host.h"
 #include "platform/check.h"
 #include <stdlib.h>
@@ -67,12 +68,22 @@ static void read_info(host_graph *graph)
     graph->mode = graph->config.mode != HOST_OPTIMISTIC ? graph->config.mode : modes[own];
 }
 
-static sluice_status open_files(const host_server *host, host_graph *graph, sluice_error *err)
+static sluice_status open_home(host_graph *graph, sluice_error *err)
 {
     bool open = false; /* pf_volume_open says it better */
+    char *home = NULL;
+    PF_TRY(host_home_of(graph->config.path, &home, err));
+    sluice_status status = pf_folder_identity(home, &graph->device, &graph->inode, &open, err);
+    if (status == SLUICE_OK)
+        status = pf_volume_open(home, PF_WRITE, &graph->volume, err);
+    free(home);
+    return status;
+}
+
+static sluice_status open_files(const host_server *host, host_graph *graph, sluice_error *err)
+{
     sluice_status status;
-    PF_TRY(pf_folder_identity(graph->config.path, &graph->device, &graph->inode, &open, err));
-    PF_TRY(pf_volume_open(graph->config.path, PF_WRITE, &graph->volume, err));
+    PF_TRY(open_home(graph, err));
     PF_GOTO(status, failed, lk_lockfile_open(graph->volume, "locks/graph", &graph->locks, err));
     PF_GOTO(status, failed, take_host_byte(host, graph, err));
     read_info(graph);
@@ -311,8 +322,7 @@ static void free_graph(host_server *host, host_graph *graph)
         if (job->graph == graph)
             job->graph = NULL; /* it has ended */
     }
-    if (graph->ready &&
-        (graph->volume || pf_volume_open(graph->config.path, PF_WRITE, &graph->volume, NULL) == SLUICE_OK))
+    if (graph->ready && (graph->volume || open_home(graph, NULL) == SLUICE_OK))
         (void)pf_remove(graph->volume, HINT_FILE, NULL);
     deactivate(host, graph);
     replace_shared(graph, NULL);

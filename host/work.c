@@ -5,14 +5,17 @@
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
 #include "adapters/registry.h"
+#include "host/bucket.h"
 #include "host/companions.h"
 #include "host/files.h"
 #include "host/host.h"
+#include "platform/cache_directory.h"
 #include "platform/check.h"
 #include "platform/confine.h"
 #include "platform/duckdb.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
+#include "platform/s3.h"
 #include "platform/terminal.h"
 #include "platform/user_file.h"
 #include "shm/gate_table.h"
@@ -24,6 +27,7 @@
 
 typedef struct work_state {
     const host_place *place;
+    char *home; /* of a graph on an object store (host/bucket.h); else NULL */
     st_graph *graph;
     wk_executor executor;
     shm_gate_user gate_user;
@@ -216,6 +220,8 @@ static bool confine(work_state *worker, const st_node *params)
     /* A confined process cannot load a library. If this fails, the job that needs it reports why. */
     if (!worker->place->stays && may_need_duckdb(worker))
         (void)pf_duck_load(NULL);
+    if (worker->home)
+        return pf_confine_networked(worker->home, &confinement, NULL) == SLUICE_OK;
     return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;
 }
 
@@ -294,6 +300,9 @@ int host_work(const host_place *place)
     pf_standard_prepare();
     if (pf_watch_open(&worker.watch, NULL) != SLUICE_OK)
         return 1;
+    if (pf_is_s3_url(place->graph_path) && (host_home_of(place->graph_path, &worker.home, NULL) != SLUICE_OK ||
+                                            pf_cache_directory_move(worker.home, NULL) != SLUICE_OK))
+        return 1;
     if (place->stays) {
         place->region->latch_wait_ms = SHM_WORKER_LATCH_MS;
         worker.gate_user = (shm_gate_user){.region = place->region, .token = place->token};
@@ -326,6 +335,7 @@ int host_work(const host_place *place)
     }
     drop_order(&worker);
     pf_buffer_free(&worker.replies);
+    free(worker.home);
     st_graph_close(worker.graph);
     pf_watch_close(worker.watch);
     return 0;

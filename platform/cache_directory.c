@@ -51,6 +51,11 @@ sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
     return *ret_path ? SLUICE_OK : unusable(path, errno, err);
 }
 
+sluice_status pf_cache_directory_move(const char *folder, sluice_error *err)
+{
+    return setenv("SLUICE_CACHE_DIR", folder, 1) == 0 ? SLUICE_OK : pf_fail_memory(err);
+}
+
 sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err)
 {
     char *path = NULL;

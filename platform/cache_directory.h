@@ -10,5 +10,7 @@
 sluice_status pf_cache_directory(char **ret_path, sluice_error *err);
 /* The same, opened for writing. */
 sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err);
+/* From here on this process and its children keep their cache below `folder`. */
+sluice_status pf_cache_directory_move(const char *folder, sluice_error *err);
 
 #endif

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -68,7 +70,48 @@ static int allow_encodings(int ruleset)
     return allow(ruleset, path, READING) | allow(ruleset, path + strlen("/usr"), READING);
 }
 
-static sluice_status confine_files(const char *folder, bool *ret_done, sluice_error *err)
+static int allow_reading(int ruleset, const char *path)
+{
+    struct stat st;
+    return path && stat(path, &st) == 0 ? allow(ruleset, path, S_ISDIR(st.st_mode) ? READING : READ_FILE) : 0;
+}
+
+/* Not all of /etc, where the host's own keys and tokens are. */
+static int allow_client_files(int ruleset)
+{
+    static const char *const paths[] = {"/lib",
+                                        "/lib64",
+                                        "/usr/lib",
+                                        "/usr/lib64",
+                                        "/usr/local/lib",
+                                        "/etc/ld.so.cache",
+                                        "/etc/ssl/certs",
+                                        "/etc/ssl/openssl.cnf",
+                                        "/etc/pki/tls/certs",
+                                        "/etc/pki/ca-trust",
+                                        "/usr/share/ca-certificates",
+                                        "/etc/hosts",
+                                        "/etc/host.conf",
+                                        "/etc/gai.conf",
+                                        "/etc/nsswitch.conf",
+                                        "/etc/resolv.conf"};
+    static const char *const variables[] = {"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_CA_BUNDLE",
+                                            "SSL_CERT_FILE"};
+    const char *home = getenv("HOME");
+    char profiles[PATH_MAX];
+
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        if (allow_reading(ruleset, paths[i]) != 0)
+            return -1;
+    for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
+        if (allow_reading(ruleset, getenv(variables[i])) != 0)
+            return -1;
+    return home && (size_t)snprintf(profiles, sizeof profiles, "%s/.aws", home) < sizeof profiles
+               ? allow_reading(ruleset, profiles)
+               : 0;
+}
+
+static sluice_status confine_files(const char *folder, bool networked, bool *ret_done, sluice_error *err)
 {
     const long abi = syscall(PF_SYS_LANDLOCK_CREATE_RULESET, NULL, 0L, QUERY_VERSION);
     const uint64_t handled = ALL_OF_ABI_2 | (abi >= ABI_TRUNCATE ? TRUNCATE : 0); /* what is not handled is allowed */
@@ -82,6 +125,7 @@ static sluice_status confine_files(const char *folder, bool *ret_done, sluice_er
                 allow(ruleset, "/proc", READING) == 0 && allow(ruleset, "/sys", READING) == 0 &&
                 allow(ruleset, "/dev/urandom", READ_FILE) == 0 &&
                 allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 && allow_encodings(ruleset) == 0 &&
+                (!networked || allow_client_files(ruleset) == 0) &&
                 syscall(PF_SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0) == 0;
     int error_number = errno;
     (void)close(ruleset);
@@ -96,12 +140,13 @@ static sluice_status confine_files(const char *folder, bool *ret_done, sluice_er
 #endif
 
 /* Calls that no work of ours makes are refused; calls of another machine's numbering, too. */
-static bool confine_calls(void)
+static bool confine_calls(bool networked)
 {
 #ifdef THIS_MACHINE
 #define REFUSE_IF(number) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (number), 0, 1), BPF_STMT(BPF_RET | BPF_K, REFUSED)
 #define REFUSED           (SECCOMP_RET_ERRNO | EPERM)
-    static struct sock_filter filter[] = {
+    const uint32_t for_ip = networked ? SECCOMP_RET_ALLOW : REFUSED;
+    struct sock_filter filter[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, THIS_MACHINE, 1, 0),
         BPF_STMT(BPF_RET | BPF_K, REFUSED),
@@ -115,8 +160,8 @@ static bool confine_calls(void)
         REFUSE_IF(SYS_process_vm_writev),
         REFUSE_IF(SYS_truncate),
         REFUSE_IF(PF_SYS_IO_URING_SETUP), /* its operations pass no filter */
-        REFUSE_IF(SYS_socket),
-        REFUSE_IF(SYS_connect),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_connect, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, for_ip),
         REFUSE_IF(SYS_bind),
         REFUSE_IF(SYS_mount),
         REFUSE_IF(SYS_umount2),
@@ -134,23 +179,41 @@ static bool confine_calls(void)
         REFUSE_IF(SYS_request_key),
         REFUSE_IF(SYS_open_by_handle_at),
         REFUSE_IF(PF_SYS_PIDFD_GETFD),
+        /* No Unix socket in any case: the supervisor would take the caller for its own user. */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socket, 1, 0),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET, 2, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET6, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, REFUSED),
+        BPF_STMT(BPF_RET | BPF_K, for_ip),
     };
     const struct sock_fprog program = {.len = sizeof filter / sizeof filter[0], .filter = filter};
     return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 #else
+    (void)networked;
     return false;
 #endif
 }
 
-sluice_status pf_confine(const char *folder, pf_confinement *ret_confinement, sluice_error *err)
+static sluice_status confine(const char *folder, bool networked, pf_confinement *ret_confinement, sluice_error *err)
 {
     *ret_confinement = (pf_confinement){0};
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         return pf_fail_errno(err, errno, "confining a process");
-    PF_TRY(confine_files(folder, &ret_confinement->files, err));
+    PF_TRY(confine_files(folder, networked, &ret_confinement->files, err));
     if (ret_confinement->files && setenv("TMPDIR", folder, 1) != 0) /* scratch files can now be nowhere else */
         return pf_fail_memory(err);
-    ret_confinement->calls = confine_calls();
+    ret_confinement->calls = confine_calls(networked);
     return SLUICE_OK;
+}
+
+sluice_status pf_confine(const char *folder, pf_confinement *ret_confinement, sluice_error *err)
+{
+    return confine(folder, false, ret_confinement, err);
+}
+
+sluice_status pf_confine_networked(const char *folder, pf_confinement *ret_confinement, sluice_error *err)
+{
+    return confine(folder, true, ret_confinement, err);
 }

@@ -235,6 +235,8 @@ bool pf_folder_is_missing(const char *path)
 {
     struct stat st;
 
+    if (pf_is_s3_url(path))
+        return false;
     return stat(path, &st) == 0 ? !S_ISDIR(st.st_mode) : errno == ENOENT || errno == ENOTDIR;
 }
 

@@ -58,7 +58,8 @@ static int teardown(void **state)
 }
 
 /* Exit statuses of the child: 0 as it should be, 1 not, 77 the kernel holds nothing back. */
-static int as_confined(int (*work)(int opened, bool files, bool calls))
+typedef sluice_status confine_fn(const char *folder, pf_confinement *ret_confinement, sluice_error *err);
+static int as_confined_by(confine_fn *confine, int (*work)(int opened, bool files, bool calls))
 {
     pid_t child = fork();
     if (child == 0) {
@@ -67,7 +68,7 @@ static int as_confined(int (*work)(int opened, bool files, bool calls))
         path_of("a", own, sizeof own);
         path_of("b/file", other, sizeof other);
         int opened = open(other, O_RDONLY);
-        if (pf_confine(own, &confinement, NULL) != SLUICE_OK)
+        if (confine(own, &confinement, NULL) != SLUICE_OK)
             _exit(1);
         _exit(work(opened, confinement.files, confinement.calls));
     }
@@ -75,6 +76,11 @@ static int as_confined(int (*work)(int opened, bool files, bool calls))
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));
     return WEXITSTATUS(status);
+}
+
+static int as_confined(int (*work)(int opened, bool files, bool calls))
+{
+    return as_confined_by(pf_confine, work);
 }
 
 static bool opens(const char *name, int flags)
@@ -127,6 +133,20 @@ static int work_calls(int opened, bool files, bool calls)
     return held ? 0 : 1;
 }
 
+static int work_networked(int opened, bool files, bool calls)
+{
+    char *const words[] = {NULL};
+    bool held = !calls || (socket(AF_UNIX, SOCK_STREAM, 0) < 0 && errno == EPERM &&
+                           execve("/bin/true", words, words) < 0 && errno == EPERM);
+    return held && socket(AF_INET, SOCK_STREAM, 0) >= 0 && work_outside(opened, files, calls) != 1 ? 0 : 1;
+}
+
+static void a_networked_process_gains_only_ip_sockets(void **state)
+{
+    (void)state;
+    assert_int_equal(as_confined_by(pf_confine_networked, work_networked), 0);
+}
+
 static void inside_its_folder_everything_goes_on(void **state)
 {
     (void)state;
@@ -156,6 +176,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(inside_its_folder_everything_goes_on),
         cmocka_unit_test(nothing_outside_can_be_opened),
+        cmocka_unit_test(a_networked_process_gains_only_ip_sockets),
         cmocka_unit_test(other_programs_and_the_network_are_out_of_reach),
     };
     return cmocka_run_group_tests(tests, setup, teardown);

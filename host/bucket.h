@@ -1,0 +1,14 @@
+/*
+ * Hosting a graph on an object store. The supervisor never talks to the store. What it keeps in a graph's directory
+ * goes into the graph's home, a directory in the cache, which is also the whole cache of that graph's runners.
+ */
+#ifndef HOST_BUCKET_H
+#define HOST_BUCKET_H
+
+#include "platform/fail.h"
+
+/* The directory for the host's own files: `path` itself, or for an s3:// address its home, which is created. The caller
+ * frees it. */
+sluice_status host_home_of(const char *path, char **ret_home, sluice_error *err);
+
+#endif
