@@ -6,6 +6,7 @@
 #include "ops/remote/remote.h"
 #include "platform/check.h"
 #include "platform/memory.h"
+#include "platform/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
@@ -206,10 +207,11 @@ static sluice_status run_current(op_call *call, sluice_error *err)
         st_bucket_set_fresh(st_graph_volume(call->graph), true);
     }
     sluice_status status = call->op->run(call, err);
+    if (status == SLUICE_CORRUPT && err && call->path && pf_is_s3_url(call->path) &&
+        op_open(call, PF_READ, NULL) == SLUICE_OK)
+        drop_damaged_copy(st_graph_volume(call->graph), err);
     if (call->graph)
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
-    if (status == SLUICE_CORRUPT && call->graph && err)
-        drop_damaged_copy(st_graph_volume(call->graph), err);
     return status;
 }
 

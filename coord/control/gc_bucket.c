@@ -14,6 +14,7 @@
 #include "coord/control/gc_job.h"
 #include "coord/lease.h"
 #include "platform/failpoint.h"
+#include "platform/sabotage.h"
 #include "store/format/json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,7 +116,7 @@ static sluice_status keep_leased(void *context, const pf_id *attempt, int64_t ta
     const collection *all = context;
     const co_objects *objects = &all->gc->objects;
     (void)err;
-    if (all->options->dry_run && is_silent(all, attempt, taken_us))
+    if ((all->options->dry_run && is_silent(all, attempt, taken_us)) || PF_SABOTAGE(leases_ignored))
         return SLUICE_OK;
     for (size_t i = 0; i < objects->count; i++)
         objects->items[i].kept |= pf_id_equal(&objects->items[i].attempt, attempt);

@@ -61,7 +61,7 @@ static sluice_status check_substitutions(co_run *run, bool *ret_hold, sluice_err
     for (uint32_t i = 0; i < delta->edit_count && status == SLUICE_OK; i++) {
         const st_edit *edit = &delta->edits[i].edit;
         st_table_list list = {0};
-        if (edit->out_count == 0 || run->request.creates || PF_SABOTAGE(substitution_not_tried))
+        if (edit->out_count == 0 || run->request.creates)
             continue;
         if (!head)
             PF_TRY(st_view_load(run->write.graph, run->log, true, &head, err));
@@ -95,11 +95,17 @@ static void restore(const publishing *state)
     run->row_block = state->before.row_block;
 }
 
+static sluice_status fail_expired(sluice_error *err)
+{
+    pf_error_clear(err);
+    return pf_fail(err, SLUICE_READ_SET_CHANGED, "gc has expired history that this write read");
+}
+
 static sluice_status publish(void *context, sluice_error *err)
 {
     publishing *state = context;
     co_run *run = state->run;
-    bool hold = true;
+    bool hold = true, gone = false;
 
     restore(state);
     state->appended = state->expired = false;
@@ -109,13 +115,16 @@ static sluice_status publish(void *context, sluice_error *err)
     state->next = CO_DONE;
     sluice_status status = run->request.creates ? co_new_publish(run, err) : co_stage_publish(run, &state->next, err);
     state->appended = st_bucket_has_changes(run->volume) && (status != SLUICE_OK || run->done);
+    if (status == SLUICE_NOT_FOUND && co_pins_expired(run->write.graph, run->lock_count, &gone, NULL) == SLUICE_OK &&
+        gone)
+        return fail_expired(err); /* the generations to arbitrate went with the base */
     if (status != SLUICE_OK || !state->appended)
         return status;
     if (run->write.attempt && !PF_SABOTAGE(lease_not_checked))
         PF_TRY(co_lease_redeem(run->write.graph, &run->write.attempt->id, err));
     PF_TRY(co_pins_expired(run->write.graph, run->lock_count, &state->expired, err));
     if (state->expired && !PF_SABOTAGE(expiry_not_checked))
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "gc has expired history that this write read");
+        return fail_expired(err);
     co_run_follow_up(run);
     return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);
 }

@@ -4,7 +4,7 @@
  *   objects/<hash>  a complete, synced copy
  *   incoming/<id>   a file being written, whose writer locks its first byte
  *   attempts/<id>/  a job's scratch files
- *   index           the bytes in objects/, then a table of last uses by hash. Its first byte locks admission
+ *   index           the bytes in objects/, then a table of last uses by hash. Byte 0 locks admission, others fetches
  *
  * Nothing here is authority. An eviction only unlinks, so open files and mappings stay valid; their space is freed when
  * they are closed. The total may be too high after a crash or a removal by hand, and each eviction counts again.
@@ -18,12 +18,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define INDEX        "index"
-#define USES_AT      4096u
-#define USE_SLOTS    65536u
-#define HASH_DIGITS  32u
-#define LOCK_WAIT_MS 2000
-#define ORPHAN_MS    60000 /* by then the writer of an incoming file has locked it */
+#define INDEX         "index"
+#define USES_AT       4096u
+#define USE_SLOTS     65536u
+#define HASH_DIGITS   32u
+#define LOCK_WAIT_MS  2000
+#define FETCH_WAIT_MS 10000
+#define ORPHAN_MS     60000 /* by then the writer of an incoming file has locked it */
 
 /* A failure of the cache must not pass for a missing or damaged file of the graph. */
 static sluice_status cache_failure(sluice_status status, sluice_error *err)
@@ -260,6 +261,22 @@ done:
     return status;
 }
 
+/* The workers of a job want the same files at the same time, so one fetches and the others wait, but not for ever. */
+static sluice_status fetch_once(bk_volume *bucket, const char *key, const char *path, pf_file **ret_file,
+                                sluice_error *err)
+{
+    const uint64_t byte = 1 + (pf_xxh64_of(path, strlen(path)) >> 2);
+    bool locked =
+        pf_lock(bucket->cache_index, byte, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(FETCH_WAIT_MS), NULL) == SLUICE_OK;
+    sluice_status status = pf_open(bucket->base.local, path, PF_READ, ret_file, NULL);
+
+    if (status != SLUICE_OK)
+        status = fetch(bucket, key, ret_file, err);
+    if (locked)
+        (void)pf_unlock(bucket->cache_index, byte, 1, NULL);
+    return status;
+}
+
 sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err)
 {
     char path[2 * BK_NAME_BYTES];
@@ -269,7 +286,7 @@ sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_fi
     if (bucket->distrusts_cache && bk_listing_first_use(bucket, key))
         (void)st_bucket_evict(&bucket->base, key);
     if (pf_open(bucket->base.local, path, PF_READ, ret_file, NULL) != SLUICE_OK)
-        return fetch(bucket, key, ret_file, err);
+        return fetch_once(bucket, key, path, ret_file, err);
     note_use(bucket, path);
     return SLUICE_OK;
 }

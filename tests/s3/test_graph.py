@@ -97,6 +97,16 @@ class Creating(GraphTest):
         self.use_proxy()
         self.init(SCHEMA, self.url("if-match"))
 
+    def test_import_creates_a_graph_unless_it_is_a_dry_run_or_fails(self):
+        words = ("import", self.url("new"), self.people(0, 20))
+        self.done(*words, "--dry-run")
+        self.refused(4, "import", self.url("new"), "P=" + self.write("bad.csv", 'id,name\n1,"a\n'))
+        self.assertEqual(self.server.sizes(self.bucket, "new/"), {})
+        self.done(*words)
+        self.done("import", self.url("new"), self.people(20, 5))
+        self.assertEqual(self.ids(graph=self.url("new")), list(range(25)))
+        self.assertFalse(os.path.exists(self.path("s3:")))
+
     def test_a_used_prefix_and_other_modes_are_refused(self):
         self.server.put(self.bucket, "data/tables/sales.csv", b"1")
         self.assertIn("not empty", self.refused(8, "init", self.url("data"), "--schema", "schema.json").err)

@@ -3,7 +3,7 @@
 import threading
 import uuid
 
-from s3.graphs import GraphTest, insert, is_swap
+from s3.graphs import SCHEMA, GraphTest, insert, is_swap
 from support.program import main
 from support.s3_proxy import in_turn
 
@@ -43,6 +43,21 @@ class Writers(GraphTest):
         self.beside("mutate", self.graph, self.records(insert(9)))
         self.assertEqual(resume().code, 0)
         self.assertEqual((self.ids(), self.ids("--branch", "b")), ([9], list(range(5))))
+        self.clean(self.graph)
+
+    def test_optimize_yields_to_a_compaction_that_merged_its_fragments(self):
+        for first in (0, 1):
+            self.load(self.people(first, 1), graph=self.graph)
+        before = self.objects()
+        for number in range(2, 200):
+            compact = self.stopped_at("publish.after_mark", "mutate", self.graph, self.records(insert(number)))
+            if self.objects() != before:
+                break
+            self.assertEqual(compact().code, 0)
+        optimize = self.stopped_at("maintain.after_edits", "optimize", self.graph)
+        self.assertEqual(compact().code, 0)
+        self.assertIn(optimize().code, (0, 3))
+        self.assertEqual(self.ids(), list(range(number + 1)))
         self.clean(self.graph)
 
     def test_a_killed_worker_or_leader_is_replaced(self):
@@ -134,6 +149,18 @@ class Collectors(GraphTest):
         self.assertEqual(resume().code, 0)
         self.assertEqual(self.ids(), [*range(10), *range(20, 30)])
         self.clean(self.graph)
+
+    def test_segments_that_are_filled_during_a_collection_stay(self):
+        self.init(SCHEMA)
+        for graph in ("G", self.graph):
+            for first in (0, 10):
+                self.load(self.people(first, 1), "--mode", "overwrite", graph=graph)
+            resume = self.stopped_at("gc.after_move", "gc", graph, "--keep", "1")
+            for number in range(100, 130):
+                self.beside("mutate", graph, self.records(insert(number, "x" * 30000)))
+            self.assertEqual(resume().code, 0)
+            self.assertEqual(self.ids("--at", "16", graph=graph), [10, *range(100, 113)])
+            self.clean(graph)
 
     def test_a_reader_overtaken_by_gc_is_told_so(self):
         self.load(self.people(0, 10), graph=self.graph)

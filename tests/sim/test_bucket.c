@@ -163,46 +163,44 @@ static void run_writer(void *context)
     run->writing--;
 }
 
-/* A generation of main that gc may be about to expire. */
-static void recent_place(st_graph *graph, char ret_place[24])
+/* Rewrites the side branch and then reverts that, which names files again that gc may have taken. */
+static sluice_status rewrite_and_revert(st_graph *graph, sluice_error *err)
 {
-    st_log *log = NULL;
-    uint64_t end = st_graph_log(graph, ST_MAIN_INCARNATION, &log, NULL) == SLUICE_OK ? st_log_end(log).number : 1;
-    (void)snprintf(ret_place, 24, "%llu", (unsigned long long)(end > 3 ? end - below(3) : end));
+    static const char text[] = "{\"op\":\"insert\",\"node\":\"Q\",\"set\":{\"n\":-1,\"text\":\"\"}}\n";
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    co_maintain_result rewritten = {0};
+    co_mutate_result added;
+    char place[PF_ID_TEXT];
+
+    PF_TRY(
+        co_mutate_text(graph, &(co_mutate_options){.branch = "side"}, &executor, text, sizeof text - 1, &added, err));
+    PF_TRY(co_mutate_text(graph, &(co_mutate_options){.branch = "side"}, &executor, text, sizeof text - 1,
+                          &(co_mutate_result){0}, err));
+    sluice_status status = co_maintain_inline(
+        graph, &(co_maintain_options){.kind = CO_OPTIMIZE, .branch = "side", .compress = true}, &rewritten, err);
+    co_maintain_result_free(&rewritten);
+    PF_TRY(status);
+    pf_id_text(&added.receipt.commit, place);
+    return co_revert(graph, &(co_revert_request){.branch = "side", .to = place, .operation = pf_id_new()},
+                     &(co_receipt){0}, err);
 }
 
 static sluice_status maintain_once(st_graph *graph, sluice_error *err)
 {
-    char place[24];
     co_branch_request branch = {.name = "side", .operation = pf_id_new()};
-    co_maintain_options optimize = {.kind = CO_OPTIMIZE};
     co_maintain_result result = {0};
-    co_receipt receipt;
-    st_snapshot *snapshot = NULL;
+    uint64_t incarnation;
 
     PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
-    recent_place(graph, place);
-    switch (below(8)) {
-    case 0:
-        return co_branch_delete(graph, &branch, &(co_branch_receipt){0}, err);
-    case 1:
-    case 2:
-        branch.at = place;
+    if (st_ref_read(graph, "side", &incarnation, NULL) != SLUICE_OK)
         return co_branch_create(graph, &branch, &(co_branch_receipt){0}, err);
-    case 3:
-    case 4: /* to a commit of main, whose files nothing else may name by then */
-        PF_TRY(st_snapshot_open(graph, NULL, place, &snapshot, err));
-        char commit[PF_ID_TEXT];
-        pf_id_text(&st_snapshot_view(snapshot)->head, commit);
-        st_snapshot_close(snapshot);
-        return co_revert(graph, &(co_revert_request){.branch = "side", .to = commit, .operation = pf_id_new()},
-                         &receipt, err);
-    default:
-        optimize.branch = below(4) == 0 ? "side" : NULL;
-        sluice_status status = co_maintain_inline(graph, &optimize, &result, err);
-        co_maintain_result_free(&result);
-        return status;
-    }
+    if (below(8) == 0)
+        return co_branch_delete(graph, &branch, &(co_branch_receipt){0}, err);
+    if (below(3) > 0)
+        return rewrite_and_revert(graph, err);
+    sluice_status status = co_maintain_inline(graph, &(co_maintain_options){.kind = CO_OPTIMIZE}, &result, err);
+    co_maintain_result_free(&result);
+    return status;
 }
 
 static void run_maintainer(void *context)
@@ -250,7 +248,7 @@ static void run_collector(void *context)
     st_graph *graph = open_graph(run, on_request);
     while (run->writing > 0) {
         sluice_error err = {0};
-        (void)after_call(run, &graph, collect(graph, 1 + below(3), below(4) == 0, &err), &err);
+        (void)after_call(run, &graph, collect(graph, below(4) ? 1 : 3, below(4) == 0, &err), &err);
         if (below(6) == 0)
             verify(run);
         on_sleep(run, pf_sim_world_now() + below(1000) * MS);
