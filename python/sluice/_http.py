@@ -7,61 +7,26 @@ import http.client
 import json
 import os
 import select
-import shutil
 import ssl
-import stat
-import tempfile
-import time
 import urllib.parse
 import uuid
 from typing import IO, Generator, Union
 
-from . import _command
-from ._local import rows_in_files
+from ._host import Host, lost, open_input
 from ._operation import Operation
-from ._sources import Input
 from ._values import Document, Path, to_json
-from .errors import SluiceError, from_document, refusal
+from .errors import refusal
 
 _EVENTS = "application/vnd.sluice.events"
 _GRAPHS = "/v1/graphs/"
 _CONNECT_SECONDS = 30
 _BLOCK = 1 << 20
-_WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
-            "checkpoint_create", "checkpoint_delete")
 _Body = list[Union[bytes, IO[bytes]]]
-
-
-def _new_id() -> str:
-    """A UUIDv7, which the host looks up faster than others."""
-    return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
-
-
-def _open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes]]:
-    """A name that gives the format, and a regular file."""
-    def scratch() -> IO[bytes]:
-        return files.enter_context(tempfile.TemporaryFile(dir=_command.scratch_directory()))
-
-    if not isinstance(given.rows, str):
-        file = scratch()
-        _command._spool(given, file)
-        return "stream.arrows", file
-    try:
-        source = files.enter_context(open(given.rows, "rb"))
-    except OSError as error:
-        raise refusal("PERMISSION" if isinstance(error, PermissionError) else "USAGE", "an input cannot be opened",
-                      text=f"{given.rows}: {error.strerror}") from None
-    if stat.S_ISREG(os.fstat(source.fileno()).st_mode):
-        return os.path.basename(given.rows), source
-    file = scratch()
-    shutil.copyfileobj(source, file)
-    file.flush()
-    return os.path.basename(given.rows), file
 
 
 def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document, str, _Body]:
     """The query, the Content-Type and the body."""
-    fields = {name: value for name, value in operation.request.items() if value is not None and value is not False}
+    fields = operation.fields
     if "text" in fields:
         return fields, "application/octet-stream", [fields.pop("text").encode()]
     if operation.name != "load":
@@ -71,7 +36,7 @@ def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document
     boundary = uuid.uuid4().hex
     body: _Body = []
     for given in operation.inputs:
-        name, file = _open_input(given, files)
+        name, file = open_input(given, files)
         type, name = (text.translate({10: "%0A", 13: "%0D", 34: "%22"}) for text in (given.type, name))
         head = f'--{boundary}\r\nContent-Disposition: form-data; name="{type}"; filename="{name}"\r\n\r\n'
         body += [head.encode(errors="replace"), file, b"\r\n"]
@@ -119,7 +84,7 @@ def _frames(response: http.client.HTTPResponse, operation: Operation) -> Generat
     raise http.client.HTTPException("the response is truncated")
 
 
-class Host:
+class HttpHost(Host):
     def __init__(self, url: str, token: str, ca_file: Path | None) -> None:
         parts = urllib.parse.urlsplit(url)
         prefix, _, name = parts.path.rstrip("/").rpartition("/")
@@ -132,11 +97,10 @@ class Host:
         self._tls = ssl.create_default_context(cafile=ca_file) if parts.scheme == "https" else None
         self._headers = {"Authorization": "Bearer " + token, "Accept": _EVENTS + "; progress=true"}
         self._idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the process that opened each
-        self.environment = {"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})}
-        self.closed = False
+        super().__init__({"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})})
 
     def close(self) -> None:
-        self.closed = True
+        super().close()
         with contextlib.suppress(IndexError):
             while True:
                 self._idle.pop()[1].close()
@@ -162,46 +126,19 @@ class Host:
         connection.sock.settimeout(None)  # a job may take long
         return connection
 
-    def stream(self, operation: Operation) -> Generator[bytes, None, None]:
-        """The output in pieces. Closing the generator early cancels a read."""
-        if operation.request.get("workers") == 0:
-            del operation.request["workers"]
-        if operation.name in _WITH_ID:
-            operation.request.setdefault("op_id", _new_id())
-        with rows_in_files(operation), contextlib.ExitStack() as files:
-            query, content_type, body = _encode(operation, files)
-            target = f"{self._path}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
-            connection, last = self._connection(), None
-            try:
-                _send(connection, target, {**self._headers, "Content-Type": content_type}, body)
-                with connection.getresponse() as response:
-                    last = yield from _frames(response, operation)
-            except (ConnectionError, TimeoutError, ssl.SSLError, http.client.HTTPException) as error:
-                raise _lost(operation, error) from error
-            finally:
-                if last and last["event"] == "end" and connection.sock and not self.closed:
-                    self._idle.append((os.getpid(), connection))
-                else:
-                    connection.close()
-        if last["event"] == "error":
-            raise from_document(last)
-
-    def run(self, operation: Operation) -> Operation:
-        pieces: list[bytes] = []
+    def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
+        query, content_type, body = _encode(operation, files)
+        target = f"{self._path}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
+        connection, last = self._connection(), None
         try:
-            with contextlib.closing(self.stream(operation)) as output:
-                pieces.extend(output)
-        except SluiceError as error:
-            if pieces and error.code in ("MERGE_CONFLICT", "CORRUPT") and operation.name in ("merge", "verify"):
-                error.report = json.loads(b"".join(pieces))
-            raise
-        operation.output = b"".join(pieces)
-        return operation
-
-
-def _lost(operation: Operation, error: Exception) -> SluiceError:
-    writes = operation.name in (*_WITH_ID, "gc", "recover")
-    return SluiceError({"code": "IO", "message": "the request to the host failed",
-                        "text": f"the request to the host failed: {error}", "committed": None if writes else False,
-                        "acknowledged": None if writes else False, "operation_id": operation.request.get("op_id"),
-                        "hint": "retry with this error's operation_id to learn the outcome" if writes else ""})
+            _send(connection, target, {**self._headers, "Content-Type": content_type}, body)
+            with connection.getresponse() as response:
+                last = yield from _frames(response, operation)
+        except (ConnectionError, TimeoutError, ssl.SSLError, http.client.HTTPException) as error:
+            raise lost(operation, error) from error
+        finally:
+            if last and last["event"] == "end" and connection.sock and not self.closed:
+                self._idle.append((os.getpid(), connection))
+            else:
+                connection.close()
+        return last

@@ -11,6 +11,8 @@ from ._values import Document, from_microseconds
 from .results import Receipt, Reject
 
 Progress = Callable[[int, int], Any]
+WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
+           "checkpoint_create", "checkpoint_delete")
 
 
 @dataclasses.dataclass
@@ -35,6 +37,15 @@ class Operation:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:
             self.progress(event["rows" if "rows" in event else "done"], event["bytes"])
+
+    @property
+    def writes(self) -> bool:
+        return self.name in (*WITH_ID, "gc", "recover")
+
+    @property
+    def fields(self) -> Document:
+        """A copy of the request without its defaults."""
+        return {name: value for name, value in self.request.items() if value is not None and value is not False}
 
     @property
     def document(self) -> Document:

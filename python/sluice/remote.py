@@ -28,24 +28,31 @@ from .table import Table
 if TYPE_CHECKING:
     import pyarrow
 
-    from ._http import Host
+    from ._host import Host
 
 _POLL_SECONDS = 0.25
 _READ_AHEAD = 1000
 _OPEN_INPUTS = 128
 
 
-def connect(url: str, *, token: str | None = None, ca_file: Path | None = None) -> Graph:
+def connect(url: str, *, token: str | None = None, ca_file: Path | None = None, socket: Path | None = None) -> Graph:
     """Opens the graph at https://HOST:PORT/v1/graphs/NAME. The default token is SLUICE_TOKEN.
 
-    `ca_file` holds the certificates to trust instead of the system's.
+    `ca_file` holds the certificates to trust instead of the system's. On the host's machine, `url` may be the graph's
+    name instead, with the control socket in `socket` or SLUICE_SOCKET; that needs no token.
     """
-    from ._http import Host  # its imports would slow down every `import sluice`
+    from ._http import HttpHost  # their imports would slow down every `import sluice`
+    from ._socket import SocketHost
 
+    socket = socket or os.environ.get("SLUICE_SOCKET")
     token = token or os.environ.get("SLUICE_TOKEN")
-    if not token:
-        raise refusal("PERMISSION", "a graph at a URL needs a token", "pass token=, or set SLUICE_TOKEN")
-    graph = RemoteGraph(Host(url, token, ca_file), url)
+    if socket and "://" not in url:
+        graph: RemoteGraph = SocketGraph(SocketHost(socket, url), url)
+    elif token:
+        graph = RemoteGraph(HttpHost(url, token, ca_file), url)
+    else:
+        raise refusal("PERMISSION", "a graph at a URL needs a token",
+                      "pass token=, or set SLUICE_TOKEN; a graph's name needs socket= or SLUICE_SOCKET")
     graph._run("snapshot")  # so that a wrong URL or token fails here
     return graph
 
@@ -80,27 +87,30 @@ class RemoteGraph(Graph):
         if name == "export":
             return self._run_on_copy(name, fields.pop("directory"), fields)
         operation = Operation(name, fields, resolve(data), actor, progress, rejects)
-        if "plan" not in fields and len(operation.inputs) <= _OPEN_INPUTS:
+        if not self._needs_command(operation):
             return self._open_host().run(operation)
-        # The command finds the files of a plan, and does not hold all inputs open.
         if fields.get("workers") == 0:
             del fields["workers"]
         with rows_in_files(operation):
             _command.run(operation, self.path, self._environment())
         return operation
 
+    def _needs_command(self, operation: Operation) -> bool:
+        """The command finds the files of a plan, and does not hold all inputs open."""
+        return "plan" in operation.request or len(operation.inputs) > _OPEN_INPUTS
+
     def _environment(self) -> dict[str, str]:
         return self._open_host().environment
 
-    def _run_on_copy(self, name: str, destination: Path, fields: Document) -> Operation:
+    def _run_on_copy(self, name: str, destination: Path, fields: Document, cwd: str | None = None) -> Operation:
         """The command fetches a copy of the graph and works from that."""
         command = _command.find()
         if command is None:
-            raise refusal("NOT_FOUND", f"{name} from a URL needs the sluice command", "install the package with pip")
+            raise refusal("NOT_FOUND", f"{name} from a host needs the sluice command", "install the package with pip")
         flags = ["--" + field.replace("_", "-") + ("" if value is True else f"={value}")
                  for field, value in fields.items() if value is not False]
         done = subprocess.run([command, name, "--json", *flags, "--", self.path, destination], capture_output=True,
-                              env={**os.environ, **self._environment()})
+                              env={**os.environ, **self._open_host().environment}, cwd=cwd)
         if done.returncode == 0:
             return Operation(name, fields, output=done.stdout)
         error = json.loads(done.stdout)["error"] if done.stdout else {"code": "INTERNAL", "message": f"{name} failed"}
@@ -125,6 +135,21 @@ class RemoteGraph(Graph):
 
     def changes(self, since: Place | None = None, *, branch: str | None = None) -> Feed:
         return RemoteFeed(self._open_host(), branch, since)
+
+
+class SocketGraph(RemoteGraph):
+    """A graph on a host of this machine. `path` is its name there, which the command could take for a directory."""
+
+    def _needs_command(self, operation: Operation) -> bool:
+        return False
+
+    def _environment(self) -> dict[str, str]:
+        raise refusal("USAGE", "import_graph does not use a host's socket",
+                      "run `sluice import` with SLUICE_SOCKET, or connect to the host's URL")
+
+    def _run_on_copy(self, name: str, destination: Path, fields: Document, cwd: str | None = None) -> Operation:
+        with tempfile.TemporaryDirectory() as empty:
+            return super()._run_on_copy(name, os.path.abspath(destination), fields, empty)
 
 
 class RemoteSnapshot(Snapshot):

@@ -58,8 +58,35 @@ class Connect(ApiTest):
             remote.load({"P": parts}, mode="overwrite")
             self.assertEqual(remote.count("P"), count)
 
+    def open_by_name(self):
+        self.graphs("G")
+        self.configure({"path": "G", "name": "people"})
+        self.serve()
+        return sluice.connect("people", socket=self.socket_path)
+
+    def test_the_socket_takes_plans_many_files_and_large_batches(self):
+        remote = self.open_by_name()
+        parts = [self.path(self.write("%d.csv" % key, rows(key, 1))) for key in range(70)]
+        frames = [pyarrow.table({"id": [key]}) for key in (70, 71)]
+        self.assertEqual(remote.load({"P": [frames[0], *parts, frames[1]]}).inserted, 72)
+        other = self.path(self.write("other.csv", "a\n72\n"))
+        plan = self.write("plan", {"inputs": [{"file": other, "mappings": [{"type": "P", "columns": {"id": "a"}}]}]})
+        self.assertEqual(remote.load({}, plan=self.path(plan)).inserted, 1)
+        self.assertEqual(remote.mutate(update(1, v="\u00e9" * 700000)).updated, 1)
+        self.assertEqual((self.keys(), remote.get("P", 1)["v"]), (list(range(73)), "\u00e9" * 700000))
+        self.assertEqual(self.code(sluice.connect, "absent", socket=self.socket_path), "NOT_FOUND")
+        self.assertEqual(self.code(sluice.import_graph, remote, other), "USAGE")
+        self.end()
+        self.assertEqual(self.code(remote.count, "P"), "IO")
+
     def test_methods_agree_with_a_local_graph(self):
-        remote, rejects = self.open(), []
+        self.check_methods(self.open())
+
+    def test_methods_agree_through_the_socket(self):
+        self.check_methods(self.open_by_name())
+
+    def check_methods(self, remote):
+        rejects = []
         remote.apply_schema(SCHEMA)
         sources = {
             "P": self.path(self.write("p.csv", rows(0, 5) + "x,bad\n")),

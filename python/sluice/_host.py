@@ -1,0 +1,93 @@
+"""What the transports to a host share: _http.py and _socket.py."""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import json
+import os
+import shutil
+import stat
+import tempfile
+import time
+import uuid
+from typing import IO, Generator
+
+from . import _command
+from ._local import rows_in_files
+from ._operation import WITH_ID, Operation
+from ._sources import Input
+from ._values import Document
+from .errors import SluiceError, from_document, refusal
+
+
+def _new_id() -> str:
+    """A UUIDv7, which the host looks up faster than others."""
+    return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
+
+
+def scratch_file(files: contextlib.ExitStack) -> IO[bytes]:
+    return files.enter_context(tempfile.TemporaryFile(dir=_command.scratch_directory()))
+
+
+def open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes]]:
+    """A name that gives the format, and a regular file."""
+    if not isinstance(given.rows, str):
+        file = scratch_file(files)
+        _command._spool(given, file)
+        return "stream.arrows", file
+    try:
+        source = files.enter_context(open(given.rows, "rb"))
+    except OSError as error:
+        raise refusal("PERMISSION" if isinstance(error, PermissionError) else "USAGE", "an input cannot be opened",
+                      text=f"{given.rows}: {error.strerror}") from None
+    if stat.S_ISREG(os.fstat(source.fileno()).st_mode):
+        return os.path.basename(given.rows), source
+    file = scratch_file(files)
+    shutil.copyfileobj(source, file)
+    file.flush()
+    return os.path.basename(given.rows), file
+
+
+class Host(abc.ABC):
+    def __init__(self, environment: dict[str, str]) -> None:
+        self.environment = environment  # with which the command reaches the same host
+        self.closed = False
+
+    def close(self) -> None:
+        self.closed = True
+
+    @abc.abstractmethod
+    def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
+        """Yields the output, and returns the last event, "end" or "error"."""
+
+    def stream(self, operation: Operation) -> Generator[bytes, None, None]:
+        """The output in pieces. Closing the generator early cancels a read."""
+        if operation.request.get("workers") == 0:
+            del operation.request["workers"]
+        if operation.name in WITH_ID:
+            operation.request.setdefault("op_id", _new_id())
+        with rows_in_files(operation), contextlib.ExitStack() as files:
+            last = yield from self._exchange(operation, files)
+        if last["event"] == "error":
+            raise from_document(last)
+
+    def run(self, operation: Operation) -> Operation:
+        pieces: list[bytes] = []
+        try:
+            with contextlib.closing(self.stream(operation)) as output:
+                pieces.extend(output)
+        except SluiceError as error:
+            if pieces and error.code in ("MERGE_CONFLICT", "CORRUPT") and operation.name in ("merge", "verify"):
+                error.report = json.loads(b"".join(pieces))
+            raise
+        operation.output = b"".join(pieces)
+        return operation
+
+
+def lost(operation: Operation, error: Exception) -> SluiceError:
+    writes = operation.writes
+    return SluiceError({"code": "IO", "message": "the request to the host failed",
+                        "text": f"the request to the host failed: {error}", "committed": None if writes else False,
+                        "acknowledged": None if writes else False, "operation_id": operation.request.get("op_id"),
+                        "hint": "retry with this error's operation_id to learn the outcome" if writes else ""})

@@ -1,0 +1,126 @@
+"""Runs operations on a host through its control socket (docs/hosting.md), each on a connection of its own."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import json
+import os
+import shutil
+import socket
+from typing import IO, Generator
+
+from ._host import Host, lost, open_input, scratch_file
+from ._operation import Operation
+from ._sources import Input
+from ._values import Document, Path, to_json
+from .errors import refusal
+
+_INLINE_CHARACTERS = 64 << 10  # escaped, they still fit a request's line
+_LINE_BYTES = 1 << 20
+_SEPARATE_INPUTS = 56  # a request carries at most 64 descriptors
+_BUNDLE = "<bundle>"
+
+
+def _inputs_of_plan(path: str) -> list[Input]:
+    try:
+        with open(path, "rb") as file:
+            return [Input("", str(entry["file"])) for entry in json.load(file)["inputs"]]
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise refusal("INPUT_SYNTAX", "the plan is invalid", text=f"{path}: {error!r}") from None
+
+
+def _attach(operation: Operation, params: Document, files: contextlib.ExitStack) -> dict[str, IO[bytes]]:
+    """Completes `params`, and returns the files to send by their labels."""
+    request, sent = params["request"], {}
+    if len(request.get("text", "")) > _INLINE_CHARACTERS:
+        request["file"] = "batch"
+        sent["batch"] = scratch_file(files)
+        sent["batch"].write(request.pop("text").encode())
+    inputs = operation.inputs
+    if "plan" in request:
+        inputs = inputs or _inputs_of_plan(request["plan"])
+        sent["plan"] = open_input(Input("", os.fspath(request["plan"])), files)[1]
+        request["plan"] = "plan"
+    labels = {_BUNDLE, *sent}
+    for number, given in enumerate(inputs):
+        with contextlib.ExitStack() as own:
+            name, file = open_input(given, files if number < _SEPARATE_INPUTS else own)
+            label = f"{number}/{name}" if name in labels or "=" in name else name
+            labels.add(label)
+            request.setdefault("inputs", []).append(f"{given.type}={label}" if given.type else label)
+            if number < _SEPARATE_INPUTS:
+                sent[label] = file
+                continue
+            if _BUNDLE not in sent:
+                sent[_BUNDLE] = scratch_file(files)
+            file.seek(0)
+            shutil.copyfileobj(file, sent[_BUNDLE])
+            params.setdefault("bundle", []).append({"name": label, "bytes": file.tell()})
+    for file in sent.values():
+        file.flush()
+        os.lseek(file.fileno(), 0, os.SEEK_SET)
+    params["inputs"] = list(sent)
+    return sent
+
+
+def _follow(messages: IO[bytes], operation: Operation) -> Generator[bytes, None, Document]:
+    """Yields the output, and returns the last event. A write may be run again, so its output waits for its end."""
+    held: list[bytes] = []
+    attempt, events, last = 0, "", {"event": "end"}
+    for line in messages:
+        if not line.endswith(b"\n"):
+            break
+        message = json.loads(line)
+        if "error" in message:
+            error = message["error"]
+            return {**error.get("data", {"code": "USAGE", "message": error["message"]}), "event": "error"}
+        said = message.get("params") or message["result"]
+        if said.get("attempt", attempt) != attempt:
+            attempt, held, events, last = said["attempt"], [], "", {"event": "end"}
+        text = said.get("text", "")
+        if said.get("stream") == 2 or "stderr" in said:
+            *whole, events = (events + said.get("stderr", text)).split("\n")
+            for event in (json.loads(each) for each in whole if each.startswith('{"event":')):
+                if event["event"] == "error":
+                    last = event
+                else:
+                    operation.on_event(event)
+        if said.get("stream") != 2:
+            held.append(base64.b64decode(said["base64"]) if "base64" in said else said.get("stdout", text).encode())
+        if "result" in message or not operation.writes:
+            yield from filter(None, held)
+            held = []
+        if "result" in message:
+            if said["exit"] != 0 and last["event"] == "end":
+                raise ConnectionError(f"the job failed with {said['code']}, and its error was lost")
+            return last
+    raise ConnectionError("the supervisor closed the connection")
+
+
+class SocketHost(Host):
+    def __init__(self, path: Path, graph: str) -> None:
+        super().__init__({"SLUICE_SOCKET": os.path.abspath(path)})
+        self._graph = graph
+
+    def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
+        params = {"graph": self._graph, "operation": operation.name, "request": operation.fields, "stream": True,
+                  "binary": True, "progress": True}
+        descriptors = [file.fileno() for file in _attach(operation, params, files).values()]
+        line = (to_json({"jsonrpc": "2.0", "id": 1, "method": "submit", "params": params}) + "\n").encode()
+        if len(line) >= _LINE_BYTES:
+            raise refusal("RESOURCE_LIMIT", f"a request has at most {_LINE_BYTES} bytes as JSON")
+        connection = files.enter_context(socket.socket(socket.AF_UNIX))
+        try:
+            connection.connect(self.environment["SLUICE_SOCKET"])
+        except OSError as error:
+            raise refusal("PERMISSION" if isinstance(error, PermissionError) else "IO", "the host cannot be reached",
+                          "check the socket's path and mode, and that the host is running",
+                          f"the host cannot be reached: {error}") from error
+        try:
+            rest = line[socket.send_fds(connection, [line], descriptors) if descriptors else 0:]
+            if rest:
+                connection.sendall(rest)
+            return (yield from _follow(files.enter_context(connection.makefile("rb")), operation))
+        except ConnectionError as error:
+            raise lost(operation, error) from error
