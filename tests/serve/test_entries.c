@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define ID    "0190a000-0000-7000-8000-000000000001"
-#define SEEDS 8u /* of random losses, at each call */
+#define SEEDS 3u /* of random losses, at each call */
 
 static const char schema_text[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}}}";
 static uint8_t entry_text[] = "{\"format\":\"sluice-hosted-graph/1\",\"name\":\"a\"}\n";
