@@ -72,7 +72,10 @@ struct mut_type {
     st_column_spec *key_specs; /* of the members: the columns', or one row id */
     st_column_builder **keys;  /* the keys of objects and of what is sought, in step */
     uint32_t key_members;      /* key_count, or 1 */
-    mut_object **slots;        /* by key */
+    st_column_builder **rows;  /* of new fragments: per column, then _row_id and _commit; each made on demand */
+    bool ready;                /* all of these are set up */
+    /* The members above outlast a small plan. */
+    mut_object **slots; /* by key */
     uint32_t slot_count, named_count;
     mut_object **objects; /* all, in the order in which they were met */
     uint32_t object_count, object_room;
@@ -96,6 +99,7 @@ typedef struct mut_job {
     st_snapshot
         *rows; /* the base, or the base under the schema below where the write changes it (merge); NULL: the base */
     const st_schema *schema;
+    struct mut_model *model; /* owns `types` */
     mut_type *types;
     struct mut_chunk *chunks; /* hold the objects; the newest first */
     uint32_t type_count;
@@ -141,8 +145,14 @@ void mut_key_text(const mut_object *object, char *ret_text, size_t room);
 /* ---- mutate_model.c ---- */
 
 #define MUT_NO_VALUE UINT64_MAX
-sluice_status mut_model_make(mut_job *job, sluice_error *err);
+/* `lasting`, if not NULL, is the job's schema. Then freeing leaves the types of a small plan with the handle, since setting
+ * them up (patterns above all) costs more than a row does. */
+sluice_status mut_model_make(mut_job *job, st_schema *lasting, sluice_error *err);
 void mut_model_free(mut_job *job);
+static inline bool mut_builder_is_small(const st_column_builder *builder) /* enough to keep */
+{
+    return builder->capacity <= 64 && builder->data_capacity <= 16384;
+}
 /* Sets a type up, once. */
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err);
 mut_type *mut_type_find(mut_job *job, const char *name);

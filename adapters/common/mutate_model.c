@@ -47,7 +47,8 @@ static sluice_status make_type(mut_job *job, mut_type *type, sluice_error *err)
     PF_TRY(st_type_columns(job->schema, type->def, &type->specs, &type->count, err));
     type->pool = calloc((size_t)type->count + 1, sizeof(st_column_builder *));
     type->checks = calloc((size_t)type->count + 1, sizeof(*type->checks));
-    if (!type->pool || !type->checks)
+    type->rows = calloc((size_t)type->count + 2, sizeof(st_column_builder *));
+    if (!type->pool || !type->checks || !type->rows)
         return pf_fail_memory(err);
     PF_TRY(make_key(type, err));
     for (uint32_t i = 0; i < type->count; i++) {
@@ -56,20 +57,97 @@ static sluice_status make_type(mut_job *job, mut_type *type, sluice_error *err)
         PF_TRY(wk_check_make(property, type->specs[i].type, property == NULL || is_key_column(type, i),
                              &type->checks[i], err));
     }
+    type->ready = true;
     return SLUICE_OK;
 }
 
-sluice_status mut_model_make(mut_job *job, sluice_error *err)
+typedef struct mut_model {
+    st_schema *schema; /* shared; NULL: the model is not to be kept */
+    uint32_t count;
+    mut_type types[];
+} mut_model;
+
+static void clear_objects(mut_type *type)
 {
-    job->types = calloc((size_t)job->schema->type_count + 1, sizeof(*job->types));
-    if (!job->types)
-        return pf_fail_memory(err);
-    job->type_count = job->schema->type_count;
-    for (uint32_t i = 0; i < job->type_count; i++) {
-        mut_type *type = &job->types[i];
-        type->def = &job->schema->types[i];
-        type->ends = type->def->edge ? 2 : 0;
+    free(type->objects);
+    pf_buffer_free(&type->detaching);
+    st_row_set_free(type->loaded);
+    st_row_set_free(type->detached);
+    st_row_set_free(type->deleted_ids);
+    free(type->slots);
+    memset(&type->slots, 0, sizeof *type - offsetof(mut_type, slots));
+}
+
+static void clear_type(mut_type *type)
+{
+    clear_objects(type);
+    for (uint32_t i = 0; type->pool && i < type->count; i++)
+        st_column_builder_free(type->pool[i]);
+    for (uint32_t i = 0; type->rows && i < type->count + 2; i++)
+        st_column_builder_free(type->rows[i]);
+    for (uint32_t i = 0; type->checks && i < type->count; i++)
+        wk_check_free(&type->checks[i]);
+    for (uint32_t i = 0; type->keys && i < type->key_members; i++)
+        st_column_builder_free(type->keys[i]);
+    free(type->pool);
+    free(type->rows);
+    free(type->checks);
+    free(type->keys);
+    free(type->key_specs); /* the columns' */
+    st_type_columns_free(type->specs, type->count);
+    *type = (mut_type){.def = type->def, .ends = type->ends};
+}
+
+static bool empty_small_builders(st_column_builder **builders, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (!mut_builder_is_small(builders[i]))
+            return false;
+        st_builder_truncate(builders[i], 0);
     }
+    return true;
+}
+
+static void release_model(void *data)
+{
+    mut_model *model = data;
+    for (uint32_t i = 0; i < model->count; i++)
+        clear_type(&model->types[i]);
+    st_schema_free(model->schema);
+    free(model);
+}
+
+static void keep_model(st_graph *graph, mut_model *model)
+{
+    for (mut_type *type = model->types; type < model->types + model->count; type++) {
+        if (type->ready && empty_small_builders(type->pool, type->count) &&
+            empty_small_builders(type->keys, type->key_members))
+            clear_objects(type);
+        else
+            clear_type(type);
+    }
+    *st_graph_kept(graph, ST_KEPT_MODEL) = (st_kept){model, release_model};
+}
+
+sluice_status mut_model_make(mut_job *job, st_schema *lasting, sluice_error *err)
+{
+    st_kept *kept = st_graph_kept(job->graph, ST_KEPT_MODEL);
+    mut_model *model = kept->data;
+    *kept = (st_kept){0};
+    if (!model || model->schema != lasting) {
+        if (model)
+            release_model(model);
+        model = calloc(1, sizeof *model + job->schema->type_count * sizeof *model->types);
+        if (!model)
+            return pf_fail_memory(err);
+        model->schema = lasting ? st_schema_share(lasting) : NULL;
+        model->count = job->schema->type_count;
+        for (uint32_t i = 0; i < model->count; i++)
+            model->types[i] = (mut_type){.def = &job->schema->types[i], .ends = job->schema->types[i].edge ? 2 : 0};
+    }
+    job->model = model;
+    job->types = model->types;
+    job->type_count = job->schema->type_count;
     return SLUICE_OK;
 }
 
@@ -96,35 +174,16 @@ static void *allocate(mut_job *job, size_t bytes)
     return chunk->words + chunk->used - words;
 }
 
-static void free_type(mut_type *type)
-{
-    free(type->objects);
-    pf_buffer_free(&type->detaching);
-    st_row_set_free(type->loaded);
-    st_row_set_free(type->detached);
-    st_row_set_free(type->deleted_ids);
-    free(type->slots);
-    for (uint32_t i = 0; type->pool && i < type->count; i++)
-        st_column_builder_free(type->pool[i]);
-    for (uint32_t i = 0; type->checks && i < type->count; i++)
-        wk_check_free(&type->checks[i]);
-    for (uint32_t i = 0; type->keys && i < type->key_members; i++)
-        st_column_builder_free(type->keys[i]);
-    free(type->pool);
-    free(type->checks);
-    free(type->keys);
-    free(type->key_specs); /* the columns' */
-    st_type_columns_free(type->specs, type->count);
-}
-
 void mut_model_free(mut_job *job)
 {
-    for (uint32_t i = 0; job->types && i < job->type_count; i++)
-        free_type(&job->types[i]);
+    if (job->model && job->model->schema && !st_graph_kept(job->graph, ST_KEPT_MODEL)->data)
+        keep_model(job->graph, job->model);
+    else if (job->model)
+        release_model(job->model);
     for (mut_chunk *chunk; (chunk = job->chunks) != NULL; free(chunk))
         job->chunks = chunk->older;
-    free(job->types);
     free(job->lines);
+    job->model = NULL;
     job->types = NULL;
     job->lines = NULL;
     job->line_room = job->record = 0;

@@ -96,28 +96,33 @@ typedef struct row_columns {
     uint32_t count;
 } row_columns;
 
+/* The builders are the type's. */
 static sluice_status columns_make(const mut_type *type, bool ids, row_columns *ret, sluice_error *err)
 {
     static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
-    ret->specs = calloc((size_t)type->count + 2, sizeof(*ret->specs));
-    ret->builders = calloc((size_t)type->count + 2, sizeof(st_column_builder *));
-    ret->views = calloc((size_t)type->count + 2, sizeof(*ret->views));
-    if (!ret->specs || !ret->builders || !ret->views)
+    ret->specs = malloc(((size_t)type->count + 2) * sizeof(*ret->specs));
+    ret->views = malloc(((size_t)type->count + 2) * sizeof(*ret->views));
+    ret->builders = type->rows;
+    if (!ret->specs || !ret->views)
         return pf_fail_memory(err);
     memcpy(ret->specs, type->specs, type->count * sizeof(*ret->specs));
     ret->specs[type->count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
     ret->specs[type->count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
     ret->count = type->count + (ids ? 2 : 0);
     for (uint32_t i = 0; i < ret->count; i++)
-        PF_TRY(st_column_builder_new(&ret->specs[i], &ret->builders[i], err));
+        if (!ret->builders[i])
+            PF_TRY(st_column_builder_new(&ret->specs[i], &ret->builders[i], err));
     return SLUICE_OK;
 }
 
 static void columns_free(row_columns *columns)
 {
-    for (uint32_t i = 0; columns->builders && i < columns->count; i++)
+    for (uint32_t i = 0; i < columns->count; i++) {
+        if (!columns->builders[i] || mut_builder_is_small(columns->builders[i]))
+            continue;
         st_column_builder_free(columns->builders[i]);
-    free(columns->builders);
+        columns->builders[i] = NULL;
+    }
     free(columns->views);
     free(columns->specs);
 }

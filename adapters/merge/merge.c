@@ -194,7 +194,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     else if (status == SLUICE_OK)
         status = mrg_merge_schema(job, err);
     if (status == SLUICE_OK)
-        status = mut_model_make(&job->mut, err);
+        status = mut_model_make(&job->mut, NULL, err);
     return status == SLUICE_OK ? plan_rows(job, write, err) : status;
 }
 

@@ -51,7 +51,7 @@ sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
     job->write = write;
     job->graph = write->graph;
     job->schema = st_snapshot_view(write->base)->schema;
-    PF_TRY(mut_model_make(job, err));
+    PF_TRY(mut_model_make(job, st_snapshot_view(write->base)->schema, err));
     PF_TRY(mut_apply(input, err));
     PF_TRY(judge(input, err));
     PF_TRY(mut_check(job, err));
