@@ -224,6 +224,8 @@ static sluice_status pass(co_run *run, co_next *ret_next, sluice_error *err)
         PF_TRY(co_combine_enter(run, err));
     if (run->done)
         return SLUICE_OK;
+    if (!run->graph_locks)
+        PF_TRY(co_locks_open(run->write.graph, "locks/graph", &run->graph_locks, err));
     PF_TRY(admit(run, err));
     PF_TRY(co_stage_barrier(run, err));
     co_run_enter(run, SLUICE_PHASE_PREPARE);
@@ -457,9 +459,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     /* Staged names carry the plan's number; a conductor that takes over from a dead one must not meet its names. */
     run.write.plan_number = attempt ? (uint32_t)pf_random_u64() & 0x7fffff00u : 0;
 
-    sluice_status status = co_locks_open(graph, "locks/graph", &run.graph_locks, err);
-    if (status == SLUICE_OK && st_is_bucket(run.volume))
-        status = co_swap_begin(&run, err);
+    sluice_status status = st_is_bucket(run.volume) ? co_swap_begin(&run, err) : SLUICE_OK;
     if (status == SLUICE_OK)
         status = co_epochs_void(graph, executor, co_run_deadline(&run), err);
     if (status == SLUICE_OK)

@@ -31,13 +31,12 @@ void pf_file_futex_close(pf_file_futex *futex)
     futex->word = NULL;
 }
 
-void pf_file_futex_wait(const pf_file_futex *futex, uint32_t value, pf_deadline deadline)
+void pf_file_futex_wait(const pf_file_futex *futex, uint32_t value, uint32_t bits, pf_deadline deadline)
 {
     struct timespec until = {.tv_sec = deadline.monotonic_ns / 1000000000,
                              .tv_nsec = deadline.monotonic_ns % 1000000000};
-    if (futex->word &&
-        (syscall(SYS_futex, futex->word, FUTEX_WAIT_BITSET, value, &until, NULL, FUTEX_BITSET_MATCH_ANY) == 0 ||
-         errno == EAGAIN || errno == EINTR || errno == ETIMEDOUT))
+    if (futex->word && (syscall(SYS_futex, futex->word, FUTEX_WAIT_BITSET, value, &until, NULL, bits) == 0 ||
+                        errno == EAGAIN || errno == EINTR || errno == ETIMEDOUT))
         return;
     const pf_world *world = pf_world_now();
     if (world->word_wait) /* simulated: any unlock wakes it */
@@ -46,8 +45,8 @@ void pf_file_futex_wait(const pf_file_futex *futex, uint32_t value, pf_deadline 
         pf_sleep_until(deadline.monotonic_ns);
 }
 
-void pf_file_futex_wake(const pf_file_futex *futex)
+void pf_file_futex_wake(const pf_file_futex *futex, uint32_t bits)
 {
-    if (futex->word) /* after a failure, sleepers wake at their deadlines */
-        (void)syscall(SYS_futex, futex->word, FUTEX_WAKE, INT32_MAX, NULL, NULL, 0);
+    if (futex->word && bits != 0) /* after a failure, sleepers wake at their deadlines */
+        (void)syscall(SYS_futex, futex->word, FUTEX_WAKE_BITSET, INT32_MAX, NULL, NULL, bits);
 }

@@ -13,8 +13,8 @@ typedef struct pf_file_futex {
 
 sluice_status pf_file_futex_open(pf_volume *volume, const char *path, pf_file_futex *ret_futex, sluice_error *err);
 void pf_file_futex_close(pf_file_futex *futex); /* safe on a zeroed one */
-/* Sleeps while the word equals `value`, until a wake or the deadline. May return early. */
-void pf_file_futex_wait(const pf_file_futex *futex, uint32_t value, pf_deadline deadline);
-void pf_file_futex_wake(const pf_file_futex *futex);
+/* Sleeps while the word equals `value`, until a wake that has one of its `bits`, or the deadline. May return early. */
+void pf_file_futex_wait(const pf_file_futex *futex, uint32_t value, uint32_t bits, pf_deadline deadline);
+void pf_file_futex_wake(const pf_file_futex *futex, uint32_t bits);
 
 #endif

@@ -110,7 +110,7 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
         if (is_leased(queue))
             until.monotonic_ns = queue->board.lease_ns;
         until.monotonic_ns += queue->slot * STAGGER_NS;
-        pf_file_futex_wait(&queue->futex, queue->board.round, until);
+        pf_file_futex_wait(&queue->futex, queue->board.round, co_queue_wake_bit(queue->slot), until);
     }
 }
 

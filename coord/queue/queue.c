@@ -164,6 +164,7 @@ void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply)
 {
     reply.check = checksum(&reply, sizeof reply);
     queue->board.replies[slot] = reply;
+    queue->replied |= co_queue_wake_bit(slot);
     if (queue->reply_count <= slot)
         queue->reply_count = slot + 1;
 }
@@ -181,6 +182,8 @@ sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *e
     board->lease_ns = lease_ns;
     PF_TRY(pf_write(queue->file, 0, board, offsetof(co_queue_board, tokens), err));
     PF_TRY(co_queue_unlead(queue, err));
-    pf_file_futex_wake(&queue->futex);
+    /* A leader that comes back serves the others without waking them first. */
+    pf_file_futex_wake(&queue->futex, lease_ns > 0 ? queue->replied : UINT32_MAX);
+    queue->replied = 0;
     return SLUICE_OK;
 }

@@ -57,8 +57,14 @@ typedef struct co_queue {
     uint32_t slot;
     uint64_t token;       /* of this handle's offer; 0: none */
     uint32_t reply_count; /* replies up to this slot are yet to be written */
+    uint32_t replied;     /* the wake bits of their slots */
     co_queue_board board; /* as last read */
 } co_queue;
+
+static inline uint32_t co_queue_wake_bit(uint32_t slot)
+{
+    return UINT32_C(1) << slot % 32;
+}
 
 /* Creates the file if necessary and takes a slot. QUEUE_FULL if there is none. */
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err);
