@@ -205,6 +205,7 @@ void st_row_sort_spill_to(st_row_sort *sort, pf_scratch *file)
 {
     sort->file = file;
     sort->borrows_file = true;
+    sort->budget = pf_memory_part(16, BLOCK, UINT64_C(32) << 20); /* everything spills, so more would gain little */
 }
 
 sluice_status st_row_sort_flush(st_row_sort *sort, sluice_error *err)
