@@ -68,8 +68,8 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        PythonPeer("kuzu", "kuzu", ("load", "commits", "history", "read")),
        PythonPeer("ladybug", "ladybug", ("load", "commits", "history", "read", "social"), "kuzu_peer.py"),
        PythonPeer("lancedb", "lancedb", ("load", "commits", "history", "optimize")),
-       PythonPeer("pylance", "lance", ("optimize", "pieces"), "table_peer.py"),
-       PythonPeer("deltalake", "deltalake", ("optimize", "pieces"), "table_peer.py"),
+       PythonPeer("pylance", "lance", ("pieces",), "table_peer.py"),
+       PythonPeer("deltalake", "deltalake", ("pieces",), "table_peer.py"),
        PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
        PostgresPeer())
 

@@ -5,7 +5,9 @@ import os
 
 
 def run(bench):
-    rows(bench)
+    rows(bench, bench.sizes.commits, "optimize")
+    if bench.of("pieces"):  # their commits slow down with depth: the whole history would take many minutes
+        rows(bench, max(2, bench.sizes.commits // 10), "pieces")
     edges(bench)
 
 
@@ -25,8 +27,7 @@ def peer_subjects(bench, case, ability, *words):
     return {peer.name: of(peer) for peer in bench.of(ability)}
 
 
-def rows(bench):
-    commits = bench.sizes.commits
+def rows(bench, commits, ability):
     case = "%d commits" % commits
 
     def sluice(number):
@@ -36,7 +37,7 @@ def rows(bench):
         bench.results.add("optimize", case, "sluice", "optimize", "s", number, ran.wall)
         bench.results.add("optimize", case, "sluice", "cpu", "s", number, ran.cpu)
 
-    bench.in_turns("optimize", case, {"sluice": sluice, **peer_subjects(bench, case, "optimize", "history", commits)})
+    bench.in_turns("optimize", case, {"sluice": sluice, **peer_subjects(bench, case, ability, "history", commits)})
     bench.remove("rows", "before optimize")
 
 
