@@ -22,6 +22,7 @@
 #define POLL_MS            200
 #define ADDRESSES_MS       60000
 #define MAX_RESPONSE_BYTES (32 << 20)
+#define BLOCK_BYTES        ((size_t)2 << 20)
 #define CODE_BYTES         64
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
@@ -32,6 +33,7 @@ typedef struct transfer {
     struct curl_slist *headers;
     bool connected;
     uint64_t sent, received;
+    pf_buffer block;      /* the end of what was received, not yet written */
     char region[64];      /* where the server says that the bucket is */
     sluice_status status; /* of a callback */
     sluice_error *err;
@@ -147,6 +149,27 @@ static int rewind_body(void *context, curl_off_t offset, int origin)
     return CURL_SEEKFUNC_OK;
 }
 
+static sluice_status write_block(transfer *own, sluice_error *err)
+{
+    size_t length = own->block.length;
+    own->block.length = 0;
+    return length ? pf_object_write(own->call->request, own->received - length, own->block.data, length, err)
+                  : SLUICE_OK;
+}
+
+/* Large aligned writes give a file large pages in the kernel's cache, which halves the cost of mapping it later. */
+static sluice_status receive_content(transfer *own, const char *bytes, size_t length)
+{
+    for (size_t at = 0, piece; at < length; at += piece) {
+        piece = BLOCK_BYTES - own->block.length < length - at ? BLOCK_BYTES - own->block.length : length - at;
+        PF_TRY(pf_buffer_append(&own->block, bytes + at, piece, own->err));
+        own->received += piece;
+        if (own->block.length == BLOCK_BYTES)
+            PF_TRY(write_block(own, own->err));
+    }
+    return SLUICE_OK;
+}
+
 static size_t receive_body(char *bytes, size_t size, size_t count, void *context)
 {
     transfer *own = context;
@@ -160,8 +183,7 @@ static size_t receive_body(char *bytes, size_t size, size_t count, void *context
     else if (request->length > 0 && (own->received + length > request->length || (status != 206 && request->offset)))
         own->status = pf_fail(own->err, SLUICE_IO, "the object store ignores the Range header");
     else
-        own->status = pf_object_write(request, own->received, bytes, length, own->err);
-    own->received += length;
+        own->status = receive_content(own, bytes, length);
     return own->status == SLUICE_OK ? length : 0;
 }
 
@@ -296,6 +318,7 @@ static void release(transfer *own)
         curl->easy_cleanup(own->easy);
     }
     curl->slist_free_all(own->headers);
+    pf_buffer_free(&own->block);
     *own = (transfer){0};
 }
 
@@ -359,7 +382,7 @@ static sluice_status judge_denial(const transfer *own, long status, const char *
     return result;
 }
 
-static sluice_status judge(const transfer *own, CURLcode result, sluice_error *err)
+static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
 {
     pf_s3_call *call = own->call;
     pf_object_request *request = call->request;
@@ -372,6 +395,7 @@ static sluice_status judge(const transfer *own, CURLcode result, sluice_error *e
 
     if (status / 100 == 2 && !code[0]) { /* an error can follow "200 OK" */
         curl_off_t size = (curl_off_t)own->received;
+        PF_TRY(write_block(own, err));
         if (request->verb == PF_OBJECT_HEAD)
             (void)own->s3->curl.easy_getinfo(own->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &size);
         if (size < 0)

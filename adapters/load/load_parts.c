@@ -389,7 +389,8 @@ done:
     return status;
 }
 
-/* A part may have been staged in another copy of the graph, which has the same id. */
+/* A part may have been staged in another copy of the graph, which has the same id. The probes notice that for all
+ * fragments with runs, and without fetching the fragments from an object store. */
 static sluice_status check_fragment(const load_job *job, const wk_staged *staged, sluice_error *err)
 {
     char path[128];
@@ -418,7 +419,7 @@ static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t fir
             staged->table != job->spec->inputs[first_input + staged->argument].table)
             return pf_fail(err, SLUICE_USAGE, "a part's result does not match its inputs");
         staged->argument += first_input;
-        if (staged->add.fragment.rows > 0)
+        if (staged->add.fragment.rows > 0 && staged->add.run_count == 0)
             PF_TRY(check_fragment(job, staged, err));
     }
     return SLUICE_OK;

@@ -248,13 +248,15 @@ class OnS3(Parts, S3Test):
         self.server.put(self.bucket, "in/p.csv", b"id\n1\n2\n")
         load = self.begin(2)
         self.proxy.requests.clear()
-        results = self.stage(load, {"P": self.url("in")}, edges("K", (1, 2)))
+        results = self.stage(load, {"P": self.url("in")}, edges("SAW", (1, 2)))
         written = {request.key.split("/")[1] for request in self.proxy.requests if request.method == "PUT"}
         self.assertEqual(written, {"tables"})
         self.assertEqual(load.commit(results).inserted, 3)
+        fetched = {request.key.rpartition(".")[2] for request in self.proxy.requests if request.method == "GET"}
+        self.assertEqual(fetched & {"run", "arrow"}, {"run"})  # of integer keys, the commit needs only the hashes
         self.graph.load({"P": self.url("in/*.csv")}, mode="upsert")
         self.graph.export(self.url("out"))
-        self.assertEqual(self.server.get(self.bucket, "out/K.csv"), b"from,to\n1,2\n")
+        self.assertEqual(self.server.get(self.bucket, "out/P.csv"), b"id,mail\n1,\n2,\n")
 
     def test_a_load_whose_lease_was_evicted_commits_nothing(self):
         load = self.begin(1)
