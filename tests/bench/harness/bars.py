@@ -63,6 +63,17 @@ def of_scale(small, large, steps):
         yield Bar("%s of %s, --memory 1G: peak memory" % (step, large), "", ("scale", large, step, "anonymous memory"), None, 1024, unit=" MiB")
 
 
+def of_s3(graph):
+    def key(work, subject, measure="wall"):
+        return ("s3", "%s of %s" % (work, graph), subject, measure)
+    yield Bar("load of %s to S3" % graph, "local load + bare upload", key("load", "sluice"), key("load", "local load + bare upload"), 1)
+    yield Bar("warm scan of %s on S3" % graph, "a directory", key("warm scan", "sluice"), key("warm scan", "sluice, local"), 1.2)
+    yield Bar("cold get of %s on S3" % graph, "", key("cold get", "sluice", "requests"), None, 10, unit=" requests")
+    for work in ("scan", "optimize"):
+        yield Bar("%s of %s on S3 with a cache of a quarter: cache afterwards" % (work, graph), "",
+                  ("s3", "%s, cache of a quarter" % graph, work, "cache afterwards, of its bound"), None, 1, unit=" of its bound")
+
+
 def all_bars(sizes, depth, commits, fragments):
     """`sizes`: names of the graphs that are loaded, the first of 5M edges in a whole run."""
     small = sizes[0]

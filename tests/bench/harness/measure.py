@@ -76,11 +76,11 @@ def run(words, folder, env=None):
     return Run(wall, usage.ru_utime + usage.ru_stime, peak, output)
 
 
-def milliseconds_of(words):
+def milliseconds_of(words, env=None):
     """Of a short program, from its start to its end, with nothing beside it; its output is thrown away."""
     quiet = [(os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)]
     started = time.monotonic()
-    pid = os.posix_spawn(words[0], [str(word) for word in words], os.environ, file_actions=quiet)
+    pid = os.posix_spawn(words[0], [str(word) for word in words], {**os.environ, **(env or {})}, file_actions=quiet)
     _, status = os.waitpid(pid, 0)
     wall = time.monotonic() - started
     if status != 0:
