@@ -9,6 +9,10 @@
 #define HELP_INDENT 32
 
 #define WHAT_IT_IS "A crash-safe property-graph store in a local directory or on S3, written by many processes at once."
+#define ABOUT_S3                                                                                                       \
+    "For s3://BUCKET/PREFIX, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (or AWS_PROFILE), AWS_REGION, and for "   \
+    "a\n"                                                                                                              \
+    "server other than Amazon's AWS_ENDPOINT_URL. SLUICE_CACHE_DIR and SLUICE_CACHE_SIZE place and bound the cache."
 
 static const struct {
     int status;
@@ -114,6 +118,7 @@ static sluice_status print_man(cli_run *run, sluice_error *err)
         for (uint32_t j = 0, count = cli_options(command, options); j < count; j++)
             PF_TRY(print_man_option(run, &options[j], err));
     }
+    PF_TRY(print_roff_line(run, ".SH ENVIRONMENT\n", ABOUT_S3, err));
     PF_TRY(cli_print(run, err, ".SH EXIT STATUS\n"));
     for (uint32_t i = 0; i < EXITS; i++) {
         PF_TRY(cli_print(run, err, ".TP\n.B %d\n", exits[i].status));
@@ -138,7 +143,7 @@ static sluice_status run_help(cli_run *run, sluice_error *err)
     PF_TRY(cli_print(run, err, "usage: sluice COMMAND ...\n\n" WHAT_IT_IS "\n\ncommands:\n"));
     for (uint32_t i = 0; cli_commands[i]; i++)
         PF_TRY(cli_print(run, err, "  %-10s  %s\n", cli_commands[i]->name, cli_commands[i]->summary));
-    PF_TRY(cli_print(run, err, "\nRun sluice help COMMAND for details. Exit statuses:"));
+    PF_TRY(cli_print(run, err, "\n" ABOUT_S3 "\n\nRun sluice help COMMAND for details. Exit statuses:"));
     for (uint32_t i = 0; i < EXITS; i++)
         PF_TRY(cli_print(run, err, "%s%d %s",
                          i == 0    ? " "

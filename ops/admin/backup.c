@@ -6,7 +6,8 @@
 #include "platform/event.h"
 
 static const op_field fields[] = {
-    {"destination", 0, OP_TEXT, "DEST", "the directory of the copy", OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
+    {"destination", 0, OP_TEXT, "DEST", "the directory, or s3://BUCKET/PREFIX, of the copy",
+     OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
     OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };

@@ -9,7 +9,7 @@
 
 /* clang-format off */
 #define OP_INPUT_FIELDS \
-    {"inputs", 0, OP_LIST, "TYPE=FILE", "the files, each as TYPE=FILE", OP_OPERAND | OP_INPUT}, \
+    {"inputs", 0, OP_LIST, "TYPE=FILE", "the files or s3:// addresses, each as TYPE=FILE", OP_OPERAND | OP_INPUT}, \
     {"ignore-unknown", 0, OP_FLAG, NULL, "skip columns that are not in the schema", 0}, \
     {"format", 0, OP_TEXT, "F", \
      "csv, tsv, jsonl, arrow, arrows or parquet, with .gz or .zst if compressed (default: by name; csv for -)", 0}, \
