@@ -272,10 +272,12 @@ sluice_status pf_list(pf_volume *volume, const char *path, pf_list_fn *each, voi
 
 sluice_status pf_list_if_there(pf_volume *volume, const char *path, pf_list_fn *each, void *context, sluice_error *err)
 {
-    pf_stat stat;
+    bool there = false;
     sluice_status status = pf_list(volume, path, each, context, err);
 
-    if (status != SLUICE_NOT_FOUND || pf_stat_path(volume, path, &stat, NULL) != SLUICE_NOT_FOUND)
+    if (status == SLUICE_NOT_FOUND)
+        PF_TRY(pf_is_there(volume, path, &there, err));
+    if (status != SLUICE_NOT_FOUND || there)
         return status; /* NOT_FOUND may be the callback's */
     pf_error_clear(err);
     return SLUICE_OK;

@@ -45,9 +45,9 @@ static sluice_status put_back(st_graph *graph, sluice_error *err)
         status = st_cut_read(graph->volume, ST_BACKUP_BEFORE, &before, &local);
     if (status == SLUICE_OK)
         status = st_cut_put_back(graph->volume, &before, &local);
-    if (status == SLUICE_NOT_FOUND) /* finished meanwhile */
+    else if (status == SLUICE_NOT_FOUND) /* finished meanwhile */
         status = SLUICE_OK;
-    else if (status != SLUICE_OK && err)
+    if (status != SLUICE_OK && err)
         *err = local;
 done:
     st_cut_free(&before);

@@ -12,6 +12,7 @@
 #include "store/log/internal.h"
 
 #include "platform/check.h"
+#include "store/format/json.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -324,6 +325,34 @@ static sluice_status clear_rest(pf_file *file, uint64_t from, uint64_t size, slu
     return status == SLUICE_OK && changed ? pf_sync(file, err) : status;
 }
 
+typedef struct later_lineage {
+    pf_volume *volume;
+    char folder[128];
+    uint64_t from;
+    bool removed;
+} later_lineage;
+
+static sluice_status remove_if_later(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    later_lineage *later = context;
+    char path[128];
+    uint64_t number = 0;
+    if (kind != PF_KIND_FILE || !st_json_text_is_u64(name, &number) || number < later->from)
+        return SLUICE_OK;
+    join(later->folder, name, path);
+    later->removed = true;
+    return pf_remove(later->volume, path, err);
+}
+
+/* Collection would take it for the lineage of what is written to the copy from now on. */
+static sluice_status remove_later_lineage(pf_volume *volume, const char *folder, uint64_t from, sluice_error *err)
+{
+    later_lineage later = {.volume = volume, .from = from};
+    join(folder, "lineage", later.folder);
+    PF_TRY(pf_list_if_there(volume, later.folder, remove_if_later, &later, err));
+    return later.removed ? pf_sync_dir(volume, later.folder, err) : SLUICE_OK;
+}
+
 sluice_status st_log_put_back(pf_volume *volume, const char *folder, const st_log_cut *cut, sluice_error *err)
 {
     char path[128];
@@ -340,6 +369,7 @@ sluice_status st_log_put_back(pf_volume *volume, const char *folder, const st_lo
         goto done;
     }
     PF_GOTO(status, done, clear_rest(segment.file, segment.end, segment.size, err));
+    PF_GOTO(status, done, remove_later_lineage(volume, folder, cut->segment, err));
     join(folder, "CURRENT", path);
     PF_GOTO(status, done, pf_remove_if_there(volume, path, err));
     PF_GOTO(status, done, st_current_make(volume, folder, &current, err));

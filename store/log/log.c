@@ -301,6 +301,14 @@ sluice_status st_log_open_stop(const st_log *log, const st_earlier *earlier, uin
     sluice_error local = {0};
     sluice_status status = st_segment_index(log->volume, log->folder, earlier->number, log->incarnation,
                                             &earlier->opening, last, ret_segment, &local);
+    /* In a backup, the lineage may have arrived beside a segment that was copied while it was still active. */
+    st_segment lineage = {0};
+    if (status == SLUICE_OK && st_segment_end_number(ret_segment) < last &&
+        st_lineage_open(log->volume, log->folder, earlier->number, log->incarnation, &earlier->opening, &lineage,
+                        NULL) == SLUICE_OK) {
+        st_segment_close(ret_segment);
+        *ret_segment = lineage;
+    }
     if (status == SLUICE_NOT_FOUND) { /* its lineage was whole before it went */
         local = (sluice_error){0};
         status = st_lineage_open(log->volume, log->folder, earlier->number, log->incarnation, &earlier->opening,

@@ -135,6 +135,38 @@ class Backup(ProgramTest):
                           if "/tables/" in folder or "/branches/" in folder)
         self.assertEqual(objects("D"), objects("G"))
 
+    def expire_the_segment_that_was_copied(self, writer):
+        for i in range(70):
+            self.add("G", "%s-%d" % (writer, i))
+        self.done("optimize", "G")
+        self.done("gc", "G", "--keep", "1")
+        self.assertFalse(os.path.exists(self.path("G/branches/1/log/1.seg")))
+
+    def test_a_backup_continues_after_gc_has_removed_the_segment_that_was_active(self):
+        self.backup()
+        self.expire_the_segment_that_was_copied("p")
+        for _ in range(2):
+            self.assertFalse(self.backup()["first"])
+            self.clean("D")
+            self.assertEqual(self.content("D"), self.content("G"))
+            self.assertEqual(os.listdir(self.path("D/branches/1/log")), os.listdir(self.path("G/branches/1/log")))
+
+    def test_a_copy_that_is_used_after_a_killed_backup_keeps_its_own_lineage(self):
+        if not self.done("version", "--json").document["build"]["failpoints"]:
+            self.skipTest("a build without failpoints")
+        self.backup()
+        self.expire_the_segment_that_was_copied("p")
+        for count in range(1, 100):
+            self.finish(self.start("backup", "G", "D", env={"SLUICE_FAILPOINT": "volume.sync_dir=kill@%d" % count}))
+            if os.path.exists(self.path("D/branches/1/lineage/1")):
+                break
+        self.assertTrue(os.path.exists(self.path("D/backup.before")))
+        shutil.rmtree(self.path("G"))
+        os.rename(self.path("D"), self.path("G"))
+        self.expire_the_segment_that_was_copied("q")
+        self.clean("G")
+        self.assertEqual(self.chains("G"), {"x": 3, "q": 70})
+
     def test_a_killed_backup_leaves_the_state_before_and_is_finished_by_the_next(self):
         if not self.done("version", "--json").document["build"]["failpoints"]:
             self.skipTest("a build without failpoints")
