@@ -22,6 +22,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define STARVING_RESTARTS 2u
+#define SHORT_PASS_MS     500
+
 pf_deadline co_run_deadline(const co_run *run)
 {
     return pf_deadline_in_ms(run->request.wait_ms ? run->request.wait_ms : CO_WAIT_MS);
@@ -132,6 +135,12 @@ static sluice_status admit(co_run *run, sluice_error *err)
 {
     st_write_mode mode = st_graph_mode(run->write.graph);
     PF_ERROR(busy);
+    if (run->starves && mode == ST_MODE_OPTIMISTIC) { /* others wait for one pass, unless they are long at work */
+        run->starves = false;
+        lk_release(run->locks, LK_BYTE_ADMISSION);
+        run->admitted = lk_take(run->locks, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(SHORT_PASS_MS),
+                                NULL) == SLUICE_OK;
+    }
     if (run->admitted || run->request.creates) /* nobody else writes to a branch that is not there */
         return SLUICE_OK;
     pf_lock_mode lock = mode == ST_MODE_OPTIMISTIC ? PF_LOCK_SHARED : PF_LOCK_EXCLUSIVE;
@@ -300,11 +309,14 @@ static sluice_status drive(co_run *run, sluice_error *err)
 {
     for (;;) {
         co_next next = CO_GO_ON;
+        pf_deadline short_pass = pf_deadline_in_ms(2 * SHORT_PASS_MS); /* with the wait for admission */
         PF_TRY(tell_deletion(run, pass(run, &next, err), err));
         if (next == CO_GO_ON || next == CO_DONE)
             return SLUICE_OK;
         if (run->armed)
             PF_TRY(co_run_give_up(run, err));
+        run->starves = run->admitted && run->write.reads.reads_head && run->restarts >= STARVING_RESTARTS &&
+                       !pf_deadline_passed(short_pass);
         PF_TRY(keep_ends(run, err));
         co_run_drop_plan(run);
         co_run_note_litter(run);

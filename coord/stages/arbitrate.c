@@ -82,6 +82,8 @@ static sluice_status judge(const co_claim *claim, uint64_t number, co_finding *f
     PF_GOTO(status, done, st_judged_open(claim->graph, claim->log, number, &judged, err));
     const st_generation *generation = judged.generation;
     bool counts = claim->reads && number > claim->verdict;
+    bool other_schema =
+        counts && !claim->any_schema && !pf_sha256_equal(&generation->schema_identity, &claim->reads->schema_identity);
     for (uint32_t i = 0; i < generation->commit_count; i++) {
         const st_commit *commit = &generation->commits[i];
         co_finding identity = identify(claim, commit);
@@ -93,8 +95,7 @@ static sluice_status judge(const co_claim *claim, uint64_t number, co_finding *f
         if (!counts || *finding != CO_HOLDS)
             continue;
         bool meet = false;
-        if (judged.collected || claim->reads->reads_head ||
-            !pf_sha256_equal(&generation->schema_identity, &claim->reads->schema_identity)) {
+        if (judged.collected || claim->reads->reads_head || other_schema) {
             *finding = CO_MOVED;
         } else {
             PF_GOTO(status, done, meets(claim, &judged, i, &meet, found, err));
@@ -104,8 +105,7 @@ static sluice_status judge(const co_claim *claim, uint64_t number, co_finding *f
         if (*finding != CO_HOLDS)
             note(found, number, i, commit);
     }
-    if (counts && *finding == CO_HOLDS &&
-        !pf_sha256_equal(&generation->schema_identity, &claim->reads->schema_identity))
+    if (other_schema && *finding == CO_HOLDS)
         *finding = CO_MOVED;
 done:
     st_judged_close(&judged);

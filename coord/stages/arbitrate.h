@@ -21,6 +21,7 @@ typedef struct co_claim { /* one prepared write, as arbitration sees it */
     pf_id commit, operation;
     pf_sha256 delta, request;
     bool request_matters; /* the operation id came from outside: the same id with other content is a misuse */
+    bool any_schema;      /* a change of schema is no finding by itself */
     uint64_t verdict;     /* conflicts are judged up to this generation */
     uint64_t seen;        /* identities are judged up to this one; not above verdict only by accident */
 } co_claim;

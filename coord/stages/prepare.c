@@ -160,6 +160,7 @@ static sluice_status judge_left(co_run *run, sluice_error *err)
     co_claim claim = {.graph = run->write.graph,
                       .log = run->log,
                       .reads = &run->left,
+                      .any_schema = true, /* the next plan is made for the new one */
                       .verdict = run->left_from,
                       .seen = run->left_from};
     if (run->left.count == 0)
@@ -171,7 +172,7 @@ static sluice_status judge_left(co_run *run, sluice_error *err)
         return co_run_fail_ends(&found, err);
     }
     if (finding != CO_HOLDS)
-        return pf_fail(err, SLUICE_WRITE_CONFLICT, "the schema changed under a write that relies on rows");
+        return pf_fail(err, SLUICE_WRITE_CONFLICT, "gc has expired commits that this write must be checked against");
     co_read_set_free(&run->left);
     return SLUICE_OK;
 }

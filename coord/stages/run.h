@@ -30,6 +30,7 @@ typedef struct co_run {
     lk_lockfile *locks;       /* the branch's */
     lk_lockfile *graph_locks; /* locks/graph */
     bool admitted;
+    bool starves; /* any commit restarts its plan, which is short, and several have */
     lk_gates *gates;
     co_claim claim;
     bool pinned;         /* once */

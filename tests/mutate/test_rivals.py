@@ -120,6 +120,32 @@ class Rivals(ProgramTest):
         self.assertEqual((self.value(1, "n"), self.value(81, "m"), self.value(81, "n")), (107, 3, 8))
         self.clean()
 
+    def test_an_update_restarts_after_a_schema_change_unless_its_row_changed_too(self):
+        schema = json.loads(json.dumps(SCHEMA))
+        for name, rival, code, value in (("a", None, 0, 7), ("b", 8, 3, 8)):
+            self.write("u.jsonl", json.dumps({"op": "update", "node": "N", "key": 1, "set": {"n": 7 + 2 * code}}) + "\n")
+            process = self.start("mutate", "G", "u.jsonl", env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+            os.waitpid(process.pid, os.WUNTRACED)
+            schema["edges"]["E"]["properties"][name] = "int64?"
+            self.write("next.json", json.dumps(schema))
+            self.assertEqual(self.finish(self.start("schema", "apply", "G", "next.json")).code, 0)
+            if rival:
+                self.mutate([{"op": "update", "node": "N", "key": 1, "set": {"n": rival}}])
+            os.kill(process.pid, signal.SIGCONT)
+            self.assertEqual(self.finish(process).code, code)
+            self.assertEqual(self.value(1), value)
+
+    def test_small_writers_do_not_starve_a_merge(self):
+        self.done("branch", "create", "G", "side")
+        self.mutate([{"op": "update", "node": "N", "key": 1, "set": {"n": 7}}], options=("--branch", "side"))
+        merge = self.start("merge", "G", "side", env={"SLUICE_FAILPOINT": "prepare.after_plan=sleep:150@*"})
+        key = 100
+        while merge.poll() is None:
+            key += 1
+            self.mutate([{"op": "insert", "node": "N", "set": {"id": key, "n": 0}}])
+        self.assertEqual(self.finish(merge).code, 0)
+        self.assertEqual(self.value(1), 7)
+
     def test_an_interrupt_ends_it_before_its_commit_and_not_after(self):
         for point, code, value in (("prepare.after_plan", 130, 0), ("gates.after", 130, 0),
                                    ("publish.after_log_record_write", 0, 7)):
