@@ -324,6 +324,7 @@ static sluice_status report_status(op_call *call, const graph_status *status, sl
         op_put_number(json, "disk_bytes", pf_folder_bytes(call->path));
         op_put_number(json, "quota_bytes", pf_allowance_quota());
     }
+    op_put_number(json, "format", st_graph_format(status->graph));
     op_put_text(json, "mode", mode_name(st_graph_mode(status->graph)));
     op_put_text(json, "filesystem", filesystem->class_name);
     op_put_bool(json, "journal", filesystem->journal);

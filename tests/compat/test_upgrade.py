@@ -40,6 +40,7 @@ class Upgrade(Session):
         self.assertEqual([logs[name] for name in ("control", "branches/1", "branches/3")], [2, 2, 2])
 
     def test_an_upgraded_graph_gives_the_recorded_results(self):
+        self.assertIn("format 1", self.done("status", "G").out)
         self.assertEqual(self.done("upgrade", "G", "--json").document, {"from": 1, "to": 2, "upgraded": True})
         self.assert_upgraded("G")
         self.assertEqual(self.done("upgrade", "G").out, "the graph has format 2\n")
