@@ -59,12 +59,12 @@ class Soak(GraphTest):
         """A command that adds the tally `number`, and the node that it deletes or else None."""
         first, kind = number * ROWS, self.random.random()
         tally = {"op": "insert", "node": "T", "set": {"write": number}}
-        anchor = self.random.choice(self.live) if self.live else first + 1
+        anchor = self.random.choice([*self.live, first + 1])  # another writer may have deleted any but the last
         if kind < 0.4:
             inputs = [self.people(first, ROWS), "T=" + self.write(f"t-{number}.csv", f"write\n{number}\n")]
             inputs.append("E=" + self.write(f"e-{number}.csv", f"from,to\n{first},{anchor}\n"))
             return ("load", self.graph, *inputs, "--workers", "2"), None
-        if kind < 0.85 or not self.live:
+        if kind < 0.85 or anchor == first + 1:
             records = [{"op": "insert", "node": "P", "set": {"id": n}} for n in range(first, first + ROWS)]
             records, anchor = [*records, {"op": "insert", "edge": "E", "from": first, "to": anchor}], None
         else:
