@@ -476,6 +476,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         status = co_epochs_void(graph, executor, co_run_deadline(&run), err);
     if (status == SLUICE_OK)
         status = drive(&run, err);
+    if (status != SLUICE_OK && st_is_bucket(run.volume))
+        status = co_swap_explain(&run, status, err);
     co_combine_leave(&run);
     if (status != SLUICE_OK)
         status = end_failed(&run, status, err);

@@ -101,11 +101,20 @@ static sluice_status fail_expired(sluice_error *err)
     return pf_fail(err, SLUICE_READ_SET_CHANGED, "gc has expired history that this write read");
 }
 
+sluice_status co_swap_explain(co_run *run, sluice_status failed, sluice_error *err)
+{
+    bool expired = false;
+    if (failed == SLUICE_NOT_FOUND && run->committed == SLUICE_FALSE && run->pinned &&
+        st_bucket_refresh(run->volume, NULL) == SLUICE_OK)
+        (void)co_pins_expired(run->write.graph, run->lock_count, &expired, NULL); /* else the failure stands */
+    return expired ? fail_expired(err) : failed;
+}
+
 static sluice_status publish(void *context, sluice_error *err)
 {
     publishing *state = context;
     co_run *run = state->run;
-    bool hold = true, gone = false;
+    bool hold = true;
 
     restore(state);
     state->appended = state->expired = false;
@@ -115,9 +124,6 @@ static sluice_status publish(void *context, sluice_error *err)
     state->next = CO_DONE;
     sluice_status status = run->request.creates ? co_new_publish(run, err) : co_stage_publish(run, &state->next, err);
     state->appended = st_bucket_has_changes(run->volume) && (status != SLUICE_OK || run->done);
-    if (status == SLUICE_NOT_FOUND && co_pins_expired(run->write.graph, run->lock_count, &gone, NULL) == SLUICE_OK &&
-        gone)
-        return fail_expired(err); /* the generations to arbitrate went with the base */
     if (status != SLUICE_OK || !state->appended)
         return status;
     if (run->write.attempt && !PF_SABOTAGE(lease_not_checked))

@@ -15,6 +15,8 @@ sluice_status co_swap_lease(co_run *run, sluice_error *err);
 bool co_swap_is_alone(co_run *run);
 /* Stage G with the commit's follow-ups, as one transaction. */
 sluice_status co_swap_publish(co_run *run, co_next *ret_next, sluice_error *err);
+/* After a failure. If something was missing because gc has expired the run's base, the error becomes retryable. */
+sluice_status co_swap_explain(co_run *run, sluice_status failed, sluice_error *err);
 /* finalize.c: does what the commit declared would follow it. */
 void co_run_follow_up(co_run *run);
 

@@ -128,6 +128,15 @@ class Collectors(GraphTest):
         self.assertEqual(self.ids(), [])
         self.clean(self.graph)
 
+    def test_a_job_whose_base_went_with_its_lease_may_be_retried(self):
+        for first in (0, 10):
+            self.load(self.people(first, 10), graph=self.graph)
+        resume = self.stopped_at("prepare.after_pin", "optimize", self.graph)
+        self.beside("mutate", self.graph, self.records(insert(20)))
+        self.beside("gc", self.graph, "--keep", "1", **EVICTING)
+        error = resume().error
+        self.assertEqual((error["code"], error["retryable"], error["committed"]), ("READ_SET_CHANGED", True, False))
+
     def test_expired_history_is_never_named_again(self):
         sources = [("revert", self.graph, "--to"), ("branch", "create", self.graph, "b", "--at")]
         sources += [("checkpoint", "create", self.graph, "c", "--at")]
