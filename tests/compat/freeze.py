@@ -4,6 +4,7 @@
     SLUICE=BUILD/sluice SLUICE_BUILD_DIR=BUILD SLUICE_SOURCE_DIR=SOURCE PYTHONPATH=tests \\
         build/venv/bin/python tests/compat/freeze.py NAME
 
+A NAME that starts with "format-" records only the graphs and their results, not the interfaces.
 Recordings contain their own commands, so this script may grow with the product without affecting older ones.
 """
 
@@ -133,6 +134,23 @@ GROUPS = {
 ~ load collected P=more.csv
 = count collected""",
 }
+EDGES_SCHEMA = {
+    "nodes": {name: {"key": "id", "properties": {"id": key}} for name, key in (("I", "int64"), ("T", "string"))},
+    "edges": {
+        name + "E": {"from": name, "to": name, "properties": {"w": "float64?"}, "key": []} for name in ("I", "T")
+    },
+}
+GROUPS["edges"] = """~ verify edges
+= count edges
+= scan edges IE --where from<3
+= scan edges IE --where to>1000
+= neighbors edges I 1 --edge IE --direction both
+= neighbors edges T 1 --edge TE --direction both
+~ load edges IE=narrow.csv
+~ load edges I=gone.csv T=gone.csv --mode delete --detach
+= count edges
+~ optimize edges
+~ verify edges"""
 RECOVERY = """= count {0}
 ~ status {0}
 ~ recover {0} --probe
@@ -191,6 +209,29 @@ class Freezer(Session):
         self.write("second.json", schema)
         schema["nodes"]["P"]["properties"].update(label="string?", extra="bool?")
         self.write("third.json", schema)
+
+    def load_edges(self):
+        """Narrow and wide endpoints, compression, and adjacency that serves as the runs of several fragments."""
+        small = {"SLUICE_TEST_ADJACENCY_RUNS": "1", "SLUICE_TEST_CHUNK": "4000"}
+        self.write("ids.csv", "id\n" + "".join(f"{i}\n" for i in (*range(100), 2**40)))
+        self.write("gone.csv", "id\n2\n")
+        edges = (f"{i % 100},{(i // 100 + i) % 100},{i / 4}\n" for i in range(900))
+        self.write("narrow.csv", "from,to,w\n" + "".join(edges))
+        self.write("wide.csv", f"from,to\n1,{2**40}\n")
+        self.init(EDGES_SCHEMA, "edges")
+        self.done("load", "edges", "I=ids.csv", "T=ids.csv", "IE=narrow.csv", "TE=narrow.csv", "--index", env=small)
+        self.done("load", "edges", "IE=wide.csv", "TE=wide.csv", "--index", "--compress")
+
+    def record_interfaces(self, release):
+        host = self.observe_host()
+        host["replies"] = shape(host["replies"])
+        (release / "host.json").write_text(dump(host, 2) + "\n")
+        interface = {
+            "c": interfaces.c_interface(),
+            "python": interfaces.python_interface(self.path("python")),
+            "flags": self.flags(),
+        }
+        (release / "interface.json").write_text(dump(interface, 3) + "\n")
 
     def kill_loads(self):
         """Kills an embedded load at each write in turn; keeps one graph for each way that recovery can go."""
@@ -277,20 +318,14 @@ class Freezer(Session):
             self.done("mutate", "collected", self.write("small.jsonl", update(age % 5, age)))
         self.done("gc", "collected", "--keep", "2")
         groups = {**GROUPS, **{name: RECOVERY.format(name) for name in self.kill_loads()}}
+        self.load_edges()
         self.kill_host()
         release.mkdir(parents=True)
         with tarfile.open(release / "graphs.tar.xz", "w:xz") as archive:
             for name in sorted(os.listdir(self.folder)):
                 archive.add(self.path(name), name)
-        host = self.observe_host()
-        host["replies"] = shape(host["replies"])
-        (release / "host.json").write_text(dump(host, 2) + "\n")
-        interface = {
-            "c": interfaces.c_interface(),
-            "python": interfaces.python_interface(self.path("python")),
-            "flags": self.flags(),
-        }
-        (release / "interface.json").write_text(dump(interface, 3) + "\n")
+        if not release.name.startswith("format-"):
+            self.record_interfaces(release)
         with open(release / "commands.jsonl", "w") as file:
             for group, script in groups.items():
                 self.setUp()

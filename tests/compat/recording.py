@@ -1,6 +1,7 @@
 """What the compatibility tests and freeze.py share: observing a build, and comparing it with a recording.
 
-Each directory in releases/ was written by freeze.py with one released build and never changes:
+Each directory in releases/ was written by freeze.py with one build and never changes. That of a format version
+has only the first two files:
     graphs.tar.xz    graphs, a backup and input files
     commands.jsonl   commands run on them, with exit status and output
     host.json        socket replies, HTTP routes and metrics
@@ -41,8 +42,9 @@ STABLE = {
 LOCAL = {"journal", "sanitizers", "jemalloc"}  # even their types depend on the machine or the build
 
 
-def releases():
-    found = sorted(RELEASES.iterdir())
+def releases(part="interface.json"):
+    """Those that have this file."""
+    found = sorted(path.parent for path in RELEASES.glob("*/" + part))
     assert found, "no recorded release"
     return found
 

@@ -10,7 +10,7 @@ from support.program import SANITIZED, main
 
 class Stored(Session):
     def test_commands_give_the_recorded_results(self):
-        for release in releases():
+        for release in releases("commands.jsonl"):
             steps = map(json.loads, (release / "commands.jsonl").read_text().splitlines())
             for _, group in itertools.groupby(steps, lambda step: step["group"]):
                 self.setUp()
