@@ -41,14 +41,14 @@ def edges(name, *pairs):
     return {name: [{"from": source, "to": target} for source, target in pairs]}
 
 
-def dying_once(function, markers):
-    """The function, but its process is killed after the first call for each of the markers, before it returns."""
+def dying(function, doomed, folder):
+    """The function, but the processes in `doomed` are killed when it has done its work and before it returns."""
 
-    def call(path, ticket, number, *rest):
-        os.environ["SLUICE_CACHE_DIR"] = f"{markers[1]}-cache-{os.getpid()}"  # each worker is a machine
-        result = function(path, ticket, number, *rest)
-        if number in markers and not os.path.exists(markers[number]):
-            Path(markers[number]).touch()
+    def call(*arguments):
+        os.environ["SLUICE_CACHE_DIR"] = f"{folder}/cache-{os.getpid()}"  # each worker is a machine
+        result = function(*arguments)
+        if os.getpid() in doomed:
+            Path(folder, f"died-{os.getpid()}").touch()
             os.kill(os.getpid(), signal.SIGKILL)
         return result
 
@@ -218,27 +218,33 @@ class OnS3(Parts, S3Test):
         pairs = dask.bag.from_sequence([{"from": i, "to": (i + 1) % 3000} for i in range(3000)], npartitions=3)
         files = [self.path(self.write(f"{i}.csv", f"from,to\n{i},0\n{i},0\n")) for i in range(2)]
         data = {"SAW": files, "P": nodes, "K": pairs.filter(lambda edge: edge["from"] >= 1000)}
-        markers = {number: self.path(f"died-{number}") for number in (1, 3)}
         self.addCleanup(setattr, sluice.dask, "_stage", sluice.dask._stage)
-        sluice.dask._stage = dying_once(sluice.dask._stage, markers)
+        patient = {  # on a loaded machine, Dask would give up workers that are only slow
+            "distributed.comm.timeouts.connect": TIMEOUT,
+            "distributed.comm.timeouts.tcp": TIMEOUT,
+            "distributed.scheduler.worker-ttl": None,
+            "distributed.worker.profile.enabled": False,
+        }
         with (
-            dask.config.set({"temporary-directory": self.folder}),
+            dask.config.set({"temporary-directory": self.folder, **patient}),
             distributed.LocalCluster(
                 n_workers=2,
-                threads_per_worker=2,
+                threads_per_worker=1,
                 host="127.0.0.1",
                 dashboard_address=None,
-                silence_logs=50,
+                silence_logs=30,
                 scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
                 memory_limit=0,
             ) as cluster,
             distributed.Client(cluster) as client,
         ):
+            doomed = set(client.run(os.getpid).values())  # not their successors, whose nannies may not be ready
+            sluice.dask._stage = dying(sluice.dask._stage, doomed, self.folder)
             before = len(self.graph.log())
             self.assertEqual(sluice.dask.load(self.graph, data, client=client, index=True).inserted, 5004)
             self.fails("KEY_CONFLICT", "already exists", sluice.dask.load, self.graph, {"P": nodes})
             self.fails("CONSTRAINT_TYPE", "column id", sluice.dask.load, self.graph, people("x"))
-        self.assertTrue(all(map(os.path.exists, markers.values())))
+        self.assertTrue(list(Path(self.folder).glob("died-*")))
         self.assertEqual(len(self.graph.log()), before + 1)
         self.graph.gc()
         self.assertEqual([self.graph.count(name) for name in ("P", "K", "SAW")], [3000, 2000, 4])
