@@ -36,8 +36,8 @@ def resolve(data: Sources) -> list[Input]:
 
 
 def _is_a(value: Any, module: str, name: str) -> bool:
-    """isinstance without importing an optional package."""
-    return module in sys.modules and isinstance(value, getattr(sys.modules[module], name))
+    """isinstance without importing an optional package, which another thread may be importing just now."""
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 def _expand(source: Any) -> Iterator[tuple[Any, int]]:

@@ -21,8 +21,8 @@ EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 
 
 def _as_json(value: Any) -> Any:
-    pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")
-    if pandas and (value is pandas.NA or value is pandas.NaT):
+    pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
+    if any(value is getattr(pandas, name, None) for name in ("NA", "NaT")):
         return None
     if isinstance(value, (bytes, bytearray, memoryview)):
         return base64.b64encode(value).decode("ascii")
@@ -34,9 +34,9 @@ def _as_json(value: Any) -> Any:
         return format(value, "f")
     if isinstance(value, Mapping):
         return dict(value)
-    if numpy and isinstance(value, numpy.ndarray):
+    if numpy and hasattr(numpy, "ndarray") and isinstance(value, numpy.ndarray):
         return value.tolist() if value.dtype.kind in "biuf" else list(value)
-    if numpy and isinstance(value, numpy.generic):
+    if numpy and hasattr(numpy, "generic") and isinstance(value, numpy.generic):
         if value.dtype.kind == "M":
             return None if numpy.isnat(value) else str(value)
         if value.dtype.kind in "biuf":

@@ -4,6 +4,7 @@ import os
 import signal
 import sys
 import threading
+import types
 import uuid
 from pathlib import Path
 from unittest import mock
@@ -176,6 +177,13 @@ class Local(Parts, ProgramTest):
 
     def stored(self, kind):
         return list(Path(self.graph.path).glob(f"tables/*/{kind}/*"))
+
+    def test_staging_while_another_thread_imports_a_frame_library(self):
+        import pyarrow
+
+        table = pyarrow.table({"id": [1]})
+        with mock.patch.dict(sys.modules, polars=types.ModuleType("polars")):
+            self.assertEqual(self.commit({"P": table}).inserted, 1)
 
     def test_closing_removes_what_was_staged(self):
         with self.begin(1) as load:
