@@ -189,17 +189,20 @@ static sluice_status copy_container(const roaring_bitmap_t *from, uint64_t key, 
     if (!one)
         return pf_fail_memory(err);
     roaring_bitmap_and_inplace(one, from);
-    (void)roaring_bitmap_remove_run_compression(one);
     uint64_t count = roaring_bitmap_get_cardinality(one);
-    PF_ALWAYS(roaring_bitmap_portable_size_in_bytes(one) <= sizeof bytes);
-    (void)roaring_bitmap_portable_serialize(one, (char *)bytes);
-    roaring_bitmap_free(one);
-    if (count > ARRAY_ROWS)
+    if (count > ARRAY_ROWS) {
+        /* Only then: with fewer rows it writes beyond its memory when a run ends with its container. */
+        (void)roaring_bitmap_remove_run_compression(one);
+        PF_ALWAYS(roaring_bitmap_portable_size_in_bytes(one) == sizeof bytes);
+        (void)roaring_bitmap_portable_serialize(one, (char *)bytes);
         memcpy(bits, bytes + PORTABLE_HEADER, CONTAINER_BYTES);
-    for (uint64_t i = 0; count <= ARRAY_ROWS && i < count; i++) {
-        unsigned row = bytes[PORTABLE_HEADER + 2 * i] | (unsigned)bytes[PORTABLE_HEADER + 2 * i + 1] << 8;
-        bits[row / 8] |= (uint8_t)(1u << row % 8);
+    } else {
+        uint32_t rows[ARRAY_ROWS];
+        roaring_bitmap_to_uint32_array(one, rows);
+        for (uint64_t i = 0; i < count; i++)
+            bits[rows[i] % CONTAINER_ROWS / 8] |= (uint8_t)(1u << rows[i] % 8);
     }
+    roaring_bitmap_free(one);
     return SLUICE_OK;
 }
 

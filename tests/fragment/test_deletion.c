@@ -384,6 +384,27 @@ static void shifted_rows_agree_with_a_model(void **state)
     }
 }
 
+static void runs_are_shifted_wherever_they_meet_a_container_boundary(void **state)
+{
+    (void)state;
+    static const uint64_t lengths[] = {1, 3184, 4096, 4097, 20000, 65536};
+    enum { KINDS = sizeof lengths / sizeof *lengths, BOUNDARY = 4 << 16 };
+    sluice_error err = {0};
+    for (unsigned i = 0; i < 2 * KINDS * KINDS; i++) {
+        uint64_t before = lengths[i % KINDS], count = before + lengths[i / KINDS % KINDS];
+        uint64_t gap = i < KINDS * KINDS ? 0 : 777;
+        st_row_set *rows = new_set(), *shifted = new_set(), *expected = new_set();
+        ASSERT_OK(st_row_set_add_range(rows, BOUNDARY - before, count, &err));
+        ASSERT_OK(st_row_set_pack(rows, &err));
+        ASSERT_OK(st_row_set_add_range(expected, gap, count, &err));
+        ASSERT_OK(st_row_set_add_shifted(shifted, rows, BOUNDARY - before - gap, 200000, &err));
+        assert_true(st_row_set_equal(shifted, expected));
+        st_row_set_free(rows);
+        st_row_set_free(shifted);
+        st_row_set_free(expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -394,6 +415,7 @@ int main(void)
         cmocka_unit_test(ranges_end_with_the_numbers),
         cmocka_unit_test(sets_that_are_packed_joined_and_cut_agree_with_a_model),
         cmocka_unit_test(shifted_rows_agree_with_a_model),
+        cmocka_unit_test(runs_are_shifted_wherever_they_meet_a_container_boundary),
         cmocka_unit_test(files_bring_back_the_same_set),
         cmocka_unit_test(equal_sets_give_equal_bytes),
         cmocka_unit_test(one_flipped_byte_anywhere_is_found),
