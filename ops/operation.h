@@ -19,10 +19,12 @@ sluice_status op_open(op_call *call, pf_access access, sluice_error *err); /* se
 sluice_status op_pin(op_call *call, sluice_error *err); /* sets call->snapshot, by the fields "branch" and "at" */
 /* op_pin, and the type that the field "type" names (NULL if it is not given). */
 sluice_status op_pin_type(op_call *call, const st_type_def **ret_type, sluice_error *err);
-pf_id op_operation_id(const op_call *call);         /* the field "op-id", or a new id */
-wk_executor op_executor(const op_call *call);       /* for a write in this process */
-void op_limit_memory(const op_call *call);          /* to the field "memory", if the call owns its process */
-void op_limit_memory_if_given(const op_call *call); /* the same without a default */
+pf_id op_operation_id(const op_call *call);   /* the field "op-id", or a new id */
+wk_executor op_executor(const op_call *call); /* for a write in this process */
+/* Limits memory to the field "memory", if the call owns its process. */
+sluice_status op_limit_memory(const op_call *call, sluice_error *err);
+/* The same without a default. */
+sluice_status op_limit_memory_if_given(const op_call *call, sluice_error *err);
 /* Returns `status`; if that is a lack of memory without a hint, adds this one. */
 sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_error *err);
 /* Makes the field "text" hold the content of `file`, read into `storage`, unless it was given. */

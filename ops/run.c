@@ -66,17 +66,20 @@ wk_executor op_executor(const op_call *call)
                          .cancelled = call->cancelled};
 }
 
-void op_limit_memory(const op_call *call)
+sluice_status op_limit_memory(const op_call *call, sluice_error *err)
 {
+    enum { LEAST_MIB = 8 }; /* below it, not even the error may fit */
     uint64_t bytes = op_number(call, "memory");
+    if (bytes > 0 && bytes < (uint64_t)LEAST_MIB << 20)
+        return pf_fail(err, SLUICE_USAGE, "--memory must be at least %dM", LEAST_MIB);
     if (call->owns_process && (bytes > 0 || !call->hosted))
         pf_memory_bound(bytes > 0 ? bytes : pf_memory_available() / 2);
+    return SLUICE_OK;
 }
 
-void op_limit_memory_if_given(const op_call *call)
+sluice_status op_limit_memory_if_given(const op_call *call, sluice_error *err)
 {
-    if (op_given(call, "memory"))
-        op_limit_memory(call);
+    return op_given(call, "memory") ? op_limit_memory(call, err) : SLUICE_OK;
 }
 
 sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err)

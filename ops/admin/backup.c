@@ -57,7 +57,7 @@ static sluice_status open_source(op_call *call, sluice_error *err)
 static sluice_status run_backup(op_call *call, sluice_error *err)
 {
     co_backup_report report = {0};
-    op_limit_memory_if_given(call);
+    PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(open_source(call, err));
     PF_TRY(op_backup(call->graph, call->path, op_text(call, "destination"), show, call, &report, err));
     st_json *json = op_begin(call);

@@ -85,7 +85,7 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
     st_graph *graph = NULL;
     uint64_t checked = 0;
     bool intact = false;
-    op_limit_memory_if_given(call);
+    PF_TRY(op_limit_memory_if_given(call, err));
     /* A handle of its own: the caches of a long-lived one would hide damage on disk. */
     PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
     op_list_begin(call, "problems");

@@ -132,7 +132,7 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     comparison state = {.call = call, .keys = op_given(call, "keys")};
     st_snapshot *from = NULL, *to = NULL;
     sluice_status status;
-    op_limit_memory(call);
+    PF_TRY(op_limit_memory(call, err));
     PF_TRY(op_open(call, PF_READ, err));
     PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "from"), &from, err));
     PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "to"), &to, err));

@@ -153,12 +153,10 @@ static sluice_status export_type(export_job *job, const st_type_def *type, expor
     return status;
 }
 
-/* A file gets its name when it is complete, so a dead worker leaves no part of one. */
 static sluice_status export_task(const op_task *task, void *context, sluice_error *err)
 {
     export_job job = *(const export_job *)context;
     job.call = task->call;
-    job.mode = PF_OUTPUT_SWAP;
     job.watch = task->watch;
     return export_type(&job, &st_snapshot_view(job.call->snapshot)->schema->types[task->index], task->result, err);
 }
@@ -186,18 +184,21 @@ static sluice_status export_all(export_job *job, bool one_file, exported *files,
                     .results = files,
                     .result_size = sizeof *files,
                     .work = job->count};
+    /* A local file gets its name only when it is complete, since part of one would load without an error. That would
+     * replace an existing file, so the names are tried first. */
+    for (uint32_t i = 0; !job->to_s3 && job->mode == PF_OUTPUT_NEW && i < (one_file ? 1 : schema->type_count); i++) {
+        pf_output *out = NULL;
+        PF_TRY(open_file(job, one_file ? NULL : &schema->types[i], &out, err));
+        pf_output_discard(out);
+    }
+    if (!job->to_s3)
+        job->mode = PF_OUTPUT_SWAP;
     if (one_file)
         return export_type(job, NULL, files, err);
     if (!job->to_s3)
         PF_TRY(count_workers(job->call, &pool.workers, err));
-    for (uint32_t i = 0; i < schema->type_count; i++) {
-        pf_output *out = NULL;
-        if (pool.workers < 2)
-            PF_TRY(export_type(job, &schema->types[i], &files[i], err));
-        else if (job->mode == PF_OUTPUT_NEW) /* workers would replace it */
-            PF_TRY(open_file(job, &schema->types[i], &out, err));
-        pf_output_discard(out);
-    }
+    for (uint32_t i = 0; pool.workers < 2 && i < schema->type_count; i++)
+        PF_TRY(export_type(job, &schema->types[i], &files[i], err));
     return pool.workers < 2 ? SLUICE_OK : op_pool_run(job->call, &pool, err);
 }
 
@@ -242,7 +243,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     bool one_file = strcmp(extensions[op_number(call, "format")], "graphml") == 0;
     if (job.csv.spreadsheet && op_number(call, "format") != 0)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
-    op_limit_memory_if_given(call);
+    PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(op_pin(call, err));
     if (pf_path_is_inside(op_text(call, "directory"), call->path)) {
         pf_fail(err, SLUICE_USAGE, "the export would be inside the graph");

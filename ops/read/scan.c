@@ -364,7 +364,7 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     sluice_status status;
     if (op_given(call, "order-by") || op_given(call, "memory"))
-        op_limit_memory(call);
+        PF_TRY(op_limit_memory(call, err));
     PF_GOTO(status, done, prepare(call, &scan, err));
     PF_GOTO(
         status, done,

@@ -90,7 +90,7 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
                                 .dry_run = op_given(call, "dry-run")};
     co_merge_result result = {0};
     wk_executor executor = op_executor(call);
-    op_limit_memory(call);
+    PF_TRY(op_limit_memory(call, err));
     if (call->owns_process && !call->hosted) /* no quota would count the temporary files */
         pf_spill_allow();
     PF_TRY(op_open(call, PF_WRITE, err));

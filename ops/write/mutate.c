@@ -49,7 +49,7 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     if (!file && !text->given)
         return pf_fail(err, SLUICE_USAGE, "mutate needs \"file\" or \"text\"");
     if (call->owns_process && !call->hosted && op_given(call, "memory")) { /* a host's runner outlives the call */
-        op_limit_memory(call);
+        PF_TRY(op_limit_memory(call, err));
         pf_spill_allow();
     }
     if (!call->owns_process) /* co_mutate handles signals when it opens the graph itself */

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Merge, diff, mutate, verify, export, backup and ordered scans: workers, deaths, progress, interrupts and memory."""
 
+import fcntl
 import json
 import os
 import pathlib
 import shutil
 import signal
+import time
 
 from support.program import SANITIZED, ProgramTest, main, some
 
@@ -99,6 +101,27 @@ class BatchJobs(ProgramTest):
             said = self.finish(process)
             self.assertIn("the operation was cancelled (CANCELLED)", said.err, words)
         self.assertEqual(os.listdir(self.path("out")), [])
+
+    def test_a_killed_export_leaves_no_part_of_a_file(self):
+        self.fill()
+        ours, theirs = os.pipe()
+        self.addCleanup(os.close, ours)
+        os.write(theirs, bytes(fcntl.fcntl(theirs, fcntl.F_GETPIPE_SZ)))  # the first report of progress blocks
+        words = ("export", "G", "out", "--workers", "1", "--json")
+        process = self.start(*words, stderr=theirs, env={**BULK, "SLUICE_PROGRESS_MS": "0"})
+        os.close(theirs)
+        descriptors, writing = pathlib.Path(f"/proc/{process.pid}/fd"), 0
+        while writing < 5 and process.poll() is None:
+            time.sleep(0.02)
+            writing += any("/out/" in os.path.realpath(link) for link in descriptors.iterdir())
+        process.kill()
+        self.assertEqual(self.finish(process).code, -signal.SIGKILL)
+        self.assertEqual(os.listdir(self.path("out")), [])
+
+    def test_a_tiny_memory_limit_is_refused_with_the_minimum(self):
+        self.fill()
+        for words in (*POOLED, ("diff", "G", "1", "2"), ("backup", "G", "copy")):
+            self.assertIn("at least 8M", self.refused(2, *words, "--memory", "512").err)
 
     def test_long_jobs_report_progress(self):
         self.fill()
