@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import socket
+import tarfile
 
 from s3.graphs import SCHEMA, GraphTest, insert
 from support.program import main
@@ -133,6 +134,26 @@ class Creating(GraphTest):
         root[-20] ^= 1
         self.server.put(self.bucket, "g/ROOT", bytes(root))
         self.assertIn("ROOT is damaged", self.refused(6, "count", self.graph).err)
+
+
+class Stored(GraphTest):
+    def test_the_first_format_of_root_opens_and_takes_writes(self):
+        """It has an image, inline records, a branch, a checkpoint, and the lease and uploads of a killed load."""
+        old = self.url("old")
+        with tarfile.open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "tests/golden/bucket-1.tar.xz")) as objects:
+            for member in objects:
+                self.server.put(self.bucket, "old/" + member.name, objects.extractfile(member).read())
+        ids = [0, 1, 2, *range(4, 50), *range(100, 106)]
+        self.assertEqual(self.ids(graph=old), ids)
+        self.assertEqual(self.done("count", old, "--json").document, {"P": 55, "E": 38})
+        self.assertEqual(self.done("get", old, "P", "101", "--json").document["name"], "x" * 30000)
+        self.assertEqual(self.ids("--branch", "side", graph=old), list(range(60)))
+        self.done("mutate", old, self.records(insert(300)))
+        collected = self.done("gc", old, "--keep", "1", "--json", env={"SLUICE_LEASE_SECONDS": "0"}).document
+        self.assertEqual(collected["attempts"], 1)
+        self.assertEqual(self.ids("--at", "early", graph=old), list(range(50)))
+        self.assertEqual(self.ids(graph=old), [*ids, 300])
+        self.clean(old)
 
 
 class Cache(GraphTest):
