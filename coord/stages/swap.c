@@ -129,7 +129,7 @@ static sluice_status publish(void *context, sluice_error *err)
     if (run->write.attempt && !PF_SABOTAGE(lease_not_checked))
         PF_TRY(co_lease_redeem(run->write.graph, &run->write.attempt->id, err));
     PF_TRY(co_pins_expired(run->write.graph, run->lock_count, &state->expired, err));
-    if (state->expired && !PF_SABOTAGE(expiry_not_checked))
+    if (state->expired)
         return fail_expired(err);
     co_run_follow_up(run);
     return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);

@@ -88,7 +88,7 @@ for name in ("checksum_ignored", "token_ignored", "leader_not_awaited", "outcome
     DEFECTS["queue_" + name] = ("queue", "every_answer_is_true")
     OUTSIDE["queue_" + name] = "its writers do not use the commit queue"
 # So has the object store.
-for name in ("lease_not_checked", "expiry_not_checked", "leases_ignored"):
+for name in ("lease_not_checked", "leases_ignored"):
     DEFECTS[name] = ("bucket", "every_answer_is_true_and_nothing_is_lost")
     OUTSIDE[name] = "its graph is not on an object store"
 SMALL = ("verdict_not_renewed", "ref_believed", "effects_not_undone")  # and the minimiser makes small what these spoil

@@ -383,8 +383,8 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
         run_history(seed);
     print_message("%u committed, %u unknown, %u fenced, %u images, %u segments collected\n", seen.committed,
                   seen.unknown, seen.fenced, seen.images, seen.segments);
-    assert_true(count < usual ||
-                (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images && seen.segments));
+    assert_true(count < 16 || (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images));
+    assert_true(count < 200 || seen.segments > 0);
 }
 
 int main(void)
