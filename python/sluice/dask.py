@@ -16,7 +16,7 @@ _dask: Any = dask  # its functions are not typed
 
 
 def _partitions(source: Any) -> Iterator[Any]:
-    if hasattr(source, "to_delayed"):  # a Dask frame or bag
+    if hasattr(type(source), "to_delayed"):  # a Dask frame or bag; a delayed value itself has every attribute
         yield from source.to_delayed()
     elif isinstance(source, (list, tuple)) and not source:
         raise ValueError("an empty list is no source of rows; pass an empty table to load none")

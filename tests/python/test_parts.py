@@ -258,6 +258,17 @@ class OnS3(Parts, S3Test):
         self.assertEqual([self.graph.count(name) for name in ("P", "K", "SAW")], [3000, 2000, 4])
         self.assertEqual((len(self.stored("fragments")), self.graph.verify()["problems"]), (7, []))
 
+    def test_dask_delayed_values_are_parts(self):
+        import dask
+        import dask.bag
+        import sluice.dask
+
+        rows = dask.delayed(lambda number: [{"id": number}])
+        partitions = dask.bag.from_sequence([{"id": 4}, {"id": 5}], npartitions=2).to_delayed()
+        for source in (rows(1), [rows(2), rows(3)], partitions):
+            sluice.dask.load(self.graph, {"P": source}, client="synchronous")
+        self.assertEqual(self.graph.count("P"), 5)
+
     def test_staging_never_writes_root_and_reads_inputs_from_the_store(self):
         self.server.put(self.bucket, "in/p.csv", b"id\n1\n2\n")
         load = self.begin(2)
