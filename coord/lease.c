@@ -98,7 +98,7 @@ sluice_status co_lease_drop(st_graph *graph, const pf_id *attempt, sluice_error 
     return st_graph_transact(graph, drop, &own, pf_deadline_in_ms(CO_WAIT_MS), err);
 }
 
-sluice_status co_lease_redeem(st_graph *graph, const pf_id *attempt, sluice_error *err)
+sluice_status co_lease_check(st_graph *graph, const pf_id *attempt, sluice_error *err)
 {
     char path[PATH_BYTES];
     bool there = false;
@@ -106,10 +106,19 @@ sluice_status co_lease_redeem(st_graph *graph, const pf_id *attempt, sluice_erro
     path_of(attempt, path);
     PF_TRY(pf_is_there(st_graph_volume(graph), path, &there, err));
     if (there)
-        return pf_remove(st_graph_volume(graph), path, err);
+        return SLUICE_OK;
     pf_fail(err, SLUICE_FENCED, "this write was silent for so long that gc evicted its lease; nothing was committed");
     pf_hint(err, "run it again; SLUICE_LEASE_SECONDS sets how long gc waits");
     return SLUICE_FENCED;
+}
+
+sluice_status co_lease_redeem(st_graph *graph, const pf_id *attempt, sluice_error *err)
+{
+    char path[PATH_BYTES];
+
+    PF_TRY(co_lease_check(graph, attempt, err));
+    path_of(attempt, path);
+    return pf_remove(st_graph_volume(graph), path, err);
 }
 
 /* ---- all leases ---- */

@@ -20,6 +20,8 @@
 sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t since, sluice_error *err);
 /* Refreshes, and removes the lease if it exists. */
 sluice_status co_lease_drop(st_graph *graph, const pf_id *attempt, sluice_error *err);
+/* FENCED if the ROOT that was read last lacks the lease. */
+sluice_status co_lease_check(st_graph *graph, const pf_id *attempt, sluice_error *err);
 /* Inside a transaction: removes the lease. FENCED if it is gone. */
 sluice_status co_lease_redeem(st_graph *graph, const pf_id *attempt, sluice_error *err);
 /* Inside a transaction: has gc expired a generation that the handle has pinned since `since`? */

@@ -338,6 +338,26 @@ static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_l
     return SLUICE_OK;
 }
 
+/* The commit reads the staged files before it redeems the lease. If gc has evicted that, their absence is no damage.
+ * Checking first would refuse the repetition of a commit that succeeded, whose lease is gone too. */
+static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluice_status status, sluice_error *err)
+{
+    sluice_error evicted = {0};
+
+    if (status != SLUICE_CORRUPT || !st_graph_in_bucket(graph) ||
+        st_bucket_refresh(st_graph_volume(graph), NULL) != SLUICE_OK ||
+        co_lease_check(graph, attempt, &evicted) != SLUICE_FENCED)
+        return status;
+    if (err) { /* the operation's id, phase and outcome stay */
+        err->code = SLUICE_FENCED;
+        memcpy(err->message, evicted.message, sizeof err->message);
+        memcpy(err->text, evicted.text, sizeof err->text);
+        memcpy(err->hint, evicted.hint, sizeof err->hint);
+        err->details[0] = '\0';
+    }
+    return SLUICE_FENCED;
+}
+
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
                               const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
                               sluice_error *err)
@@ -358,7 +378,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     own.operation = parts.operation;
     spec.job = load_job_of(&own);
     spec.job.borrowed = &parts.attempt;
-    status = load_run(graph, &spec, ret_result, err);
+    status = blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err);
 done:
     load_spec_close(&spec);
     for (uint64_t part = 0; parts.results && part < parts.count; part++)

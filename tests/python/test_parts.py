@@ -295,6 +295,18 @@ class OnS3(Parts, S3Test):
         self.proxy.deliver_late()
         self.assertEqual((self.graph.count("Note"), self.graph.verify()["problems"]), (0, []))
 
+    def test_a_missing_staged_file_is_damage_only_while_the_lease_lasts(self):
+        load = self.begin(1)
+        results = self.stage(load, people(1))
+        for key in self.server.sizes(self.bucket, "g/tables/"):
+            self.server.delete(self.bucket, key)
+        self.fails("CORRUPT", "tables/", load.commit, results)
+        results = self.stage(load, people(1))
+        self.done("gc", self.graph.path, env={"SLUICE_LEASE_SECONDS": "0"})
+        self.assertEqual(self.stored("fragments"), [])
+        self.fails("FENCED", "evicted", load.commit, results)
+        self.assertEqual((self.graph.count("P"), self.graph.verify()["problems"]), (0, []))
+
     def test_a_commit_without_an_answer_can_be_repeated(self):
         for fault in ("drop-request", "drop-reply"):
             with mock.patch.dict(os.environ, AWS_MAX_ATTEMPTS="1"):
