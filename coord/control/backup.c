@@ -367,7 +367,8 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
     if (!inside && !pf_path_is_inside(graph, destination))
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, inside ? "the backup would be inside the graph" : "the graph is inside DEST");
-    pf_hint(err, "choose a directory elsewhere, preferably on another disk");
+    pf_hint(err, pf_is_s3_url(destination) ? "choose a separate prefix, preferably in another bucket"
+                                           : "choose a directory elsewhere, preferably on another disk");
     return SLUICE_USAGE;
 }
 
@@ -391,11 +392,11 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
 {
     pf_volume *volume = NULL;
     *ret_report = (co_backup_report){0};
+    PF_TRY(check_paths(graph_path, destination, err));
     if (pf_is_s3_url(destination)) {
         PF_TRY(st_bucket_open(destination, PF_WRITE, &volume, err));
         PF_TRY(co_backup_into_bucket(graph, volume, progress, context, ret_report, err));
     } else {
-        PF_TRY(check_paths(graph_path, destination, err));
         PF_TRY(st_folder_prepare(destination, &volume, err));
         pf_volume_leave_to_parent(volume);
         PF_TRY(co_backup_on(graph, volume, progress, context, ret_report, err));

@@ -225,6 +225,14 @@ class Backup(GraphTest):
         self.assertNotEqual(self.run_program("backup", "G", copy).code, 0)
         self.assertIn(701, self.ids(graph=copy))
 
+    def test_a_backup_and_its_graph_cannot_contain_each_other(self):
+        before = self.objects("")
+        for inner in ("", "/", "/backup", "/tables/x"):
+            self.assertIn("inside the graph", self.refused(2, "backup", self.graph, self.graph + inner).err)
+        self.assertIn("inside DEST", self.refused(2, "backup", self.graph, "s3://" + self.bucket).err)
+        self.assertEqual(self.objects(""), before)
+        self.done("backup", self.graph, self.graph + "2")
+
     def test_an_interrupted_backup_changes_nothing_and_is_resumed(self):
         copy = self.url("copy")
         self.init(SCHEMA)
