@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define MAX_PARTS 10000 /* S3's limit */
 
@@ -286,6 +287,13 @@ static void close_handle(pf_objects *objects)
 bool pf_is_s3_url(const char *text)
 {
     return strncmp(text, "s3://", 5) == 0;
+}
+
+void pf_s3_hint_scheme(const char *path, sluice_error *err)
+{
+    if (!pf_is_s3_url(path) &&
+        (strncasecmp(path, "s3:/", 4) == 0 || strncasecmp(path, "s3a:/", 5) == 0 || strncasecmp(path, "s3n:/", 5) == 0))
+        pf_hint(err, "this was taken as a local path; write an S3 address as s3://BUCKET/PATH");
 }
 
 static sluice_status parse_url(pf_s3 *s3, const char *url, sluice_error *err)

@@ -7,6 +7,8 @@
 #include "platform/objects.h"
 
 bool pf_is_s3_url(const char *text); /* it begins with "s3://" */
+/* After `path` was not found locally: if it begins like S3:// or s3a://, replaces the hint with the right spelling. */
+void pf_s3_hint_scheme(const char *path, sluice_error *err);
 
 /* `url` is s3://BUCKET or s3://BUCKET/PREFIX; keys are below "PREFIX/". Reads the settings and sends nothing.
  * USAGE for a malformed address or setting, PERMISSION without credentials. */

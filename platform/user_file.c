@@ -46,6 +46,7 @@ static sluice_status fail_input(int error_number, const char *name, sluice_error
                            "only the data files of a load or import can be s3:// addresses, and a host fetches none");
         (void)pf_fail_private(err, SLUICE_USAGE, "an input file does not exist", "%s: no such file", name);
         pf_hint(err, "check the path; it is relative to the current directory");
+        pf_s3_hint_scheme(name, err);
         return SLUICE_USAGE;
     case EISDIR:
         return pf_fail_private(err, SLUICE_USAGE, "an input is a directory", "%s is a directory", name);

@@ -69,8 +69,10 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
     case ENOTDIR:
         if (pf_is_s3_url(name))
             return pf_fail(err, SLUICE_USAGE, "this output must be a local file, not an s3:// address");
-        return pf_fail_private(err, SLUICE_USAGE, "the directory of an output does not exist",
-                               "%s: its directory does not exist", name);
+        pf_fail_private(err, SLUICE_USAGE, "the directory of an output does not exist",
+                        "%s: its directory does not exist", name);
+        pf_s3_hint_scheme(name, err);
+        return SLUICE_USAGE;
     case EISDIR:
         return pf_fail_private(err, SLUICE_USAGE, "an output is a directory", "%s is a directory", name);
     case EEXIST:

@@ -9,6 +9,7 @@
 #include "platform/volume_posix.h"
 
 #include "platform/check.h"
+#include "platform/s3.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -82,7 +83,9 @@ sluice_status pf_posix_fail_root(int error_number, const char *path, sluice_erro
     case ELOOP:
         return fail_link(path, err);
     case ENOENT:
-        return pf_fail_private(err, SLUICE_NOT_FOUND, "no such directory", "%s: no such directory", path);
+        pf_fail_private(err, SLUICE_NOT_FOUND, "no such directory", "%s: no such directory", path);
+        pf_s3_hint_scheme(path, err);
+        return SLUICE_NOT_FOUND;
     case ENOTDIR:
         return pf_fail_private(err, SLUICE_NOT_FOUND, "not a directory", "%s is not a directory", path);
     case EEXIST:

@@ -129,6 +129,17 @@ class Creating(GraphTest):
             port = str(held.getsockname()[1])
             self.assertIn(port, self.refused(1, "count", self.graph, env=environment("http://127.0.0.1:" + port)).err)
 
+    def test_another_spelling_of_the_scheme_gets_a_hint(self):
+        for address in ("S3://bucket/g", "s3a://bucket/g"):
+            for words in (
+                ("count", address),
+                ("init", address, "--schema", "schema.json"),
+                ("load", self.graph, "P=" + address),
+                ("export", self.graph, address),
+                ("backup", self.graph, address),
+            ):
+                self.assertRegex(self.run_program(*words).err, "hint: .* as s3://BUCKET/PATH", words)
+
     def test_a_damaged_root_is_reported(self):
         root = bytearray(self.server.get(self.bucket, "g/ROOT"))
         root[-20] ^= 1
