@@ -27,6 +27,10 @@ class Operation:
     info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
+    def __post_init__(self) -> None:
+        if self.rejects is not None and not hasattr(self.rejects, "append"):
+            raise TypeError(f"rejects is a list that receives the skipped rows, not a {type(self.rejects).__name__}")
+
     def on_event(self, event: Document) -> None:
         if event["event"] == "receipt":
             event["time"] = from_microseconds(event["time_us"])

@@ -289,6 +289,8 @@ class Package(unittest.TestCase):
         path = os.path.join(self.folder.name, "bad.csv")
         with open(path, "w", encoding="utf-8") as file:
             file.write("id,name,age\n1,a,1\n2,b,x\n1,c,3\n")
+        with self.assertRaisesRegex(TypeError, "rejects is a list"):
+            self.graph.load({"Person": path}, on_error="skip", rejects="rejects.jsonl")
         rejects = []
         receipt = self.graph.load({"Person": path}, on_error="skip", rejects=rejects, branch="new", create_branch=True)
         self.assertEqual((receipt.skipped, [(r.line, r.code) for r in rejects]), (2, [(3, "CONSTRAINT_TYPE"), (4, "KEY_CONFLICT")]))
