@@ -294,12 +294,25 @@ static const char *hint_of_rule(const load_job *job, const wk_fault *fault)
     return hints[fault->rule];
 }
 
+/* Nothing is detected in a pipe, so another format or compression shows as a fault of its first line. */
+static bool may_be_other_format(const load_job *job, const wk_fault *fault)
+{
+    const load_input *input = &job->spec->inputs[fault->argument];
+
+    return fault->line == 1 && input->dialect.format_assumed && input->file && !pf_input_is_regular(input->file);
+}
+
 sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error *err)
 {
     wk_fault hinted = *fault;
     const char *hint = hinted.hint[0] ? NULL : hint_of_rule(job, fault);
 
-    if (hint)
+    if (may_be_other_format(job, fault))
+        (void)snprintf(hinted.hint, sizeof hinted.hint,
+                       "a pipe is read as uncompressed CSV: name its format with --format, such as jsonl, arrows, "
+                       "csv.gz or csv.zst%s%.350s",
+                       fault->hint[0] ? "; if it is CSV: " : "", fault->hint);
+    else if (hint)
         (void)snprintf(hinted.hint, sizeof hinted.hint, "%s", hint);
     return wk_fault_fail(&hinted, job->spec->inputs[fault->argument].path, err);
 }

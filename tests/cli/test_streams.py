@@ -58,6 +58,23 @@ class Streams(Sources):
             self.done("load", "T", "P=-", "--format", "tsv", stdin=file)
         self.check_whole("T")
 
+    def test_another_format_in_a_pipe_gets_a_hint_at_format(self):
+        def load(name, *words):
+            with subprocess.Popen(["cat", self.path(name)], stdout=subprocess.PIPE) as pipe:
+                return self.run_program("load", "G", "P=-", "--dry-run", *words, stdin=pipe.stdout)
+
+        self.fresh("T")
+        self.done("load", "T", "P=" + self.write("p.csv", "".join(TEXT.splitlines(True)[:3])))
+        self.write("csv.gz", gzip.compress(self.read("p.csv").encode(), mtime=0))
+        for form in ("jsonl", "arrow"):
+            with open(self.path(form), "wb") as file:
+                self.finish(self.start("scan", "T", "P", "--format", form, stdout=file))
+        for form in ("csv.gz", "jsonl", "arrow"):
+            for words in ((), ("--on-error", "skip")):
+                self.assertRegex(load(form, *words).err, "hint: a pipe .* --format", (form, words))
+            self.assertEqual(load(form, "--format", form).code, 0, form)
+        self.assertNotIn("a pipe", load("jsonl", "--format", "csv").err)
+
     def test_places_in_standard_input(self):
         said = self.feed([TEXT, "abc,y\n"], "P=-", "--workers", "3")
         self.assertEqual(said.code, 4)
