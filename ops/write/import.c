@@ -18,7 +18,9 @@
 #include "store/state/init.h"
 #include <stdlib.h>
 
-#define DIGEST_STEP ((size_t)256 << 10)
+#define DIGEST_STEP   ((size_t)256 << 10)
+#define BRANCH_BYTES  (7 + PF_ID_TEXT) /* "import-" and an id */
+#define BRANCH_PREFIX (7 + 18)         /* up to the id's first 8 bytes */
 
 static const op_field fields[] = {
     {"plan-out", 0, OP_TEXT, "FILE", "write the decisions as an editable plan, and load nothing", OP_OUTPUT},
@@ -173,16 +175,17 @@ static sluice_status merge_branch(imp_job *job, const char *branch, co_merge_res
     return co_merge(job->call->graph, &merge, &executor, merged, err);
 }
 
-/* Finds the result of an earlier attempt that added types. One that added none was a load, which finds its own. */
+static bool is_repeatable(const imp_job *job)
+{
+    return job->base && !pf_id_is_nil(&job->options.operation) && !job->options.create_branch && !job->options.dry_run;
+}
+
+/* Finds the result of another attempt that added types. One that added none was a load, which finds its own. */
 static sluice_status find_earlier_merge(imp_job *job, co_load_result *result, sluice_error *err)
 {
     co_merge_result merged = {0};
     co_fate fate = {0};
 
-    if (!job->base || pf_id_is_nil(&job->options.operation) || job->options.create_branch || job->options.dry_run)
-        return SLUICE_OK;
-    PF_TRY(digest_request(job, &job->digest, err));
-    PF_TRY(op_open(job->call, PF_WRITE, err));
     PF_TRY(co_find_fate(job->call->graph, op_branch(job->call), &job->options.operation, &fate, err));
     sluice_status status = fate.committed ? merge_branch(job, "import-repeated", &merged, err) : SLUICE_OK;
     if (status == SLUICE_OK)
@@ -213,13 +216,68 @@ static sluice_status publish_branch(imp_job *job, const char *branch, co_load_re
     return status;
 }
 
+/* The attempts of one operation share the first BRANCH_PREFIX characters. Each has its own name, so that none can
+ * merge the unfinished branch of another. */
+static void name_branch(const imp_job *job, char name[BRANCH_BYTES])
+{
+    pf_id id = pf_id_new();
+
+    if (is_repeatable(job)) {
+        const char *target = op_branch(job->call);
+        const pf_sha256 parts[] = {pf_sha256_of(&job->options.operation, sizeof(pf_id)),
+                                   pf_sha256_of(target, strlen(target))};
+        memcpy(id.bytes, pf_sha256_of(parts, sizeof parts).bytes, 8);
+    }
+    memcpy(name, "import-", sizeof "import-");
+    pf_id_text(&id, name + strlen(name));
+}
+
+static void delete_branch(op_call *call, const char *name)
+{
+    co_branch_request request = {.name = name, .operation = pf_id_new()};
+    co_branch_receipt receipt;
+    sluice_error error = {0};
+
+    sluice_status status = co_branch_delete(call->graph, &request, &receipt, &error);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
+        op_note(call, "the temporary branch %s remains: %s", name, error.text);
+}
+
+typedef struct sibling_branches {
+    char like[BRANCH_BYTES];
+    pf_buffer names; /* of BRANCH_BYTES each */
+} sibling_branches;
+
+static sluice_status add_sibling(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    sibling_branches *found = context;
+
+    (void)incarnation;
+    if (!name || strlen(name) + 1 != BRANCH_BYTES || strncmp(name, found->like, BRANCH_PREFIX) != 0)
+        return SLUICE_OK;
+    return pf_buffer_append(&found->names, name, BRANCH_BYTES, err);
+}
+
+/* Once the operation has committed, its other attempts are dead or have nothing left to do. */
+static void delete_siblings(imp_job *job)
+{
+    sibling_branches found = {0};
+    sluice_error error = {0};
+
+    name_branch(job, found.like);
+    if (st_ref_list(job->call->graph, add_sibling, &found, &error) != SLUICE_OK)
+        op_note(job->call, "the temporary branch of an earlier attempt may remain: %s", error.text);
+    for (size_t at = 0; at < found.names.length; at += BRANCH_BYTES)
+        delete_branch(job->call, (const char *)found.names.data + at);
+    pf_buffer_free(&found.names);
+}
+
 static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice_error *err)
 {
     op_call *call = job->call;
-    char name[7 + PF_ID_TEXT] = "import-", head[PF_ID_TEXT];
+    char name[BRANCH_BYTES], head[PF_ID_TEXT];
     co_branch_request branch = {.name = name, .from = head, .operation = pf_id_new()};
     co_branch_receipt receipt;
-    sluice_error error = {0};
 
     if (job->options.create_branch && (op_given(call, "op-id") || op_given(call, "if-head"))) {
         pf_fail(err, SLUICE_USAGE,
@@ -228,7 +286,7 @@ static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice
         pf_hint(err, "create the branch first");
         return SLUICE_USAGE;
     }
-    pf_id_text(&branch.operation, name + 7);
+    name_branch(job, name);
     pf_id_text(&job->base_commit, head); /* the plan's schema would undo a later schema change */
     PF_TRY(op_open(call, PF_WRITE, err));
     PF_TRY(co_branch_create(call->graph, &branch, &receipt, err));
@@ -237,10 +295,16 @@ static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice
         err->committed = err->acknowledged = SLUICE_FALSE;
     if (status == SLUICE_OK && !job->options.dry_run)
         status = publish_branch(job, name, result, err);
-    if (co_branch_delete(call->graph, &(co_branch_request){.name = name, .operation = pf_id_new()}, &receipt, &error) !=
-        SLUICE_OK)
-        op_note(call, "the temporary branch %s remains: %s", name, error.text);
-    return status;
+    delete_branch(call, name);
+    if (status == SLUICE_OK || !is_repeatable(job))
+        return status;
+    co_load_result earlier = {0}; /* a concurrent attempt may have committed, and deleted this one's branch */
+    if (find_earlier_merge(job, &earlier, NULL) != SLUICE_OK || !earlier.receipt.repeated)
+        return status;
+    pf_error_clear(err);
+    co_load_result_free(result);
+    *result = earlier;
+    return SLUICE_OK;
 }
 
 /* The report then follows them, so that it does not scroll away. */
@@ -268,9 +332,15 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     op_call *call = job->call;
     /* With these options the load would skip what contradicts a sample, not fail. */
     bool sample = !job->options.skip_bad_rows && !job->options.ignore_unknown && (job->base || can_draft(call->path));
-    PF_TRY(find_earlier_merge(job, result, err));
-    if (result->receipt.repeated)
+    if (is_repeatable(job)) {
+        PF_TRY(digest_request(job, &job->digest, err));
+        PF_TRY(op_open(call, PF_WRITE, err));
+        PF_TRY(find_earlier_merge(job, result, err));
+    }
+    if (result->receipt.repeated) {
+        delete_siblings(job);
         return op_load_report(call, result, err);
+    }
     sluice_status status = attempt(job, sample, result, err);
 
     if (job->sampled &&
@@ -283,6 +353,8 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
         status = attempt(job, false, result, err);
     }
     PF_TRY(status);
+    if (is_repeatable(job))
+        delete_siblings(job);
     if (prints_rejects(job))
         imp_report(job);
     call->receipt = result->receipt;
