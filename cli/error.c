@@ -155,14 +155,18 @@ static void print_hint(const cli_run *run, const char *hint)
 void cli_print_error(const cli_run *run, const sluice_error *error)
 {
     char suffix[64];
+    bool reads = run && run->call.op && !(run->call.op->traits & OP_WRITES);
     const char *text = error->text[0] ? error->text : error->message;
     (void)snprintf(suffix, sizeof suffix, " (%s)", sluice_status_name(error->code));
     print_styled(RED, "sluice: ", text, suffix);
     if (error->hint[0])
         print_hint(run, error->hint);
+    else if (reads && (error->code == SLUICE_CANCELLED ||
+                       (!hint_of_code(error->code) && sluice_status_action(error->code) == SLUICE_ACTION_RETRY)))
+        print_hint(run, "run the command again if needed");
     else if (hint_of_code(error->code) || (sluice_status_action(error->code) != SLUICE_ACTION_FIX && safe_hint(error)))
         print_hint(run, safe_hint(error));
-    if (error->operation_id[0]) {
+    if (error->operation_id[0] && !reads) {
         char line[160];
         (void)snprintf(line, sizeof line, "%s: committed: %s%s%s%s", error->operation_id, truth_word(error->committed),
                        error->committed == SLUICE_TRUE && error->acknowledged != SLUICE_TRUE ? ", not acknowledged"

@@ -200,8 +200,8 @@ static sluice_status run_with_upload(cli_run *run, co_call *connection, cli_hand
     PF_GOTO(status, done, add_output(handover, connection, &output, err));
     PF_GOTO(status, done, co_call_run(connection, &handover->job, &(bool){true}, err));
     run->served = true;
-    if (output)
-        status = save_output(handover->output, output, err);
+    if (output && (status = save_output(handover->output, output, err)) != SLUICE_OK)
+        op_upload_explain(&run->call, err);
     output = NULL;
 done:
     pf_output_discard(output);
@@ -279,7 +279,10 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
         status = hand_over(run, connection, &handover, &hosted, err);
     free(socket);
     co_call_close(connection);
-    if (!hosted && (visible || call->op == &op_import_def)) { /* which creates the graph */
+    bool creates = !hosted && !visible && call->op == &op_import_def;
+    if (creates && !strchr(call->path, '/')) { /* a new directory would hide the hosted graph of that name */
+        pf_hint(err, "check the name and the host at SLUICE_SOCKET; to create a local graph, write ./%s", call->path);
+    } else if (creates || (!hosted && visible)) {
         pf_error_clear(err);
         status = op_run(call, err);
     }

@@ -167,7 +167,7 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
         op_mark_committed(&run->call, err);
         if (run->hosted)
             run->hosted->failure = *err;
-        if (run->served && run->call.op->traits & OP_WRITES) {
+        if (run->served && run->call.op->traits & OP_WRITES && !run->call.receipt.committed) {
             err->committed = err->acknowledged = SLUICE_UNKNOWN;
             pf_hint(err, "the supervisor has finished the job; `sluice jobs` shows its outcome");
         }

@@ -303,9 +303,7 @@ static sluice_status deliver(call_listener *to, unsigned stream, pf_buffer *line
         return op_with_document(text, length, call->each, call->each_context, err);
     if (strncmp(text, failure, sizeof failure - 1) == 0)
         return op_with_document(text, length, take_failure, to, err);
-    if (call->event)
-        call->event(call->context, text);
-    return SLUICE_OK;
+    return op_take_event(call, text, err);
 }
 
 static sluice_status put(call_listener *to, unsigned stream, const st_node *text, sluice_error *err)

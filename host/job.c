@@ -599,6 +599,12 @@ void host_job_fate(host_server *host, host_job *job, const host_answer *answer)
     end_as_failed(host, job);
 }
 
+static void fail_removed(sluice_error *error)
+{
+    (void)pf_fail(error, SLUICE_CANCELLED, "the graph was removed");
+    pf_hint(error, "ask the host's operator, who has removed it");
+}
+
 void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how)
 {
     host_graph *graph = job->graph;
@@ -628,7 +634,10 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         enqueue(job, true);
         return;
     }
-    if (job->cancelled)
+    bool removed = job->cancelled && graph->leaving && graph->change && !host_is_change(job->command);
+    if (removed)
+        fail_removed(&error);
+    else if (job->cancelled)
         (void)pf_fail(&error, SLUICE_CANCELLED, "the job was cancelled");
     else if (job->late)
         (void)pf_fail(&error, SLUICE_TIMEOUT, "the job ran longer than its graph's deadline of %llu s",
@@ -636,7 +645,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     else
         (void)pf_fail(&error, SLUICE_INTERNAL, "the job's process died %u time%s, the last time by %s", job->attempts,
                       job->attempts == 1 ? "" : "s", how);
-    if (partial)
+    if (partial && !removed)
         pf_hint(&error, "the output is incomplete; run the command again");
     job->failed = error;
     look_for_fate(host, job);
@@ -667,7 +676,7 @@ sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *er
 void host_jobs_abort(host_server *host, const host_graph *graph)
 {
     sluice_error error = {0};
-    (void)pf_fail(&error, SLUICE_CANCELLED, "the graph is being removed");
+    fail_removed(&error);
     for (host_job *job = host->oldest; job; job = job->next) {
         if (job->graph != graph || job->state == HOST_ENDED)
             continue;

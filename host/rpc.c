@@ -744,11 +744,16 @@ static void change_catalog(const rpc_request *request, catalog_fn *change)
 {
     sluice_error error = {0};
     host_job *job = NULL;
-    if (!is_owner(request->client))
+    const char *given = op_member_text(request->params, "operation_id");
+    pf_id operation;
+    if (!is_owner(request->client)) {
         (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator creates and removes graphs");
-    else if (change(request->host, request->params, &job, &error) == SLUICE_OK &&
-             wait_for(request, job, false, &error) == SLUICE_OK)
-        return;
+    } else if (change(request->host, request->params, &job, &error) == SLUICE_OK) {
+        if (given && pf_id_parse(given, &operation))
+            job->operation = operation;
+        if (wait_for(request, job, false, &error) == SLUICE_OK)
+            return;
+    }
     answer_error(request, &error);
 }
 

@@ -5,6 +5,7 @@
 #include "host/files.h"
 #include "host/serve.h"
 #include "ops/document.h"
+#include "ops/operation.h"
 #include "ops/table.h"
 #include "platform/allowance.h"
 #include "platform/failpoint.h"
@@ -111,6 +112,9 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (status == SLUICE_OK)
         status = op_run(call, err);
     pf_buffer_free(&records);
+    /* The client has yet to store the output, and needs the outcome if that fails. With progress it has it already. */
+    if (status == SLUICE_OK && task->output >= 0 && !call->progress && call->receipt.committed)
+        op_send_receipt(call);
     if (status == SLUICE_RESOURCE_LIMIT && strstr(err->hint, "--memory") && has_field(call, "memory") &&
         op_number(call, "memory") >= task->memory)
         pf_hint(err, "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\"",

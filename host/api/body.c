@@ -103,15 +103,26 @@ static sluice_status append_to_part(api_request *request, const void *bytes, siz
 
 /* ---- multipart/form-data ---- */
 
+/* Browsers, curl and our clients send a quote in a name as %22. They leave other percent signs as they are. */
+static const char *restore_quotes(char *name)
+{
+    for (char *at = name; (at = strstr(at, "%22"));) {
+        *at++ = '"';
+        memmove(at, at + 2, strlen(at + 2) + 1);
+    }
+    return name;
+}
+
 static sluice_status begin_part(api_request *request, const char *type, const char *file, const char *content_type)
 {
-    char name[LABEL_BYTES + 16];
+    char name[LABEL_BYTES + 16], type_name[3 * API_NAME_BYTES + 1]; /* if truncated, still too long */
     const char *base = *file ? file : "part", *extension = extension_of(content_type);
     if (strlen(base) > LABEL_BYTES || !st_utf8_is_valid(base, strlen(base)))
         return pf_fail(&request->error, SLUICE_USAGE, "the file name of a part is too long or not UTF-8");
     bool extends = extension && !strchr(strrchr(base, '/') ? strrchr(base, '/') : base, '.');
     (void)snprintf(name, sizeof name, "%s%s%s", base, extends ? "." : "", extends ? extension : "");
-    return add_part(request, type, name);
+    (void)snprintf(type_name, sizeof type_name, "%s", type);
+    return add_part(request, restore_quotes(type_name), restore_quotes(name));
 }
 
 static enum MHD_Result take_part(void *context, enum MHD_ValueKind kind, const char *key, const char *file,

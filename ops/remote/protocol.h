@@ -24,4 +24,7 @@ bool op_result_is_text(const op_call *call);
 /* Requests to the host itself. They have no run function. */
 extern const op_def op_jobs_def, op_cancel_def;
 
+/* Passes a host's event on. A call with an output file keeps the receipt, since storing that file can still fail. */
+sluice_status op_take_event(op_call *call, const char *event, sluice_error *err);
+
 #endif

@@ -176,11 +176,13 @@ static bool is_cancelled(void *context)
             event.kind == PF_EVENT_INTERRUPT);
 }
 
-/* The host has not said how the call ended. */
+/* The error is not the host's. */
 static void explain_loss(const remote_call *remote, sluice_error *err)
 {
     const op_call *call = remote->call;
-    if (!remote->post.sent) {
+    if (call->receipt.committed) {
+        op_upload_explain(call, err);
+    } else if (!remote->post.sent) {
         if (err->code == SLUICE_IO && !err->hint[0])
             pf_hint(err,
                     "check the URL and that the host is running; SSL_CERT_FILE names a private certificate authority");

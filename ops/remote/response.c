@@ -83,8 +83,8 @@ static sluice_status take_frame(op_response *response, sluice_error *err)
         response->ended = true;
     else if (response->file && strcmp(text, OP_EVENT_FILE) == 0)
         response->in_file = true;
-    else if (response->call->event)
-        response->call->event(response->call->context, text);
+    else
+        return op_take_event(response->call, text, err);
     return SLUICE_OK;
 }
 

@@ -75,6 +75,14 @@ sluice_status op_upload_open_output(const op_upload *upload, pf_output **ret_out
     return pf_output_open(path, PF_OUTPUT_SWAP, ret_output, err);
 }
 
+void op_upload_explain(const op_call *call, sluice_error *err)
+{
+    op_mark_committed(call, err);
+    if (call->receipt.committed && err && op_given(call, "rejects"))
+        pf_hint(err, "the load is committed; the same command with --op-id %s reports the skipped rows again",
+                err->operation_id);
+}
+
 void op_upload_close(op_upload *upload)
 {
     for (uint32_t i = 0; i < upload->count; i++)

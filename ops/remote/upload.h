@@ -26,6 +26,8 @@ typedef struct op_upload {
 sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err);
 /* Opens the file that op_output_path names, which keeps its old content until the output is closed. NULL if there is none. */
 sluice_status op_upload_open_output(const op_upload *upload, pf_output **ret_output, sluice_error *err);
+void op_upload_explain(const op_call *call,
+                       sluice_error *err); /* adds the host's receipt to a failure to store the output */
 void op_upload_close(op_upload *upload);
 /* Appends the rest of an input. */
 sluice_status op_upload_copy(pf_input *input, pf_scratch *scratch, sluice_error *err);

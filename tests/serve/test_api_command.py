@@ -8,7 +8,7 @@ import signal
 import subprocess
 import unittest
 
-from gateway import ApiTest, rows
+from gateway import ApiTest, entry, rows
 from serving import SCHEMA, insert
 from support.program import workers
 
@@ -134,6 +134,49 @@ class Command(ApiTest):
         self.write("t.csv", "id,size\n3,5\n4,6\n")
         self.assertEqual(self.finish(self.start(*words)).error["code"], "IDEMPOTENCY_CONFLICT")
         self.assertEqual(self.sluice("count", self.url(), "Town").out, "2\n")
+        self.assertNotIn("import-", self.sluice("branch", "list", self.url()).out)
+        self.end()
+
+    def test_a_retried_import_deletes_only_the_branches_of_its_operation(self):
+        self.graphs("G")
+        self.write("t.csv", "id,size\n1,5\n2,6\n")
+        words = ("import", "G", "Town=t.csv", "--json", "--op-id")
+        own, other = ("0190a000-0000-7000-8000-00000000000%d" % i for i in (1, 2))
+        killed = {"SLUICE_FAILPOINT": "publish.after_log_record_sync=kill@2"}
+        self.finish(self.start(*words, other, env=killed))
+        others = re.findall(r"import-\S+", self.sluice("branch", "list", "G").out)
+        self.finish(self.start(*words, own, env=killed))
+        self.assertEqual((len(others), self.sluice("branch", "list", "G").out.count("import-")), (1, 2))
+        self.sluice(*words, own)
+        self.assertEqual(re.findall(r"import-\S+", self.sluice("branch", "list", "G").out), others)
+
+    def test_a_quote_in_a_name_arrives(self):
+        self.host("G")
+        self.sluice("import", self.url(), self.write('a"b.csv', "id\n1\n"))
+        self.sluice("load", self.url(), 'a"b=' + self.write("more.csv", "id\n2\n"))
+        self.assertEqual(self.sluice("count", self.url(), "--json").document, {"P": 0, 'a"b': 2})
+        self.end()
+
+    def test_a_rejects_file_that_cannot_be_stored_does_not_hide_the_commit(self):
+        self.host("G")
+        self.write("bad.csv", "id,v\n1,a\nten,b\n")
+        said = self.finish(self.start("load", self.url(), "P=bad.csv", "--on-error", "skip", "--rejects", "/dev/full"))
+        self.assertIn("committed: yes, commit " + self.sluice("log", "G", "--json").lines[0]["commit"], said.err)
+        self.assertRegex(said.err, r"(?s)--op-id (\S+) reports the skipped rows again.*operation \1:")
+        self.end()
+
+    def test_a_read_reports_that_its_graph_was_removed(self):
+        self.configure_api(host={"directory": "graphs"})
+        self.serve()
+        settings = {"schema": SCHEMA, "tokens": [entry("G-admin", "admin")]}
+        self.assertEqual(self.ask("PUT", "/v1/graphs/G", json.dumps(settings), token="operator").status, 201)
+        feed = self.start("changes", self.url(), "--follow")
+        self.addCleanup(feed.kill)
+        self.until("the feed runs", lambda: any(job["state"] == "running" for job in self.jobs()))
+        self.assertEqual(self.ask("DELETE", "/v1/graphs/G", token="operator").status, 200)
+        said = self.finish(feed).err
+        self.assertIn("the graph was removed (CANCELLED)", said)
+        self.assertNotRegex(said, "operation|committed|again")
         self.end()
 
     def test_a_load_takes_more_files_than_a_process_may_open(self):

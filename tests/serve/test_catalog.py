@@ -185,6 +185,22 @@ class Catalog(ServeTest):
         self.assertEqual((error["committed"], self.names(), self.entries()), (False, [], []))
         self.end()
 
+    def test_a_creation_and_its_retry_report_the_given_operation_id(self):
+        self.host()
+        operation = "0190a000-0000-7000-8000-000000000001"
+        for _ in range(2):
+            job = self.client.ask("create_graph", graph="a", schema=SCHEMA, operation_id=operation)["result"]
+            self.assertEqual(job["operation_id"], operation)
+        self.end()
+
+    def test_import_creates_no_graph_from_a_bare_name_while_the_host_is_down(self):
+        self.write("t.csv", "id\n1\n")
+        down = {"SLUICE_SOCKET": self.socket_path}
+        said = self.run_program("import", "acme", "t.csv", env=down)
+        self.assertEqual((said.code, os.path.exists(self.path("acme"))), (8, False))
+        self.assertIn("write ./acme", said.err)
+        self.done("import", "./acme", "t.csv", env=down)
+
     def test_removal_ends_the_graphs_jobs(self):
         self.host(failpoint="gates.after=stop")
         self.create("a", max_jobs=1)

@@ -318,6 +318,11 @@ class Sharing(ServeTest):
         self.assertEqual(self.as_tenant("import", "G", "towns.csv", "--plan-out", "plan").code, 0)
         self.assertEqual(self.as_tenant("import", "G", "--plan", "plan").code, 0)
         self.assertEqual(self.as_tenant("count", "G", "towns").out, "1\n")
+        self.assertIn("write ./H", self.as_tenant("import", "H", "towns.csv").err)
+        self.assertFalse(os.path.exists(self.path("home/H")))
+        self.write("home/q.csv", "id,v\n3,a\nx,b\n")
+        said = self.as_tenant("load", "G", "P=q.csv", "--on-error", "skip", "--rejects", "/dev/full").err
+        self.assertRegex(said, r"(?s)--op-id (\S+) reports the skipped rows again.*operation \1: committed: yes")
         self.end()
 
     def test_a_backup_through_the_host_is_incremental_and_intact(self):
