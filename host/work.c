@@ -293,6 +293,7 @@ static void change_catalog(work_state *worker)
 int host_work(const host_place *place)
 {
     static work_state worker; /* one per process */
+    pf_volume *home = NULL;
     bool bounded = false;
     worker = (work_state){.place = place};
     pf_memory_discount_inherited(); /* with thousands of graphs, the supervisor's heap exceeds a small job's limit */
@@ -301,7 +302,8 @@ int host_work(const host_place *place)
     if (pf_watch_open(&worker.watch, NULL) != SLUICE_OK)
         return 1;
     if (pf_is_s3_url(place->graph_path) && (host_home_of(place->graph_path, &worker.home, NULL) != SLUICE_OK ||
-                                            pf_cache_directory_move(worker.home, NULL) != SLUICE_OK))
+                                            pf_cache_directory_move(worker.home, NULL) != SLUICE_OK ||
+                                            pf_volume_open(worker.home, PF_READ, &home, NULL) != SLUICE_OK))
         return 1;
     if (place->stays) {
         place->region->latch_wait_ms = SHM_WORKER_LATCH_MS;
@@ -315,6 +317,9 @@ int host_work(const host_place *place)
             change_catalog(&worker);
             break;
         }
+        /* A process that is confined to a deleted cache cannot create another. Its successor gets the order. */
+        if (home && pf_volume_check_identity(home, NULL) != SLUICE_OK)
+            break;
         worker.interrupted = false;
         pf_drop_interrupts();
         if (place->stays && !bounded && worker.order.memory > 0)
@@ -336,6 +341,7 @@ int host_work(const host_place *place)
     drop_order(&worker);
     pf_buffer_free(&worker.replies);
     free(worker.home);
+    pf_volume_close(home);
     st_graph_close(worker.graph);
     pf_watch_close(worker.watch);
     return 0;

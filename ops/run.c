@@ -213,8 +213,15 @@ static sluice_status run_current(op_call *call, sluice_error *err)
     if (status == SLUICE_CORRUPT && err && call->path && pf_is_s3_url(call->path) &&
         op_open(call, PF_READ, NULL) == SLUICE_OK)
         drop_damaged_copy(st_graph_volume(call->graph), err);
-    if (call->graph)
+    if (call->graph) {
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
+        st_bucket_release_copies(st_graph_volume(call->graph));
+    }
+    if (status == SLUICE_NOT_FOUND && err && call->path && pf_is_s3_url(call->path) &&
+        strstr(err->message, " attempts/")) {
+        err->code = status = SLUICE_IO;
+        pf_hint(err, "this job's files in the cache directory (SLUICE_CACHE_DIR) were deleted; run it again");
+    }
     return status;
 }
 

@@ -3,6 +3,7 @@
  * directory may be shared with other programs and other versions.
  */
 #include "platform/cache_directory.h"
+#include "platform/volume_posix.h"
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -27,6 +28,18 @@ static sluice_status unusable(const char *path, int error_number, sluice_error *
     return SLUICE_USAGE;
 }
 
+/* `path` ends with a slash. */
+static sluice_status make_folders(char *path, sluice_error *err)
+{
+    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+            return unusable(path, errno, err);
+        *slash = '/';
+    }
+    return SLUICE_OK;
+}
+
 sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
 {
     const char *own = setting("SLUICE_CACHE_DIR"), *shared = setting("XDG_CACHE_HOME"), *home = setting("HOME");
@@ -41,12 +54,7 @@ sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
         return unusable(path, ENAMETOOLONG, err);
     if ((*ret_path = pf_adopt_text(realpath(path, NULL))))
         return SLUICE_OK;
-    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            return unusable(path, errno, err);
-        *slash = '/';
-    }
+    PF_TRY(make_folders(path, err));
     *ret_path = pf_adopt_text(realpath(path, NULL));
     return *ret_path ? SLUICE_OK : unusable(path, errno, err);
 }
@@ -65,4 +73,25 @@ sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err)
     if (status != SLUICE_OK)
         pf_hint(err, "this is the cache directory: set SLUICE_CACHE_DIR to one that only this user can write");
     return status;
+}
+
+sluice_status pf_cache_directory_renew(pf_volume *cache, sluice_error *err)
+{
+    pf_posix_volume *own = pf_posix_of(cache);
+    pf_volume *opened = NULL;
+    char path[PATH_MAX + 1];
+
+    (void)snprintf(path, sizeof path, "%s/", own->path);
+    PF_TRY(make_folders(path, err));
+    PF_TRY(pf_volume_open(own->path, PF_WRITE, &opened, err));
+    pf_posix_volume *made = pf_posix_of(opened);
+    pf_posix_fork_hold(own);
+    int deleted = own->root;
+    own->root = made->root;
+    own->device = made->device;
+    own->inode = made->inode;
+    made->root = deleted;
+    pf_posix_fork_allow(own);
+    pf_volume_close(opened);
+    return SLUICE_OK;
 }

@@ -13,4 +13,7 @@ sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err)
 /* From here on this process and its children keep their cache below `folder`. */
 sluice_status pf_cache_directory_move(const char *folder, sluice_error *err);
 
+/* Creates the directory of an open cache again after it was deleted. Files that are open stay valid. */
+sluice_status pf_cache_directory_renew(pf_volume *cache, sluice_error *err);
+
 #endif

@@ -7,6 +7,7 @@
 #include "platform/watch.h"
 #include "platform/cgroup.h"
 #include "platform/check.h"
+#include "platform/interruption.h"
 #include "platform/kernel.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -52,9 +53,17 @@ static void interrupts_of(sigset_t *ret_set)
     (void)sigaddset(ret_set, SIGTERM);
 }
 
+static bool is_interrupt_pending(void *context)
+{
+    sigset_t pending;
+    (void)context;
+    return sigpending(&pending) == 0 && (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
+}
+
 void pf_hold_interrupts(void)
 {
     sigset_t interrupts;
+    pf_interruption_source(is_interrupt_pending, NULL);
     interrupts_of(&interrupts);
     (void)sigprocmask(SIG_BLOCK, &interrupts, NULL);
 }

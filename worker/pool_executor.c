@@ -4,6 +4,7 @@
  *
  * A conductor that loses its region or its token is told FENCED by every call and has to end; its successor goes on.
  */
+#include "platform/interruption.h"
 #include "worker/pool_worker.h"
 
 static sluice_status fail_cancelled(sluice_error *err)
@@ -109,6 +110,7 @@ static bool is_cancelled(void *context)
 
 void wk_make_executor(wk_worker *worker)
 {
+    pf_interruption_source(is_cancelled, worker);
     worker->gate_user = (shm_gate_user){.region = worker->region, .token = worker->place->token};
     worker->gates = shm_gate_hooks(&worker->gate_user);
     worker->executor = (wk_executor){.context = worker,

@@ -33,6 +33,8 @@ sluice_status st_bucket_refresh(pf_volume *volume, sluice_error *err);
 void st_bucket_set_fresh(pf_volume *volume, bool fresh);
 /* From here on files are fetched again although they are cached, which replaces the cached copies. */
 void st_bucket_distrust_cache(pf_volume *volume);
+/* A call has ended: removes the copies that it kept beyond the bound of the cache. */
+void st_bucket_release_copies(pf_volume *volume);
 /* Removes the cached copy of a file. True if there was one. */
 bool st_bucket_evict(pf_volume *volume, const char *path);
 

@@ -3,6 +3,7 @@
  *
  *   objects/<hash>  a complete, synced copy
  *   incoming/<id>   a file being written, whose writer locks its first byte
+ *   incoming/<id>.<hash>  a copy that one call keeps for itself, for as long as incoming/<id> is locked
  *   attempts/<id>/  a job's scratch files
  *   index           the bytes in objects/, then a table of last uses by hash. Byte 0 locks admission, others fetches
  *
@@ -10,10 +11,12 @@
  * they are closed. The total may be too high after a crash or a removal by hand, and each eviction counts again.
  */
 #include "platform/bytes.h"
+#include "platform/cache_directory.h"
 #include "platform/digest.h"
 #include "platform/ids.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +27,7 @@
 #define HASH_DIGITS   32u
 #define LOCK_WAIT_MS  2000
 #define FETCH_WAIT_MS 10000
+#define FETCHES_MAX   3u    /* of one object in one call; the last is kept */
 #define ORPHAN_MS     60000 /* by then the writer of an incoming file has locked it */
 
 /* A failure of the cache must not pass for a missing or damaged file of the graph. */
@@ -56,6 +60,24 @@ sluice_status bk_cache_prepare(bk_volume *bucket, sluice_error *err)
     PF_TRY(cache_failure(unless_exists(pf_create(local, INDEX, &bucket->cache_index, err), err), err));
     return bucket->cache_index ? SLUICE_OK
                                : cache_failure(pf_open(local, INDEX, PF_WRITE, &bucket->cache_index, err), err);
+}
+
+sluice_status bk_cache_restore(bk_volume *bucket, sluice_error *err)
+{
+    pf_volume *local = bucket->base.local;
+    pf_file *deleted = bucket->cache_index;
+
+    if (local->simulated || local->left || pf_file_check_identity(deleted, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    st_bucket_release_copies(&bucket->base);
+    PF_TRY(cache_failure(pf_cache_directory_renew(local, err), err));
+    bucket->cache_index = NULL;
+    sluice_status status = bk_cache_prepare(bucket, err);
+    if (status == SLUICE_OK)
+        (void)pf_close(deleted, NULL);
+    else
+        bucket->cache_index = deleted;
+    return status;
 }
 
 void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key, char ret_path[2 * BK_NAME_BYTES])
@@ -123,18 +145,21 @@ static sluice_status count_copy(void *context, const char *name, pf_kind kind, s
 static sluice_status remove_orphan(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     pf_volume *local = context;
-    char path[BK_NAME_BYTES];
+    char owner[PF_ID_TEXT], path[2 * BK_NAME_BYTES];
     pf_file *file = NULL;
     bool is_free = false;
     pf_id id;
 
-    if (kind != PF_KIND_FILE || !pf_id_parse(name, &id) || pf_id_time_ms(&id) > pf_wall_us() / 1000 - ORPHAN_MS)
+    (void)snprintf(owner, sizeof owner, "%.*s", PF_ID_TEXT - 1, name);
+    if (kind != PF_KIND_FILE || !pf_id_parse(owner, &id) || pf_id_time_ms(&id) > pf_wall_us() / 1000 - ORPHAN_MS)
         return SLUICE_OK;
-    (void)snprintf(path, sizeof path, "incoming/%s", name);
-    if (pf_open(local, path, PF_READ, &file, NULL) == SLUICE_OK)
+    (void)snprintf(path, sizeof path, "incoming/%s", owner);
+    sluice_status status = pf_open(local, path, PF_READ, &file, NULL);
+    if (status == SLUICE_OK)
         (void)pf_lock_is_free(file, 0, 1, &is_free, NULL);
     (void)pf_close(file, NULL);
-    return is_free ? pf_remove_if_there(local, path, err) : SLUICE_OK;
+    (void)snprintf(path, sizeof path, "incoming/%s", name);
+    return is_free || status == SLUICE_NOT_FOUND ? pf_remove_if_there(local, path, err) : SLUICE_OK;
 }
 
 static int by_use(const void *a, const void *b)
@@ -166,13 +191,87 @@ done:
     return status;
 }
 
+/* ---- kept copies ----
+ *
+ * A step may open a file once for each row. If the cache cannot hold that step's files, each row would cost a download.
+ * So a call keeps for itself, beyond the bound, what it has had to fetch repeatedly. */
+
+typedef struct fetched {
+    char path[sizeof "objects/" + HASH_DIGITS]; /* first, so that a path is a key of the tree */
+    unsigned times;
+    char kept[BK_NAME_BYTES + 1 + HASH_DIGITS]; /* or empty */
+    pf_volume *local;
+} fetched;
+
+static int by_path(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static fetched *find_fetched(bk_volume *bucket, const char *path)
+{
+    fetched **found = tfind(path, &bucket->fetched, by_path);
+    return found ? *found : NULL;
+}
+
+static sluice_status count_fetch(bk_volume *bucket, const char *path, fetched **ret_object, sluice_error *err)
+{
+    fetched *object = find_fetched(bucket, path);
+
+    if (!object && (object = calloc(1, sizeof *object))) {
+        memcpy(object->path, path, sizeof object->path);
+        object->local = bucket->base.local;
+        if (!tsearch(object, &bucket->fetched, by_path)) {
+            free(object);
+            object = NULL;
+        }
+    }
+    *ret_object = object;
+    if (!object)
+        return pf_fail_memory(err);
+    object->times++;
+    return SLUICE_OK;
+}
+
+static sluice_status keep(bk_volume *bucket, bk_incoming *incoming, fetched *object, sluice_error *err)
+{
+    if (!bucket->keeper.file)
+        PF_TRY(bk_cache_begin(bucket, &bucket->keeper, err));
+    (void)snprintf(object->kept, sizeof object->kept, "%s.%.*s", bucket->keeper.path, (int)HASH_DIGITS,
+                   object->path + strlen("objects/"));
+    return cache_failure(unless_exists(pf_publish(object->local, incoming->path, object->kept, err), err), err);
+}
+
+static bool remove_kept(const fetched *object)
+{
+    return object && object->kept[0] && pf_remove(object->local, object->kept, NULL) == SLUICE_OK;
+}
+
+static void forget_fetched(void *object)
+{
+    (void)remove_kept(object); /* else an eviction does */
+    free(object);
+}
+
+void st_bucket_release_copies(pf_volume *volume)
+{
+    if (!st_is_bucket(volume))
+        return;
+    tdestroy(bk_of(volume)->fetched, forget_fetched);
+    bk_of(volume)->fetched = NULL;
+    bk_cache_end(bk_of(volume), &bk_of(volume)->keeper);
+}
+
+/* ---- distrust ---- */
+
 bool st_bucket_evict(pf_volume *volume, const char *path)
 {
     char cached[2 * BK_NAME_BYTES];
     if (!st_is_bucket(volume))
         return false;
     bk_cache_path(bk_of(volume), "objects", path, cached);
-    return pf_remove(volume->local, cached, NULL) == SLUICE_OK;
+    bool was_kept = remove_kept(find_fetched(bk_of(volume), cached));
+    return pf_remove(volume->local, cached, NULL) == SLUICE_OK || was_kept;
 }
 
 void st_bucket_distrust_cache(pf_volume *volume)
@@ -241,8 +340,9 @@ sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const cha
     return cache_failure(status, err);
 }
 
-static sluice_status fetch(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err)
+static sluice_status fetch(bk_volume *bucket, const char *key, const char *path, pf_file **ret_file, sluice_error *err)
 {
+    fetched *object;
     bk_incoming incoming;
     sluice_status status;
 
@@ -253,7 +353,10 @@ static sluice_status fetch(bk_volume *bucket, const char *key, pf_file **ret_fil
         status = pf_fail(err, SLUICE_IO, "the bucket no longer exists");
     if (status != SLUICE_OK || get.outcome != PF_OBJECT_DONE)
         goto done;
-    PF_GOTO(status, done, bk_cache_admit(bucket, &incoming, key, err));
+    PF_GOTO(status, done, count_fetch(bucket, path, &object, err));
+    PF_GOTO(status, done,
+            object->times < FETCHES_MAX ? bk_cache_admit(bucket, &incoming, key, err)
+                                        : keep(bucket, &incoming, object, err));
     *ret_file = incoming.file;
     incoming.file = NULL;
 done:
@@ -271,7 +374,7 @@ static sluice_status fetch_once(bk_volume *bucket, const char *key, const char *
     sluice_status status = pf_open(bucket->base.local, path, PF_READ, ret_file, NULL);
 
     if (status != SLUICE_OK)
-        status = fetch(bucket, key, ret_file, err);
+        status = fetch(bucket, key, path, ret_file, err);
     if (locked)
         (void)pf_unlock(bucket->cache_index, byte, 1, NULL);
     return status;
@@ -285,8 +388,13 @@ sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_fi
     bk_cache_path(bucket, "objects", key, path);
     if (bucket->distrusts_cache && bk_listing_first_use(bucket, key))
         (void)st_bucket_evict(&bucket->base, key);
-    if (pf_open(bucket->base.local, path, PF_READ, ret_file, NULL) != SLUICE_OK)
+    const fetched *object = find_fetched(bucket, path);
+    if (object && object->kept[0] && pf_open(object->local, object->kept, PF_READ, ret_file, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    if (pf_open(bucket->base.local, path, PF_READ, ret_file, NULL) != SLUICE_OK) {
+        PF_TRY(bk_cache_restore(bucket, err));
         return fetch_once(bucket, key, path, ret_file, err);
+    }
     note_use(bucket, path);
     return SLUICE_OK;
 }

@@ -90,6 +90,7 @@ typedef struct bk_volume {
     unsigned owners;
     pf_objects *objects;
     char *location;
+    int64_t interrupted_ns; /* when a wait first saw the current interrupt, or 0 */
 
     bk_root root; /* the last one read or written */
     bk_tree tree; /* its files, with the changes of the current transaction */
@@ -104,6 +105,8 @@ typedef struct bk_volume {
 
     uint64_t cache_bytes;
     pf_file *cache_index;
+    void *fetched;      /* tsearch tree of the objects that this call has fetched */
+    bk_incoming keeper; /* an empty file whose lock protects the copies that this call keeps */
     bool distrusts_cache;
     bk_listed *listed; /* all of tables/, by key, while `is_listed` */
     size_t listed_count, listed_room;
@@ -172,6 +175,8 @@ bool bk_listing_first_use(bk_volume *bucket, const char *key);
 /* ---- cache.c ---- */
 
 sluice_status bk_cache_prepare(bk_volume *bucket, sluice_error *err);
+/* Creates the cache directory again if it was deleted. */
+sluice_status bk_cache_restore(bk_volume *bucket, sluice_error *err);
 /* The object's name in the cache directory, below `folder`. */
 void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key, char ret_path[2 * BK_NAME_BYTES]);
 /* Opens the cached copy, fetching it if need be. *ret_file is NULL if the store has no such object. */

@@ -93,6 +93,8 @@ sluice_status st_bucket_refresh(pf_volume *volume, sluice_error *err)
 {
     if (!st_is_bucket(volume) || bk_of(volume)->in_transaction)
         return SLUICE_OK;
+    st_bucket_release_copies(volume);
+    PF_TRY(bk_cache_restore(bk_of(volume), err));
     bool fresh = bk_of(volume)->fresh;
     bk_of(volume)->fresh = false;
     return fresh ? SLUICE_OK : bk_pull(bk_of(volume), err);
@@ -148,9 +150,14 @@ static sluice_status send_root(bk_volume *bucket, bk_root *next, const pf_buffer
         }
         if (in_doubt || put.outcome == PF_OBJECT_REFUSED)
             *ret_result = SWAP_UNKNOWN;
+        if (status == SLUICE_OK) {
+            pf_buffer_free(&ret_newer->body);
+            status = fetch(bucket, ret_newer, err);
+        }
+        if (status == SLUICE_CANCELLED &&
+            *ret_result == SWAP_UNKNOWN) /* CANCELLED would promise that nothing changed */
+            break;
         PF_TRY(status);
-        pf_buffer_free(&ret_newer->body);
-        PF_TRY(fetch(bucket, ret_newer, err));
         if (ret_newer->header.sequence < sequence)
             continue;
         bool remembered = ret_newer->header.sequence - sequence < BK_NONCES;

@@ -4,6 +4,7 @@
  */
 #include "platform/cache_directory.h"
 #include "platform/check.h"
+#include "platform/interruption.h"
 #include "platform/mappings.h"
 #include "platform/s3.h"
 #include "store/bucket/internal.h"
@@ -13,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define GRACE_NS    INT64_C(1000000000)
 #define CACHE_BYTES (UINT64_C(10) << 30)
 #define OPEN_INLINE_MAX                                                                                                \
     (1u << 20) /* a closed file with more becomes an image at once, which bounds a backup's memory */
@@ -442,6 +444,7 @@ static void close_volume(pf_volume *volume)
 
     if (--bucket->owners > 0)
         return;
+    st_bucket_release_copies(volume);
     bk_listing_forget(bucket);
     bk_tree_free(&bucket->tree);
     pf_buffer_free(&bucket->root.body);
@@ -494,6 +497,20 @@ void st_bucket_share(pf_volume *volume)
     bk_of(volume)->owners++;
 }
 
+/* After an interrupt the store has a second to answer, so that a commit or cleanup under way normally completes. */
+static sluice_status keep_waiting(void *context, sluice_error *err)
+{
+    bk_volume *bucket = context;
+
+    if (!pf_is_interrupted())
+        bucket->interrupted_ns = 0;
+    else if (bucket->interrupted_ns == 0)
+        bucket->interrupted_ns = pf_monotonic_ns();
+    else if (pf_monotonic_ns() - bucket->interrupted_ns > GRACE_NS)
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled while waiting for the object store");
+    return SLUICE_OK;
+}
+
 sluice_status st_bucket_open_on(pf_objects *objects, const char *location, pf_volume *cache, uint64_t cache_bytes,
                                 pf_access access, pf_volume **ret_volume, sluice_error *err)
 {
@@ -510,6 +527,7 @@ sluice_status st_bucket_open_on(pf_objects *objects, const char *location, pf_vo
                           .objects = objects,
                           .location = strdup(location),
                           .cache_bytes = cache_bytes};
+    pf_objects_while_waiting(objects, keep_waiting, bucket);
     PF_GOTO(status, failed, bucket->location ? bk_cache_prepare(bucket, err) : pf_fail_memory(err));
     PF_GOTO(status, failed, bk_pull(bucket, err));
     *ret_volume = &bucket->base;

@@ -1,6 +1,7 @@
 """Long-lived handles on a graph in an object store."""
 
 import os
+import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
@@ -74,6 +75,21 @@ class Handles(GraphTest):
         self.assertLess(len(self.objects("log/")), images)
         self.assertEqual(self.ids(), list(range(60)))
         self.clean(self.graph)
+
+    def test_a_handle_outlives_its_cache(self):
+        graph = self.open()
+        graph.load({"P": [{"id": n} for n in range(3000)]})
+        before = self.enterContext(graph.snapshot())
+        for call, expected in (
+            (lambda: len(before.to_arrow("P")), 3000),
+            (lambda: graph.mutate([insert(3000)]).inserted, 1),
+            (lambda: graph.load({"P": [{"id": n} for n in range(4000, 7000)]}).inserted, 3000),
+            (lambda: bool(graph.optimize()), True),
+            (lambda: len(graph.to_arrow("P")), 6001),
+            (lambda: graph.verify()["ok"], True),
+        ):
+            shutil.rmtree(self.path("cache"))
+            self.assertEqual(call(), expected)
 
     def test_a_replaced_graph_fences_its_handles(self):
         graph = self.open()

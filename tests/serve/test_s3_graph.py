@@ -1,6 +1,7 @@
 """A host serves a graph on an object store to clients without credentials, beside direct writers."""
 
 import os
+import shutil
 
 from gateway import ApiTest
 from serving import SCHEMA, insert
@@ -42,6 +43,9 @@ class Hosted(ApiTest):
             self.lines(*words, env=self.tenant)
         self.assertEqual(self.lines("sql", "G", "select count(*) n from P", env=self.tenant), [{"n": 12}])
         self.assertEqual(self.keys("copy"), list(range(12)))
+        shutil.rmtree(self.path("hosts-cache"))
+        self.lines("mutate", "G", self.write("m.jsonl", insert(12)), env=self.tenant)
+        self.assertEqual(len(self.lines("scan", "G", "P", env=self.tenant)), 13)
         (home,) = os.listdir(self.path("hosts-cache/sluice-cache-1"))
         self.assertTrue(home.startswith("hosted-"))
         self.end()
