@@ -86,9 +86,32 @@ static const char *hint_of_code(sluice_status code)
     return NULL;
 }
 
+/* An object store fails with the codes of a local disk, so only the message tells that those hints do not apply. */
+static const char *hint_of_object_store(const sluice_error *error)
+{
+    static const char keys[] =
+        "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AWS_PROFILE, and their rights";
+    static const struct {
+        sluice_status code;
+        const char *phrase, *hint;
+    } hints[] = {
+        {SLUICE_PERMISSION, "clock differs from the object store", "correct this machine's clock or the server's"},
+        {SLUICE_PERMISSION, "object store", keys},
+        {SLUICE_PERMISSION, "credential", keys},
+        {SLUICE_IO, "object store", "check AWS_ENDPOINT_URL, the network and the server"},
+        {SLUICE_NO_SPACE, "object store", "raise the bucket's quota or free space on the server, and try again"},
+    };
+    for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
+        if (hints[i].code == error->code && strstr(error->message, hints[i].phrase))
+            return hints[i].hint;
+    return NULL;
+}
+
 /* What to do about a code, without a word of the user's. */
 static const char *safe_hint(const sluice_error *error)
 {
+    if (hint_of_object_store(error))
+        return hint_of_object_store(error);
     if (hint_of_code(error->code))
         return hint_of_code(error->code);
     switch (sluice_status_action(error->code)) {

@@ -228,10 +228,11 @@ static sluice_status keep(pf_s3_credentials *credentials, const char *source, co
 {
     token = token && *token ? token : NULL;
     if (!key_id || !secret)
-        return pf_fail(err, SLUICE_PERMISSION, "%s gives no %s", source,
+        return pf_fail(err, SLUICE_PERMISSION, "incomplete credentials: %s gives no %s", source,
                        key_id ? "secret access key" : "access key id");
     if (!is_printable(key_id) || (token && !is_printable(token)))
-        return pf_fail(err, SLUICE_PERMISSION, "%s gives a key id or token with a space or control character", source);
+        return pf_fail(err, SLUICE_PERMISSION,
+                       "invalid credentials: %s gives a key id or token with a space or control character", source);
     pf_s3_credentials_free(credentials);
     *credentials = (pf_s3_credentials){strdup(key_id), strdup(secret), token ? strdup(token) : NULL, 0};
     if (!credentials->key_id || !credentials->secret || (token && !credentials->token))
@@ -342,7 +343,7 @@ done:
 static sluice_status ask_profile(pf_s3_credentials *credentials, const profile *own, sluice_error *err)
 {
     if (profile_value(own, "role_arn") || profile_value(own, "sso_session") || profile_value(own, "sso_start_url")) {
-        pf_fail(err, SLUICE_PERMISSION, "profiles with a role or single sign-on are not supported");
+        pf_fail(err, SLUICE_PERMISSION, "credentials from a role or single sign-on are not supported");
         pf_hint(err, "use another profile, with: credential_process = aws configure export-credentials --profile NAME");
         return SLUICE_PERMISSION;
     }

@@ -129,6 +129,24 @@ class Creating(GraphTest):
             port = str(held.getsockname()[1])
             self.assertIn(port, self.refused(1, "count", self.graph, env=environment("http://127.0.0.1:" + port)).err)
 
+    def test_hints_are_about_the_store_and_not_about_local_disks(self):
+        config = self.write("config", "[default]\ncredential_process = echo nonsense\n")
+        no_keys = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_CONFIG_FILE": config}
+        proxy = self.use_proxy()
+        for variables, fault, setting in (
+            ({"AWS_SECRET_ACCESS_KEY": "wrong"}, None, "AWS_SECRET_ACCESS_KEY"),
+            ({"AWS_SECRET_ACCESS_KEY": ""}, None, "AWS_SECRET_ACCESS_KEY"),
+            (no_keys, None, "AWS_PROFILE"),
+            ({}, (403, "RequestTimeTooSkewed"), "clock"),
+            ({}, (400, "InvalidRequest"), "AWS_ENDPOINT_URL"),
+            ({}, (507, "QuotaExceeded"), "bucket"),
+            ({}, "drop-request", "AWS_ENDPOINT_URL"),
+        ):
+            proxy.rule = lambda request, fault=fault: fault
+            said = self.run_program("count", self.graph, "--json", env={"AWS_MAX_ATTEMPTS": "1", **variables})
+            self.assertRegex(said.err, "hint: .*" + setting)
+            self.assertIn(setting, said.document["error"]["hint"])
+
     def test_another_spelling_of_the_scheme_gets_a_hint(self):
         for address in ("S3://bucket/g", "s3a://bucket/g"):
             for words in (
