@@ -51,6 +51,11 @@ class Outcome(ProgramTest):
             env={**self.environment, "SLUICE_FAILPOINT": failpoint}))
         self.assertEqual(end_of_orphans(), [])
         context = (faults, result.code, result.err)
+        if result.code == -9 and faults and failpoint == AFTER_COMMIT:
+            # It ended a worker that had armed, and then met the failpoint in its own recovery.
+            self.done("recover", "G")
+            self.head = self.newest()
+            return None
         self.assertGreaterEqual(result.code, 0, context)
         claim = "ok"
         if result.code != 0:
