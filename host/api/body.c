@@ -234,7 +234,9 @@ static sluice_status end_inputs(api_request *request)
 static sluice_status end_content(api_request *request)
 {
     /* JSON cannot carry invalid UTF-8, and the operation reports its line. */
-    if (request->part_count == 0 && !st_utf8_is_valid(request->text.data, request->text.length))
+    if (request->part_count == 0 && request->text.length > 0 &&
+        (memchr(request->text.data, 0, request->text.length) ||
+         !st_utf8_is_valid(request->text.data, request->text.length)))
         PF_TRY(spill_content(request));
     op_set_text(&request->call, "file", "body");
     if (request->part_count == 0)

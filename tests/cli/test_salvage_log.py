@@ -15,8 +15,8 @@ NODE = {"key": "id", "properties": {"id": "int64"}}
 class SalvageLog(ProgramTest):
     leaks = False
 
-    def insert(self, key, node="P"):
-        self.write("m.jsonl", {"op": "insert", "node": node, "set": {"id": key}})
+    def insert(self, key, node="P", **values):
+        self.write("m.jsonl", {"op": "insert", "node": node, "set": {"id": key, **values}})
         return self.done("mutate", "G", "m.jsonl", "--json").document["commit"]["generation"]
 
     def records(self):
@@ -44,11 +44,12 @@ class SalvageLog(ProgramTest):
         self.assertCountEqual([row["id"] for row in self.rows("P", "new")], [*acknowledged, *range(1000, 1499)])
 
     def test_records_around_a_damaged_one_are_recovered_in_every_segment(self):
-        self.init({"nodes": {"P": NODE, "Q": NODE}})
+        node = {"key": "id", "properties": {"id": "int64", "text": "string"}}
+        self.init({"nodes": {"P": node, "Q": node}})
         keys = {}
         while sum(path.stem == "2" for path, _, _ in self.records()) < 5:
             key = len(keys)
-            generation = self.insert(key, "Q" if key % 2 else "P")  # too few of each for a compaction
+            generation = self.insert(key, "Q" if key % 2 else "P", text="x" * 2 * BLOCK)  # too few for a compaction
             keys[generation] = None if key % 2 else key
         records = list(self.records())
         for path, at, generation in some(records[:5] + records[-7:], 4):

@@ -89,6 +89,7 @@ class Api(ApiTest):
         for outcome, arguments, query in (
             ((409, "KEY_CONFLICT"), ("POST", "mutate", insert(1)), {}),
             ((400, "INPUT_SYNTAX"), ("POST", "mutate", b"\xff\n"), {}),
+            ((400, "INPUT_SYNTAX"), ("POST", "mutate", b"a\0b\n"), {}),
             ((400, "INPUT_SYNTAX"), ("POST", "load", cut, {"Content-Type": "multipart/form-data; boundary=edge"}), {}),
             ((400, "INPUT_SYNTAX"), ("POST", "count", "{"), {}),
             ((422, "CONSTRAINT_TYPE"), ("POST", "load", "id\nx\n", CSV), {"type": "P"}),

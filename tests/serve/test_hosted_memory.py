@@ -36,7 +36,7 @@ class HostedMemory(ServeTest):
         self.assertEqual(answer["exit"], 0, answer["stderr"])
         self.assertIn('"inserted":%d,"updated":1' % ROWS, answer["stdout"])
         starved = connection.ask("submit", graph="G", command="diff", words=words[:-1] + ["1M"])["result"]
-        self.assertEqual(starved["exit"], 10, starved)
+        self.assertEqual((starved["exit"], starved["reason"]), (2, "--memory must be at least 8M"))
         connection.close()
         self.assertEqual(self.say(self.start(*merge)).document["outcome"], "merged")
         self.end()
