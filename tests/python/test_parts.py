@@ -302,7 +302,9 @@ class OnS3(Parts, S3Test):
             self.server.delete(self.bucket, key)
         self.fails("CORRUPT", "tables/", load.commit, results)
         results = self.stage(load, people(1))
-        self.done("gc", self.graph.path, env={"SLUICE_LEASE_SECONDS": "0"})
+        # Not done(), which takes a helper process that Dask has left for an orphan of the command.
+        collected = self.finish(self.start("gc", self.graph.path, env={"SLUICE_LEASE_SECONDS": "0"}))
+        self.assertEqual(collected.code, 0, collected.err)
         self.assertEqual(self.stored("fragments"), [])
         self.fails("FENCED", "evicted", load.commit, results)
         self.assertEqual((self.graph.count("P"), self.graph.verify()["problems"]), (0, []))
