@@ -4,6 +4,9 @@
  */
 #include "ops/import/infer.h"
 
+#define PROBED_ROWS  64u
+#define PROBED_BYTES 16384u
+
 typedef struct candidate {
     imp_type *node;
     uint32_t columns[ST_KEY_MEMBERS_MAX]; /* per member of its key; columns[1] IMP_NONE: all in one column */
@@ -196,29 +199,93 @@ static sluice_status add_pair(imp_job *job, imp_group *group, imp_type *from, im
     return SLUICE_OK;
 }
 
-static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error *err)
+/* Rows are probed a batch at a time, so that the slots of their keys are fetched together. */
+typedef struct probe_batch {
+    struct probed_row {
+        imp_group *group;
+        uint64_t line;
+        bool has_value[2];
+        size_t lengths[2];
+    } rows[PROBED_ROWS];
+    uint32_t count;
+    pf_buffer keys;  /* imp_key, for each candidate of each endpoint with a value */
+    pf_buffer texts; /* of those endpoints, for messages */
+} probe_batch;
+
+/* Consumes the row's keys and texts. */
+static sluice_status count_hits(imp_job *job, const struct probed_row *row, const imp_key **key, const char **text,
+                                sluice_error *err)
 {
-    const imp_table *table = group->source->table;
     imp_type *nodes[2] = {0};
 
     for (int end = 0; end < 2; end++) {
-        endpoint *e = &group->endpoints[end];
-        for (candidate *c = e->candidates; c < e->candidates + e->count && imp_has_value(table, group->ends[end]);
-             c++) {
-            PF_TRY(read_key(in->job, table, c, err));
-            if (!imp_key_find(in->job, c->node->set))
+        endpoint *e = &row->group->endpoints[end];
+        for (candidate *c = e->candidates; c < e->candidates + e->count && row->has_value[end]; c++) {
+            if (!imp_key_lookup(job, (*key)++))
                 continue;
             c->hits++;
             e->shared |= nodes[end] != NULL;
             nodes[end] = c->node;
         }
         e->found += nodes[end] != NULL;
-        if (!nodes[end] && !e->missing.shown && imp_has_value(table, group->ends[end]))
-            e->missing = imp_example_of(in->job, table, &table->cells[group->ends[end]]);
+        if (!nodes[end] && !e->missing.shown && row->has_value[end]) {
+            e->missing =
+                imp_example_of(job, row->group->source->table, &(wk_cell){.text = *text, .length = row->lengths[end]});
+            e->missing.line = row->line;
+        }
+        *text += row->lengths[end];
         if (e->count == 1)
             nodes[end] = e->candidates->node;
     }
-    return nodes[0] && nodes[1] ? add_pair(in->job, group, nodes[0], nodes[1], err) : SLUICE_OK;
+    return nodes[0] && nodes[1] ? add_pair(job, row->group, nodes[0], nodes[1], err) : SLUICE_OK;
+}
+
+static sluice_status finish_batch(imp_job *job, probe_batch *batch, sluice_error *err)
+{
+    const imp_key *key = (const imp_key *)(const void *)batch->keys.data;
+    const char *text = batch->texts.data ? (const char *)batch->texts.data : "";
+
+    imp_keys_prefetch(job, key, batch->keys.length / sizeof *key);
+    for (uint32_t i = 0; i < batch->count; i++)
+        PF_TRY(count_hits(job, &batch->rows[i], &key, &text, err));
+    batch->count = 0;
+    batch->keys.length = batch->texts.length = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    probe_batch *batch = group->work;
+    struct probed_row *row = &batch->rows[batch->count++];
+
+    *row = (struct probed_row){.group = group, .line = table->line};
+    for (int end = 0; end < 2; end++) {
+        const endpoint *e = &group->endpoints[end];
+        if (!(row->has_value[end] = imp_has_value(table, group->ends[end])))
+            continue;
+        const wk_cell *cell = &table->cells[group->ends[end]];
+        row->lengths[end] = cell->length;
+        PF_TRY(pf_buffer_append(&batch->texts, cell->text, cell->length, err));
+        for (const candidate *c = e->candidates; c < e->candidates + e->count; c++) {
+            PF_TRY(read_key(in->job, table, c, err));
+            imp_key key = imp_key_digest(in->job, c->node->set);
+            PF_TRY(pf_buffer_append(&batch->keys, &key, sizeof key, err));
+        }
+    }
+    bool full = batch->count == PROBED_ROWS || batch->keys.length + batch->texts.length > PROBED_BYTES;
+    return full ? finish_batch(in->job, batch, err) : SLUICE_OK;
+}
+
+/* The groups whose `work` is the batch. */
+static sluice_status probe_groups(imp_inference *in, probe_batch *batch, sluice_error *err)
+{
+    sluice_status status = imp_scan_groups(in, in->limit, probe_row, err);
+    if (status == SLUICE_OK)
+        status = finish_batch(in->job, batch, err);
+    pf_buffer_free(&batch->keys);
+    pf_buffer_free(&batch->texts);
+    return status;
 }
 
 /* Leaves one candidate, or several that share no endpoint. */
@@ -279,7 +346,9 @@ static bool needs_probe(const imp_job *job, const imp_group *group)
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
 {
     bool probing = false;
+    probe_batch *batch;
 
+    IMP_NEW(in->job, batch, 1);
     IMP_EACH (imp_group, group, in->groups) {
         IMP_NEW(in->job, group->endpoints, 2);
         for (int end = 0; group->edge && end < 2; end++) {
@@ -293,19 +362,19 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
     if (probing)
         PF_TRY(imp_read_keys(in, err));
     IMP_EACH (imp_group, group, in->groups) {
-        group->work = needs_probe(in->job, group) ? group : NULL;
+        group->work = needs_probe(in->job, group) ? batch : NULL;
         for (int end = 0; group->work && end < 2; end++)
             for (uint32_t i = 0; i < group->endpoints[end].count; i++)
                 PF_TRY(imp_read_graph_keys(in, group->endpoints[end].candidates[i].node, err));
     }
-    PF_TRY(imp_scan_groups(in, in->limit, probe_row, err));
+    PF_TRY(probe_groups(in, batch, err));
     IMP_EACH (imp_group, group, in->groups) {
         for (int end = 0; group->work && end < 2; end++)
             PF_TRY(decide(in, group, end, err));
-        group->work = is_open(group) ? group : NULL;
+        group->work = is_open(group) ? batch : NULL;
         group->pairs = NULL;
     }
-    PF_TRY(imp_scan_groups(in, in->limit, probe_row, err)); /* the pairs that occur among the remaining candidates */
+    PF_TRY(probe_groups(in, batch, err)); /* the pairs that occur among the remaining candidates */
     IMP_EACH (imp_group, group, in->groups) {
         if (group->edge && !group->pairs)
             PF_TRY(add_pair(in->job, group, group->endpoints[0].candidates->node, group->endpoints[1].candidates->node,

@@ -199,6 +199,11 @@ sluice_status imp_graphml_plan(imp_job *job, imp_table *table, sluice_error *err
 sluice_status imp_key_append(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err);
 sluice_status imp_key_set(imp_job *job, const wk_cell *cell, st_type type, sluice_error *err);
 const imp_key *imp_key_find(const imp_job *job, uint32_t set);
+/* The same in steps, so that the cache misses of many keys overlap. */
+imp_key imp_key_digest(const imp_job *job, uint32_t set);
+void imp_keys_prefetch(const imp_job *job, const imp_key *keys, size_t count);
+const imp_key *imp_key_lookup(const imp_job *job, const imp_key *key);
+sluice_status imp_keys_reserve(imp_job *job, uint64_t more, sluice_error *err);
 /* *ret_new: its entry, valid until the next call; NULL if the set had the key. */
 sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err);
 sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);

@@ -3,6 +3,7 @@
  * testing a key against many sets costs one cache miss. A large table lives in a temporary file.
  */
 #include "ops/import/import.h"
+#include "platform/memory.h"
 #include "platform/user_tree.h"
 
 #define HEAP_SLOTS (UINT64_C(1) << 18) /* 8 MiB */
@@ -39,7 +40,7 @@ sluice_status imp_key_set(imp_job *job, const wk_cell *cell, st_type type, sluic
     return imp_key_append(job, cell, type, err);
 }
 
-static imp_key digest(const imp_job *job, uint32_t set)
+imp_key imp_key_digest(const imp_job *job, uint32_t set)
 {
     pf_xxh128 hash = pf_xxh128_of(job->key.data, job->key.length);
     return (imp_key){.hash = hash.low, .check = (uint32_t)hash.high, .set = set};
@@ -54,11 +55,24 @@ static imp_key *slot_of(imp_key *slots, uint64_t room, const imp_key *key)
     }
 }
 
+void imp_keys_prefetch(const imp_job *job, const imp_key *keys, size_t count)
+{
+    for (size_t i = 0; job->keys && i < count; i++) {
+        __builtin_prefetch(&job->keys[keys[i].hash & (job->key_room - 1)]);
+        __builtin_prefetch(&job->keys[(keys[i].hash + 2) & (job->key_room - 1)]); /* the next cache line */
+    }
+}
+
+const imp_key *imp_key_lookup(const imp_job *job, const imp_key *key)
+{
+    const imp_key *slot = job->keys ? slot_of(job->keys, job->key_room, key) : NULL;
+    return slot && slot->set ? slot : NULL;
+}
+
 const imp_key *imp_key_find(const imp_job *job, uint32_t set)
 {
-    imp_key key = digest(job, set);
-    const imp_key *slot = job->keys ? slot_of(job->keys, job->key_room, &key) : NULL;
-    return slot && slot->set ? slot : NULL;
+    imp_key key = imp_key_digest(job, set);
+    return imp_key_lookup(job, &key);
 }
 
 void imp_keys_clear(imp_job *job)
@@ -71,15 +85,20 @@ void imp_keys_clear(imp_job *job)
     job->key_count = job->key_room = 0;
 }
 
-static sluice_status grow(imp_job *job, sluice_error *err)
+sluice_status imp_keys_reserve(imp_job *job, uint64_t more, sluice_error *err)
 {
-    uint64_t room = job->key_room ? job->key_room * 2 : 256, count = job->key_count;
+    uint64_t room = job->key_room ? job->key_room : 256, count = job->key_count;
     void *slots = NULL;
 
+    while ((count + more) * 3 > room * 2)
+        room *= 2;
+    if (room == job->key_room)
+        return SLUICE_OK;
     if (room > HEAP_SLOTS)
         PF_TRY(pf_spill_map(room * sizeof(imp_key), &slots, err));
     else if (!(slots = calloc(room, sizeof(imp_key))))
         return pf_fail_memory(err);
+    pf_memory_to_fill(slots, room * sizeof(imp_key));
     for (uint64_t i = 0; i < job->key_room; i++)
         if (job->keys[i].set)
             *slot_of(slots, room, &job->keys[i]) = job->keys[i];
@@ -92,9 +111,8 @@ static sluice_status grow(imp_job *job, sluice_error *err)
 
 sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err)
 {
-    if (job->key_count * 3 >= job->key_room * 2)
-        PF_TRY(grow(job, err));
-    imp_key key = digest(job, set), *slot = slot_of(job->keys, job->key_room, &key);
+    PF_TRY(imp_keys_reserve(job, 1, err));
+    imp_key key = imp_key_digest(job, set), *slot = slot_of(job->keys, job->key_room, &key);
     *ret_new = slot->set ? NULL : slot;
     if (!slot->set) {
         *slot = key;

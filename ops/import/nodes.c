@@ -211,10 +211,12 @@ static sluice_status add_row_key(imp_inference *in, imp_group *group, sluice_err
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
 {
     bool again = false;
+    uint64_t rows = 0;
 
     IMP_EACH (imp_group, group, in->groups) {
         uint32_t *columns = NULL;
         if (!group->edge && group->type->key_count && !group->type->set) {
+            rows += group->type->undecided ? 0 : group->rows; /* which may have few distinct keys */
             IMP_NEW(in->job, columns, group->type->key_count);
             for (uint32_t i = 0; i < group->type->key_count; i++)
                 columns[i] = imp_column_of(group, group->type->key[i]);
@@ -224,6 +226,7 @@ sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
     IMP_EACH (imp_type, type, in->types)
         if (type->key_count && !type->set)
             type->set = ++in->job->sets;
+    PF_TRY(imp_keys_reserve(in->job, rows, err));
     PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, add_row_key, err));
     IMP_EACH (imp_type, type, in->types) {
         if (!type->key_failed)

@@ -4,9 +4,9 @@
  * A lookup misses the cache twice, on the slot and on the key, so both are prefetched for a block of rows.
  */
 #include "store/fragment/key_set.h"
-#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/memory.h"
+#include "store/fragment/same_bytes.h"
 #include <stdlib.h>
 
 #define BLOCK 64u
@@ -87,6 +87,7 @@ sluice_status st_key_set_reserve(st_key_set *set, st_key_set_size size, sluice_e
     if (!set->keys.data)
         return pf_fail_memory(err);
     set->keys.capacity = size.bytes + 1;
+    pf_memory_to_fill(set->keys.data, size.bytes);
     return resize(set, slots_for(size.keys), err);
 }
 
@@ -104,8 +105,11 @@ static sluice_status encode_block(st_key_set *set, const st_key_batch *batch, ui
 {
     pf_buffer *sought = &set->sought;
     sought->length = ret_starts[0] = 0;
-    for (uint32_t i = 0; i < count; i++)
-        __builtin_prefetch(home(set, batch->hashes[batch->rows[first + i]]));
+    for (uint32_t i = 0; i < count; i++) {
+        const slot *at = home(set, batch->hashes[batch->rows[first + i]]);
+        __builtin_prefetch(at);
+        __builtin_prefetch(at + 3); /* a probe often runs into the next cache line */
+    }
     if (is_exact(batch)) {
         memset(ret_starts, 0, (count + 1) * sizeof *ret_starts);
         return SLUICE_OK;
@@ -128,22 +132,13 @@ static sluice_status encode_block(st_key_set *set, const st_key_batch *batch, ui
     return SLUICE_OK;
 }
 
-/* memcmp reads whole vectors, and so cache lines that were not prefetched. A key has no bytes, or at least four. */
-static inline bool same_bytes(const uint8_t *a, const uint8_t *b, size_t length)
-{
-    uint32_t differ = length > 0 ? pf_get_u32(a + length - 4) ^ pf_get_u32(b + length - 4) : 0;
-    for (size_t at = 0; at + 4 < length; at += 4)
-        differ |= pf_get_u32(a + at) ^ pf_get_u32(b + at);
-    return differ == 0;
-}
-
 /* The slot of the key that begins at starts[0] in `sought`, or the free one for it. */
 static inline slot *find(const st_key_set *set, uint64_t hash, const size_t *starts)
 {
     size_t length = starts[1] - starts[0];
     slot *at = candidate(set, hash, home(set, hash));
-    while (at->size &&
-           (at->size != length + 1 || !same_bytes(set->keys.data + at->offset, set->sought.data + starts[0], length)))
+    while (at->size && (at->size != length + 1 ||
+                        !st_same_bytes(set->keys.data + at->offset, set->sought.data + starts[0], length)))
         at = candidate(set, hash, after(set, at));
     return at;
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #define WRITTEN 16384u /* entries at a time */
+#define AHEAD   128u   /* entries that are prefetched after a search: the next hash is usually among them */
+#define LINE    4u     /* entries in a cache line */
 
 typedef struct entry {
     uint64_t hash;
@@ -83,6 +85,9 @@ sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_place
         at = 0;
     if (at < count && entries[at].hash < hash)
         at = st_search_hash(hash_at, entries, at, count, entries[at].hash, UINT64_MAX, hash);
+    uint64_t fetched = directory->at <= at && at < directory->at + AHEAD ? directory->at + AHEAD : at;
+    for (; fetched < at + AHEAD && fetched < count; fetched += LINE)
+        __builtin_prefetch(&entries[fetched]);
     for (directory->at = at; at < count && entries[at].hash == hash; at++) {
         wk_place place = {directory->side, (uint32_t)(entries[at].row >> 32), (uint32_t)entries[at].row};
         if (place.fragment >= wk_side_count(place.side))

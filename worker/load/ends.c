@@ -2,6 +2,7 @@
 
 #include "platform/check.h"
 #include "platform/memory.h"
+#include "store/fragment/same_bytes.h"
 #include "worker/load/texts.h"
 #include <stdlib.h>
 #include <string.h>
@@ -90,15 +91,23 @@ static bool add_text(table *t, uint64_t hash, wk_span text)
            pf_buffer_append(&t->keys, text.bytes, text.length, NULL) == SLUICE_OK;
 }
 
-static bool has_text(const table *t, uint64_t hash, wk_span text)
+/* Finds all slots before it compares, so that the keys are fetched together. */
+static bool has_texts(const table *t, const st_run_entry *entries, const wk_span *texts, uint32_t count)
 {
+    const uint8_t *keys[WK_TEXTS_AT_ONCE];
     uint64_t slot;
 
-    if (!find(t, hash, &slot) || t->slots[slot] == 0)
-        return false;
-    const uint8_t *key = t->keys.data + t->places[slot];
-    return memcmp(key, &text.length, sizeof text.length) == 0 &&
-           memcmp(key + sizeof text.length, text.bytes, text.length) == 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!find(t, entries[i].hash, &slot) || t->slots[slot] == 0)
+            return false;
+        keys[i] = t->keys.data + t->places[slot];
+        __builtin_prefetch(keys[i]);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if (pf_get_u32(keys[i]) != texts[i].length ||
+            !st_same_bytes(keys[i] + sizeof texts[i].length, texts[i].bytes, texts[i].length))
+            return false;
+    return true;
 }
 
 static sluice_status each_text(table *t, bool adds, uint32_t fragment, const st_run_entry *entries, uint64_t count,
@@ -108,13 +117,17 @@ static sluice_status each_text(table *t, bool adds, uint32_t fragment, const st_
 
     for (uint32_t some; count > 0 && !t->undecided; entries += some, count -= some) {
         some = count < WK_TEXTS_AT_ONCE ? (uint32_t)count : WK_TEXTS_AT_ONCE;
-        PF_TRY(wk_texts_get(&t->walked, fragment, entries, some, texts, err));
-        for (uint32_t i = 0; i < some && !t->undecided; i++) {
-            if (!adds)
-                t->undecided = !has_text(t, entries[i].hash, texts[i]);
-            else if (!wk_side_is_dead(t->walked.side, fragment, entries[i].position))
-                t->undecided = !add_text(t, entries[i].hash, texts[i]);
+        for (uint32_t i = 0; i < some; i++) {
+            uint64_t slot = (entries[i].hash - t->low) >> t->shift & t->mask;
+            __builtin_prefetch(&t->slots[slot]);
+            __builtin_prefetch(&t->places[slot]);
         }
+        PF_TRY(wk_texts_get(&t->walked, fragment, entries, some, texts, err));
+        if (!adds)
+            t->undecided = !has_texts(t, entries, texts, some);
+        for (uint32_t i = 0; adds && i < some && !t->undecided; i++)
+            if (!wk_side_is_dead(t->walked.side, fragment, entries[i].position))
+                t->undecided = !add_text(t, entries[i].hash, texts[i]);
     }
     return SLUICE_OK;
 }

@@ -83,20 +83,44 @@ static sluice_status match_hash(matching *m, uint64_t hash, bool exact, sluice_e
 
     while (wk_stream_peek(m->stream, &next) && next == hash) {
         wk_place place;
-        uint32_t member;
+        uint32_t member = 0;
         PF_TRY(wk_stream_next(m->stream, &place, err));
         if (place.position < request->low || place.position >= request->high)
             continue;
         if (!sought)
             PF_TRY(find_in_base(m, hash, exact, err));
         sought = true;
-        PF_TRY(wk_group_find(&m->group, &place, &m->plans[0], &member, err));
+        if (!m->places || m->group.members.count != 1) /* else confirm_matches compares the keys */
+            PF_TRY(wk_group_find(&m->group, &place, &m->plans[0], &member, err));
         if (member == UINT32_MAX)
             continue;
         m->count++;
         if (m->places)
             m->places[place.position - request->low] =
                 wk_row_code(m->group.members.items[member].fragment, m->group.members.items[member].position);
+    }
+    return SLUICE_OK;
+}
+
+/* Compares the keys in the order of the chunk: in the order of their hashes, each row would miss the caches. */
+static sluice_status confirm_matches(matching *m, sluice_error *err)
+{
+    const wk_match *request = m->request;
+    uint32_t member;
+
+    for (uint64_t i = 0; i < request->high - request->low; i++) {
+        if (m->places[i] == WK_MATCH_NONE)
+            continue;
+        wk_place staged = {m->load, 0, (uint32_t)(request->low + i)};
+        wk_place stored = {m->base, (uint32_t)(m->places[i] >> 32), (uint32_t)m->places[i]};
+        wk_group_clear(&m->group, false);
+        PF_TRY(wk_group_add(&m->group, &stored, &m->plans[0], err));
+        PF_TRY(wk_group_find(&m->group, &staged, &m->plans[0], &member, err));
+        PF_TRY(wk_plain_relieve(request->spool, request->type, m->reader, stored.fragment, err));
+        if (member == UINT32_MAX) {
+            m->places[i] = WK_MATCH_NONE;
+            m->count--;
+        }
     }
     return SLUICE_OK;
 }
@@ -119,7 +143,7 @@ static sluice_status match(matching *m, wk_catalogue *alone, sluice_error *err)
     PF_TRY(open_base_keys(m, all, err));
     while (wk_stream_peek(m->stream, &hash) && (m->places || m->count == 0))
         PF_TRY(match_hash(m, hash, exact, err));
-    return SLUICE_OK;
+    return m->places && !exact ? confirm_matches(m, err) : SLUICE_OK;
 }
 
 sluice_status wk_match_rows(const wk_match *request, uint64_t *places, uint64_t *ret_count, sluice_error *err)

@@ -69,6 +69,7 @@ static inline wk_span text_at(const key_row *key, uint32_t member)
                     (uint32_t)(offsets[1] - offsets[0])};
 
     __builtin_prefetch(text.bytes);
+    __builtin_prefetch(text.bytes + text.length);
     return text;
 }
 
