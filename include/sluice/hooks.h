@@ -17,7 +17,7 @@ extern "C" {
 
 /*
  * Where the library takes all of its memory from: handles, buffers, the texts and Arrow arrays that it gives out. Not
- * covered are mapped files, and what the libraries behind it (zlib, zstd, LZ4, PCRE2, cJSON, CRoaring, libcrypto)
+ * covered are mapped files, and what the libraries behind it (zlib, zstd, LZ4, PCRE2, cJSON, libcrypto)
  * allocate for themselves. Called from every thread that calls the library, and from those that release Arrow arrays.
  */
 typedef struct sluice_allocator {

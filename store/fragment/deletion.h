@@ -1,13 +1,14 @@
 /*
  * Sets of rows (row ids, or positions in a fragment) in memory, and the immutable files that keep them
- * (tables/<id>/deletions/<name>): portable CRoaring bitmaps of 32 bits, one per high word that occurs.
+ * (tables/<id>/deletions/<name>): portable Roaring bitmaps of 32 bits, one per high word that occurs.
  *
- * The SHA-256 of the whole file stands in the edit. Reading checks it, then every structure inside, before CRoaring
- * sees a byte; damage is CORRUPT and names the file. Equal sets give equal bytes.
+ * The SHA-256 of the whole file stands in the edit. Reading checks it, then every structure inside;
+ * damage is CORRUPT and names the file. Equal sets give equal bytes.
  */
 #ifndef STORE_FRAGMENT_DELETION_H
 #define STORE_FRAGMENT_DELETION_H
 
+#include "platform/buffer.h"
 #include "platform/digest.h"
 #include "platform/volume.h"
 
@@ -36,7 +37,7 @@ uint64_t st_row_set_count(const st_row_set *set);
 /* The least rows from `first` on, ascending, up to `room` of them; how many. */
 #define ST_ROW_WINDOW 512u /* the most room */
 uint32_t st_row_set_read(const st_row_set *set, uint64_t first, uint64_t *ret_rows, uint32_t room);
-/* The same rows in less memory: stretches of them take next to none. */
+/* The same rows in less memory: a container whose rows are one stretch takes next to none. */
 sluice_status st_row_set_pack(st_row_set *set, sluice_error *err);
 /* How many rows of the set lie in [first, first + count). */
 uint64_t st_row_set_count_range(const st_row_set *set, uint64_t first, uint64_t count);
@@ -57,6 +58,8 @@ typedef struct st_dead_ref {
     pf_sha256 digest;
 } st_dead_ref;
 
+/* The bytes of the set's file, into an empty buffer. */
+sluice_status st_deletion_encode(uint64_t table, const st_row_set *set, pf_buffer *buffer, sluice_error *err);
 /* Writes the set exclusively; syncs the file, not the folder. */
 sluice_status st_deletion_write(pf_volume *volume, uint64_t table, const char *name, const st_row_set *set,
                                 st_dead_ref *ret_ref, sluice_error *err);

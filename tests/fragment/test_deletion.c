@@ -4,6 +4,7 @@
 #include "store/fragment/deletion.h"
 #include "table_dir.h"
 #include "tests/support/child.h"
+#include <sluice/sluice.h>
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -347,13 +348,97 @@ static int grow_until_refused(void *context)
     return (int)status;
 }
 
+/* No small block is left, but large ones are: that a large one can be had proves nothing. */
+static int add_without_small_blocks(void *context)
+{
+    static void *volatile large[2], *volatile small;
+    st_row_set *set = new_set();
+    sluice_status status = SLUICE_OK;
+    (void)context;
+    assert_int_equal(st_row_set_add(set, 0, NULL), SLUICE_OK);
+    large[0] = malloc(28 << 10);
+    large[1] = malloc(32 << 10);
+    assert_int_equal(setrlimit(RLIMIT_DATA, &(struct rlimit){1, 1}), 0);
+    for (size_t size = 8; size <= 1024; size += 8)
+        while ((small = malloc(size)))
+            continue;
+    free(large[0]);
+    free(large[1]);
+    for (uint64_t row = 2; status == SLUICE_OK && row < 1000; row += 2)
+        status = st_row_set_add(set, row, NULL);
+    return (int)status;
+}
+
 static void running_out_of_memory_is_an_error(void **state)
 {
     (void)state;
     for (int method = 0; method < 3; method++)
         test_child_expect_exit(test_child(grow_until_refused, &method), SLUICE_RESOURCE_LIMIT);
+    test_child_expect_exit(test_child(add_without_small_blocks, NULL), SLUICE_RESOURCE_LIMIT);
 }
 #endif
+
+static uint64_t until_failure; /* allocations; 0: none fails */
+
+static void *reallocate(void *context, void *block, size_t size)
+{
+    (void)context;
+    return until_failure > 0 && --until_failure == 0 ? NULL : realloc(block, size);
+}
+
+static void *allocate(void *context, size_t size, size_t alignment)
+{
+    return alignment > 16 ? aligned_alloc(alignment, (size + alignment - 1) / alignment * alignment)
+                          : reallocate(context, NULL, size);
+}
+
+static void release(void *context, void *block)
+{
+    (void)context;
+    free(block);
+}
+
+static sluice_status use_every_operation(st_row_set *set, const st_row_set *varied, pf_buffer *file, st_row_set **back)
+{
+    PF_TRY(st_row_set_add_range(set, 60000, 10000, NULL));
+    for (uint64_t row = 0; row < 9000; row += 2)
+        PF_TRY(st_row_set_add(set, (1u << 20) + row, NULL));
+    PF_TRY(st_row_set_add_shifted(set, varied, (UINT64_C(1) << 40) - 100, 70000, NULL));
+    PF_TRY(st_row_set_add_part(set, 5, set, 0, NULL));
+    PF_TRY(st_row_set_add_common(set, varied, varied, NULL));
+    PF_TRY(st_row_set_remove_set(set, varied, NULL));
+    PF_TRY(st_row_set_add_set(set, varied, NULL));
+    PF_TRY(st_row_set_pack(set, NULL));
+    PF_TRY(st_deletion_encode(TABLE, set, file, NULL));
+    return st_deletion_decode(file->data, file->length, TABLE, PATH, back, NULL);
+}
+
+static void any_failed_allocation_is_an_error_and_leaves_a_valid_set(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    st_row_set *varied = varied_set();
+    uint64_t failing = 0;
+    for (bool failed = true; failed;) {
+        st_row_set *set = new_set(), *back = NULL;
+        pf_buffer file = {0};
+        until_failure = ++failing;
+        sluice_status status = use_every_operation(set, varied, &file, &back);
+        failed = until_failure == 0;
+        until_failure = 0;
+        assert_int_equal(status, failed ? SLUICE_RESOURCE_LIMIT : SLUICE_OK);
+        st_row_set_free(back);
+        file.length = 0;
+        ASSERT_OK(st_deletion_encode(TABLE, set, &file, &err));
+        ASSERT_OK(st_deletion_decode(file.data, file.length, TABLE, PATH, &back, &err));
+        assert_true(st_row_set_equal(set, back));
+        pf_buffer_free(&file);
+        st_row_set_free(back);
+        st_row_set_free(set);
+    }
+    assert_true(failing > 40);
+    st_row_set_free(varied);
+}
 
 static void shifted_rows_agree_with_a_model(void **state)
 {
@@ -407,7 +492,10 @@ static void runs_are_shifted_wherever_they_meet_a_container_boundary(void **stat
 
 int main(void)
 {
+    if (sluice_set_allocator(&(sluice_allocator){NULL, allocate, reallocate, release}, NULL) != SLUICE_OK)
+        return 1;
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_failed_allocation_is_an_error_and_leaves_a_valid_set),
 #if SLUICE_JEMALLOC
         cmocka_unit_test(running_out_of_memory_is_an_error),
 #endif
