@@ -13,6 +13,7 @@
 #define STORE_BUCKET_BUCKET_H
 
 #include "platform/objects.h"
+#include "store/fragment/sealed.h"
 
 #define ST_BUCKET_ROOT   "ROOT"
 #define ST_BUCKET_IMAGES "log/" /* the prefix of metadata that has moved out of ROOT */
@@ -31,8 +32,8 @@ bool st_is_bucket(const pf_volume *volume);
 sluice_status st_bucket_refresh(pf_volume *volume, sluice_error *err);
 /* While set, the next refresh is skipped: for a caller that has read ROOT since its own request began. */
 void st_bucket_set_fresh(pf_volume *volume, bool fresh);
-/* From here on files are fetched again although they are cached, which replaces the cached copies. */
-void st_bucket_distrust_cache(pf_volume *volume);
+/* While set, files are fetched again although they are cached, which replaces the cached copies. */
+void st_bucket_distrust_cache(pf_volume *volume, bool distrust);
 /* A call has ended: removes the copies that it kept beyond the bound of the cache. */
 void st_bucket_release_copies(pf_volume *volume);
 /* Removes the cached copy of a file. True if there was one. */
@@ -59,6 +60,17 @@ uint64_t st_bucket_sequence(const pf_volume *volume); /* of ROOT as last read; 0
 bool st_bucket_has_changes(const pf_volume *volume);  /* in the current transaction */
 /* Lists tables/ now. Until the next refresh, pf_stat_path answers from that listing and sends nothing. */
 sluice_status st_bucket_list_objects(pf_volume *volume, sluice_error *err);
+
+#define ST_PREFETCH_MAX 16u
+typedef struct st_wanted_file {
+    char path[ST_PATH_MAX];
+    uint64_t bytes;
+} st_wanted_file;
+/* Downloads, in parallel, those of the first *ret_taken files that are not cached: as many as fit in a quarter of the
+ * cache, and at least one. `count` is at most ST_PREFETCH_MAX. A missing object is left for its reader to report. */
+sluice_status st_bucket_prefetch(pf_volume *volume, const st_wanted_file *files, size_t count, size_t *ret_taken,
+                                 sluice_error *err);
+
 /* Adds an owner; each calls pf_volume_close once. */
 void st_bucket_share(pf_volume *volume);
 /* Requires that the prefix holds no graph and no foreign object (ALREADY_EXISTS), and that the server honours

@@ -12,6 +12,7 @@
  */
 #include "platform/bytes.h"
 #include "platform/cache_directory.h"
+#include "platform/check.h"
 #include "platform/digest.h"
 #include "platform/ids.h"
 #include "store/bucket/internal.h"
@@ -274,10 +275,10 @@ bool st_bucket_evict(pf_volume *volume, const char *path)
     return pf_remove(volume->local, cached, NULL) == SLUICE_OK || was_kept;
 }
 
-void st_bucket_distrust_cache(pf_volume *volume)
+void st_bucket_distrust_cache(pf_volume *volume, bool distrust)
 {
     if (st_is_bucket(volume))
-        bk_of(volume)->distrusts_cache = true;
+        bk_of(volume)->distrusts_cache = distrust;
 }
 
 /* ---- admission ---- */
@@ -340,43 +341,112 @@ sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const cha
     return cache_failure(status, err);
 }
 
-static sluice_status fetch(bk_volume *bucket, const char *key, const char *path, pf_file **ret_file, sluice_error *err)
-{
-    fetched *object;
-    bk_incoming incoming;
-    sluice_status status;
+/* ---- downloads ---- */
 
-    PF_TRY(bk_cache_begin(bucket, &incoming, err));
-    pf_object_request get = {.verb = PF_OBJECT_GET, .key = key, .file = incoming.file};
-    status = pf_objects_run(bucket->objects, &get, 1, err);
-    if (status == SLUICE_NOT_FOUND) /* the bucket, not the file */
-        status = pf_fail(err, SLUICE_IO, "the bucket no longer exists");
-    if (status != SLUICE_OK || get.outcome != PF_OBJECT_DONE)
-        goto done;
-    PF_GOTO(status, done, count_fetch(bucket, path, &object, err));
-    PF_GOTO(status, done,
-            object->times < FETCHES_MAX ? bk_cache_admit(bucket, &incoming, key, err)
-                                        : keep(bucket, &incoming, object, err));
-    *ret_file = incoming.file;
-    incoming.file = NULL;
-done:
-    bk_cache_end(bucket, &incoming);
-    return status;
+typedef struct download {
+    const char *key;
+    char path[2 * BK_NAME_BYTES];
+    bk_incoming incoming;
+    bool locked, found;
+} download;
+
+static uint64_t fetch_lock(const download *one)
+{
+    return 1 + (pf_xxh64_of(one->path, strlen(one->path)) >> 2);
 }
 
 /* The workers of a job want the same files at the same time, so one fetches and the others wait, but not for ever. */
-static sluice_status fetch_once(bk_volume *bucket, const char *key, const char *path, pf_file **ret_file,
-                                sluice_error *err)
+static download begin_download(bk_volume *bucket, const char *key, pf_deadline deadline)
 {
-    const uint64_t byte = 1 + (pf_xxh64_of(path, strlen(path)) >> 2);
-    bool locked =
-        pf_lock(bucket->cache_index, byte, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(FETCH_WAIT_MS), NULL) == SLUICE_OK;
-    sluice_status status = pf_open(bucket->base.local, path, PF_READ, ret_file, NULL);
+    download one = {.key = key};
+    bk_cache_path(bucket, "objects", key, one.path);
+    one.locked = pf_lock(bucket->cache_index, fetch_lock(&one), 1, PF_LOCK_EXCLUSIVE, deadline, NULL) == SLUICE_OK;
+    return one;
+}
 
-    if (status != SLUICE_OK)
-        status = fetch(bucket, key, path, ret_file, err);
-    if (locked)
-        (void)pf_unlock(bucket->cache_index, byte, 1, NULL);
+static void end_download(bk_volume *bucket, download *one)
+{
+    bk_cache_end(bucket, &one->incoming);
+    if (one->locked)
+        (void)pf_unlock(bucket->cache_index, fetch_lock(one), 1, NULL);
+}
+
+/* The files of the objects that were found stay open. */
+static sluice_status fetch(bk_volume *bucket, download *all, size_t count, sluice_error *err)
+{
+    pf_object_request gets[ST_PREFETCH_MAX];
+
+    for (size_t i = 0; i < count; i++) {
+        PF_TRY(bk_cache_begin(bucket, &all[i].incoming, err));
+        gets[i] = (pf_object_request){.verb = PF_OBJECT_GET, .key = all[i].key, .file = all[i].incoming.file};
+    }
+    sluice_status status = pf_objects_run(bucket->objects, gets, count, err);
+    if (status == SLUICE_NOT_FOUND) /* the bucket, not the file */
+        return pf_fail(err, SLUICE_IO, "the bucket no longer exists");
+    PF_TRY(status);
+    for (size_t i = 0; i < count; i++)
+        pf_write_behind(gets[i].file, 0, gets[i].size);
+    for (size_t i = 0; i < count; i++) {
+        fetched *object;
+        all[i].found = gets[i].outcome == PF_OBJECT_DONE;
+        if (!all[i].found)
+            continue;
+        PF_TRY(count_fetch(bucket, all[i].path, &object, err));
+        PF_TRY(object->times < FETCHES_MAX ? bk_cache_admit(bucket, &all[i].incoming, all[i].key, err)
+                                           : keep(bucket, &all[i].incoming, object, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status fetch_one(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err)
+{
+    download one = begin_download(bucket, key, pf_deadline_in_ms(FETCH_WAIT_MS));
+    sluice_status status = pf_open(bucket->base.local, one.path, PF_READ, ret_file, NULL);
+
+    if (status != SLUICE_OK && (status = fetch(bucket, &one, 1, err)) == SLUICE_OK && one.found) {
+        *ret_file = one.incoming.file;
+        one.incoming.file = NULL;
+    }
+    end_download(bucket, &one);
+    return status;
+}
+
+/* An object that this call has fetched before was evicted since. Fetching it early again would only evict others. */
+static bool is_worth_prefetching(bk_volume *bucket, const download *one)
+{
+    pf_stat stat;
+    if (!one->locked || find_fetched(bucket, one->path))
+        return false;
+    if (pf_stat_path(bucket->base.local, one->path, &stat, NULL) != SLUICE_OK)
+        return true;
+    note_use(bucket, one->path); /* so that the others do not evict it */
+    return false;
+}
+
+sluice_status st_bucket_prefetch(pf_volume *volume, const st_wanted_file *files, size_t count, size_t *ret_taken,
+                                 sluice_error *err)
+{
+    bk_volume *bucket = bk_of(volume);
+    download all[ST_PREFETCH_MAX];
+    size_t fitting = 0, wanted = 0;
+
+    PF_ASSERT(count <= ST_PREFETCH_MAX);
+    for (uint64_t room = bucket->cache_bytes / 4; fitting < count && files[fitting].bytes <= room; fitting++)
+        room -= files[fitting].bytes;
+    *ret_taken = fitting == 0 && count > 0 ? 1 : fitting;
+    if (fitting < 2 || bucket->distrusts_cache) /* opening the file will fetch it */
+        return SLUICE_OK;
+    PF_TRY(bk_cache_restore(bucket, err));
+    for (size_t i = 0; i < fitting; i++) {
+        all[wanted] = begin_download(bucket, files[i].path, PF_AT_ONCE);
+        if (is_worth_prefetching(bucket, &all[wanted]))
+            wanted++;
+        else
+            end_download(bucket, &all[wanted]);
+    }
+    sluice_status status = fetch(bucket, all, wanted, err);
+    for (size_t i = 0; i < wanted; i++)
+        end_download(bucket, &all[i]);
     return status;
 }
 
@@ -393,7 +463,7 @@ sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_fi
         return SLUICE_OK;
     if (pf_open(bucket->base.local, path, PF_READ, ret_file, NULL) != SLUICE_OK) {
         PF_TRY(bk_cache_restore(bucket, err));
-        return fetch_once(bucket, key, path, ret_file, err);
+        return fetch_one(bucket, key, ret_file, err);
     }
     note_use(bucket, path);
     return SLUICE_OK;

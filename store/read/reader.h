@@ -5,6 +5,7 @@
 #define STORE_READ_READER_H
 
 #include "store/fragment/key.h"
+#include "store/read/read_ahead.h"
 #include "store/read/snapshot.h"
 #include "store/state/layout.h"
 
@@ -56,8 +57,11 @@ struct st_table_reader {
     /* Fragments that were opened beyond the budget for mappings. The least recently used makes room for the next. */
     uint32_t transient[ST_READER_KEPT + 1], transient_count;
     uint64_t clock;
+    st_read_ahead ahead; /* of the detached scans */
 };
 
+/* NULL if the fragment has no such run. */
+const st_run_ref *st_named_run(const st_edit_add *add, st_run_use use, uint32_t unique);
 /* The columns of a run in one batch (st_table_reader_column). */
 sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const uint32_t *columns,
                          uint32_t count, st_column *ret_columns, const st_column **ret_key, sluice_error *err);

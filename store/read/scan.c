@@ -33,6 +33,7 @@ struct st_scan {
     st_table_reader *keeper; /* keeps fragments open, and has the list; NULL: nobody does */
     bool no_row_ids;
     uint32_t next_fragment, end;
+    st_read_ahead ahead;
     st_fragment *fragment;
     uint32_t next_batch;
     uint64_t first; /* position of the next batch in its fragment */
@@ -229,14 +230,28 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
     return SLUICE_OK;
 }
 
+static st_pass pass_of(const st_scan *scan)
+{
+    st_pass pass = {.graph = scan->snapshot->graph, .table = scan->type->table, .list = scan->list, .end = scan->end};
+    if (scan->key) {
+        pass.runs = true;
+        pass.use = scan->key->use;
+        pass.unique = scan->key->unique;
+    }
+    return pass;
+}
+
 /* Opens the next fragment that has a living row; *ret_any false at the end. */
 static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *err)
 {
     st_fragment_close(scan->fragment);
     scan->fragment = NULL;
     *ret_any = false;
-    while (scan->next_fragment < scan->end && !has_wanted_rows(scan, scan->next_fragment))
-        scan->next_fragment++;
+    for (const st_pass pass = pass_of(scan); scan->next_fragment < scan->end; scan->next_fragment++) {
+        PF_TRY(st_read_ahead_at(&scan->ahead, &pass, scan->next_fragment, err));
+        if (has_wanted_rows(scan, scan->next_fragment))
+            break;
+    }
     if (scan->next_fragment == scan->end)
         return SLUICE_OK;
     PF_TRY(open_fragment(scan, scan->next_fragment++, err));
@@ -411,7 +426,14 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
                                     sluice_error *err)
 {
     st_scan *scan = NULL;
+    st_table_reader *reader = NULL;
     bool any;
+    PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
+    const st_pass pass = {
+        .graph = reader->graph, .table = type->table, .list = &reader->list, .end = reader->list.count};
+    if (fragment == 0)
+        reader->ahead = (st_read_ahead){0};
+    PF_TRY(st_read_ahead_at(&reader->ahead, &pass, fragment, err));
     PF_TRY(st_scan_open_fragment(snapshot, type, columns, count, fragment, &scan, err));
     scan->no_row_ids = !row_ids;
     sluice_status status = next_fragment(scan, &any, err);

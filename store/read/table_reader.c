@@ -229,7 +229,7 @@ bool st_table_reader_row_is_dead(const st_table_reader *reader, uint32_t i, uint
 
 /* ---- runs ---- */
 
-static const st_run_ref *named_run(const st_edit_add *add, st_run_use use, uint32_t unique)
+const st_run_ref *st_named_run(const st_edit_add *add, st_run_use use, uint32_t unique)
 {
     for (uint32_t i = 0; i < add->run_count; i++)
         if (add->runs[i].use == use && (use != ST_RUN_UNIQUE || add->runs[i].unique == unique))
@@ -270,7 +270,7 @@ static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use us
         return pf_fail_memory(err);
     opened->use = use;
     opened->unique = unique;
-    const st_run_ref *named = named_run(&reader->list.fragments[i], use, unique);
+    const st_run_ref *named = st_named_run(&reader->list.fragments[i], use, unique);
     bool is_adjacency = named && st_run_is_adjacency(&named->info, NULL);
     if (named && !runs_are_off() && (is_adjacency || !is_missing(volume, reader->table, named->info.name))) {
         sluice_status status = st_run_open(volume, reader->table, &named->info, &opened->run, err);

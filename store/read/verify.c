@@ -504,8 +504,10 @@ sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn
                                       void *context, uint64_t *ret_checked, sluice_error *err)
 {
     st_verify verify = {.graph = graph, .quick = quick, .each = each, .watch = watch, .context = context};
-    st_bucket_distrust_cache(st_graph_volume(graph));
-    return verify_all(&verify, true, ret_checked, err);
+    st_bucket_distrust_cache(st_graph_volume(graph), true);
+    sluice_status status = verify_all(&verify, true, ret_checked, err);
+    st_bucket_distrust_cache(st_graph_volume(graph), false);
+    return status;
 }
 
 sluice_status st_graph_verify_new(st_graph *graph, st_known_fn *known, st_problem_fn *each, void *context,

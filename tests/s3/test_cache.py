@@ -1,6 +1,7 @@
-"""A cache that is too small or is deleted, and interrupts while the store is silent."""
+"""Parallel downloads, a cache that is too small or is deleted, and interrupts while the store is silent."""
 
 import collections
+import itertools
 import shutil
 import signal
 import threading
@@ -8,6 +9,44 @@ from pathlib import Path
 
 from s3.graphs import GraphTest, insert, is_swap
 from support.program import TIMEOUT, main
+
+
+def is_fragment(request):
+    return request.method == "GET" and "/fragments/" in request.key
+
+
+class ReadAhead(GraphTest):
+    def setUp(self):
+        super().setUp()
+        self.done("load", self.graph, *(self.people(first, 80) for first in range(1000, 3000, 80)))
+        self.fragments = {key: size for key, size in self.objects().items() if "/fragments/" in key}
+        self.assertGreater(len(self.fragments), 21)
+
+    def test_a_scan_downloads_sixteen_files_at_once(self):
+        """After one file and then four, the store answers none until sixteen are waiting."""
+        for words in (("scan", self.graph, "P"), ("sql", self.graph, "select max(name) from P")):
+            numbers, together = itertools.count(), threading.Barrier(16, timeout=TIMEOUT / 5)
+
+            def rule(request):
+                if is_fragment(request) and 5 <= next(numbers) < 21:
+                    together.wait()
+
+            proxy = self.use_proxy(rule)
+            self.done(*words, env=self.elsewhere())
+            self.assertFalse(together.broken)
+            self.assertEqual(sorted(r.key for r in proxy.requests if is_fragment(r)), sorted(self.fragments))
+
+    def test_it_stays_within_the_cache_and_a_limit(self):
+        proxy, bound = self.use_proxy(), 10 * max(self.fragments.values())
+        small = self.elsewhere(SLUICE_CACHE_SIZE=str(bound))
+        held = []
+        proxy.rule = lambda request: held.append(len(list(Path(small["SLUICE_CACHE_DIR"]).glob("*/incoming/*"))))
+        self.assertEqual(len(self.done("scan", self.graph, "P", "--json", env=small).lines), 2000)
+        self.assertEqual(sorted(r.key for r in proxy.requests if is_fragment(r)), sorted(self.fragments))
+        self.assertIn(max(held), (2, 3))
+        proxy.requests.clear()
+        self.done("scan", self.graph, "P", "--limit", "1", env=self.elsewhere())
+        self.assertEqual(sum(map(is_fragment, proxy.requests)), 1)
 
 
 class SmallCache(GraphTest):

@@ -1,0 +1,48 @@
+/*
+ * Read-ahead (read_ahead.h): chooses the files. The cache decides how many of them fit.
+ */
+#include "store/read/read_ahead.h"
+#include "store/bucket/bucket.h"
+#include "store/fragment/adjacency.h"
+#include "store/fragment/fragment_format.h"
+#include "store/read/reader.h"
+
+#define GROWTH 4u
+
+/* Leaves the path empty if the pass reads no file of its own for this fragment. */
+static sluice_status file_of(const st_pass *pass, uint32_t i, st_wanted_file *ret_file, sluice_error *err)
+{
+    const st_edit_add *add = &pass->list->fragments[i];
+    const st_run_ref *run = pass->runs ? st_named_run(add, pass->use, pass->unique) : NULL;
+
+    *ret_file = (st_wanted_file){.bytes = run ? run->info.bytes : add->fragment.bytes};
+    if (add->fragment.attached || pass->list->dead_count[i] >= add->fragment.rows)
+        return SLUICE_OK;
+    if (!pass->runs)
+        return st_sealed_path(pass->table, ST_FRAGMENT_FOLDER, add->fragment.name, ret_file->path, err);
+    return run && !st_run_is_adjacency(&run->info, NULL)
+               ? st_sealed_path(pass->table, "keys", run->info.name, ret_file->path, err)
+               : SLUICE_OK;
+}
+
+sluice_status st_read_ahead_at(st_read_ahead *ahead, const st_pass *pass, uint32_t i, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(pass->graph);
+    st_wanted_file files[ST_PREFETCH_MAX];
+    uint32_t fragments[ST_PREFETCH_MAX];
+    size_t count = 0, taken = 0;
+
+    if (!st_is_bucket(volume) || i < ahead->until)
+        return SLUICE_OK;
+    ahead->window = ahead->window == 0                         ? 1
+                    : ahead->window < ST_PREFETCH_MAX / GROWTH ? ahead->window * GROWTH
+                                                               : ST_PREFETCH_MAX;
+    for (; i < pass->end && count < ahead->window; i++) {
+        PF_TRY(file_of(pass, i, &files[count], err));
+        if (files[count].path[0])
+            fragments[count++] = i;
+    }
+    PF_TRY(st_bucket_prefetch(volume, files, count, &taken, err));
+    ahead->until = taken < count ? fragments[taken] : i;
+    return SLUICE_OK;
+}
