@@ -5,6 +5,7 @@
 #include "coord/lease.h"
 #include "coord/write.h"
 #include "platform/bytes.h"
+#include "platform/failpoint.h"
 #include "store/format/document.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,7 +81,7 @@ sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t sinc
     lease own = {.graph = graph, .attempt = attempt, .since = since};
     sluice_status status = st_graph_transact(graph, add, &own, pf_deadline_in_ms(CO_WAIT_MS), err);
     pf_buffer_free(&own.bytes);
-    return status;
+    return status == SLUICE_OK ? PF_FAILPOINT(LEASE_AFTER_TAKE, err) : status;
 }
 
 static sluice_status drop(void *context, sluice_error *err)

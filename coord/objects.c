@@ -4,6 +4,7 @@
  */
 #include "coord/objects.h"
 #include "platform/check.h"
+#include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -170,6 +171,17 @@ sluice_status co_objects_mark(st_graph *graph, co_objects *objects, uint64_t inc
         st_record_free(&record);
         PF_TRY(status);
     }
+    return SLUICE_OK;
+}
+
+sluice_status co_objects_mark_shards(st_graph *graph, co_objects *objects, uint64_t incarnation, sluice_error *err)
+{
+    sluice_status status = st_summaries_objects(graph, incarnation, mark_one, objects, err);
+    if (status != SLUICE_CORRUPT && status != SLUICE_UNSUPPORTED_FORMAT)
+        return status;
+    pf_error_clear(err);
+    for (size_t i = 0; i < objects->count; i++)
+        objects->items[i].kept |= strstr(objects->items[i].path, ST_SHARD_SUFFIX) != NULL;
     return SLUICE_OK;
 }
 

@@ -30,6 +30,8 @@ sluice_status co_objects_list(st_graph *graph, const pf_id *attempt, co_objects 
  * at or before `since` must not name any of the objects. */
 sluice_status co_objects_mark(st_graph *graph, co_objects *objects, uint64_t incarnation, uint64_t since,
                               uint64_t *ret_end, sluice_error *err);
+/* Marks the shards of a branch's summaries (store/state/summary.h), or keeps all shards if one is unreadable. */
+sluice_status co_objects_mark_shards(st_graph *graph, co_objects *objects, uint64_t incarnation, sluice_error *err);
 /* Records of logs that something kept points to. */
 typedef struct co_records {
     st_reach *items; /* the index says nothing */

@@ -14,6 +14,7 @@
 #include "coord/stages/append.h"
 #include "coord/stages/run.h"
 #include "coord/stages/swap.h"
+#include "coord/summary.h"
 #include "locks/line.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -487,6 +488,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
         *ret_receipt = run.receipt;
         if (run.receipt.committed)
             co_event_commit(graph, adapter->kind, &run.receipt, began);
+        if (st_is_bucket(run.volume))
+            co_summaries_follow(&run.write, run.receipt.incarnation ? run.receipt.incarnation : run.incarnation);
     } else {
         if (status != SLUICE_FENCED && run.committed == SLUICE_FALSE && executor->allowed &&
             !executor->allowed(executor->context)) { /* whatever failed, failed because of that */

@@ -109,6 +109,20 @@
     X(CATALOG_AFTER_PUBLISH, "catalog.after_publish")                                                                  \
     X(CATALOG_AFTER_RETIRE, "catalog.after_retire")                                                                    \
     X(CATALOG_AFTER_DELETE, "catalog.after_delete")                                                                    \
+    X(BUCKET_AFTER_CLAIM, "bucket.after_claim")                                                                        \
+    X(BUCKET_AFTER_UPLOAD, "bucket.after_upload")                                                                      \
+    X(BUCKET_AFTER_IMAGE, "bucket.after_image")                                                                        \
+    X(BUCKET_BEFORE_SWAP, "bucket.before_swap")                                                                        \
+    X(BUCKET_AFTER_SWAP, "bucket.after_swap")                                                                          \
+    X(CACHE_BEFORE_ADMIT, "cache.before_admit")                                                                        \
+    X(LEASE_AFTER_TAKE, "lease.after_take")                                                                            \
+    X(SUMMARY_BEFORE_PUBLISH, "summary.before_publish")                                                                \
+    X(GC_AFTER_EXPIRY, "gc.after_expiry")                                                                              \
+    X(GC_AFTER_DELETE, "gc.after_delete")                                                                              \
+    X(PARTS_AFTER_BEGIN, "parts.after_begin")                                                                          \
+    X(PARTS_AFTER_STAGE, "parts.after_stage")                                                                          \
+    X(PARTS_BEFORE_COMMIT, "parts.before_commit")                                                                      \
+    X(PARTS_AFTER_COMMIT, "parts.after_commit")                                                                        \
     X(WORKER_AFTER_START, "worker.after_start")                                                                        \
     X(WORKER_AFTER_TAKE, "worker.after_take")                                                                          \
     X(WORKER_BEFORE_DONE, "worker.before_done")

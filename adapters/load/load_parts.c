@@ -1,6 +1,7 @@
 #include "adapters/load/load_parts.h"
 #include "adapters/load/load_job.h"
 #include "coord/lease.h"
+#include "platform/failpoint.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,6 +79,8 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
         st_json_sha256(&json, &st_snapshot_view(snapshot)->schema_identity);
         st_json_object_end(&json);
         status = st_json_end(&json, false, err);
+        if (status == SLUICE_OK)
+            status = PF_FAILPOINT(PARTS_AFTER_BEGIN, err);
         if (status != SLUICE_OK)
             co_parts_end(graph, ret_attempt, false);
     }
@@ -261,7 +264,8 @@ sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part,
 
     PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
     PF_GOTO(status, done, join(graph, &parts, &attempt, err));
-    status = stage_part(graph, &parts, *options, &spec, err);
+    PF_GOTO(status, done, stage_part(graph, &parts, *options, &spec, err));
+    status = PF_FAILPOINT(PARTS_AFTER_STAGE, err);
 done:
     co_attempt_leave(&attempt);
     load_spec_close(&spec);
@@ -378,7 +382,9 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     own.operation = parts.operation;
     spec.job = load_job_of(&own);
     spec.job.borrowed = &parts.attempt;
-    status = blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err);
+    PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
+    PF_GOTO(status, done, blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err));
+    (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
 done:
     load_spec_close(&spec);
     for (uint64_t part = 0; parts.results && part < parts.count; part++)

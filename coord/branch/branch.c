@@ -7,6 +7,7 @@
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
 #include "platform/check.h"
+#include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -308,7 +309,9 @@ sluice_status co_branch_build(st_graph *graph, const st_view *view, uint64_t inc
     pf_buffer manifest = {0}, attachments = {0};
     sluice_status status;
     PF_GOTO(status, done, st_opening_build_fork(graph, view, incarnation, row_block, &manifest, &attachments, err));
-    status = st_branch_make(graph, incarnation, view->generation, &view->digest, &manifest, &attachments, err);
+    PF_GOTO(status, done,
+            st_branch_make(graph, incarnation, view->generation, &view->digest, &manifest, &attachments, err));
+    status = st_summaries_inherit(graph, view, incarnation, err);
 done:
     pf_buffer_free(&manifest);
     pf_buffer_free(&attachments);

@@ -20,11 +20,13 @@
 #include "coord/control/backup_job.h"
 #include "coord/control/gc.h"
 #include "coord/roots.h"
+#include "coord/summary.h"
 #include "platform/check.h"
 #include "platform/s3.h"
 #include "platform/user_file.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/format.h"
+#include "store/graph/transaction.h"
 #include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -373,7 +375,7 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
 }
 
 /* 7. A backup is whole without it. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
-static void collect(st_graph *source, const char *destination, co_backup_report *report)
+static void tidy_copy(st_graph *source, const char *destination, co_backup_report *report)
 {
     st_graph *graph = NULL;
     co_gc_report gone = {0};
@@ -382,7 +384,9 @@ static void collect(st_graph *source, const char *destination, co_backup_report 
         co_graph_open(destination, PF_WRITE, registry, &graph, NULL) != SLUICE_OK)
         return;
     pf_volume_leave_to_parent(st_graph_volume(graph));
-    if (co_gc_with(graph, &(co_gc_options){.files_only = true}, &gone, NULL) == SLUICE_OK)
+    if (st_graph_in_bucket(graph))
+        co_summaries_update_all(graph);
+    if (!report->first && co_gc_with(graph, &(co_gc_options){.files_only = true}, &gone, NULL) == SLUICE_OK)
         report->removed_files += gone.files;
     st_graph_close(graph);
 }
@@ -401,7 +405,7 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
         pf_volume_leave_to_parent(volume);
         PF_TRY(co_backup_on(graph, volume, progress, context, ret_report, err));
     }
-    if (!ret_report->first)
-        collect(graph, destination, ret_report);
+    if (!ret_report->first || pf_is_s3_url(destination))
+        tidy_copy(graph, destination, ret_report);
     return SLUICE_OK;
 }

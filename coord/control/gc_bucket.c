@@ -3,7 +3,7 @@
  *
  *   1 list the objects
  *   2 one transaction evicts silent leases, removes dead branches, and advances the boundaries up to the leases' pins
- *   3 from one ROOT, read after 1: mark what its logs retain, and what belongs to an attempt with a lease
+ *   3 from one ROOT, read after 1: mark what its logs and summaries retain, and what belongs to an attempt with a lease
  *   4 delete the listed objects that are unmarked
  *   5 one transaction replaces unneeded log segments by their lineage
  *   6 delete the listed images that ROOT does not name
@@ -133,6 +133,7 @@ static sluice_status mark_branch(void *context, uint64_t incarnation, sluice_err
     gc->logs = logs;
     gc_log *log = &logs[gc->log_count++];
     log->incarnation = incarnation;
+    PF_TRY(co_objects_mark_shards(gc->graph, &gc->objects, incarnation, err));
     return co_objects_mark_kept(gc->graph, &gc->objects, &gc->records, incarnation,
                                 st_control_find_boundary(&gc->control, incarnation), UINT64_MAX, &log->recorded, err);
 }
@@ -197,7 +198,7 @@ static sluice_status delete_garbage(const collection *all, bool images, sluice_e
         if (count == 0)
             break;
         PF_TRY(pf_objects_run(st_bucket_objects(gc->volume), batch, count, err));
-        PF_TRY(PF_FAILPOINT(GC_AFTER_MOVE, err));
+        PF_TRY(PF_FAILPOINT(GC_AFTER_DELETE, err));
     }
     return SLUICE_OK;
 }
@@ -241,6 +242,7 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err)
     st_bucket_set_fresh(gc->volume, false);
     PF_GOTO(status, done, st_bucket_refresh(gc->volume, err));
     PF_GOTO(status, done, transact(&all, expire, err));
+    PF_GOTO(status, done, PF_FAILPOINT(GC_AFTER_EXPIRY, err));
     PF_GOTO(status, done, transact(&all, mark, err));
     PF_GOTO(status, done, delete_garbage(&all, false, err));
     PF_GOTO(status, done, transact(&all, retire_segments, err));

@@ -13,7 +13,6 @@
 #define STORE_BUCKET_BUCKET_H
 
 #include "platform/objects.h"
-#include "store/fragment/sealed.h"
 
 #define ST_BUCKET_ROOT   "ROOT"
 #define ST_BUCKET_IMAGES "log/" /* the prefix of metadata that has moved out of ROOT */
@@ -58,12 +57,18 @@ sluice_status st_bucket_fence(pf_volume *volume, sluice_error *err);
 pf_objects *st_bucket_objects(pf_volume *volume);
 uint64_t st_bucket_sequence(const pf_volume *volume); /* of ROOT as last read; 0: there is none */
 bool st_bucket_has_changes(const pf_volume *volume);  /* in the current transaction */
+bool st_bucket_distrusts_cache(const pf_volume *volume);
+uint64_t st_bucket_object_opens(const pf_volume *volume); /* of files below tables/ so far, cached or not */
+/* In a transaction: moves a metadata file's content out of ROOT, into an object of its own. */
+sluice_status st_bucket_store_image(pf_volume *volume, const char *path, sluice_error *err);
+/* In a transaction: creates `to` with the content of such a file, without copying it. */
+sluice_status st_bucket_share_image(pf_volume *volume, const char *from, const char *to, sluice_error *err);
 /* Lists tables/ now. Until the next refresh, pf_stat_path answers from that listing and sends nothing. */
 sluice_status st_bucket_list_objects(pf_volume *volume, sluice_error *err);
 
 #define ST_PREFETCH_MAX 16u
 typedef struct st_wanted_file {
-    char path[ST_PATH_MAX];
+    char path[160]; /* ST_PATH_MAX */
     uint64_t bytes;
 } st_wanted_file;
 /* Downloads, in parallel, those of the first *ret_taken files that are not cached: as many as fit in a quarter of the

@@ -14,6 +14,7 @@
 #include "platform/cache_directory.h"
 #include "platform/check.h"
 #include "platform/digest.h"
+#include "platform/failpoint.h"
 #include "platform/ids.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
@@ -281,6 +282,11 @@ void st_bucket_distrust_cache(pf_volume *volume, bool distrust)
         bk_of(volume)->distrusts_cache = distrust;
 }
 
+bool st_bucket_distrusts_cache(const pf_volume *volume)
+{
+    return ((const bk_volume *)volume)->distrusts_cache;
+}
+
 /* ---- admission ---- */
 
 sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluice_error *err)
@@ -317,6 +323,7 @@ static sluice_status enter(bk_volume *bucket, bk_incoming *incoming, const char 
     total += size;
     PF_TRY(pf_write(bucket->cache_index, 0, &total, sizeof total, err));
     note_use(bucket, path);
+    PF_TRY(PF_FAILPOINT(CACHE_BEFORE_ADMIT, err));
     sluice_status status = pf_publish(bucket->base.local, incoming->path, path, err);
     if (status == SLUICE_OK)
         incoming->path[0] = '\0';

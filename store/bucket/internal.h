@@ -108,6 +108,7 @@ typedef struct bk_volume {
     void *fetched;      /* tsearch tree of the objects that this call has fetched */
     bk_incoming keeper; /* an empty file whose lock protects the copies that this call keeps */
     bool distrusts_cache;
+    uint64_t object_opens;
     bk_listed *listed; /* all of tables/, by key, while `is_listed` */
     size_t listed_count, listed_room;
     bool is_listed;

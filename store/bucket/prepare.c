@@ -4,6 +4,7 @@
  * gc deletes by listing, so the prefix must hold nothing of anybody else's. The object CLAIM is written first and
  * shows that what follows it is ours. It also serves to test the conditional headers, on which every commit relies.
  */
+#include "platform/failpoint.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,6 +62,7 @@ sluice_status st_bucket_prepare(pf_volume *volume, sluice_error *err)
 
     PF_TRY(pf_objects_list(objects, "", refuse_object, &claimed, err));
     PF_TRY(put_claim(objects, &first, err));
+    PF_TRY(PF_FAILPOINT(BUCKET_AFTER_CLAIM, err));
     PF_TRY(put_claim(objects, &second, err));
     PF_TRY(expect_refusal(objects, "If-None-Match", &(pf_object_request){.if_absent = true}, err));
     return expect_refusal(objects, "If-Match", &(pf_object_request){.if_match = first.etag}, err);

@@ -5,6 +5,7 @@
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/digest.h"
+#include "platform/failpoint.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -145,6 +146,7 @@ sluice_status bk_image_store(bk_volume *bucket, bk_node *node, sluice_error *err
     image_key(&image, key);
     PF_GOTO(status, done, compress(bytes, node->size, &frame, err));
     PF_GOTO(status, done, pf_objects_put(bucket->objects, key, frame.data, frame.length, err));
+    PF_GOTO(status, done, PF_FAILPOINT(BUCKET_AFTER_IMAGE, err));
     bk_node_drop_pages(node);
     free(node->loaded);
     node->loaded = NULL;

@@ -9,6 +9,7 @@
  * a turn, with a swap that needs no work. Others then wait briefly. This is a courtesy: nothing relies on it.
  */
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "store/bucket/internal.h"
 #include <string.h>
 
@@ -195,9 +196,11 @@ static sluice_status swap(bk_volume *bucket, uint64_t turn_ms, swap_result *ret_
     PF_GOTO(status, done, bk_root_encode(&next.header, &next.body, &bytes, err));
     if (base->allowed && !base->allowed(base->allowed_context))
         PF_GOTO(status, done, pf_fail(err, SLUICE_FENCED, "this process was fenced"));
+    PF_GOTO(status, done, PF_FAILPOINT(BUCKET_BEFORE_SWAP, err));
     PF_GOTO(status, done, send_root(bucket, &next, &bytes, ret_result, ret_newer, err));
     if (*ret_result != SWAP_WON)
         goto done;
+    (void)PF_FAILPOINT(BUCKET_AFTER_SWAP, NULL);           /* nothing can fail a swap that has won */
     if (ret_newer->header.sequence > next.header.sequence) /* then no ETag matches, and the next swap reads ROOT */
         memcpy(next.etag, bucket->root.etag, sizeof next.etag);
     take_root(bucket, &next);

@@ -7,6 +7,7 @@
  * Listing any directory lists all of tables/ once. Until the next refresh that listing also answers for sizes and
  * existence, which otherwise come from the cache.
  */
+#include "platform/failpoint.h"
 #include "platform/ids.h"
 #include "store/bucket/internal.h"
 #include <errno.h>
@@ -115,11 +116,17 @@ sluice_status bk_table_list(bk_volume *bucket, const char *path, pf_list_fn *eac
 
 sluice_status bk_table_open(bk_volume *bucket, const char *path, pf_file **ret_file, sluice_error *err)
 {
+    bucket->object_opens++;
     PF_TRY(bk_cache_open(bucket, path, ret_file, err));
     if (*ret_file)
         return SLUICE_OK;
     PF_TRY(bk_missed(bucket, err));
     return pf_volume_fail(err, ENOENT, "opening", path);
+}
+
+uint64_t st_bucket_object_opens(const pf_volume *volume)
+{
+    return ((const bk_volume *)volume)->object_opens;
 }
 
 static bool is_folder(const char *path)
@@ -182,6 +189,7 @@ sluice_status bk_table_upload(bk_volume *bucket, bk_file *file, sluice_error *er
     put.length = stat.size;
     pf_write_behind(put.file, 0, stat.size);
     PF_TRY(pf_objects_run(bucket->objects, &put, 1, err));
+    PF_TRY(PF_FAILPOINT(BUCKET_AFTER_UPLOAD, err));
     if (bucket->is_listed)
         PF_TRY(add(bucket, &(pf_object_entry){.key = put.key, .size = stat.size}, err));
     return bk_cache_admit(bucket, &file->incoming, put.key, err);

@@ -77,6 +77,24 @@ static sluice_status add_node(bk_volume *bucket, const char *path, pf_kind kind,
     return bk_tree_add(&bucket->tree, path, kind, ++bucket->next_inode, ret_node, err);
 }
 
+sluice_status st_bucket_store_image(pf_volume *volume, const char *path, sluice_error *err)
+{
+    bk_node *node;
+    PF_TRY(find(bk_of(volume), path, "opening", &node, err));
+    PF_TRY(begin_change(bk_of(volume), path, err));
+    return node->page_count > 0 ? bk_image_store(bk_of(volume), node, err) : SLUICE_OK;
+}
+
+sluice_status st_bucket_share_image(pf_volume *volume, const char *from, const char *to, sluice_error *err)
+{
+    bk_node *original, *copy;
+    PF_TRY(find(bk_of(volume), from, "opening", &original, err));
+    PF_TRY(add_node(bk_of(volume), to, PF_KIND_FILE, &copy, err));
+    copy->image = original->image;
+    copy->size = original->image.size;
+    return SLUICE_OK;
+}
+
 /* ---- handles ---- */
 
 static sluice_status make_handle(bk_volume *bucket, const char *path, pf_access access, bk_node *node,

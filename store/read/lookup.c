@@ -7,6 +7,7 @@
  */
 #include "platform/check.h"
 #include "store/read/attached_index.h"
+#include "store/read/key_tiers.h"
 #include <string.h>
 
 typedef struct probe {
@@ -136,6 +137,26 @@ sluice_status st_table_match_in(st_table_reader *reader, uint32_t i, st_run_use 
     return status;
 }
 
+static sluice_status consider_from_tier(void *context, uint32_t fragment, uint64_t position, bool *stop,
+                                        sluice_error *err)
+{
+    probe *probe_ = context;
+    PF_TRY(consider(probe_, fragment, position, err));
+    *stop = probe_->stop;
+    return SLUICE_OK;
+}
+
+/* *ret_tiers stays NULL if the table has no summary. At most one live row has a key, so the order does not matter. */
+static sluice_status look_in_tiers(probe *probe_, st_key_tiers **ret_tiers, sluice_error *err)
+{
+    st_table_reader *reader = probe_->reader;
+    if (!reader->tiers && st_summary_version(reader->graph, reader->incarnation, reader->table))
+        PF_TRY(
+            st_key_tiers_open(reader->graph, reader->incarnation, reader->table, &reader->list, &reader->tiers, err));
+    *ret_tiers = reader->tiers;
+    return reader->tiers ? st_key_tiers_probe(reader->tiers, probe_->hash, consider_from_tier, probe_, err) : SLUICE_OK;
+}
+
 sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint32_t unique,
                                   const st_column *const *columns, uint32_t count, uint64_t row, st_match_fn *each,
                                   void *context, sluice_error *err)
@@ -144,9 +165,13 @@ sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint3
         return SLUICE_OK;
     probe probe_ = probe_of(reader, use, unique, columns, count, row, each, context);
     st_candidates candidates = {0};
+    st_key_tiers *tiers = NULL;
+    if (use == ST_RUN_KEY && !reader->type->edge)
+        PF_TRY(look_in_tiers(&probe_, &tiers, err));
     PF_TRY(st_candidates_open(reader, use, unique, probe_.hash, &candidates, err));
     for (uint32_t i = 0; !probe_.stop && st_candidates_next(&candidates, &i);)
-        PF_TRY(look_in(&probe_, i, err));
+        if (!tiers || !st_key_tiers_cover(tiers, i))
+            PF_TRY(look_in(&probe_, i, err));
     return SLUICE_OK;
 }
 

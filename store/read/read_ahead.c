@@ -5,6 +5,7 @@
 #include "store/bucket/bucket.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/sealed.h"
 #include "store/read/reader.h"
 
 #define GROWTH 4u

@@ -45,8 +45,9 @@ struct st_table_reader {
     uint64_t entries;  /* and of what is rebuilt */
     const st_schema *schema;
     const st_type_def *type;
-    uint64_t table;
+    uint64_t incarnation, table;
     st_table_list list;
+    struct st_key_tiers *tiers; /* on an object store, once a key was sought */
     /* For keeping it: of the first `counted` fragments, the size of the attached ones and the end of the others. */
     uint32_t counted, staged_end;
     uint64_t attached_bytes;

@@ -10,6 +10,7 @@
 #include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
+#include "store/read/key_tiers.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,6 +93,7 @@ void st_table_reader_free(st_table_reader *reader)
     }
     free(reader->opened);
     st_attached_indexes_free(reader);
+    st_key_tiers_close(reader->tiers);
     st_table_reader_free_initials(reader);
     st_table_list_free(&reader->list);
     free(reader);
@@ -108,8 +110,11 @@ static sluice_status reader_new(st_snapshot *snapshot, uint64_t table, st_table_
     st_table_reader *reader = calloc(1, sizeof(*reader));
     if (!reader)
         return pf_fail_memory(err);
-    *reader =
-        (st_table_reader){.graph = snapshot->graph, .schema = snapshot->view->schema, .type = type, .table = table};
+    *reader = (st_table_reader){.graph = snapshot->graph,
+                                .schema = snapshot->view->schema,
+                                .type = type,
+                                .incarnation = snapshot->view->incarnation,
+                                .table = table};
     sluice_status status = st_table_materialise(snapshot->graph, snapshot->view, table, &reader->list, err);
     if (status == SLUICE_OK) {
         reader->opened = calloc((size_t)reader->list.count + 1, sizeof(*reader->opened));

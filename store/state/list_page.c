@@ -90,9 +90,8 @@ static void write_dead(st_json *json, const st_item *item)
     st_json_array_end(json);
 }
 
-static void write_item(st_json *json, const st_item *item)
+void st_item_write_fields(st_json *json, const st_item *item)
 {
-    st_json_object(json);
     st_fragment_info_write(json, &item->add.fragment);
     st_put_text(json, "ids", item->add.fragment.explicit_ids ? "column" : "bound");
     st_put_u64(json, "low", item->low);
@@ -101,7 +100,6 @@ static void write_item(st_json *json, const st_item *item)
     st_runs_write(json, item->add.runs, item->add.run_count);
     st_index_write(json, &item->add.index);
     write_dead(json, item);
-    st_json_object_end(json);
 }
 
 sluice_status st_list_node_encode(uint64_t table, const st_list_node *node, pf_buffer *buffer, sluice_error *err)
@@ -118,8 +116,11 @@ sluice_status st_list_node_encode(uint64_t table, const st_list_node *node, pf_b
     if (node->level == 0) {
         st_json_name(&json, "items");
         st_json_array(&json);
-        for (uint32_t i = 0; i < node->count; i++)
-            write_item(&json, &node->items[i]);
+        for (uint32_t i = 0; i < node->count; i++) {
+            st_json_object(&json);
+            st_item_write_fields(&json, &node->items[i]);
+            st_json_object_end(&json);
+        }
         st_json_array_end(&json);
     } else {
         st_list_ref *refs = calloc((size_t)node->count + 1, sizeof(*refs));
@@ -162,7 +163,7 @@ static sluice_status read_dead(const cJSON *object, st_item *item, sluice_error 
     return item->dead_count > 0 ? SLUICE_OK : damaged("an empty list of deleted positions", err);
 }
 
-static sluice_status read_item(const cJSON *object, st_item *item, sluice_error *err)
+sluice_status st_item_read(const cJSON *object, st_item *item, sluice_error *err)
 {
     static const char *const forms[] = {"bound", "column"};
     uint32_t form = 0;
@@ -190,7 +191,7 @@ static sluice_status read_items(const cJSON *document, st_list_node *node, sluic
     node->items = items;
     cJSON_ArrayForEach(item, list)
     {
-        PF_TRY(read_item(item, &node->items[node->count++], err));
+        PF_TRY(st_item_read(item, &node->items[node->count++], err));
     }
     return SLUICE_OK;
 }

@@ -6,6 +6,7 @@
 #include "store/state/fold.h"
 #include "store/state/list_edit.h"
 #include "store/state/places.h"
+#include "store/state/summary.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,9 +28,11 @@ void st_table_list_free(st_table_list *list)
     *list = (st_table_list){0};
 }
 
-static sluice_status apply_published(void *list, st_bound_edit *bound, uint32_t number, sluice_error *err)
+static sluice_status apply_published(void *context, st_bound_edit *bound, uint32_t number, sluice_error *err)
 {
+    st_list *list = context;
     (void)number;
+    list->rewritten |= bound->edit.replace || bound->edit.out_count > 0;
     return st_list_apply(list, bound, err);
 }
 
@@ -202,9 +205,14 @@ bool st_table_extend(st_graph *graph, uint64_t table, const st_edit_place *place
 
 /* The list as it stands in a view, as a tree. */
 static sluice_status open_standing(st_graph *graph, const st_view *view, uint64_t table, st_list *ret_list,
-                                   sluice_error *err)
+                                   bool *ret_from_summary, sluice_error *err)
 {
     const st_table_entry *entry = st_view_table(view, table);
+    *ret_from_summary = false;
+    if (entry)
+        PF_TRY(st_summary_open_list(graph, view->incarnation, entry, ret_list, ret_from_summary, err));
+    if (*ret_from_summary)
+        return SLUICE_OK;
     if (!entry && (!view->schema || !st_schema_find_table(view->schema, table)))
         return pf_fail(err, SLUICE_NOT_FOUND, "there is no table %llu", (unsigned long long)table);
     PF_TRY(st_list_open(graph, table, entry ? entry->pages : NULL, entry ? entry->page_count : 0, ret_list, err));
@@ -227,12 +235,19 @@ static sluice_status finish(st_list *list, sluice_status status, st_table_list *
     return status;
 }
 
+sluice_status st_table_materialise_checked(st_graph *graph, const st_view *view, uint64_t table,
+                                           st_table_list *ret_list, bool *ret_current, sluice_error *err)
+{
+    st_list list = {0};
+    PF_TRY(open_standing(graph, view, table, &list, ret_current, err));
+    *ret_current = *ret_current && !list.rewritten;
+    return finish(&list, SLUICE_OK, ret_list, err);
+}
+
 sluice_status st_table_materialise(st_graph *graph, const st_view *view, uint64_t table, st_table_list *ret_list,
                                    sluice_error *err)
 {
-    st_list list = {0};
-    PF_TRY(open_standing(graph, view, table, &list, err));
-    return finish(&list, SLUICE_OK, ret_list, err);
+    return st_table_materialise_checked(graph, view, table, ret_list, &(bool){false}, err);
 }
 
 sluice_status st_table_try_edit(st_graph *graph, const st_view *view, const st_edit *edit, st_table_list *ret_list,
@@ -240,6 +255,6 @@ sluice_status st_table_try_edit(st_graph *graph, const st_view *view, const st_e
 {
     st_list list = {0};
     st_bound_edit bound = {.edit = *edit, .first_row = view->next_row};
-    PF_TRY(open_standing(graph, view, edit->table, &list, err));
+    PF_TRY(open_standing(graph, view, edit->table, &list, &(bool){false}, err));
     return finish(&list, st_list_apply(&list, &bound, err), ret_list, err);
 }

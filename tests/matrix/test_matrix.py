@@ -20,6 +20,10 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         "gc.after_segment": "likewise",
         **dict.fromkeys(("publish.after_line", "publish.after_take"), "needs a commit queue: tests/coord/test_group.c strikes here"),
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"), "needs an old graph: tests/compat/test_upgrade.py strikes here"),
+        **dict.fromkeys(("bucket.after_claim", "bucket.after_upload", "bucket.after_image", "bucket.before_swap", "bucket.after_swap",
+                         "cache.before_admit", "lease.after_take", "summary.before_publish", "gc.after_expiry", "gc.after_delete",
+                         "parts.after_begin", "parts.after_stage", "parts.before_commit", "parts.after_commit"),
+                        "needs an object store or the library: tests/s3/test_kills.py strikes here"),
         **dict.fromkeys(("catalog.before_publish", "catalog.after_publish", "catalog.after_retire", "catalog.after_delete"),
                         "only a host passes it: tests/serve/test_catalog.py strikes here")}
 

@@ -27,7 +27,7 @@ class ReadAhead(GraphTest):
         for words in (("scan", self.graph, "P"), ("sql", self.graph, "select max(name) from P")):
             numbers, together = itertools.count(), threading.Barrier(16, timeout=TIMEOUT / 5)
 
-            def rule(request):
+            def rule(request, numbers=numbers, together=together):
                 if is_fragment(request) and 5 <= next(numbers) < 21:
                     together.wait()
 

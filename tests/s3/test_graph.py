@@ -54,11 +54,11 @@ class Commands(GraphTest):
             remote = self.run_program(*(self.graph if w == "G" else w for w in words), "--json", env=self.elsewhere())
             self.assertEqual((local.code, remote.code), (code, code), (words, local.out, remote.out, remote.err))
             self.assertEqual(VARYING.sub("", remote.out), VARYING.sub("", local.out), words)
-        before = self.objects()
+        before = self.objects() | self.objects("log/")
         would = self.done("gc", self.graph, "--keep", "1", "--dry-run", "--json").document
-        self.assertEqual(self.objects(), before)
+        self.assertEqual(self.objects() | self.objects("log/"), before)
         did = self.done("gc", self.graph, "--keep", "1", "--json").document
-        freed = sum(before.values()) - sum(self.objects().values())
+        freed = sum(before.values()) - sum((self.objects() | self.objects("log/")).values())
         self.assertGreater(freed, 0)
         self.assertEqual((would["bytes"], did["bytes"]), (freed, freed))
         self.assertEqual(self.ids("--at", "early"), self.ids("--at", "early", graph="G"))

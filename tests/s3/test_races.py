@@ -161,10 +161,10 @@ class Collectors(GraphTest):
 
     def test_segments_that_are_filled_during_a_collection_stay(self):
         self.init(SCHEMA)
-        for graph in ("G", self.graph):
+        for graph, point in (("G", "gc.after_move"), (self.graph, "gc.after_delete")):
             for first in (0, 10):
                 self.load(self.people(first, 1), "--mode", "overwrite", graph=graph)
-            resume = self.stopped_at("gc.after_move", "gc", graph, "--keep", "1")
+            resume = self.stopped_at(point, "gc", graph, "--keep", "1")
             for number in range(100, 130):
                 self.beside("mutate", graph, self.records(insert(number, "x" * 30000)))
             self.assertEqual(resume().code, 0)

@@ -16,7 +16,9 @@
 #include "fiber.h"
 #include "store.h"
 #include "store/bucket/bucket.h"
+#include "store/read/key_text.h"
 #include "store/state/init.h"
+#include "store/state/summary.h"
 #include "tests/simdisk/sim.h"
 #include "tests/support/test.h"
 #include <stdio.h>
@@ -48,7 +50,7 @@ typedef struct history {
 } history;
 
 static struct {
-    unsigned committed, unknown, fenced, images, segments;
+    unsigned committed, unknown, fenced, images, segments, shards;
 } seen; /* over all histories */
 
 #define REQUIRE(condition)                                                                                             \
@@ -77,6 +79,7 @@ static sim_request_fate on_request(void *context, const pf_object_request *reque
     history *run = context;
     bool swaps = request && request->if_match;
     seen.images += request && request->verb == PF_OBJECT_PUT && strncmp(request->key, ST_BUCKET_IMAGES, 4) == 0;
+    seen.shards += request && request->verb == PF_OBJECT_GET && strstr(request->key, ST_SHARD_SUFFIX);
     on_sleep(run, pf_sim_world_now() + (below(swaps ? 8 : 40) == 0 ? below(1500) : below(10)) * MS);
     if (run->fault_one_in == 0 || below(swaps ? run->fault_one_in : 4 * run->fault_one_in) > 0)
         return SIM_DELIVERED;
@@ -121,6 +124,9 @@ static bool after_call(history *run, st_graph **graph, sluice_status status, con
 static void append_record(pf_buffer *text, uint32_t number, int key, uint32_t filler)
 {
     sluice_error err = {0};
+    ASSERT_OK(pf_buffer_append_format(text, &err,
+                                      "{\"op\":\"upsert\",\"node\":\"K\",\"set\":{\"n\":%u,\"text\":\"%0*u\"}}\n",
+                                      number, filler == STAGED_TEXT || number % 2 ? (int)STAGED_TEXT : 1, number));
     ASSERT_OK(pf_buffer_append_format(text, &err, "{\"op\":\"insert\",\"node\":\"Q\",\"set\":{\"n\":%u,", number));
     if (key >= 0)
         ASSERT_OK(pf_buffer_append_format(text, &err, "\"u\":%d,", key));
@@ -129,7 +135,7 @@ static void append_record(pf_buffer *text, uint32_t number, int key, uint32_t fi
 
 /* ---- the actors ---- */
 
-/* Q has no key, so only the protocol keeps a write from being applied twice. */
+/* Q has no key, so only the protocol keeps a write from being applied twice. K gets enough fragments for a summary. */
 static void run_writer(void *context)
 {
     history *run = context;
@@ -232,6 +238,18 @@ static sluice_status on_problem(void *context, const char *object, const char *t
     return SLUICE_CORRUPT;
 }
 
+static sluice_status open_shard(void *graph, const char *path, sluice_error *err)
+{
+    pf_file *file = NULL;
+    PF_TRY(pf_open(st_graph_volume(graph), path, PF_READ, &file, err));
+    return pf_close(file, err);
+}
+
+static sluice_status check_shards(void *graph, uint64_t incarnation, sluice_error *err)
+{
+    return st_summaries_objects(graph, incarnation, open_shard, graph, err);
+}
+
 /* No other actor runs meanwhile. */
 static void verify(history *run)
 {
@@ -239,6 +257,7 @@ static void verify(history *run)
     uint64_t checked = 0;
     st_graph *graph = open_graph(run, NULL);
     ASSERT_OK(st_graph_verify(graph, false, on_problem, run, &checked, &err));
+    ASSERT_OK(st_branch_list(graph, check_shards, graph, &err));
     st_graph_close(graph);
 }
 
@@ -265,6 +284,24 @@ static void check_commit(history *run, const st_commit *commit)
     outcome *write = &run->outcomes[number];
     REQUIRE(++write->in_log == 1 && write->committed != SLUICE_FALSE);
     REQUIRE(write->committed != SLUICE_TRUE || pf_id_equal(&write->commit, &commit->id));
+}
+
+static bool has_key(st_snapshot *snapshot, unsigned number)
+{
+    sluice_error err = {0};
+    const st_type_def *type = NULL;
+    st_table_reader *reader = NULL;
+    st_key_values key;
+    char text[16];
+    bool found = false;
+
+    (void)snprintf(text, sizeof text, "%u", number);
+    ASSERT_OK(st_snapshot_type(snapshot, "K", &type, &err));
+    ASSERT_OK(st_table_reader_get(snapshot, type->table, &reader, &err));
+    ASSERT_OK(st_key_parse(type, text, &key, &err));
+    ASSERT_OK(st_table_find_key(reader, key.columns, key.count, 0, &found, &(uint32_t){0}, &(uint64_t){0}, &err));
+    st_key_values_free(&key);
+    return found;
 }
 
 static void check_log(history *run, st_graph *graph)
@@ -294,6 +331,8 @@ static void check_log(history *run, st_graph *graph)
     seen.committed += rows;
     ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &snapshot, &err));
     REQUIRE(st_view_table(st_snapshot_view(snapshot), ST_FIRST_TABLE)->rows == rows);
+    for (unsigned number = 0; number < WRITERS * WRITES; number++)
+        REQUIRE(has_key(snapshot, number) == run->outcomes[number].in_log);
     st_snapshot_close(snapshot);
 }
 
@@ -312,6 +351,7 @@ static void check_no_garbage(history *run, st_graph *graph)
     ASSERT_OK(st_control_read(graph, &control, &err));
     ASSERT_OK(co_objects_mark_kept(graph, &objects, &records, ST_MAIN_INCARNATION,
                                    st_control_find_boundary(&control, ST_MAIN_INCARNATION), UINT64_MAX, &end, &err));
+    ASSERT_OK(co_objects_mark_shards(graph, &objects, ST_MAIN_INCARNATION, &err));
     for (size_t i = 0; i < objects.count; i++)
         REQUIRE(objects.items[i].named);
     st_control_free(&control);
@@ -323,7 +363,7 @@ static void create_graph(history *run)
 {
     static const char text[] =
         "{\"nodes\":{\"Q\":{\"properties\":{\"n\":\"int64\",\"u\":\"int64?\",\"text\":\"string\"},"
-        "\"unique\":[[\"u\"]]}}}";
+        "\"unique\":[[\"u\"]]},\"K\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\",\"text\":\"string\"}}}}";
     sluice_error err = {0};
     pf_volume *volume = NULL;
     st_schema *schema = NULL;
@@ -381,9 +421,10 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
     (void)state;
     for (uint64_t seed = first; seed < first + count; seed++)
         run_history(seed);
-    print_message("%u committed, %u unknown, %u fenced, %u images, %u segments collected\n", seen.committed,
-                  seen.unknown, seen.fenced, seen.images, seen.segments);
-    assert_true(count < 16 || (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images));
+    print_message("%u committed, %u unknown, %u fenced, %u images, %u segments collected, %u shards read\n",
+                  seen.committed, seen.unknown, seen.fenced, seen.images, seen.segments, seen.shards);
+    assert_true(count < 16 ||
+                (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images && seen.shards));
     assert_true(count < 200 || seen.segments > 0);
 }
 

@@ -1,0 +1,32 @@
+/*
+ * The tiers of a summary (store/state/summary.h), bound to one list of the table: probing them, and merging them.
+ *
+ * A **source** is a tier, or the key run of a fragment that no tier covers. A cold probe downloads one file of each.
+ */
+#ifndef STORE_READ_KEY_TIERS_H
+#define STORE_READ_KEY_TIERS_H
+
+#include "store/read/snapshot.h"
+#include "store/state/summary.h"
+
+typedef struct st_key_tiers st_key_tiers;
+
+/* The list must outlive the result. It may grow meanwhile; later fragments are not covered. */
+sluice_status st_key_tiers_open(st_graph *graph, uint64_t incarnation, uint64_t table, const st_table_list *list,
+                                st_key_tiers **ret_tiers, sluice_error *err);
+void st_key_tiers_close(st_key_tiers *tiers); /* NULL allowed */
+
+/* Reports the rows with this hash in the covered fragments, dead or alive, in no order. A tier with a missing or damaged
+ * shard stops covering its fragments, so ask st_key_tiers_cover afterwards. */
+sluice_status st_key_tiers_probe(st_key_tiers *tiers, uint64_t hash, st_match_fn *each, void *context,
+                                 sluice_error *err);
+bool st_key_tiers_cover(const st_key_tiers *tiers, uint32_t fragment);
+
+uint32_t st_key_tiers_sources(const st_key_tiers *tiers);
+/* Will st_key_tiers_merge write files? */
+bool st_key_tiers_need_shards(const st_key_tiers *tiers);
+/* Leaves at most ST_TIERS_MAX sources, and no tier that is mostly of fragments that have left the list. New shards are
+ * called "<stem>-<n>.shard". *ret_merged is borrowed; afterwards `tiers` can only be closed. */
+sluice_status st_key_tiers_merge(st_key_tiers *tiers, const char *stem, const st_tiers **ret_merged, sluice_error *err);
+
+#endif
