@@ -18,6 +18,8 @@
 #undef aligned_alloc
 #undef free
 
+#define THREAD_CACHED_MAX 1024u /* glibc serves such blocks from a per-thread cache, but before 2.41 not to calloc */
+
 static sluice_allocator given; /* allocate NULL: the C library's */
 static atomic_bool used;
 
@@ -66,11 +68,11 @@ void *pf_calloc(size_t count, size_t size)
     size_t bytes;
     if (__builtin_mul_overflow(count, size, &bytes))
         return no_memory();
-    if (!by_program()) {
+    if (!by_program() && bytes > THREAD_CACHED_MAX) {
         void *spilled = spill(bytes);
         return spilled ? spilled : calloc(count, size);
     }
-    void *block = take(bytes, _Alignof(max_align_t));
+    void *volatile block = pf_malloc(bytes); /* or the compiler makes a calloc of it again */
     return block ? memset(block, 0, bytes) : NULL;
 }
 
