@@ -32,7 +32,7 @@ sluice_status co_locks_open(st_graph *graph, const char *path, lk_lockfile **ret
 {
     kept_files *kept = of(graph);
     for (uint32_t i = 0; kept && i < LOCKFILES; i++) {
-        if (!kept->lockfiles[i] || !lk_lockfile_is(kept->lockfiles[i], path))
+        if (!kept->lockfiles[i] || !lk_lockfile_reuse(kept->lockfiles[i], path))
             continue;
         *ret_lockfile = kept->lockfiles[i];
         kept->lockfiles[i] = NULL;

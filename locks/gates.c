@@ -17,10 +17,9 @@ struct lk_gates {
     lk_lockfile *lockfile;      /* NULL: its bytes were let go of */
     const lk_gate_hooks *hooks; /* NULL: no region */
     uint32_t count;
-    uint32_t held;     /* keys[0 .. held-1] are ours */
-    bool orphaned;     /* one of them was */
-    bool nobody_waits; /* at a turnstile, when the first was taken */
-    int64_t taken;     /* all of them, by pf_tally_clock; 0: not yet */
+    uint32_t held; /* keys[0 .. held-1] are ours */
+    bool orphaned; /* one of them was */
+    int64_t taken; /* all of them, by pf_tally_clock; 0: not yet */
     lk_gate_key keys[];
 };
 
@@ -80,10 +79,8 @@ static sluice_status take_one(lk_gates *gates, const lk_gate_key *key, const pf_
     pf_id orphan_operation;
     if (gates->hooks)
         PF_TRY(gates->hooks->enter(gates->hooks->context, key, operation, deadline, &orphaned, &orphan_operation, err));
-    sluice_status status = gates->held == 0 ? lk_nobody_waits(gates->lockfile, &gates->nobody_waits, err) : SLUICE_OK;
-    if (status == SLUICE_OK)
-        status = lk_take_of_set(gates->lockfile, byte_of(key), key->exclusive ? PF_LOCK_EXCLUSIVE : PF_LOCK_SHARED,
-                                gates->nobody_waits, deadline, err);
+    sluice_status status =
+        lk_take(gates->lockfile, byte_of(key), key->exclusive ? PF_LOCK_EXCLUSIVE : PF_LOCK_SHARED, deadline, err);
     if (status != SLUICE_OK) {
         if (gates->hooks)
             gates->hooks->leave(gates->hooks->context, key);

@@ -17,6 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define LOOK_LASTS_MS 1
+
 typedef enum file_kind { OF_BRANCH, OF_CONTROL, OF_GRAPH, OF_OTHER } file_kind;
 
 typedef struct hold {
@@ -33,7 +35,9 @@ struct lk_lockfile {
     hold *holds;
     uint32_t count;
     uint32_t capacity;
-    char path[64]; /* empty: longer than that */
+    char path[64];               /* empty: longer than that */
+    bool reused;                 /* and not locked since: the name may lead to another file by now */
+    pf_deadline no_waiter_until; /* the last look at all turnstiles found them free, and counts until then */
 };
 
 /* What a byte of this file is in the order of everything lockable; false: it stands outside of it. */
@@ -122,6 +126,7 @@ sluice_status lk_lockfile_open(pf_volume *volume, const char *path, lk_lockfile 
     if (!lockfile)
         return pf_fail_memory(err);
     lockfile->volume = volume;
+    lockfile->no_waiter_until = PF_AT_ONCE;
     if (strlen(path) < sizeof lockfile->path)
         memcpy(lockfile->path, path, strlen(path) + 1);
     classify(lockfile, path);
@@ -147,11 +152,23 @@ void lk_lockfile_close(lk_lockfile *lockfile)
     free(lockfile);
 }
 
-/* One that was replaced is not the file of that name any more. */
-bool lk_lockfile_is(const lk_lockfile *lockfile, const char *path)
+bool lk_lockfile_reuse(lk_lockfile *lockfile, const char *path)
 {
-    return lockfile->path[0] && strcmp(lockfile->path, path) == 0 &&
-           pf_file_check_identity(lockfile->file, NULL) == SLUICE_OK;
+    if (!lockfile->path[0] || strcmp(lockfile->path, path) != 0)
+        return false;
+    lockfile->reused = true;
+    return true;
+}
+
+static bool reopen(lk_lockfile *lockfile)
+{
+    pf_file *file = NULL;
+    if (pf_open(lockfile->volume, lockfile->path, PF_WRITE, &file, NULL) != SLUICE_OK)
+        return false;
+    (void)pf_close(lockfile->file, NULL); /* it holds no lock */
+    lockfile->file = file;
+    lockfile->no_waiter_until = PF_AT_ONCE;
+    return true;
 }
 
 static hold *find(lk_lockfile *lockfile, uint64_t byte)
@@ -181,20 +198,34 @@ static sluice_status make_room(lk_lockfile *lockfile, sluice_error *err)
  * kernel has; the next take of the byte tries again, and closing the file ends it in any case. */
 static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, sluice_error *err)
 {
+    lockfile->no_waiter_until = PF_AT_ONCE;
     PF_TRY(pf_unlock(lockfile->file, held->byte, 1, err));
     *held = lockfile->holds[--lockfile->count];
     return SLUICE_OK;
 }
 
+/* Takes that follow each other closely, with no release in between, share one look. */
+static sluice_status look_at_turnstile(lk_lockfile *lockfile, uint64_t byte, bool *ret_free, sluice_error *err)
+{
+    *ret_free = !pf_deadline_passed(lockfile->no_waiter_until);
+    if (*ret_free)
+        return SLUICE_OK;
+    PF_TRY(pf_lock_is_free(lockfile->file, LK_TURNSTILE, INT64_MAX - LK_TURNSTILE, ret_free, err));
+    if (!*ret_free)
+        return pf_lock_is_free(lockfile->file, LK_TURNSTILE + byte, 1, ret_free, err);
+    lockfile->no_waiter_until = pf_deadline_in_ms(LOOK_LASTS_MS);
+    return SLUICE_OK;
+}
+
 /* Nobody waits and nobody holds it: the byte alone is taken, without going through the turnstile. Who begins to wait
- * between the look and the take is overtaken this once. `nobody`: the look was taken already. */
-static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody,
-                                    bool *ret_taken, sluice_error *err)
+ * between the look and the take is overtaken this once. */
+static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool *ret_taken,
+                                    sluice_error *err)
 {
     PF_ERROR(busy);
+    bool nobody = false;
     *ret_taken = false;
-    if (!nobody)
-        PF_TRY(pf_lock_is_free(lockfile->file, LK_TURNSTILE + byte, 1, &nobody, err));
+    PF_TRY(look_at_turnstile(lockfile, byte, &nobody, err));
     if (!nobody)
         return SLUICE_OK;
     sluice_status status = pf_lock(lockfile->file, byte, 1, mode, PF_AT_ONCE, &busy);
@@ -206,8 +237,8 @@ static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_loc
     return status;
 }
 
-static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
-                                      pf_deadline deadline, sluice_error *err)
+static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline,
+                                      sluice_error *err)
 {
     bool at_once = pf_deadline_passed(deadline);
     bool turnstile = mode == PF_LOCK_SHARED || !at_once;
@@ -215,7 +246,7 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
         order_wait(lockfile, byte);
     if (turnstile) {
         bool taken = false;
-        PF_TRY(take_free_lock(lockfile, byte, mode, nobody_waits, &taken, err));
+        PF_TRY(take_free_lock(lockfile, byte, mode, &taken, err));
         if (taken)
             return SLUICE_OK;
         PF_TRY(pf_lock(lockfile->file, LK_TURNSTILE + byte, 1, mode, deadline, err));
@@ -231,8 +262,7 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
     return status;
 }
 
-sluice_status lk_take_of_set(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
-                             pf_deadline deadline, sluice_error *err)
+sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err)
 {
     PF_ASSERT(byte < LK_TURNSTILE);
     hold *held = find(lockfile, byte);
@@ -247,20 +277,16 @@ sluice_status lk_take_of_set(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode 
         return SLUICE_OK;
     }
     PF_TRY(make_room(lockfile, err));
-    PF_TRY(take_kernel_lock(lockfile, byte, mode, nobody_waits, deadline, err));
+    sluice_status status = take_kernel_lock(lockfile, byte, mode, deadline, err);
+    if (status == SLUICE_FENCED && lockfile->reused && reopen(lockfile)) {
+        pf_error_clear(err);
+        status = take_kernel_lock(lockfile, byte, mode, deadline, err);
+    }
+    PF_TRY(status);
+    lockfile->reused = false;
     order_take(lockfile, byte);
     lockfile->holds[lockfile->count++] = (hold){.byte = byte, .mode = mode, .count = 1};
     return SLUICE_OK;
-}
-
-sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err)
-{
-    return lk_take_of_set(lockfile, byte, mode, false, deadline, err);
-}
-
-sluice_status lk_nobody_waits(lk_lockfile *lockfile, bool *ret_nobody, sluice_error *err)
-{
-    return pf_lock_is_free(lockfile->file, LK_TURNSTILE, INT64_MAX - LK_TURNSTILE, ret_nobody, err);
 }
 
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err)
@@ -290,6 +316,7 @@ void lk_release(lk_lockfile *lockfile, uint64_t byte)
 
 bool lk_lockfile_clear(lk_lockfile *lockfile)
 {
+    lockfile->no_waiter_until = PF_AT_ONCE;
     for (uint32_t i = lockfile->count; i-- > 0;) {
         hold *held = &lockfile->holds[i];
         if (held->count > 0)

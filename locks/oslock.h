@@ -38,14 +38,10 @@ sluice_status lk_lockfile_open(pf_volume *volume, const char *path, lk_lockfile 
 void lk_lockfile_close(lk_lockfile *lockfile); /* releases all; NULL allowed */
 /* Releases all, and keeps the file open. False: the kernel did not take all back; only closing does. */
 bool lk_lockfile_clear(lk_lockfile *lockfile);
-/* Is this the lock file of that path? */
-bool lk_lockfile_is(const lk_lockfile *lockfile, const char *path);
+/* For a cleared lock file: was it opened by this path? Then its next take opens it again if it was replaced. */
+bool lk_lockfile_reuse(lk_lockfile *lockfile, const char *path);
 /* LIVE_WRITER_CONTENTION at the deadline; a deadline that has passed is one try. FENCED when the file was replaced. */
 sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err);
-/* For who takes several bytes in a row: one look at all turnstiles of the file, and lk_take with what it has shown. */
-sluice_status lk_nobody_waits(lk_lockfile *lockfile, bool *ret_nobody, sluice_error *err);
-sluice_status lk_take_of_set(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool nobody_waits,
-                             pf_deadline deadline, sluice_error *err);
 /* As pf_lock_while_waiting, for the takes that follow. */
 void lk_while_waiting(lk_lockfile *lockfile, pf_waiting_fn *work, void *context);
 void lk_release(lk_lockfile *lockfile, uint64_t byte);
