@@ -6,16 +6,30 @@
 #include <string.h>
 #include <uuid/uuid.h>
 
-pf_id pf_id_new(void)
+static pf_id stamp(pf_id id)
 {
-    pf_id id;
-    pf_random_bytes(id.bytes, sizeof id.bytes);
     uint64_t milliseconds = (uint64_t)(pf_wall_us() / 1000);
     for (unsigned i = 0; i < 6; i++)
         id.bytes[i] = (uint8_t)(milliseconds >> (40 - 8 * i));
     id.bytes[6] = (uint8_t)((id.bytes[6] & 0x0F) | 0x70); /* version 7 */
     id.bytes[8] = (uint8_t)((id.bytes[8] & 0x3F) | 0x80); /* variant of RFC 4122 */
     return id;
+}
+
+pf_id pf_id_new(void)
+{
+    pf_id id;
+    pf_random_bytes(id.bytes, sizeof id.bytes);
+    return stamp(id);
+}
+
+pf_id pf_id_from_pool(pf_id_pool *pool)
+{
+    if (pool->left == 0) {
+        pf_random_bytes(pool->random, sizeof pool->random);
+        pool->left = sizeof pool->random / sizeof *pool->random;
+    }
+    return stamp(pool->random[--pool->left]);
 }
 
 void pf_id_text(const pf_id *id, char ret_text[PF_ID_TEXT])

@@ -14,7 +14,14 @@ typedef struct pf_id {
 } pf_id;
 #define PF_ID_TEXT 37 /* with the terminating zero */
 
+typedef struct pf_id_pool { /* random bits drawn ahead; zeroed at first */
+    pf_id random[32];
+    unsigned left;
+} pf_id_pool;
+
 pf_id pf_id_new(void); /* UUIDv7 */
+/* The same with fewer system calls. A pool belongs to one thread at a time and must not be used across a fork. */
+pf_id pf_id_from_pool(pf_id_pool *pool);
 void pf_id_text(const pf_id *id, char ret_text[PF_ID_TEXT]);
 bool pf_id_parse(const char *text, pf_id *ret_id); /* any RFC 4122 text form of 36 characters, any case */
 bool pf_id_equal(const pf_id *a, const pf_id *b);

@@ -41,6 +41,7 @@ sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *q
     (void)snprintf(path, sizeof path, "%s/queue", directory);
     if (pf_create(volume, path, &queue->file, NULL) != SLUICE_OK)
         PF_TRY(pf_open(volume, path, PF_WRITE, &queue->file, err));
+    queue->next_token = pf_random_u64();
     sluice_status status = pf_file_futex_open(volume, path, &queue->futex, err);
     if (status == SLUICE_OK)
         status = take_slot(queue, err);
@@ -93,10 +94,11 @@ static size_t offer_size(const co_queue_offer *offer)
 
 sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err)
 {
-    offer->token = TOKEN_FIRST + pf_random_u64() % TOKEN_FIRST;
+    offer->token = TOKEN_FIRST + queue->next_token++ % TOKEN_FIRST;
     offer->version = VERSION;
     offer->check = checksum(offer, offer_size(offer));
-    PF_TRY(pf_lock(queue->file, offer->token, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
+    /* Shared, which spares the check of the file's identity: only a leader has to notice a replaced queue. */
+    PF_TRY(pf_lock(queue->file, offer->token, 1, PF_LOCK_SHARED, PF_AT_ONCE, err));
     queue->token = offer->token;
     PF_TRY(pf_write(queue->file, BLOCK * (queue->slot + 1), offer, offer_size(offer), err));
     return pf_write(queue->file, offsetof(co_queue_board, tokens) + queue->slot * sizeof(uint64_t), &queue->token,

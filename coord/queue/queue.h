@@ -56,6 +56,7 @@ typedef struct co_queue {
     pf_file_futex futex;
     uint32_t slot;
     uint64_t token;       /* of this handle's offer; 0: none */
+    uint64_t next_token;  /* counts on from a random start */
     uint32_t reply_count; /* replies up to this slot are yet to be written */
     uint32_t replied;     /* the wake bits of their slots */
     co_queue_board board; /* as last read */

@@ -56,6 +56,7 @@ struct st_graph {
     bool borrowed;     /* the volume is another handle's */
     const void *writers;
     st_kept kept[ST_KEPT_KINDS];
+    pf_id_pool ids;
     bool damaged;      /* st_graph_open_damaged */
     uint64_t seen;     /* ... the newest generation of which a damaged log has a trace; 0: none was opened as damaged */
     bool substitute;   /* ... and a schema was taken for another one */

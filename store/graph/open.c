@@ -249,6 +249,19 @@ void *st_graph_keep(st_graph *graph, st_kept_kind kind, size_t size, void (*rele
     return kept->data;
 }
 
+void st_graph_forget(st_graph *graph, st_kept_kind kind)
+{
+    st_kept *kept = st_graph_kept(graph, kind);
+    if (kept->data)
+        kept->release(kept->data);
+    *kept = (st_kept){0};
+}
+
+pf_id st_graph_new_id(st_graph *graph)
+{
+    return pf_id_from_pool(&graph->ids);
+}
+
 static sluice_status count_unknown(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     (void)err;

@@ -36,12 +36,8 @@ static sluice_status forget_changes(void *context, sluice_error *err)
     const graph_transaction *transaction = context;
     st_graph *graph = transaction->graph;
 
-    for (size_t i = 0; i < sizeof derived / sizeof *derived; i++) {
-        st_kept *kept = &graph->kept[derived[i]];
-        if (kept->data)
-            kept->release(kept->data);
-        *kept = (st_kept){0};
-    }
+    for (size_t i = 0; i < sizeof derived / sizeof *derived; i++)
+        st_graph_forget(graph, derived[i]);
     graph->now_at = 0;
     graph->format = transaction->format;
     while (graph->log_count > transaction->log_count)
