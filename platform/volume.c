@@ -422,6 +422,12 @@ void pf_write_behind(pf_file *file, uint64_t offset, uint64_t length)
         file->volume->ops->write_behind(file, offset, length);
 }
 
+void pf_uncache(pf_file *file)
+{
+    if (file->volume->ops->uncache)
+        file->volume->ops->uncache(file);
+}
+
 sluice_status pf_zero_fill(pf_file *file, uint64_t size, sluice_error *err)
 {
     sluice_status status;

@@ -119,6 +119,8 @@ sluice_status pf_write(pf_file *file, uint64_t offset, const void *bytes, size_t
 sluice_status pf_sync(pf_file *file, sluice_error *err);
 /* Starts write-back of a range without waiting and without any promise (sync_file_range); never fails. */
 void pf_write_behind(pf_file *file, uint64_t offset, uint64_t length);
+/* Advises that the file's cached pages are unlikely to be read again; never fails. */
+void pf_uncache(pf_file *file);
 /* Fills [old size, size) with zeros that occupy real blocks. The caller syncs. */
 sluice_status pf_zero_fill(pf_file *file, uint64_t size, sluice_error *err);
 sluice_status pf_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err);

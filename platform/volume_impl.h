@@ -39,6 +39,7 @@ typedef struct pf_volume_ops {
                            sluice_error *err);
     sluice_status (*sync)(pf_file *file, sluice_error *err);
     void (*write_behind)(pf_file *file, uint64_t offset, uint64_t length);
+    void (*uncache)(pf_file *file); /* may be NULL */
     sluice_status (*zero_fill)(pf_file *file, uint64_t size, uint64_t *ret_written, sluice_error *err);
     sluice_status (*file_stat)(pf_file *file, pf_stat *ret_stat, sluice_error *err);
     sluice_status (*file_check_identity)(pf_file *file, sluice_error *err);

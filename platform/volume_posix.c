@@ -167,11 +167,29 @@ static sluice_status sync_dir(pf_volume *volume, const char *path, sluice_error 
     return status;
 }
 
+/* Opens a path for its attributes. The absence of one that is asked for repeatedly is cached. -1 and errno. */
+static int open_attributes(pf_posix_volume *volume, const char *path)
+{
+    pf_posix_names *names = &volume->names;
+    const uint64_t version = strcmp(names->absent, path) == 0 ? pf_posix_names_version(volume) : 0;
+    if (version != 0 && names->absent_version == version) {
+        errno = ENOENT;
+        return -1;
+    }
+    const bool watched = version != 0 && pf_posix_names_watch(volume, path);
+    int fd = pf_posix_open_beneath(volume, path, O_PATH | O_NOFOLLOW);
+    if (fd < 0 && errno == ENOENT && strlen(path) < sizeof names->absent) {
+        memcpy(names->absent, path, strlen(path) + 1);
+        names->absent_version = watched ? version : 0;
+    }
+    return fd;
+}
+
 static sluice_status stat_path(pf_volume *volume, const char *path, pf_stat *ret_stat, sluice_error *err)
 {
     struct stat st;
     sluice_status status = SLUICE_OK;
-    int fd = pf_posix_open_beneath(pf_posix_of(volume), path, O_PATH | O_NOFOLLOW);
+    int fd = open_attributes(pf_posix_of(volume), path);
 
     if (fd < 0)
         return pf_volume_fail(err, errno, "examining", path);
@@ -285,6 +303,7 @@ const pf_volume_ops pf_posix_ops = {
     .write = pf_posix_write,
     .sync = pf_posix_sync,
     .write_behind = pf_posix_write_behind,
+    .uncache = pf_posix_uncache,
     .zero_fill = pf_posix_zero_fill,
     .file_stat = pf_posix_file_stat,
     .file_check_identity = pf_posix_file_check_identity,

@@ -18,6 +18,15 @@
 
 typedef struct pf_posix_file pf_posix_file;
 
+typedef struct pf_posix_names { /* volume_posix_names.c; zeroed at first */
+    uint64_t version;           /* 0: nothing is cached, and `fd` is not open */
+    int fd;
+    unsigned checks; /* in this period */
+    pf_deadline period;
+    char absent[64];         /* the last path that was not found, */
+    uint64_t absent_version; /* and the version in which that holds; 0: none */
+} pf_posix_names;
+
 typedef struct pf_posix_volume {
     pf_volume base;
     int root;   /* the folder itself, open for reading: every path is resolved beneath it */
@@ -28,7 +37,8 @@ typedef struct pf_posix_volume {
     bool group_readable;
     bool read_only_mount; /* links, owners and modes are the medium's, and cannot be corrected */
     bool remote;          /* a file may vanish under a mapping, which would be SIGBUS */
-    bool guarded;         /* volume_posix_fork.c; then listed there, with all of its files: */
+    pf_posix_names names;
+    bool guarded; /* volume_posix_fork.c; then listed there, with all of its files: */
     struct pf_posix_volume *next, *previous;
     pf_posix_file *files;
 } pf_posix_volume;
@@ -38,6 +48,7 @@ struct pf_posix_file {
     int fd;
     dev_t device;
     ino_t inode;
+    uint64_t named_version;         /* of the volume's names, in which its path leads to it; 0: none */
     pf_posix_file *next, *previous; /* of a guarded volume */
 };
 
@@ -68,6 +79,14 @@ int pf_posix_make_folder_at(int parent, const char *name, mode_t mode);
 /* Is this statfs magic that of a filesystem which only this kernel changes? (preflight.c) */
 bool pf_filesystem_is_local(long magic);
 void pf_posix_fill_stat(const struct stat *from, pf_stat *ret_stat);
+/* ---- volume_posix_names.c ---- */
+
+/* Changes whenever a watched name may have changed. 0: answers cannot be cached. */
+uint64_t pf_posix_names_version(pf_posix_volume *volume);
+/* Call it after reading the version and before looking at the path. False: the answer must not be cached. */
+bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path);
+void pf_posix_names_close(pf_posix_volume *volume);
+
 /* ---- volume_posix_fork.c ---- */
 
 /* Around the making of a descriptor that may come to hold locks, until it is listed: no fork falls in between. */
@@ -92,6 +111,7 @@ sluice_status pf_posix_write(pf_file *file, uint64_t offset, const void *bytes, 
                              sluice_error *err);
 sluice_status pf_posix_sync(pf_file *file, sluice_error *err);
 void pf_posix_write_behind(pf_file *file, uint64_t offset, uint64_t length);
+void pf_posix_uncache(pf_file *file);
 sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_written, sluice_error *err);
 sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err);
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err);

@@ -25,6 +25,7 @@
 #define DIRECT_ALIGN 4096u
 #define DIRECT_CHUNK (UINT64_C(1) << 20)
 #define ZERO_BLOCK   ((size_t)64 * 1024)
+#define ZERO_BEHIND  (UINT64_C(512) * 1024) /* the disk writes so much while the next zeros are copied */
 /* Callers can hold mappings beyond the budget. From here on, small files are read into memory. */
 #define MAPPINGS_MAX 16384u
 #define SMALL_FILE   ((size_t)64 * 1024)
@@ -170,8 +171,13 @@ sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error 
  * fine-grained one, and without a journal the flush behind that write then writes the inode too. */
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
 {
-    const pf_posix_file *open_one = pf_posix_file_of(file);
-    const int root = pf_posix_of(file->volume)->root;
+    pf_posix_file *open_one = pf_posix_file_of(file);
+    pf_posix_volume *volume = pf_posix_of(file->volume);
+    const uint64_t version = pf_posix_names_version(volume);
+    if (version != 0 && open_one->named_version == version)
+        return SLUICE_OK;
+    const bool watched = pf_posix_names_watch(volume, file->path);
+    const int root = volume->root;
     struct statx named_one; /* whatever lies on the way to the name: it leads to this very file, or not */
     struct stat st = {0};
     int result = statx(root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO, &named_one);
@@ -185,6 +191,7 @@ sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
     if (result != 0 && errno == ENOMEM)
         return pf_volume_fail(err, errno, "examining", file->path);
     bool same = result == 0 && st.st_ino == open_one->inode && st.st_dev == open_one->device;
+    open_one->named_version = same && watched ? version : 0;
     return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
 }
 
@@ -273,7 +280,7 @@ sluice_status pf_posix_read_medium(pf_file *file, uint64_t offset, void *bytes, 
 
     /* Clean cached pages go first, so that whoever reads next through the cache sees the medium too. All of the file's:
      * the kernel keeps a page or large folio that a range covers in part, and their sizes vary. */
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    pf_posix_uncache(file);
     direct = open_direct(fd);
     if (direct >= 0) {
         status = read_direct(direct, file->path, offset, bytes, length, &able, ret_got, err);
@@ -317,7 +324,7 @@ sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_wri
     struct statfs fs;
     if (size > (uint64_t)st.st_size && fstatfs(fd, &fs) == 0 && fs.f_type == BTRFS_SUPER_MAGIC)
         (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, (off_t)size - st.st_size);
-    for (uint64_t at = (uint64_t)st.st_size; at < size;) {
+    for (uint64_t at = (uint64_t)st.st_size, started = 0; at < size;) {
         uint64_t left = size - at;
         /* Larger writes get larger folios in the page cache, which slow every later flush of one block. */
         ssize_t n = pwrite(fd, zeros, left < ZERO_BLOCK ? (size_t)left : ZERO_BLOCK, (off_t)at);
@@ -328,6 +335,10 @@ sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_wri
         if (n > 0) {
             at += (uint64_t)n;
             *ret_written += (uint64_t)n;
+        }
+        if (at - started >= ZERO_BEHIND) {
+            pf_posix_write_behind(file, started, at - started);
+            started = at;
         }
     }
     return SLUICE_OK;
@@ -346,6 +357,11 @@ sluice_status pf_posix_sync(pf_file *file, sluice_error *err)
 void pf_posix_write_behind(pf_file *file, uint64_t offset, uint64_t length)
 {
     (void)sync_file_range(pf_posix_file_of(file)->fd, (off_t)offset, (off_t)length, SYNC_FILE_RANGE_WRITE);
+}
+
+void pf_posix_uncache(pf_file *file)
+{
+    (void)posix_fadvise(pf_posix_file_of(file)->fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
 /* ---- mapping ---- */

@@ -410,6 +410,46 @@ static void handles_are_closed_on_exec(void **state)
     pf_volume_close(volume);
 }
 
+/* Checks until the volume answers from its cache of names, where the system gives it one. */
+static void check_often(pf_volume *volume, pf_file *file)
+{
+    pf_stat stat;
+    for (unsigned i = 0; i < 2000; i++) {
+        ASSERT_OK(pf_file_check_identity(file, &err));
+        assert_int_equal(pf_stat_path(volume, "a/b/absent", &stat, NULL), SLUICE_NOT_FOUND);
+    }
+}
+
+static void a_busy_volume_notices_every_changed_name_at_once(void **state)
+{
+    static const char *const names[] = {"a/b/file", "a/b", "a"};
+    char *path = root_of(state);
+    pf_volume *volume = made(state);
+    pf_file *file = NULL;
+    pf_stat stat;
+    int root = open(path, O_RDONLY | O_DIRECTORY);
+    ASSERT_OK(pf_make_folder(volume, "a", &err));
+    ASSERT_OK(pf_make_folder(volume, "a/b", &err));
+    ASSERT_OK(pf_create(volume, "a/b/file", &file, &err));
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        check_often(volume, file);
+        assert_int_equal(renameat(root, names[i], root, "moved"), 0);
+        ASSERT_FAILS(SLUICE_FENCED, pf_file_check_identity(file, &err));
+        assert_int_equal(renameat(root, "moved", root, names[i]), 0);
+    }
+    check_often(volume, file);
+    assert_int_equal(mkdirat(root, "a/b/absent", 0700), 0);
+    ASSERT_OK(pf_stat_path(volume, "a/b/absent", &stat, &err));
+    assert_int_equal(unlinkat(root, "a/b/absent", AT_REMOVEDIR), 0);
+    check_often(volume, file);
+    assert_int_equal(unlinkat(root, "a/b/file", 0), 0);
+    ASSERT_FAILS(SLUICE_FENCED, pf_file_check_identity(file, &err));
+    ASSERT_OK(pf_close(file, &err));
+    pf_volume_close(volume);
+    assert_int_equal(close(root), 0);
+    free(path);
+}
+
 int main(void)
 {
 #define WITH(test) cmocka_unit_test_setup_teardown(test, with_folder, without_folder)
@@ -423,6 +463,7 @@ int main(void)
         WITH(a_foreign_root_is_refused),
         WITH(a_reader_changes_nothing),
         WITH(a_moved_or_replaced_root_is_noticed),
+        WITH(a_busy_volume_notices_every_changed_name_at_once),
         WITH(identity_does_not_depend_on_the_working_directory),
         WITH(a_lock_falls_with_its_process),
         WITH(a_waiting_lock_is_granted_when_the_holder_leaves),
