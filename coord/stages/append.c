@@ -13,6 +13,7 @@
 #include "platform/tally.h"
 #include "store/graph/format.h"
 #include "store/graph/transaction.h"
+#include "store/state/head.h"
 #include "store/state/workspace.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,6 +158,40 @@ static void bind_times(const co_append *append, int64_t last_us)
     }
 }
 
+static void prepare_next_write(void *context)
+{
+    co_append *append = context;
+    st_log_position end = st_log_end(append->log);
+    st_head_published(append->graph, append->log, &end.digest);
+    st_view *head = st_head_kept(append->graph, append->log);
+    if (head)
+        st_snapshot_advance_readers(*append->base, head);
+    st_view_free(head);
+    st_snapshot_close(*append->base);
+    *append->base = NULL;
+}
+
+static sluice_status append_record(co_append *append, const st_view *head, const st_workspace *space, sluice_error *err)
+{
+    opening_context context = {append->graph, append->log, head};
+    const st_opening_source opening = {.context = &context, .encode = encode_opening};
+    const st_overlap overlap = {prepare_next_write, append};
+    pf_sha256 digest;
+    sluice_status status = append->settled
+                               ? st_log_append_settled(append->log, &space->manifest, &space->attachments, &opening,
+                                                       append->base ? &overlap : NULL, &append->outcome, &digest, err)
+                               : st_log_append(append->log, &space->manifest, &space->attachments, &opening,
+                                               &append->outcome, &digest, err);
+    if (status == SLUICE_OK) {
+        st_head_published(append->graph, append->log, &digest);
+    } else if (append->base && !*append->base) { /* another record may take this one's number */
+        st_graph_forget(append->graph, ST_KEPT_READERS);
+        st_graph_forget(append->graph, ST_KEPT_HEADS);
+        st_graph_forget(append->graph, ST_KEPT_RECORDS);
+    }
+    return status;
+}
+
 static sluice_status build_and_append(co_append *append, const st_view *head, st_delta *const *deltas,
                                       sluice_error *err)
 {
@@ -164,10 +199,7 @@ static sluice_status build_and_append(co_append *append, const st_view *head, st
     if (!space)
         return pf_fail_memory(err);
     pf_buffer *manifest = &space->manifest, *attachments = &space->attachments;
-    pf_sha256 digest;
     sluice_status status;
-    opening_context context = {append->graph, append->log, head};
-    st_opening_source opening = {.context = &context, .encode = encode_opening};
     PF_GOTO(
         status, done,
         st_generation_build(append->graph, head, deltas, append->count, append->row_block, manifest, attachments, err));
@@ -175,11 +207,7 @@ static sluice_status build_and_append(co_append *append, const st_view *head, st
     append->generation = head->generation + 1;
     bind_times(append, head->head_time_us);
     append->tried = true;
-    status = append->settled
-                 ? st_log_append_settled(append->log, manifest, attachments, &opening, &append->outcome, &digest, err)
-                 : st_log_append(append->log, manifest, attachments, &opening, &append->outcome, &digest, err);
-    if (status == SLUICE_OK)
-        st_head_published(append->graph, append->log, &digest);
+    status = append_record(append, head, space, err);
 done:
     pf_buffer_reuse(manifest);
     pf_buffer_reuse(attachments);

@@ -9,7 +9,7 @@
 #define COORD_STAGES_APPEND_H
 
 #include "locks/oslock.h"
-#include "store/state/state.h"
+#include "store/read/snapshot.h"
 
 #define CO_GROUP_MAX 256u /* writes of one generation */
 
@@ -29,6 +29,9 @@ typedef struct co_append {
     bool settled;       /* what st_log_append_settled asks of its caller was done */
     uint64_t row_block; /* a spare one, or 0 */
     pf_deadline deadline;
+    /* With `settled`, for a writer that is likely to write again: its base. Once the record is written, the base is
+     * closed and set to NULL, and its readers are prepared for the next write while the disk works. May be NULL. */
+    st_snapshot **base;
     /* filled: */
     st_append_outcome outcome; /* ST_APPEND_NOT until the append was tried */
     uint64_t generation;       /* the number that the append was for */

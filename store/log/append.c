@@ -171,6 +171,15 @@ done:
     return status;
 }
 
+/* Readers mostly need the last two segments. The memory of the one before serves the next, so that a stream of commits
+ * neither fills the page cache with padding nor pays for fresh pages. */
+static void uncache_old_segment(const st_log *log)
+{
+    for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++)
+        if (log->old[i].file && log->old[i].number + 2 == log->active.number)
+            pf_uncache(log->old[i].file);
+}
+
 /* A segment that continues the end, with room for a record of `size` bytes. */
 static sluice_status switch_segment(st_log *log, unsigned version, const st_opening_source *opening, uint64_t size,
                                     sluice_error *err)
@@ -182,6 +191,7 @@ static sluice_status switch_segment(st_log *log, unsigned version, const st_open
 
     PF_GOTO(status, done, st_log_encode_opening(opening, &manifest, &attachments, err));
     PF_GOTO(status, done, st_log_next_earlier(log, &earlier, &earlier_count, err));
+    uncache_old_segment(log);
     st_segment_plan plan = {
         .version = version,
         .number = log->active.number + 1,
@@ -237,8 +247,27 @@ sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_sou
     return PF_FAILPOINT(UPGRADE_AFTER_LOG, err);
 }
 
+static sluice_status note_written(st_log *log, const pf_buffer *bytes, sluice_error *err)
+{
+    st_head head;
+    st_head_state state = st_head_decode(bytes->data, &head);
+    PF_ALWAYS(state == ST_HEAD_VALID);
+    return st_segment_note(&log->active, &head, err);
+}
+
+/* Other processes can already read the record, and for the length of the work this handle can too. */
+static sluice_status overlap_work(st_log *log, const pf_buffer *bytes, const st_overlap *overlap, sluice_error *err)
+{
+    st_segment *active = &log->active;
+    pf_write_behind(active->file, active->end, bytes->length);
+    PF_TRY(note_written(log, bytes, err));
+    overlap->work(overlap->context);
+    active->end = active->entries[--active->entry_count].offset;
+    return SLUICE_OK;
+}
+
 /* The one write and the one flush. An error that a failpoint makes here stands for one of the call before it. */
-static sluice_status write_record(st_log *log, const pf_buffer *bytes, sluice_error *err)
+static sluice_status write_record(st_log *log, const pf_buffer *bytes, const st_overlap *overlap, sluice_error *err)
 {
     pf_file *file = log->active.file;
     st_mark early = {.number = st_segment_end_number(&log->active) + 1, .segment = log->active.number};
@@ -248,6 +277,8 @@ static sluice_status write_record(st_log *log, const pf_buffer *bytes, sluice_er
         PF_TRY(pf_sync(log->mark_file, err));
     }
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_LOG_RECORD_WRITE, err));
+    if (overlap)
+        PF_TRY(overlap_work(log, bytes, overlap, err));
     if (!PF_SABOTAGE(record_not_synced))
         PF_TRY(pf_sync(file, err));
     return PF_FAILPOINT(PUBLISH_AFTER_LOG_RECORD_SYNC, err);
@@ -272,14 +303,6 @@ static void say_outcome(st_append_outcome outcome, sluice_error *err)
                      : outcome == ST_APPEND_NOT   ? SLUICE_FALSE
                                                   : SLUICE_TRUE;
     err->acknowledged = outcome == ST_APPEND_UNKNOWN ? SLUICE_UNKNOWN : SLUICE_FALSE;
-}
-
-static sluice_status note_written(st_log *log, const pf_buffer *bytes, sluice_error *err)
-{
-    st_head head;
-    st_head_state state = st_head_decode(bytes->data, &head);
-    PF_ALWAYS(state == ST_HEAD_VALID);
-    return st_segment_note(&log->active, &head, err);
 }
 
 /* Room for one more index entry and the record's place, so that nothing can fail once bytes are written. */
@@ -312,8 +335,8 @@ sluice_status st_log_reserve(st_log *log, size_t bytes, sluice_error *err)
 }
 
 sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
-                                    const st_opening_source *opening, st_append_outcome *ret_outcome,
-                                    pf_sha256 *ret_digest, sluice_error *err)
+                                    const st_opening_source *opening, const st_overlap *overlap,
+                                    st_append_outcome *ret_outcome, pf_sha256 *ret_digest, sluice_error *err)
 {
     pf_buffer *bytes = &log->record;
     sluice_status status;
@@ -325,7 +348,7 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
         say_outcome(ST_APPEND_NOT, err);
         goto done;
     }
-    status = write_record(log, bytes, err);
+    status = write_record(log, bytes, overlap, err);
     if (status != SLUICE_OK) {
         *ret_outcome = outcome_by_reading(log, bytes);
         say_outcome(*ret_outcome, err);
@@ -357,7 +380,7 @@ sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buf
 {
     sluice_status status = check_end(log, err);
     if (status == SLUICE_OK)
-        return st_log_append_settled(log, manifest, attachments, opening, ret_outcome, ret_digest, err);
+        return st_log_append_settled(log, manifest, attachments, opening, NULL, ret_outcome, ret_digest, err);
     *ret_outcome = ST_APPEND_NOT;
     say_outcome(ST_APPEND_NOT, err);
     return status;

@@ -166,11 +166,17 @@ typedef enum st_append_outcome {
 sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                             const st_opening_source *opening, st_append_outcome *ret_outcome, pf_sha256 *ret_digest,
                             sluice_error *err);
+/* Work for the time in which the disk writes a record. It sees a log that ends with that record, and only reads it. If
+ * the append then fails, the caller must discard whatever the work derived from the record. */
+typedef struct st_overlap {
+    void (*work)(void *context);
+    void *context;
+} st_overlap;
 /* The same for who, under this very hold of the lock, has checked the root's identity, found the log not suspect and
- * settled it: these are not looked at a second time. */
+ * settled it: these are not looked at a second time. `overlap` may be NULL. */
 sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
-                                    const st_opening_source *opening, st_append_outcome *ret_outcome,
-                                    pf_sha256 *ret_digest, sluice_error *err);
+                                    const st_opening_source *opening, const st_overlap *overlap,
+                                    st_append_outcome *ret_outcome, pf_sha256 *ret_digest, sluice_error *err);
 /* Switches to a segment of this version if the active one is older. Older programs then refuse the log, also on an open
  * handle. The log must be settled and not suspect. */
 sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err);

@@ -686,7 +686,7 @@ sluice_status st_segment_read_opening(const st_segment *segment, st_record *ret_
 /* The opening record of the plan, and behind it the record that the plan brings along. */
 static sluice_status encode_start(const st_segment_plan *plan, st_segment *segment, pf_buffer *bytes, sluice_error *err)
 {
-    pf_buffer manifest = {0}, opening = {0};
+    pf_buffer manifest = {0};
     st_expected place = {.version = plan->version,
                          .kind = ST_RECORD_OPENING,
                          .number = plan->base,
@@ -699,17 +699,15 @@ static sluice_status encode_start(const st_segment_plan *plan, st_segment *segme
     PF_GOTO(status, done, pf_buffer_append(&manifest, plan->manifest->data, plan->manifest->length, err));
     PF_GOTO(status, done,
             st_record_encode(&place, manifest.data, manifest.length, plan->attachments->data, plan->attachments->length,
-                             &opening, &segment->opening, err));
-    segment->opening_size = opening.length;
+                             bytes, &segment->opening, err));
+    segment->opening_size = bytes->length;
     segment->opening_check = pf_xxh64_of(manifest.data, manifest.length);
-    PF_GOTO(status, done, pf_buffer_append(bytes, opening.data, opening.length, err));
     if (plan->behind) {
         PF_GOTO(status, done, pf_buffer_append(bytes, plan->behind, plan->behind_size, err));
         st_record_resalt(bytes->data + segment->opening_size, segment->salt);
     }
 done:
     pf_buffer_free(&manifest);
-    pf_buffer_free(&opening);
     return status;
 }
 
@@ -760,8 +758,8 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
         PF_GOTO(status, done, st_segment_note(&segment, &head, err));
     }
     PF_GOTO(status, done, create_file(volume, path, &segment.file, err));
-    PF_GOTO(status, done, pf_zero_fill(segment.file, segment.size, err));
     PF_GOTO(status, done, pf_write(segment.file, 0, bytes.data, bytes.length, err));
+    PF_GOTO(status, done, pf_zero_fill(segment.file, segment.size, err));
     if (!PF_SABOTAGE(opening_not_synced))
         PF_GOTO(status, done, pf_sync(segment.file, err));
     if (!PF_SABOTAGE(segment_name_not_synced))

@@ -95,6 +95,13 @@ static sluice_status follow(st_attached_index *index, st_table_reader *reader, s
     return SLUICE_OK;
 }
 
+sluice_status st_attached_indexes_follow(st_table_reader *reader, sluice_error *err)
+{
+    for (st_attached_index *index = reader->attached; index; index = index->next)
+        PF_TRY(follow(index, reader, err));
+    return SLUICE_OK;
+}
+
 sluice_status st_candidates_open(st_table_reader *reader, st_run_use use, uint32_t unique, uint64_t hash,
                                  st_candidates *ret_candidates, sluice_error *err)
 {

@@ -22,6 +22,8 @@ sluice_status st_candidates_open(st_table_reader *reader, st_run_use use, uint32
                                  st_candidates *ret_candidates, sluice_error *err);
 /* In the order of the list: every staged fragment, and the attached ones that may have the hash. False at the end. */
 bool st_candidates_next(st_candidates *candidates, uint32_t *ret_fragment);
+/* Brings the reader's indexes up to its list now, instead of at their next use. */
+sluice_status st_attached_indexes_follow(st_table_reader *reader, sluice_error *err);
 void st_attached_indexes_free(st_table_reader *reader);
 
 #endif

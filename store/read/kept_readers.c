@@ -12,7 +12,7 @@
  * stays mapped when collection removes its file.
  */
 #include "platform/mappings.h"
-#include "store/read/reader.h"
+#include "store/read/attached_index.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
 #include <stdlib.h>
@@ -253,6 +253,23 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
     reader->schema = view->schema;
     reader->type = type;
     return reader;
+}
+
+void st_snapshot_advance_readers(st_snapshot *snapshot, st_view *head)
+{
+    st_snapshot next = {.graph = snapshot->graph, .view = head};
+    while (head->generation == snapshot->view->generation + 1 && snapshot->reader_count > 0) {
+        st_table_reader *last = snapshot->readers[--snapshot->reader_count];
+        uint64_t table = last->table;
+        const st_type_def *type = st_schema_find_table(head->schema, table);
+        st_reader_keep(snapshot, last);
+        st_table_reader *reader = type ? st_reader_kept(&next, table, type) : NULL;
+        if (reader && st_attached_indexes_follow(reader, NULL) == SLUICE_OK)
+            st_reader_keep(&next, reader);
+        else /* the next snapshot builds it again, and reports what fails */
+            st_table_reader_free(reader);
+    }
+    st_snapshot_close_readers(snapshot);
 }
 
 static bool same_fragment(const st_edit_add *a, const st_edit_add *b)

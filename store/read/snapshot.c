@@ -12,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include "store/read/reader.h"
+#include "store/state/head.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -229,6 +230,19 @@ sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *
 sluice_status st_snapshot_open_base(st_graph *graph, const char *branch, st_snapshot **ret_snapshot, sluice_error *err)
 {
     return open_snapshot(graph, branch, NULL, true, ret_snapshot, err);
+}
+
+bool st_snapshot_open_kept(st_graph *graph, st_log *log, st_snapshot **ret_snapshot)
+{
+    st_view *head = st_head_kept(graph, log);
+    st_snapshot *snapshot = head ? malloc(sizeof *snapshot) : NULL;
+    if (!snapshot) {
+        st_view_free(head);
+        return false;
+    }
+    *snapshot = (st_snapshot){.graph = graph, .view = head, .base = true};
+    *ret_snapshot = snapshot;
+    return true;
 }
 
 sluice_status st_snapshot_recast(st_snapshot *from, st_schema *schema, st_snapshot **ret_snapshot, sluice_error *err)

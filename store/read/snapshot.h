@@ -28,6 +28,9 @@ sluice_status st_snapshot_open(st_graph *graph, const char *branch, const char *
 /* The head, as the base of a write: with one look at the log instead of two, for which it may keep a few generations
  * before its own from collection, too. */
 sluice_status st_snapshot_open_base(st_graph *graph, const char *branch, st_snapshot **ret_snapshot, sluice_error *err);
+/* The head that the handle has kept of this log, without reading or pinning anything: the caller must confirm later that
+ * it is still the head. False if none is kept, or without memory. */
+bool st_snapshot_open_kept(st_graph *graph, st_log *log, st_snapshot **ret_snapshot);
 /* Pins a commit by its place, also of a branch that has no name any more. NOT_FOUND: collected. */
 sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st_snapshot **ret_snapshot,
                                       sluice_error *err);
@@ -110,6 +113,8 @@ sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_f
 bool st_table_reader_pin(st_table_reader *reader, uint32_t i);
 /* Ends all readers that were got, so that another snapshot may take their lists over instead of making them again. */
 void st_snapshot_close_readers(st_snapshot *snapshot);
+/* The same, and if `head` is the next generation, does now what the readers' first probes of it would have to do. */
+void st_snapshot_advance_readers(st_snapshot *snapshot, st_view *head);
 /* Counts what fragment i holds unpacked. 0 when that is nothing; else the bytes of all that were counted so. */
 uint64_t st_table_reader_unpacked(st_table_reader *reader, uint32_t i);
 /* Closes fragment i. `copy`, with the same columns and batches, is taken over and read in its place until the snapshot
