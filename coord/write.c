@@ -13,6 +13,7 @@
 #include "coord/recovery/recovery.h"
 #include "coord/stages/append.h"
 #include "coord/stages/run.h"
+#include "coord/stages/speculate.h"
 #include "coord/stages/swap.h"
 #include "coord/summary.h"
 #include "locks/line.h"
@@ -238,6 +239,7 @@ static sluice_status pass(co_run *run, co_next *ret_next, sluice_error *err)
         PF_TRY(co_locks_open(run->write.graph, "locks/graph", &run->graph_locks, err));
     PF_TRY(admit(run, err));
     PF_TRY(co_stage_barrier(run, err));
+    co_speculation_begin(run);
     co_run_enter(run, SLUICE_PHASE_PREPARE);
     PF_TRY(co_stage_prepare(run, ret_next, err));
     if (*ret_next != CO_GO_ON)
@@ -311,7 +313,10 @@ static sluice_status drive(co_run *run, sluice_error *err)
     for (;;) {
         co_next next = CO_GO_ON;
         pf_deadline short_pass = pf_deadline_in_ms(2 * SHORT_PASS_MS); /* with the wait for admission */
-        PF_TRY(tell_deletion(run, pass(run, &next, err), err));
+        sluice_status status = pass(run, &next, err);
+        if (co_speculation_retract(run, status, next, err))
+            continue;
+        PF_TRY(tell_deletion(run, status, err));
         if (next == CO_GO_ON || next == CO_DONE)
             return SLUICE_OK;
         if (run->armed)
@@ -438,8 +443,7 @@ static void fill_envelope(co_run *run, sluice_status status, sluice_error *err)
         pf_id_text(&run->receipt.commit, err->commit_id);
 }
 
-/* Gates, folders and admission go together. */
-static void release_all(co_run *run)
+void co_run_release_locks(co_run *run)
 {
     if (!run->gates)
         return;
@@ -504,7 +508,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     if (run.write.attempt && (run.armed || run.committed == SLUICE_UNKNOWN))
         run.write.attempt->uncertain = true;
     co_slot_release(&run.slot);
-    release_all(&run);
+    co_run_release_locks(&run);
     co_run_drop_plan(&run);
     co_read_set_free(&run.left);
     if (run.write.attempt == &run.own)

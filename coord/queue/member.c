@@ -40,10 +40,8 @@ static void detach(co_combiner *combiner)
 
 static bool is_eligible(const co_run *run)
 {
-    const co_request *request = &run->request;
-    return request->text && request->text_length <= CO_QUEUE_TEXT_MAX && !request->dry_run &&
-           pf_id_is_nil(&request->if_head) && st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC &&
-           !st_is_bucket(run->volume) && co_run_check_limits(run, NULL) == SLUICE_OK;
+    return co_run_is_small(run) && pf_id_is_nil(&run->request.if_head) &&
+           st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC && co_run_check_limits(run, NULL) == SLUICE_OK;
 }
 
 static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)

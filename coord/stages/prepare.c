@@ -39,6 +39,12 @@ sluice_status co_run_repair_log(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+bool co_run_is_small(const co_run *run)
+{
+    return run->request.text && run->request.text_length <= CO_QUEUE_TEXT_MAX && !run->request.dry_run &&
+           !st_is_bucket(run->volume);
+}
+
 sluice_status co_stage_barrier(co_run *run, sluice_error *err)
 {
     PF_TRY(PF_FAILPOINT(BARRIER_BEFORE, err));
@@ -246,8 +252,9 @@ static sluice_status find_first_base(co_run *run, uint64_t base, sluice_error *e
 static sluice_status pin(co_run *run, sluice_error *err)
 {
     bool creates = run->request.creates;
-    PF_TRY(creates ? st_snapshot_open(run->write.graph, run->source.name, run->source.at, &run->write.base, err)
-                   : st_snapshot_open_base(run->write.graph, run->request.branch, &run->write.base, err));
+    if (!run->speculative)
+        PF_TRY(creates ? st_snapshot_open(run->write.graph, run->source.name, run->source.at, &run->write.base, err)
+                       : st_snapshot_open_base(run->write.graph, run->request.branch, &run->write.base, err));
     const st_view *view = st_snapshot_view(run->write.base);
     co_attempt *attempt = run->write.attempt;
     if (view->incarnation != run->incarnation && !creates) /* a place to begin at may be of an ancestor */
@@ -269,7 +276,7 @@ static sluice_status start_plan(co_run *run, sluice_error *err)
     const st_view *view = st_snapshot_view(run->write.base);
     st_commit *commit = &run->write.delta.commit;
     const char *actor = run->request.actor ? run->request.actor : "cli";
-    commit->id = pf_id_new();
+    commit->id = st_graph_new_id(run->write.graph);
     commit->operation = run->request.operation;
     commit->request = run->request.request;
     commit->minted_us = pf_wall_us();
@@ -565,6 +572,10 @@ sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err
     PF_TRY(PF_FAILPOINT(PREPARE_AFTER_PLAN, err));
     PF_TRY(co_run_check(run, err));
     bool changes = run->write.delta.edit_count || run->write.lineage || st_delta_changes_schema(&run->write.delta);
+    if (run->speculative && (!changes || run->write.arms) && !PF_SABOTAGE(speculation_believed)) {
+        *ret_next = CO_AGAIN;
+        return SLUICE_OK;
+    }
     if (!changes || run->request.dry_run)
         return nothing_to_do(run, err);
     assert_reads_said(run);

@@ -15,9 +15,11 @@
 #include "coord/events.h"
 #include "coord/queue/combine.h"
 #include "coord/stages/append.h"
+#include "coord/stages/speculate.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/state/commit_edit.h"
 #include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +64,10 @@ static void judge_member(co_member *member, candidates *group)
 {
     co_answer *answer = &member->answer;
     PF_ERROR(error);
+    if (co_speculation_is_stale(member->run)) {
+        answer->finding = CO_FAR;
+        return;
+    }
     sluice_status status = PF_SABOTAGE(verdict_not_renewed) ? SLUICE_OK
                                                             : co_arbitrate(&member->run->claim, CO_HORIZON,
                                                                            &answer->finding, &answer->found, &error);
@@ -112,6 +118,8 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
                             .settled = true,
                             .row_block = run->row_block,
                             .deadline = co_run_deadline(run)};
+        if (group->members[0]->run == run && co_run_is_small(run) && st_records_published(run->write.graph) > 0)
+            append.base = &run->write.base;
         for (uint32_t i = 0; i < group->count; i++)
             append.guests += group->members[i]->run->is_guest;
         sluice_status status = co_append_deltas(&append, &error);
@@ -237,7 +245,10 @@ static sluice_status publish(co_run *run, co_next *ret_next, sluice_error *err)
     for (bool block = true; block;) {
         PF_TRY(lock_publishing(run, err));
         sluice_status status = publish_once(run, ret_next, &block, err);
-        lk_release(run->locks, LK_BYTE_PUBLISH);
+        if (run->done && run->gates && co_run_is_small(run) && !run->armed && !run->leading)
+            co_run_release_locks(run);
+        else
+            lk_release(run->locks, LK_BYTE_PUBLISH);
         co_combine_resign(run);
         PF_TRY(status);
         if (block)
@@ -261,6 +272,10 @@ sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err
         PF_TRY(publish(run, ret_next, err));
         if (*ret_next == CO_DONE)
             return SLUICE_OK;
+        if (run->speculative) {
+            *ret_next = CO_AGAIN;
+            return SLUICE_OK;
+        }
         if (run->finding != CO_FAR)
             return co_run_judge(run, ret_next, err);
         co_run_enter(run, SLUICE_PHASE_REVALIDATE);

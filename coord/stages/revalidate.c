@@ -107,6 +107,8 @@ sluice_status co_stage_revalidate(co_run *run, co_next *ret_next, sluice_error *
      * deleted. */
     if (run->write.arms || run->incarnation != ST_MAIN_INCARNATION)
         PF_TRY(check_branch(run, err));
+    if (run->speculative)
+        return PF_FAILPOINT(REVALIDATE_AFTER, err);
     PF_TRY(run->write.arms ? st_log_refresh(run->log, err) : st_log_catch_up(run->log, err));
     PF_TRY(co_arbitrate(&run->claim, 0, &run->finding, &run->found, err));
     PF_TRY(co_run_judge(run, ret_next, err));

@@ -30,7 +30,9 @@ typedef struct co_run {
     lk_lockfile *locks;       /* the branch's */
     lk_lockfile *graph_locks; /* locks/graph */
     bool admitted;
-    bool starves; /* any commit restarts its plan, which is short, and several have */
+    bool speculative; /* this pass has an unpinned base that may be stale (coord/stages/speculate.h) */
+    bool speculated;  /* an earlier one had */
+    bool starves;     /* any commit restarts its plan, which is short, and several have */
     lk_gates *gates;
     co_claim claim;
     bool pinned;         /* once */
@@ -76,6 +78,8 @@ sluice_status co_run_check(co_run *run, sluice_error *err);
 void co_run_note_litter(co_run *run);
 /* Frees the plan (delta, reads, gates, effects, base) and lets go of the gates; the payload stays. */
 void co_run_drop_plan(co_run *run);
+/* Releases all locks of the branch in one call, if the run holds gates. */
+void co_run_release_locks(co_run *run);
 /* WRITE_CONFLICT: a read of a kind that ends the write was met. */
 sluice_status co_run_fail_ends(const co_found *found, sluice_error *err);
 /* An acknowledged answer from a commit that stands: makes its generation acknowledged first. */
@@ -85,6 +89,9 @@ sluice_status co_run_answer_found(co_run *run, const co_found *found, bool repea
 sluice_status co_run_look_up(co_run *run, sluice_error *err);
 /* Is it known what the request's content is (its digest)? Some writers learn it in their payload half. */
 bool co_run_request_known(const co_run *run);
+
+/* A request that fits the commit queue, on a local graph. */
+bool co_run_is_small(const co_run *run);
 
 /* Repairs the log if it is suspect. */
 sluice_status co_run_repair_log(co_run *run, sluice_error *err);

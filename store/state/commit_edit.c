@@ -117,7 +117,8 @@ typedef struct kept_records {
     size_t bytes;         /* of these */
     st_edit_record built; /* and not published */
     uint64_t published;
-    st_edit_record manifest; /* see st_manifest_cached */
+    uint64_t last_incarnation, last_number, streak; /* of the generations published in a row */
+    st_edit_record manifest;                        /* see st_manifest_cached */
     pf_xxh128 manifest_hash;
 } kept_records;
 
@@ -209,6 +210,14 @@ uint64_t st_records_published(st_graph *graph)
     return kept ? kept->published : 0;
 }
 
+uint64_t st_records_streak(st_graph *graph, const st_log *log)
+{
+    const kept_records *kept = st_graph_kept(graph, ST_KEPT_RECORDS)->data;
+    return kept && kept->last_incarnation == st_log_incarnation(log) && kept->last_number == st_log_end(log).number
+               ? kept->streak
+               : 0;
+}
+
 /* The oldest generation from `from` on that has an edit which is not folded, or is one of the newest. */
 static uint64_t oldest_of_use(const st_view *head, uint64_t from)
 {
@@ -268,7 +277,11 @@ void st_record_published(st_graph *graph, const st_view *view)
     kept_records *kept = kept_of(graph);
     if (!kept)
         return;
+    bool follows = kept->last_incarnation == view->incarnation && kept->last_number + 1 == view->generation;
     kept->published++;
+    kept->streak = follows ? kept->streak + 1 : 1;
+    kept->last_incarnation = view->incarnation;
+    kept->last_number = view->generation;
     kept->built.record.own = view->digest;
     if (is_it(&kept->built, view->incarnation, view->generation))
         (void)keep(graph, &kept->built);

@@ -44,6 +44,8 @@ void st_record_published(st_graph *graph, const st_view *view);
 void st_records_trim(st_graph *graph, const st_view *head);
 /* How many generations the handle has published. */
 uint64_t st_records_published(st_graph *graph);
+/* How many of the last generations of this log, as last refreshed, it has published in a row. */
+uint64_t st_records_streak(st_graph *graph, const st_log *log);
 /* What is kept of the generation that stands under this number in the log; NULL: nothing. Good until the next one is
  * read. */
 const st_generation *st_record_kept(st_graph *graph, st_log *log, uint64_t number);

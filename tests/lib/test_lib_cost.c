@@ -10,8 +10,8 @@
 #include <string.h>
 
 #define WARM  3u
-#define CALLS 400u /* 256 of them look at the heads of the intents, twice each */
-#define BYTES 300000u
+#define CALLS 22u
+#define BYTES 12000u
 
 static void a_commit_after_others_is_one_flush_and_reads_no_history(void **state)
 {

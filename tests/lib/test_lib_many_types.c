@@ -12,14 +12,15 @@
 
 #define TYPES 40u
 
-static lk_lockfile *watched; /* NULL: nothing is counted */
+static lk_lockfile *watched;       /* NULL: nothing is counted */
+static const pf_counters *written; /* what follows the write of the record overlaps its flush, and is not counted */
 static unsigned under_lock;
 static size_t in_use;
 
 static void *count(void *block)
 {
     bool is_free = true;
-    if (watched)
+    if (watched && written->writes == 0)
         assert_int_equal(lk_is_free(watched, LK_BYTE_PUBLISH, 1, &is_free, NULL), SLUICE_OK);
     under_lock += !is_free;
     in_use += malloc_usable_size(block);
@@ -81,9 +82,12 @@ static void under_the_publish_lock_only_the_next_state_is_allocated(void **state
     lk_lockfile *locks = NULL;
     insert(fixture->graph, 0, COMMITS);
     ASSERT_OK(lk_lockfile_open(st_graph_volume(fixture->graph->graph), "branches/1/locks", &locks, &err));
+    written = pf_volume_counters(st_graph_volume(fixture->graph->graph));
     watched = locks;
-    for (unsigned i = 0; i < COMMITS; i++)
+    for (unsigned i = 0; i < COMMITS; i++) {
+        pf_volume_counters_reset(st_graph_volume(fixture->graph->graph));
         insert(fixture->graph, i, i);
+    }
     watched = NULL;
     lk_lockfile_close(locks);
     print_message("%u allocations a commit\n", under_lock / COMMITS);

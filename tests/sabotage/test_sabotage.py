@@ -52,6 +52,7 @@ DEFECTS = {
     "recovery_judges_nothing": ("recover", "a_winner_on_the_same_key_discards_mine"),
     "effects_not_undone": VISIBLE,
     "objects_not_looked_at": ("recover", "a_staged_object_that_is_gone_discards_it"),
+    "speculation_believed": ("lib_streak", "a_write_sees_all_that_was_acknowledged_before_it"),
     # somebody who lives, or who does not hold it any more
     "fence_not_checked": ("log_suspect", "a_fenced_owner_appends_nothing"),
     "term_not_checked": ("retention", "one_whose_claim_was_taken_over_does_nothing_more"),
@@ -80,6 +81,7 @@ SIMULATED = {
 }
 OUTSIDE = {
     "delta_not_compared": "only a forged intent has another content than its commit",
+    "speculation_believed": "its writers seldom commit twice in a row and then meet a change",
     "term_not_checked": "a claim is taken over from a living owner only when its lock falls, which the kernel does not do",
     "attempts_judged_without_lock": "two calls of one process have to meet two of another: once in some thousands of histories",
 }

@@ -1,0 +1,36 @@
+/* Speculation for a lone writer (coord/stages/speculate.h). */
+#include "coord/stages/speculate.h"
+#include "coord/queue/combine.h"
+#include "platform/sabotage.h"
+#include "store/state/commit_edit.h"
+
+#define STREAK 2u /* generations in a row: writers that take turns never speculate */
+
+void co_speculation_begin(co_run *run)
+{
+    run->speculative = !run->speculated && !run->pinned && co_run_is_small(run) &&
+                       st_records_streak(run->write.graph, run->log) >= STREAK &&
+                       st_snapshot_open_kept(run->write.graph, run->log, &run->write.base);
+}
+
+bool co_speculation_is_stale(const co_run *run)
+{
+    return run->speculative && st_log_end(run->log).number != st_snapshot_view(run->write.base)->generation;
+}
+
+bool co_speculation_retract(co_run *run, sluice_status status, co_next next, sluice_error *err)
+{
+    bool doubtful = status == SLUICE_OK ? next == CO_AGAIN
+                                        : run->phase == SLUICE_PHASE_PREPARE && status != SLUICE_CANCELLED &&
+                                              !PF_SABOTAGE(speculation_believed);
+    if (!run->speculative || !doubtful)
+        return false;
+    pf_error_clear(err);
+    co_combine_resign(run);
+    co_run_drop_plan(run);
+    co_run_note_litter(run);
+    run->speculative = run->pinned = run->looked_up = run->has_payload = false;
+    run->speculated = true;
+    run->committed = run->acknowledged = SLUICE_FALSE;
+    return true;
+}

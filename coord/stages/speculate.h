@@ -1,0 +1,24 @@
+/*
+ * Speculation for a writer that is alone on its branch.
+ *
+ * A handle that published the last generations itself expects the log to end there still. After stage A its small write
+ * plans on the head that the handle has kept, without pinning it or reading the log, and leaves stage D's work to G. Stage
+ * G confirms that the log ends at the base. Such a base was the head all along, which gc never collects.
+ *
+ * Invariant: the only results of a speculative pass are a commit on a confirmed base and a receipt found in the log.
+ * After an error in planning, an empty plan or a stale base, the write starts over without speculation, and uses none of
+ * its restarts.
+ */
+#ifndef COORD_STAGES_SPECULATE_H
+#define COORD_STAGES_SPECULATE_H
+
+#include "coord/stages/run.h"
+
+/* Before stage B: sets run->speculative and the base, if the write qualifies. */
+void co_speculation_begin(co_run *run);
+/* In stage G, with the log refreshed. False for a run that does not speculate. */
+bool co_speculation_is_stale(const co_run *run);
+/* After a pass that ended with `status` and `next`. True if the write has been reset and must start over. */
+bool co_speculation_retract(co_run *run, sluice_status status, co_next next, sluice_error *err);
+
+#endif
