@@ -18,6 +18,23 @@ sluice_status ad_row_ids(st_table_reader *reader, const st_row_set *places, st_r
     return places ? st_hash_rows(&walk, err) : SLUICE_OK;
 }
 
+sluice_status ad_row_places(st_table_reader *reader, uint32_t first, const st_row_set *ids, st_row_set *places,
+                            sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = first; i < reader->list.count && st_row_set_count(ids) > 0 && status == SLUICE_OK; i++) {
+        st_row_set *positions = NULL;
+        PF_TRY(st_row_set_new(&positions, err));
+        status = st_reader_positions(reader, i, ids, positions, err);
+        if (status == SLUICE_OK && reader->list.dead[i])
+            status = st_row_set_remove_set(positions, reader->list.dead[i], err);
+        if (status == SLUICE_OK)
+            status = st_row_set_add_part(places, i, positions, 0, err);
+        st_row_set_free(positions);
+    }
+    return status;
+}
+
 sluice_status ad_edit_delete(pf_volume *volume, const char *name, const st_row_set *ids, st_edit *edit,
                              sluice_error *err)
 {
@@ -53,10 +70,9 @@ static int by_value(const void *a, const void *b)
     return (*left > *right) - (*left < *right);
 }
 
-/* Gives `set` the hashes of the rows' keys, or of its unique tuple, unless it is whole. */
-static sluice_status list_hashes(st_table_reader *reader, const st_row_set *places, st_change *set, sluice_error *err)
+static sluice_status list_hashes(st_table_reader *reader, const st_row_set *places, st_run_use use, st_change *set,
+                                 sluice_error *err)
 {
-    bool unique = set->space == ST_SPACE_UNIQUE_FREED;
     uint32_t columns[ST_RUN_COLUMNS_MAX];
     uint64_t distinct = 0;
     if (set->whole)
@@ -66,10 +82,9 @@ static sluice_status list_hashes(st_table_reader *reader, const st_row_set *plac
     st_hash_walk walk = {.reader = reader,
                          .only = places,
                          .columns = columns,
-                         .column_count =
-                             st_run_columns(reader->type, unique ? ST_RUN_UNIQUE : ST_RUN_KEY, set->unique, columns),
+                         .column_count = st_run_columns(reader->type, use, set->unique, columns),
                          .parts = 1,
-                         .skips_nulls = unique,
+                         .skips_nulls = use == ST_RUN_UNIQUE,
                          .row = add_hash,
                          .context = set};
     sluice_status status = st_hash_rows(&walk, err);
@@ -85,14 +100,15 @@ static sluice_status list_hashes(st_table_reader *reader, const st_row_set *plac
     return SLUICE_OK;
 }
 
-static sluice_status add_change(st_changes *changes, st_table_reader *reader, const st_row_set *places, st_change set,
-                                sluice_error *err)
+sluice_status ad_declare_change(co_write *write, st_table_reader *reader, const st_row_set *places, st_run_use use,
+                                st_change set, sluice_error *err)
 {
+    st_changes *changes = &write->delta.changes;
     st_change *items = realloc(changes->items, ((size_t)changes->count + 1) * sizeof *items);
     if (!items)
         return pf_fail_memory(err);
     changes->items = items;
-    PF_TRY(list_hashes(reader, places, &set, err));
+    PF_TRY(list_hashes(reader, places, use, &set, err));
     if (set.whole || set.hash_count > 0)
         items[changes->count++] = set;
     else
@@ -110,17 +126,17 @@ sluice_status ad_declare_deletes(co_write *write, st_table_reader *reader, const
     co_read read = {.kind = set.whole ? CO_READ_KEY_PRESENT : CO_READ_ROW, .set = set};
     if (st_row_set_count(places) == 0)
         return SLUICE_OK;
-    PF_TRY(list_hashes(reader, places, &read.set, err));
+    PF_TRY(list_hashes(reader, places, ST_RUN_KEY, &read.set, err));
     sluice_status status = co_read_set_add(&write->reads, &read, err);
     if (status != SLUICE_OK) {
         free(read.set.hashes);
         return status;
     }
-    PF_TRY(add_change(&write->delta.changes, reader, places, set, err));
+    PF_TRY(ad_declare_change(write, reader, places, ST_RUN_KEY, set, err));
     set.space = ST_SPACE_UNIQUE_FREED;
     for (uint32_t i = 0; i < reader->type->unique_count; i++) {
         set.unique = reader->type->uniques[i].id;
-        PF_TRY(add_change(&write->delta.changes, reader, places, set, err));
+        PF_TRY(ad_declare_change(write, reader, places, ST_RUN_UNIQUE, set, err));
     }
     return SLUICE_OK;
 }

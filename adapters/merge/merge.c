@@ -46,10 +46,10 @@ static void close_side(mrg_side *side)
 static sluice_status find_source(mrg_job *job, uint64_t *ret_incarnation, sluice_error *err)
 {
     sluice_error missing = {0};
-    sluice_status status = st_ref_read(job->mut.graph, job->options->source, ret_incarnation, &missing);
+    sluice_status status = st_ref_read(job->graph, job->options->source, ret_incarnation, &missing);
     if (status == SLUICE_NOT_FOUND) {
-        PF_TRY(co_branch_settle(job->mut.graph, 0, pf_deadline_in_ms(CO_WAIT_MS), err));
-        return st_ref_read(job->mut.graph, job->options->source, ret_incarnation, err);
+        PF_TRY(co_branch_settle(job->graph, 0, pf_deadline_in_ms(CO_WAIT_MS), err));
+        return st_ref_read(job->graph, job->options->source, ret_incarnation, err);
     }
     if (status != SLUICE_OK && err)
         *err = missing;
@@ -60,7 +60,7 @@ static sluice_status find_source(mrg_job *job, uint64_t *ret_incarnation, sluice
  * it had confirmed is part of it, so it is settled first. */
 static sluice_status capture_source(mrg_job *job, sluice_error *err)
 {
-    st_graph *graph = job->mut.graph;
+    st_graph *graph = job->graph;
     uint64_t now = 0;
     PF_TRY(find_source(job, &now, err));
     if (job->source.snapshot)
@@ -79,27 +79,23 @@ static sluice_status capture_source(mrg_job *job, sluice_error *err)
 
 /* ---- a plan ---- */
 
-static void drop_model(mrg_job *job)
+static void drop_rows(mrg_job *job)
 {
-    mut_model_free(&job->mut);
+    mrg_drop_tables(job);
     mrg_drop_schema(job);
-    mrg_drop_bulk(job);
-    free(job->by_record);
-    job->by_record = NULL;
-    job->record_count = job->record_room = 0;
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
     job->base_count = job->ancestor_count = 0;
-    job->failed = SLUICE_OK;
-    free(job->adopted);
-    job->adopted = NULL;
     job->takes_schema = false;
 }
 
 static void drop_plan(mrg_job *job)
 {
-    drop_model(job);
+    drop_rows(job);
     mrg_conflicts_drop(job->result);
+    job->result->inserted = job->result->updated = job->result->deleted = 0;
+    job->large = job->stages = false;
+    job->fragments = job->attached_bytes = 0;
 }
 
 /* The source's state is the result, and its rules held there: nothing is judged again. */
@@ -107,18 +103,10 @@ static sluice_status take_all(mrg_job *job, sluice_error *err)
 {
     if (job->takes_schema)
         return mrg_adopt_all(job, err);
-    job->adopted = calloc((size_t)job->mut.type_count + 1, sizeof *job->adopted);
-    if (!job->adopted)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < job->mut.type_count; i++) {
-        PF_TRY(mrg_is_adopted(job, i, &job->adopted[i], err));
-        if (!job->adopted[i])
-            PF_TRY(mrg_compare_table(job, i, NULL, NULL, err));
+    for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        PF_TRY(mrg_is_adopted(job, table->type, &table->whole, err));
+        PF_TRY(table->whole ? mrg_adopt_table(job, table->type->table, err) : mrg_merge_table(job, table, err));
     }
-    mut_settle(&job->mut);
-    for (uint32_t i = 0; i < job->mut.type_count; i++)
-        if (job->adopted[i])
-            PF_TRY(mrg_adopt_table(job, i, err));
     return SLUICE_OK;
 }
 
@@ -126,12 +114,11 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
 {
     if (job->result->outcome == CO_MERGE_FAST_FORWARD)
         return take_all(job, err);
-    PF_TRY(mrg_merge_rows(job, err));
+    PF_TRY(mrg_merge_tables(job, err));
     if (job->result->conflicts_found > 0) /* the rules are judged on a result, and there is none */
         return SLUICE_OK;
-    PF_TRY(mut_check(&job->mut, err));
-    PF_TRY(mrg_check_schema(job, err));
-    return job->failed == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
+    PF_TRY(mrg_check_rows(job, err));
+    return mrg_check_schema(job, err);
 }
 
 static sluice_status add_lineage(mrg_job *job, co_write *write, sluice_error *err)
@@ -141,7 +128,7 @@ static sluice_status add_lineage(mrg_job *job, co_write *write, sluice_error *er
     write->reads.reads_head = true;
     write->reads.head = st_snapshot_view(write->base)->head;
     commit->parents[1] = st_snapshot_view(job->source.snapshot)->head;
-    return st_history_reduce(job->mut.graph, &job->source_history, &commit->merged, &commit->merged_count, err);
+    return st_history_reduce(job->graph, &job->source_history, &commit->merged, &commit->merged_count, err);
 }
 
 /* The source goes after the commit: the intent says which one, so that recovery completes it. */
@@ -156,26 +143,23 @@ static sluice_status declare_follow_up(mrg_job *job, co_write *write, sluice_err
     write->effects[0] = (ad_effect){.kind = AD_EFFECT_FOLLOW, .incarnation = job->source_incarnation};
     (void)snprintf(write->effects[0].branch, sizeof write->effects[0].branch, "%s", job->options->source);
     pf_id_text(&job->result->source_head, write->effects[0].from);
-    write->arms = job->mut.stages = true;
-    return co_write_need_attempt(write, err);
+    return mrg_begin_staging(job, err);
 }
 
 static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
+    job->stages = job->options->delete_source;
     if (job->result->conflicts_found == 0)
         PF_TRY(compare_all(job, err));
     if (job->result->conflicts_found > 0)
         return mrg_fail_by_conflicts(job->result, err);
-    commit->inserted = job->result->inserted = job->mut.inserted;
-    commit->updated = job->result->updated = job->mut.updated;
-    commit->deleted = job->result->deleted = job->mut.deleted;
+    commit->inserted = job->result->inserted;
+    commit->updated = job->result->updated;
+    commit->deleted = job->result->deleted;
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(declare_follow_up(job, write, err));
-    PF_TRY(mut_add_edits(&job->mut, err));
-    PF_TRY(mut_add_sets(&job->mut, err));
-    PF_TRY(mut_add_gates(&job->mut, err));
-    PF_TRY(mrg_adopt_gates(job, err));
+    PF_TRY(mrg_put_rows(job, err));
     return add_lineage(job, write, err);
 }
 
@@ -194,7 +178,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     else if (status == SLUICE_OK)
         status = mrg_merge_schema(job, err);
     if (status == SLUICE_OK)
-        status = mut_model_make(&job->mut, NULL, err);
+        status = mrg_open_tables(job, err);
     return status == SLUICE_OK ? plan_rows(job, write, err) : status;
 }
 
@@ -203,12 +187,8 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     mrg_job *job = context;
     st_history target = {0};
     drop_plan(job);
-    job->mut.stages = false;
-    job->mut.write = write;
-    job->mut.graph = write->graph;
-    job->mut.schema = st_snapshot_view(write->base)->schema;
-    job->mut.on_fault = mrg_on_fault;
-    job->mut.fault_context = job;
+    job->write = write;
+    job->graph = write->graph;
     PF_TRY(capture_source(job, err));
     PF_TRY(st_history_of(write->graph, st_snapshot_view(write->base), &target, err));
     sluice_status status = plan_merge(job, write, &target, err);
@@ -311,7 +291,7 @@ static sluice_status check_options(const co_merge_options *options, sluice_error
 sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_executor *executor,
                        co_merge_result *ret_result, sluice_error *err)
 {
-    mrg_job job = {.options = options, .result = ret_result, .mut = {.graph = graph, .watch = options->watch}};
+    mrg_job job = {.options = options, .result = ret_result, .graph = graph};
     co_request request = {.branch = options->into,
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),
@@ -339,7 +319,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
     }
     if (status == SLUICE_OK && !options->dry_run)
         end_source(graph, options, ret_result);
-    drop_model(&job); /* the conflicts are the answer */
+    drop_rows(&job); /* the conflicts are the answer */
     close_side(&job.source);
     st_history_free(&job.source_history);
     return status;

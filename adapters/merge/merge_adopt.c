@@ -9,7 +9,6 @@
  */
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,19 +48,18 @@ static uint64_t count_lacking(const st_table_list *list, const st_table_list *ot
     return rows;
 }
 
-sluice_status mrg_is_adopted(mrg_job *job, uint32_t number, bool *ret_adopted, sluice_error *err)
+sluice_status mrg_is_adopted(mrg_job *job, const st_type_def *type, bool *ret_adopted, sluice_error *err)
 {
-    mut_type *type = &job->mut.types[number];
     st_table_reader *source = NULL, *target = NULL;
     *ret_adopted = false;
-    PF_TRY(st_table_reader_get(job->source.snapshot, type->def->table, &source, err));
-    PF_TRY(st_table_reader_get(job->mut.write->base, type->def->table, &target, err));
+    PF_TRY(st_table_reader_get(job->source.snapshot, type->table, &source, err));
+    PF_TRY(st_table_reader_get(job->write->base, type->table, &target, err));
     const st_table_list *theirs = st_table_reader_list(source), *ours = st_table_reader_list(target);
     const st_edit_add **sorted_theirs = sort_list(theirs), **sorted_ours = sort_list(ours);
     if (sorted_theirs && sorted_ours) {
-        const st_table_entry *entry = st_view_table(st_snapshot_view(job->mut.write->base), type->def->table);
+        const st_table_entry *entry = st_view_table(st_snapshot_view(job->write->base), type->table);
         uint64_t lacking = count_lacking(theirs, ours, sorted_ours) + count_lacking(ours, theirs, sorted_theirs);
-        *ret_adopted = lacking > MRG_ADOPT_ROWS || (lacking > 0 && entry && entry->bytes > ADOPT_BYTES);
+        *ret_adopted = lacking > MRG_MANY_ROWS || (lacking > 0 && entry && entry->bytes > ADOPT_BYTES);
     }
     bool failed = !sorted_theirs || !sorted_ours;
     free(sorted_theirs);
@@ -75,27 +73,25 @@ sluice_status mrg_is_adopted(mrg_job *job, uint32_t number, bool *ret_adopted, s
 static void count_rows(mrg_job *job, uint64_t table)
 {
     const st_table_entry *theirs = st_view_table(st_snapshot_view(job->source.snapshot), table);
-    const st_table_entry *ours = st_view_table(st_snapshot_view(job->mut.write->base), table);
+    const st_table_entry *ours = st_view_table(st_snapshot_view(job->write->base), table);
     uint64_t there = theirs ? theirs->rows : 0, here = ours ? ours->rows : 0;
-    job->mut.inserted += there > here ? there - here : 0;
-    job->mut.deleted += here > there ? here - there : 0;
+    job->result->inserted += there > here ? there - here : 0;
+    job->result->deleted += here > there ? here - there : 0;
 }
 
 static sluice_status adopt_list(mrg_job *job, uint64_t table, const st_table_list *list, sluice_error *err)
 {
-    co_write *write = job->mut.write;
-    char id[PF_ID_TEXT], stem[48];
+    co_write *write = job->write;
+    char stem[MRG_STEM];
     st_edit edit = {0};
-    PF_TRY(co_write_need_attempt(write, err));
-    write->arms = job->mut.stages = true;
-    pf_id_text(&write->attempt->id, id);
-    (void)snprintf(stem, sizeof stem, "%s-g%x", id, (unsigned)write->plan_number);
-    PF_TRY(st_edit_adopt(job->mut.graph, table, list, stem, &edit, err));
-    PF_TRY(st_delta_add_edit(st_graph_volume(job->mut.graph), &write->delta, &edit, stem, err));
+    PF_TRY(mrg_begin_staging(job, err));
+    mrg_stem(job, stem);
+    PF_TRY(st_edit_adopt(job->graph, table, list, stem, &edit, err));
+    PF_TRY(st_delta_add_edit(st_graph_volume(job->graph), &write->delta, &edit, stem, err));
     return st_changes_add_whole(&write->delta.changes, table, err);
 }
 
-static sluice_status adopt(mrg_job *job, uint64_t table, sluice_error *err)
+sluice_status mrg_adopt_table(mrg_job *job, uint64_t table, sluice_error *err)
 {
     st_table_reader *source = NULL;
     PF_TRY(st_table_reader_get(job->source.snapshot, table, &source, err));
@@ -104,15 +100,10 @@ static sluice_status adopt(mrg_job *job, uint64_t table, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status mrg_adopt_table(mrg_job *job, uint32_t number, sluice_error *err)
-{
-    return adopt(job, job->mut.types[number].def->table, err);
-}
-
 /* Does the target list the same? */
 static sluice_status is_same(mrg_job *job, uint64_t table, bool *ret_same, sluice_error *err)
 {
-    const st_view *view = st_snapshot_view(job->mut.write->base);
+    const st_view *view = st_snapshot_view(job->write->base);
     st_table_reader *source = NULL;
     st_table_list ours = {0};
     PF_TRY(st_table_reader_get(job->source.snapshot, table, &source, err));
@@ -120,7 +111,7 @@ static sluice_status is_same(mrg_job *job, uint64_t table, bool *ret_same, sluic
     *ret_same = theirs->count == 0;
     if (!st_view_table(view, table)) /* a type that is new here */
         return SLUICE_OK;
-    PF_TRY(st_table_materialise(job->mut.graph, view, table, &ours, err));
+    PF_TRY(st_table_materialise(job->graph, view, table, &ours, err));
     *ret_same = st_table_list_same(theirs, &ours);
     st_table_list_free(&ours);
     return SLUICE_OK;
@@ -133,39 +124,8 @@ sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err)
         bool same = false;
         PF_TRY(is_same(job, view->schema->types[i].table, &same, err));
         if (!same)
-            PF_TRY(adopt(job, view->schema->types[i].table, err));
+            PF_TRY(mrg_adopt_table(job, view->schema->types[i].table, err));
     }
-    job->mut.write->delta.new_schema = view->schema_identity;
-    return SLUICE_OK;
-}
-
-/* False if the write has no gate of the table yet. */
-static bool make_exclusive(co_write *write, uint64_t table)
-{
-    for (uint32_t i = 0; i < write->gate_count; i++)
-        if (write->gates[i].kind == LK_GATE_TABLE && write->gates[i].table == table) {
-            write->gates[i].exclusive = true;
-            return true;
-        }
-    return false;
-}
-
-sluice_status mrg_adopt_gates(mrg_job *job, sluice_error *err)
-{
-    co_write *write = job->mut.write;
-    uint64_t incarnation = st_snapshot_view(write->base)->incarnation;
-    lk_gate_key *gates =
-        realloc(write->gates, ((size_t)write->gate_count + job->mut.type_count + 1) * sizeof *write->gates);
-    if (!gates)
-        return pf_fail_memory(err);
-    write->gates = gates;
-    for (uint32_t i = 0; st_delta_changes_schema(&write->delta) && i < write->gate_count; i++)
-        gates[i].exclusive = gates[i].kind == LK_GATE_SCHEMA;
-    for (uint32_t i = 0; job->adopted && i < job->mut.type_count; i++)
-        if (job->adopted[i] && !make_exclusive(write, job->mut.types[i].def->table))
-            gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_TABLE,
-                                                       .incarnation = incarnation,
-                                                       .table = job->mut.types[i].def->table,
-                                                       .exclusive = true};
+    job->write->delta.new_schema = view->schema_identity;
     return SLUICE_OK;
 }

@@ -1,7 +1,7 @@
 /*
  * The merge base. Branches that merged each other have several newest common ancestors, and none of them alone is the
  * base: a side that equals one may have changed a value back. The base is then virtual: the three-way merge of those
- * ancestors over their own base, recursively. This file plans that expression; merge_rows.c evaluates it per row and
+ * ancestors over their own base, recursively. This file plans that expression; merge_decide.c evaluates it per row and
  * merge_schema.c for the schema.
  *
  * Older ancestors may have expired, and at most MRG_ANCESTORS_MAX are opened. Their operand is then MRG_UNKNOWN, which
@@ -14,7 +14,7 @@
 static sluice_status open_ancestors(mrg_job *job, const st_reach *commits, uint32_t count, sluice_error *err)
 {
     for (uint32_t i = 0; i < count; i++) {
-        PF_TRY(st_snapshot_open_commit(job->mut.graph, &commits[i], &job->bases[job->ancestor_count].snapshot, err));
+        PF_TRY(st_snapshot_open_commit(job->graph, &commits[i], &job->bases[job->ancestor_count].snapshot, err));
         job->ancestor_count++;
     }
     return SLUICE_OK;
@@ -35,7 +35,7 @@ static sluice_status open_if_retained(mrg_job *job, const st_reach *commits, uin
         char directory[64];
         bool exists = false;
         st_branch_folder(commits[i].incarnation, directory);
-        PF_TRY(pf_is_there(st_graph_volume(job->mut.graph), directory, &exists, err));
+        PF_TRY(pf_is_there(st_graph_volume(job->graph), directory, &exists, err));
         if (!exists)
             return SLUICE_OK;
     }
@@ -56,7 +56,7 @@ static sluice_status plan_virtual(mrg_job *job, const st_reach *commits, uint32_
         st_reach *older = NULL;
         uint32_t older_count = 0;
         bool open = false;
-        PF_TRY(st_commit_bases(job->mut.graph, commits, i, &commits[i], &older, &older_count, err));
+        PF_TRY(st_commit_bases(job->graph, commits, i, &commits[i], &older, &older_count, err));
         sluice_status status = open_if_retained(job, older, older_count, &open, err);
         if (status == SLUICE_OK && open)
             status = plan_virtual(job, older, older_count, &merge.base, err);
@@ -72,7 +72,7 @@ sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error
 {
     st_reach *commits = NULL;
     uint32_t count = 0;
-    PF_TRY(st_history_bases(job->mut.graph, target, &job->source_history, &commits, &count, err));
+    PF_TRY(st_history_bases(job->graph, target, &job->source_history, &commits, &count, err));
     sluice_status status = count > MRG_BASES_MAX ? pf_fail(err, SLUICE_RESOURCE_LIMIT,
                                                            "the branches have more than %u merge bases", MRG_BASES_MAX)
                                                  : open_ancestors(job, commits, count, err);

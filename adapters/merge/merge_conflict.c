@@ -4,6 +4,8 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/fragment/fragment_format.h"
+#include "store/read/key_text.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,28 +78,45 @@ static sluice_status add(mrg_job *job, co_conflict_kind kind, const char *type, 
     return SLUICE_OK;
 }
 
-/* As JSON, with a zero behind it; several members are an array. */
-static sluice_status name_object(const mut_object *object, pf_buffer *text, sluice_error *err)
+sluice_status mrg_row_commit(st_table_reader *reader, uint64_t place, pf_id *ret_commit, sluice_error *err)
 {
-    uint32_t members = object->type->key_members;
-    for (uint32_t i = 0; i < members; i++) {
-        st_column view;
-        st_builder_view(object->type->keys[i], &view);
-        PF_TRY(members > 1 ? pf_buffer_append(text, i > 0 ? "," : "[", 1, err) : SLUICE_OK);
-        PF_TRY(st_value_json(&view, object->key, text, err));
-    }
-    PF_TRY(members > 1 ? pf_buffer_append(text, "]", 1, err) : SLUICE_OK);
+    const st_edit_add *add = &reader->list.fragments[place >> 32];
+    st_fragment *opened = NULL;
+    uint32_t batch = 0;
+    uint64_t row = 0;
+    st_column column = {0};
+    *ret_commit = add->commit;
+    if (!add->fragment.explicit_ids)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_fragment(reader, (uint32_t)(place >> 32), &opened, err));
+    int at = st_fragment_find_name(opened, ST_FRAGMENT_COMMIT);
+    st_fragment_locate(opened, (uint32_t)place, &batch, &row);
+    if (at >= 0)
+        PF_TRY(st_fragment_column(opened, batch, (uint32_t)at, &column, err));
+    if (at < 0 || column.type != ST_COMMIT_ID || column.nulls > 0)
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks the commits of its rows");
+    *ret_commit = ((const pf_id *)column.values)[row];
+    return SLUICE_OK;
+}
+
+/* As JSON, terminated; several members are an array. */
+static sluice_status name_row(st_table_reader *reader, uint64_t place, pf_buffer *text, sluice_error *err)
+{
+    st_join_value value;
+    PF_TRY(st_join_read(&(st_join_side){.reader = reader, .use = ST_RUN_KEY}, place, &value, err));
+    PF_TRY(st_key_to_json(value.key.columns, value.count, value.key.row, text, err));
     return pf_buffer_append(text, "", 1, err);
 }
 
-sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, const mut_object *object, const char *property,
-                           const pf_id *ours, const pf_id *theirs, const char *text, sluice_error *err)
+sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, st_table_reader *reader, uint64_t place,
+                           const char *property, const pf_id *ours, const pf_id *theirs, const char *text,
+                           sluice_error *err)
 {
     pf_buffer key = {0};
     co_conflict *conflict = NULL;
-    sluice_status status = object->named ? name_object(object, &key, err) : SLUICE_OK;
+    sluice_status status = mrg_lists_conflicts(job) ? name_row(reader, place, &key, err) : SLUICE_OK;
     if (status == SLUICE_OK)
-        status = add(job, kind, object->type->def->name, (const char *)key.data, property, text, &conflict, err);
+        status = add(job, kind, reader->type->name, (const char *)key.data, property, text, &conflict, err);
     pf_buffer_free(&key);
     PF_TRY(status);
     if (conflict && ours)
@@ -113,7 +132,7 @@ sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *ke
     co_conflict *conflict = NULL;
     PF_TRY(add(job, CO_CONFLICT_SCHEMA, type ? type : "schema", key, property, text, &conflict, err));
     if (conflict) {
-        conflict->ours = st_snapshot_view(job->mut.write->base)->head;
+        conflict->ours = st_snapshot_view(job->write->base)->head;
         conflict->theirs = st_snapshot_view(job->source.snapshot)->head;
     }
     return SLUICE_OK;
@@ -140,14 +159,6 @@ sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *typ
     return SLUICE_OK;
 }
 
-void mrg_on_fault(void *context, uint32_t record, sluice_status code, const char *text)
-{
-    mrg_job *job = context;
-    if (record == 0 || record > job->record_count || job->failed != SLUICE_OK)
-        return;
-    job->failed = mrg_conflict(job, kind_of(code), job->by_record[record - 1], NULL, NULL, NULL, text, NULL);
-}
-
 /* ---- values ---- */
 
 static sluice_status attach(co_merge_result *result, co_merge_side side, const pf_buffer *json, sluice_error *err)
@@ -170,8 +181,8 @@ sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_colu
     return status;
 }
 
-sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mut_type *type, const uint64_t *values,
-                               sluice_error *err)
+sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mrg_table *table,
+                               const st_row_cursor *const *values, sluice_error *err)
 {
     pf_buffer text = {0}, value = {0};
     st_json json;
@@ -180,12 +191,10 @@ sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mut_type 
         return SLUICE_OK;
     st_json_begin(&json, &text);
     st_json_object(&json);
-    for (uint32_t i = 0; i < type->count; i++) {
-        st_column column;
-        st_builder_view(type->pool[i], &column);
+    for (uint32_t i = 0; i < table->count; i++) {
         value.length = 0;
-        PF_GOTO(status, done, st_value_json(&column, values[i], &value, err));
-        st_json_name(&json, type->specs[i].name);
+        PF_GOTO(status, done, st_value_json(&values[i]->columns[i], values[i]->row, &value, err));
+        st_json_name(&json, table->specs[i].name);
         st_json_raw(&json, (const char *)value.data, value.length);
     }
     st_json_object_end(&json);

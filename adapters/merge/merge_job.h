@@ -5,27 +5,28 @@
  *   merge_base.c      the common ancestors, and the virtual base where there are several
  *   merge_dropped.c   data written to a type or property that the other side dropped
  *   merge_adopt.c     tables that a fast-forward takes over as they are
- *   merge_bulk.c      where both sides went on: changes that cannot conflict, applied as sets of rows
  *   merge_schema.c    schemas that went apart
- *   merge_rows.c      objects that the source changed, compared with the target's; what comes of them
+ *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
+ *   merge_decide.c    what comes of a row that both sides may have changed
+ *   merge_apply.c     a decided block: fragments are adopted, or rows copied
+ *   merge_check.c     the constraints, on the result
+ *   merge_edits.c     the edits, change sets and gates of the commit
  *   merge_conflict.c  the list of conflicts
  *
- * Whatever else the source did goes into the model of mutations (mutate_job.h), on top of the target's head, which then checks
- * the rules on the net effect and makes the edits.
+ * Rows stay in their fragments and are named by place or row id. Memory holds one block, and a few bits per changed row.
  */
 #ifndef ADAPTERS_MERGE_MERGE_JOB_H
 #define ADAPTERS_MERGE_MERGE_JOB_H
 
-#include "adapters/common/mutate_job.h"
 #include "adapters/merge/merge.h"
 #include "store/read/diff.h"
+#include "store/read/semi_join.h"
 #include "store/schema/evolve.h"
 #include "store/state/ancestry.h"
 
 typedef struct mrg_side { /* the source, or a state that both sides come from */
     st_snapshot *snapshot;
-    st_snapshot *cast;       /* the same under the merge's schema; NULL: it has that */
-    st_table_reader *reader; /* of the table at hand */
+    st_snapshot *cast; /* the same under the merge's schema; NULL: it has that */
 } mrg_side;
 
 #define MRG_BASES_MAX     16u
@@ -40,8 +41,29 @@ typedef struct mrg_virtual { /* a three-way merge of ancestors */
     mrg_operand base, left, right;
 } mrg_virtual;
 
+#define MRG_MANY_ROWS 4096u /* changed rows beyond which fragments are adopted */
+
+typedef struct mrg_table {
+    const st_type_def *type; /* in the merged schema */
+    st_diff_rows theirs;     /* what the source may have changed since the base at hand */
+    st_diff_rows ours;       /* what the target may have changed since the only base; NULL until mrg_find_ours */
+    bool gated;              /* it is read or written */
+    bool whole;              /* it takes fragments of the source, and counts as entirely changed */
+    /* The rest is zero if the source has not changed the table. */
+    st_column_spec *specs; /* its columns, then _row_id and _commit */
+    uint32_t count, ends;  /* columns without those two; 2 for edges */
+    st_table_reader *source, *target, *merged;
+    bool may_adopt;
+    bool combines;                  /* some row has values of both sides */
+    st_row_set *inserted, *deleted; /* row ids */
+    st_row_set **updated;           /* per property: ids of the rows that get another value */
+    st_row_set *gone;               /* ids of the target's rows that are deleted or replaced */
+    st_row_set *adopted;            /* places in the source */
+    st_edit written;                /* its adds hold the copied rows */
+} mrg_table;
+
 typedef struct mrg_job {
-    mut_job mut; /* of the target */
+    st_graph *graph;
     const co_merge_options *options;
     co_merge_result *result;
     mrg_side source;
@@ -51,20 +73,74 @@ typedef struct mrg_job {
     uint32_t base_count, ancestor_count;
     mrg_virtual virtuals[MRG_ANCESTORS_MAX];
     mrg_operand base;
-    mut_object **by_record; /* which object a record of the model is: from 1 */
-    uint32_t record_count, record_room;
-    sluice_status failed;  /* in a callback that cannot say so */
-    bool *adopted;         /* per type: it changes outside the model */
-    struct mrg_bulk *bulk; /* per type (merge_bulk.c) */
-    bool takes_schema;     /* the source's, with all tables */
-    st_schema *schema;     /* of the merge, where it is not the target's */
-    st_snapshot *cast;     /* the target under it, with the bulk applied; NULL: neither */
-    st_evolution changes;  /* of the target's schema */
+    co_write *write;
+    mrg_table *tables; /* per type of the merged schema */
+    uint32_t table_count;
+    bool large;                         /* the source has changed many rows */
+    bool stages;                        /* the write arms, so nothing is attached to its record */
+    uint64_t fragments, attached_bytes; /* written by this plan */
+    bool takes_schema;                  /* the source's, with all tables */
+    st_schema *schema;                  /* of the merge, where it is not the target's */
+    st_snapshot *cast;                  /* the target under it; NULL: it has that */
+    st_snapshot *merged;                /* the target with each finished table's changes applied */
+    st_evolution changes;               /* of the target's schema */
 } mrg_job;
 
 static inline st_snapshot *mrg_rows(const mrg_side *side)
 {
     return side->cast ? side->cast : side->snapshot;
+}
+
+static inline st_snapshot *mrg_target(const mrg_job *job)
+{
+    return job->cast ? job->cast : job->write->base;
+}
+
+/* Progress and cancellation, in a loop over rows. */
+static inline sluice_status mrg_step(const mrg_job *job, uint64_t row, sluice_error *err)
+{
+    return (row + 1) % ST_WATCH_ROWS == 0 ? st_watch_step(job->options->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
+}
+
+typedef enum mrg_action {
+    MRG_UNDECIDED,
+    MRG_KEEP,   /* the target's row, or its absence */
+    MRG_DELETE, /* the target's row */
+    MRG_TAKE,   /* the source's row */
+    MRG_COMBINE /* the target's row, with the marked properties of the source's */
+} mrg_action;
+
+typedef struct mrg_change {        /* one key */
+    uint64_t base, source, target; /* places, or ST_NOWHERE */
+    uint64_t id;                   /* of the target's row; 0: there is none */
+    uint32_t marks;                /* its number in the block's marks */
+    mrg_action action;
+} mrg_change;
+
+typedef struct mrg_block { /* changes from one base: all deletions in that base's order, or none in the source's */
+    mrg_table *table;
+    uint32_t from; /* the base */
+    st_table_reader *base;
+    bool deletes;
+    mrg_change *changes;
+    uint32_t count, room;
+    uint8_t *marks; /* per change, a bit for each property that takes the source's value */
+    size_t stride;
+} mrg_block;
+
+static inline uint8_t *mrg_marks(const mrg_block *block, const mrg_change *change)
+{
+    return block->marks + change->marks * block->stride;
+}
+
+/* The side that has the keys of all changes, and the place of one there. */
+static inline st_join_side mrg_key_side(const mrg_block *block)
+{
+    return (st_join_side){.reader = block->deletes ? block->base : block->table->source, .use = ST_RUN_KEY};
+}
+static inline uint64_t mrg_key_place(const mrg_change *change)
+{
+    return change->source == ST_NOWHERE ? change->base : change->source;
 }
 
 /* merge_base.c: opens and pins the ancestors, and sets job->base. The job owns them, also on failure. */
@@ -74,30 +150,52 @@ sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error
 sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
 /* merge_rows.c */
-/* `old_rows`, `new_rows`: places in the only base and in the source of the changes to compare; NULL: all. */
-sluice_status mrg_compare_table(mrg_job *job, uint32_t type, const st_row_set *old_rows, const st_row_set *new_rows,
-                                sluice_error *err);
-/* The commit that last wrote the row. */
-sluice_status mrg_row_commit(st_table_reader *reader, uint32_t fragment, uint64_t position, pf_id *ret_commit,
-                             sluice_error *err);
+uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */
+sluice_status mrg_open_tables(mrg_job *job, sluice_error *err);
+void mrg_drop_tables(mrg_job *job);
+/* Lists the table's conflicts; while the merge has none, also applies its changes to job->merged. */
+sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err);
+sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err); /* all; only this adopts fragments */
+/* Sets table->ours, once. Only with a single base. */
+sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
+
+/* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
+sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);
+
+/* merge_apply.c */
+/* Can the target list the source's fragments of this type as they are? */
+bool mrg_keeps_unique_ids(const mrg_job *job, const st_type_def *merged);
+/* Is a fragment of the source adopted, if so many of its rows are taken? */
+bool mrg_adopts(const mrg_table *table, uint32_t fragment, uint64_t rows);
+sluice_status mrg_apply_block(mrg_job *job, mrg_block *block, sluice_error *err); /* reorders it */
+sluice_status mrg_apply_table(mrg_job *job, mrg_table *table, sluice_error *err); /* after its last block */
+/* New sets of places, which the caller frees, also on failure. The first is in table->merged: the inserted rows, and
+ * those that get another value in one of these properties. The second is in table->target, and has the deleted rows
+ * instead of the inserted ones. */
+sluice_status mrg_new_rows(const mrg_table *table, const uint32_t *properties, uint32_t count, st_row_set **ret_places,
+                           sluice_error *err);
+sluice_status mrg_old_rows(const mrg_table *table, const uint32_t *properties, uint32_t count, st_row_set **ret_places,
+                           sluice_error *err);
+
+/* merge_check.c: lists the merged rows that violate a constraint. */
+sluice_status mrg_check_rows(mrg_job *job, sluice_error *err);
+
+/* merge_edits.c */
+#define MRG_STEM 48u
+sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */
+void mrg_stem(const mrg_job *job, char ret_stem[MRG_STEM]);       /* of the names that this plan stages */
+/* Adds the edits and change sets of the merged tables to the delta, and declares all gates. */
+sluice_status mrg_put_rows(mrg_job *job, sluice_error *err);
 
 /* merge_adopt.c */
 /* Of a fast-forward: has the source changed so many rows of the table that its list is taken over as it is? */
-sluice_status mrg_is_adopted(mrg_job *job, uint32_t type, bool *ret_adopted, sluice_error *err);
-sluice_status mrg_adopt_table(mrg_job *job, uint32_t type, sluice_error *err);
+sluice_status mrg_is_adopted(mrg_job *job, const st_type_def *type, bool *ret_adopted, sluice_error *err);
+sluice_status mrg_adopt_table(mrg_job *job, uint64_t table, sluice_error *err);
 /* Of a fast-forward over a change of the schema: the source's schema, and every table as it is there. */
 sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err);
-/* Adopted tables are written as a whole: their gates are taken alone. After the model has declared its own. */
-sluice_status mrg_adopt_gates(mrg_job *job, sluice_error *err);
-
-/* merge_bulk.c */
-#define MRG_ADOPT_ROWS 4096u /* changed rows from which fragments are adopted; fewer are written one by one */
-/* Where both sides went on: brings the source's changes into the model, the bulk of many as sets. Fills job->adopted. */
-sluice_status mrg_merge_rows(mrg_job *job, sluice_error *err);
-void mrg_drop_bulk(mrg_job *job);
 
 /* merge_schema.c */
-/* The schema of a merge of two that both went on, before its model is made: where it is another than the target's it
+/* The schema of a merge of two that both went on, before its rows are compared: where it is another than the target's it
  * goes into job->schema, and every side is seen under it. Conflicts are listed. */
 sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err);
 /* Once the rows are merged: those that the merge leaves as they are, under what the schema newly demands of them. */
@@ -107,24 +205,30 @@ sluice_status mrg_put_schema(mrg_job *job, sluice_error *err);
 void mrg_drop_schema(mrg_job *job);
 
 /* merge_conflict.c */
-sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, const mut_object *object, const char *property,
-                           const pf_id *ours, const pf_id *theirs, const char *text, sluice_error *err);
+static inline bool mrg_lists_conflicts(const mrg_job *job) /* the next one, rather than only counting it */
+{
+    return job->result->conflicts_found < CO_CONFLICTS_MAX;
+}
+/* The commit that last wrote the row. */
+sluice_status mrg_row_commit(st_table_reader *reader, uint64_t place, pf_id *ret_commit, sluice_error *err);
+/* Of the row at a place of any side. The property and the commits may be NULL. */
+sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, st_table_reader *reader, uint64_t place,
+                           const char *property, const pf_id *ours, const pf_id *theirs, const char *text,
+                           sluice_error *err);
 /* Of the schema, between the heads of both sides: of a type (NULL: as a whole), of a property (NULL: of the type). */
 sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *key, const char *property,
                                   const char *text, sluice_error *err);
 /* Of a row that only the target has a say in: `code` is the rule that it breaks. */
 sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *type, const char *key,
                                const char *property, const pf_id *ours, const char *text, sluice_error *err);
-/* Attach one side's value, or its row (indexes into the type's pool), to the conflict reported last. */
+/* Attach one side's value, or its row (a cursor per column), to the conflict reported last. */
 sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column *column, uint64_t row,
                                  sluice_error *err);
-sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mut_type *type, const uint64_t *values,
-                               sluice_error *err);
+sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mrg_table *table,
+                               const st_row_cursor *const *values, sluice_error *err);
 /* MERGE_CONFLICT, with a hint that fits the listed conflicts. */
 sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err);
 void mrg_conflicts_drop(co_merge_result *result);
-/* For faults of the model. */
-void mrg_on_fault(void *context, uint32_t record, sluice_status code, const char *text);
 
 co_step_fn mrg_plan; /* of the adapter */
 

@@ -3,7 +3,7 @@
  *
  * The schemas are merged by ids (store/schema/merge.h). All sides are then seen under the result, so that rows are
  * compared in one layout: renamed properties by their ids, widened values wide, added properties with their initial
- * values. Rows that come from the source are judged by the model; those that the merge leaves as they are, here, where
+ * values. Rows that come from the source are checked in merge_check.c; those that the merge leaves as they are, here, where
  * the source demands more of them than the target did. What one side dropped stays dropped unless the other has changed
  * it since: its definition, or its data (merge_dropped.c).
  */
@@ -11,16 +11,14 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"
-#include "store/read/reader.h"
+#include "store/read/key_text.h"
 #include "store/schema/merge.h"
-#include <stdio.h>
-#include <stdlib.h>
 
 void mrg_drop_schema(mrg_job *job)
 {
     st_evolution_free(&job->changes);
     st_snapshot_close(job->cast);
-    job->cast = job->mut.rows = NULL;
+    job->cast = NULL;
     st_snapshot_close(job->source.cast);
     job->source.cast = NULL;
     for (uint32_t i = 0; i < job->ancestor_count; i++) {
@@ -73,7 +71,7 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
 {
     const st_schema *bases[MRG_BASES_MAX];
     st_schema *owned[MRG_ANCESTORS_MAX] = {0};
-    st_schema_sides sides = {.ours = st_snapshot_view(job->mut.write->base)->schema,
+    st_schema_sides sides = {.ours = st_snapshot_view(job->write->base)->schema,
                              .theirs = st_snapshot_view(job->source.snapshot)->schema,
                              .bases = bases,
                              .base_count = 1};
@@ -140,7 +138,7 @@ static sluice_status judge_source(mrg_job *job, sluice_error *err)
 
 sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
 {
-    const st_view *target = st_snapshot_view(job->mut.write->base);
+    const st_view *target = st_snapshot_view(job->write->base);
     pf_sha256 identity;
     if (pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, &target->schema_identity))
         return cast_all(job, target->schema, &target->schema_identity, err);
@@ -155,10 +153,8 @@ sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
         return cast_all(job, target->schema, &identity, err);
     }
     PF_TRY(st_schema_compare(target->schema, job->schema, &job->changes, err));
-    PF_TRY(judge_side(job, job->mut.write->base, &job->changes, err));
-    PF_TRY(st_snapshot_recast(job->mut.write->base, job->schema, &job->cast, err));
-    job->mut.rows = job->cast;
-    job->mut.schema = job->schema;
+    PF_TRY(judge_side(job, job->write->base, &job->changes, err));
+    PF_TRY(st_snapshot_recast(job->write->base, job->schema, &job->cast, err));
     return cast_all(job, job->schema, &identity, err);
 }
 
@@ -166,68 +162,26 @@ sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
 
 typedef struct staying {
     mrg_job *job;
-    const mut_type *type;       /* whose objects stand below */
-    const mut_object **objects; /* of the base, by row id */
-    uint32_t count;
+    mrg_table *table;
 } staying;
 
-static int by_row_id(const void *a, const void *b)
-{
-    const mut_object *left = *(const mut_object *const *)a, *right = *(const mut_object *const *)b;
-    return (left->row_id > right->row_id) - (left->row_id < right->row_id);
-}
-
-static sluice_status sort_objects(staying *rows, const mut_type *type, sluice_error *err)
-{
-    free(rows->objects);
-    rows->type = type;
-    rows->count = 0;
-    rows->objects = calloc((size_t)type->object_count + 1, sizeof *rows->objects);
-    if (!rows->objects)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < type->object_count; i++)
-        if (type->objects[i]->existed)
-            rows->objects[rows->count++] = type->objects[i];
-    qsort(rows->objects, rows->count, sizeof *rows->objects, by_row_id);
-    return SLUICE_OK;
-}
-
-static bool differs(const mut_object *object, uint32_t property)
-{
-    uint32_t column = object->type->ends + property;
-    return !mut_same(object->type, column, object->values[column], object->base[column]);
-}
-
-/* The model has judged it: the merge deletes the row, or gives it another value where the step looks. */
+/* merge_check.c has judged it: the merge inserts the row, or gives it another value where the step looks. */
 static bool is_elsewhere(void *context, const st_step *step, uint64_t row_id)
 {
-    const staying *rows = context;
-    mut_object wanted = {.row_id = row_id};
-    const mut_object *sought = &wanted;
-    const mut_object **found =
-        rows->count ? bsearch(&sought, rows->objects, rows->count, sizeof *rows->objects, by_row_id) : NULL;
-    if (!found)
+    const mrg_table *table = ((const staying *)context)->table;
+    if (!table->updated)
         return false;
-    if (!(*found)->exists)
-        return true;
-    if (step->property_after >= 0)
-        return differs(*found, (uint32_t)step->property_after);
+    bool changed = st_row_set_contains(table->inserted, row_id) ||
+                   (step->property_after >= 0 && st_row_set_contains(table->updated[step->property_after], row_id));
     for (uint32_t i = 0; step->unique && i < step->unique->count; i++)
-        if (differs(*found, step->unique->properties[i]))
-            return true;
-    return false;
+        changed |= st_row_set_contains(table->updated[step->unique->properties[i]], row_id);
+    return changed;
 }
 
 static sluice_status name_row(const co_schema_breach *breach, pf_buffer *text, sluice_error *err)
 {
-    for (uint32_t i = 0; i < breach->column_count; i++) {
-        PF_TRY(breach->column_count > 1 ? pf_buffer_append(text, i > 0 ? "," : "[", 1, err) : SLUICE_OK);
-        PF_TRY(st_value_json(breach->columns[i], breach->row, text, err));
-    }
-    if (breach->column_count > 1)
-        PF_TRY(pf_buffer_append(text, "]", 1, err));
-    if (breach->column_count == 0)
-        PF_TRY(pf_buffer_append_format(text, err, "%llu", (unsigned long long)breach->row_id));
+    PF_TRY(breach->column_count > 0 ? st_key_to_json(breach->columns, breach->column_count, breach->row, text, err)
+                                    : pf_buffer_append_format(text, err, "%llu", (unsigned long long)breach->row_id));
     return pf_buffer_append(text, "", 1, err);
 }
 
@@ -237,9 +191,9 @@ static sluice_status commit_of(const staying *rows, uint64_t row_id, pf_id *ret_
     uint32_t fragment = 0;
     uint64_t position = 0;
     bool found = false;
-    PF_TRY(st_table_reader_get(rows->job->cast, rows->type->def->table, &reader, err));
+    PF_TRY(st_table_reader_get(rows->job->merged, rows->table->type->table, &reader, err));
     PF_TRY(st_reader_find_row(reader, row_id, &found, &fragment, &position, err));
-    return found ? mrg_row_commit(reader, fragment, position, ret_commit, err) : SLUICE_OK;
+    return found ? mrg_row_commit(reader, ST_PLACE(fragment, position), ret_commit, err) : SLUICE_OK;
 }
 
 static sluice_status note_breach(void *context, const co_schema_breach *breach, sluice_error *err)
@@ -263,7 +217,7 @@ static bool demands(const mrg_job *job, const st_step *step)
     if (step->kind != ST_STEP_FORBID_NULL && step->kind != ST_STEP_TIGHTEN_CHECKS && step->kind != ST_STEP_ADD_UNIQUE &&
         step->kind != ST_STEP_TIGHTEN_CARDINALITY)
         return false;
-    const st_table_entry *entry = st_view_table(st_snapshot_view(job->mut.write->base), step->after->table);
+    const st_table_entry *entry = st_view_table(st_snapshot_view(job->write->base), step->after->table);
     return entry && entry->rows > 0;
 }
 
@@ -271,25 +225,22 @@ sluice_status mrg_check_schema(mrg_job *job, sluice_error *err)
 {
     staying rows = {.job = job};
     const co_schema_watch watch = {.context = &rows, .elsewhere = is_elsewhere, .found = note_breach};
-    sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < job->changes.count && status == SLUICE_OK; i++) {
+    for (uint32_t i = 0; i < job->changes.count; i++) {
         const st_step *step = &job->changes.steps[i];
         if (!demands(job, step))
             continue;
         const st_evolution one = {.steps = &job->changes.steps[i], .count = 1};
-        PF_GOTO(status, done, sort_objects(&rows, mut_type_find(&job->mut, step->after->name), err));
-        status = co_schema_look(job->cast, &one, &watch, err);
+        rows.table = &job->tables[step->after - job->schema->types];
+        PF_TRY(co_schema_look(job->merged, &one, &watch, err));
     }
-done:
-    free(rows.objects);
-    return status;
+    return SLUICE_OK;
 }
 
 /* ---- the delta ---- */
 
 sluice_status mrg_put_schema(mrg_job *job, sluice_error *err)
 {
-    co_write *write = job->mut.write;
+    co_write *write = job->write;
     if (!job->schema)
         return SLUICE_OK;
     for (uint32_t i = 0; i < job->changes.count; i++) {

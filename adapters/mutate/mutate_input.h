@@ -1,11 +1,11 @@
 /*
- * A mutation's text, and how its records are applied to the model that mutate shares with merge.
+ * A mutation's text, and how its records are applied to the model.
  */
 #ifndef ADAPTERS_MUTATE_MUTATE_INPUT_H
 #define ADAPTERS_MUTATE_MUTATE_INPUT_H
 
-#include "adapters/common/mutate_job.h"
 #include "adapters/mutate/mutate.h"
+#include "adapters/mutate/mutate_job.h"
 
 typedef struct mut_input {
     mut_job job;

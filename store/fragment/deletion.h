@@ -28,8 +28,6 @@ sluice_status st_row_set_add_part(st_row_set *set, uint32_t high, const st_row_s
 /* Adds row - first for each row of another set in [first, first + count): positions, for the row ids of a fragment. */
 sluice_status st_row_set_add_shifted(st_row_set *set, const st_row_set *from, uint64_t first, uint64_t count,
                                      sluice_error *err);
-/* Adds the rows that are in both of two other sets. */
-sluice_status st_row_set_add_common(st_row_set *set, const st_row_set *a, const st_row_set *b, sluice_error *err);
 sluice_status st_row_set_remove_set(st_row_set *set, const st_row_set *less, sluice_error *err);
 bool st_row_set_contains(const st_row_set *set, uint64_t row);
 bool st_row_set_equal(const st_row_set *a, const st_row_set *b);

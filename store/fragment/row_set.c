@@ -206,23 +206,6 @@ sluice_status st_row_set_add_shifted(st_row_set *set, const st_row_set *from, ui
     return SLUICE_OK;
 }
 
-sluice_status st_row_set_add_common(st_row_set *set, const st_row_set *a, const st_row_set *b, sluice_error *err)
-{
-    uint64_t words[ST_CONTAINER_WORDS], others[ST_CONTAINER_WORDS];
-
-    for (size_t i = 0; i < a->count; i++) {
-        uint64_t key = a->containers[i].key;
-        if (!find(b, key))
-            continue;
-        get_bits(a, key, words);
-        get_bits(b, key, others);
-        for (uint32_t at = 0; at < ST_CONTAINER_WORDS; at++)
-            words[at] &= others[at];
-        PF_TRY(add_bits(set, key, words, err));
-    }
-    return SLUICE_OK;
-}
-
 sluice_status st_row_set_remove_set(st_row_set *set, const st_row_set *less, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;

@@ -12,7 +12,7 @@
 #include "store/read/diff.h"
 #include "platform/check.h"
 #include "platform/memory.h"
-#include "store/read/key_pass.h"
+#include "store/read/row_cursor.h"
 #include "store/read/touched.h"
 #include <stdlib.h>
 #include <string.h>
@@ -47,8 +47,7 @@ typedef struct pair { /* rows of one key: fragment NO_FRAGMENT where a side has 
 /* The candidates of one side, in its order. */
 typedef struct walk {
     side *here;
-    uint64_t window[ST_ROW_WINDOW], next; /* places; the least one beyond the window */
-    uint32_t at, count;
+    st_row_iterator places;
     uint64_t *hashes;
     uint64_t room, first, end; /* the places of the batch at hand */
     bool dense;                /* `hashes` has all of them */
@@ -73,10 +72,9 @@ typedef struct diff {
     uint32_t *changed;
     st_watch watch;
     uint64_t steps, unpacked_max;
-    st_row_change_fn *each; /* or: */
+    st_row_change_fn *each;
     void *context;
-    st_diff_sets *sets;
-    bool by_id;
+    uint64_t *matches; /* instead of `each`: where the next one goes (st_diff_match) */
 } diff;
 
 /* ---- the two lists ---- */
@@ -196,8 +194,8 @@ static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *
 static void begin_walk(walk *walk_, side *here)
 {
     walk_->here = here;
-    walk_->at = walk_->count = 0;
-    walk_->next = walk_->first = walk_->end = 0;
+    walk_->places = (st_row_iterator){.set = here->rows};
+    walk_->first = walk_->end = 0;
 }
 
 /* Frees decompressed columns beyond the budget, which is on top of what a single row needs. */
@@ -210,11 +208,7 @@ static void limit_unpacked(side *side_, uint32_t fragment, uint64_t budget)
     if (bytes <= budget + side_->row_bytes)
         return;
     side_->row_bytes = 0;
-    for (uint32_t i = 0; i < reader->list.count; i++)
-        if (reader->opened[i].fragment) {
-            st_fragment_drop_unpacked(reader->opened[i].fragment);
-            (void)st_table_reader_unpacked(reader, i);
-        }
+    st_reader_drop_unpacked(reader);
 }
 
 /* After reading rows of these fragments. No column may be held across it. */
@@ -285,21 +279,16 @@ static sluice_status hash_of(walk *walk_, const st_row_place *place, uint64_t *r
 
 static bool next_candidate(walk *walk_, st_row_place *ret_place)
 {
-    if (walk_->at == walk_->count) {
-        walk_->at = 0;
-        walk_->count = st_row_set_read(walk_->here->rows, walk_->next, walk_->window, ST_ROW_WINDOW);
-        if (walk_->count == 0)
-            return false;
-        walk_->next = walk_->window[walk_->count - 1] + 1;
-    }
-    uint64_t place = walk_->window[walk_->at++];
+    uint64_t place;
+    if (!st_row_next(&walk_->places, &place))
+        return false;
     *ret_place = (st_row_place){(uint32_t)(place >> 32), (uint32_t)place};
     return true;
 }
 
 /* ---- joining ---- */
 
-static uint64_t block_rows(void)
+uint64_t st_diff_block_rows(void)
 {
 #if SLUICE_FAILPOINTS
     const char *value = getenv("SLUICE_TEST_RANGE");
@@ -315,7 +304,7 @@ static uint64_t block_rows(void)
 static sluice_status make_block(diff *diff_, sluice_error *err)
 {
     uint64_t from = st_row_set_count(diff_->from.rows), to = st_row_set_count(diff_->to.rows);
-    uint64_t most = from > 0 ? block_rows() : BLOCK_LEAST, places = 2;
+    uint64_t most = from > 0 ? st_diff_block_rows() : BLOCK_LEAST, places = 2;
     diff_->most = to < most ? to : most;
     while (places < diff_->most * 2)
         places *= 2;
@@ -520,25 +509,6 @@ static sluice_status name_row(side *side_, const st_row_place *place, st_column 
     return st_run_key(side_->reader, opened, batch, parallel ? both_ends : side_->columns, count, storage, key, err);
 }
 
-static sluice_status add_to_sets(diff *diff_, const st_row_change *change, sluice_error *err)
-{
-    const st_row_place *from = &change->from, *to = &change->to;
-    st_diff_sets *sets = diff_->sets;
-    uint64_t ids[2] = {0};
-    if (change->kind == ST_INSERTED)
-        return st_row_set_add(sets->inserted, ST_PLACE(to->fragment, to->position), err);
-    if (change->kind == ST_DELETED)
-        return st_row_set_add(sets->deleted, ST_PLACE(from->fragment, from->position), err);
-    if (change->property_count == 0 && diff_->by_id) {
-        PF_TRY(st_reader_row_id(diff_->from.reader, from->fragment, from->position, &ids[0], err));
-        PF_TRY(st_reader_row_id(diff_->to.reader, to->fragment, to->position, &ids[1], err));
-    }
-    if (change->property_count == 0 && ids[0] == ids[1])
-        return SLUICE_OK;
-    PF_TRY(st_row_set_add(sets->old_rows, ST_PLACE(from->fragment, from->position), err));
-    return st_row_set_add(sets->new_rows, ST_PLACE(to->fragment, to->position), err);
-}
-
 static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
@@ -550,8 +520,6 @@ static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *er
         change.kind = ST_DELETED;
     else
         PF_TRY(compare_rows(diff_, rows, &change.property_count, err));
-    if (diff_->sets)
-        return add_to_sets(diff_, &change, err);
     if (change.kind == ST_UPDATED && change.property_count == 0)
         return SLUICE_OK;
     if (change.kind == ST_DELETED)
@@ -563,6 +531,11 @@ static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *er
 
 static sluice_status tell(diff *diff_, const pair *rows, sluice_error *err)
 {
+    if (diff_->matches) {
+        *diff_->matches++ =
+            rows->from.fragment == NO_FRAGMENT ? ST_NOWHERE : ST_PLACE(rows->from.fragment, rows->from.position);
+        return SLUICE_OK;
+    }
     PF_TRY(tell_change(diff_, rows, err));
     return step(diff_, rows->from.fragment, rows->to.fragment, err);
 }
@@ -570,10 +543,6 @@ static sluice_status tell(diff *diff_, const pair *rows, sluice_error *err)
 static sluice_status compare_candidates(diff *diff_, sluice_error *err)
 {
     pair rows = {.to.fragment = NO_FRAGMENT};
-    if (diff_->sets && (st_row_set_count(diff_->from.rows) == 0 || st_row_set_count(diff_->to.rows) == 0)) {
-        PF_TRY(st_row_set_add_set(diff_->sets->deleted, diff_->from.rows, err));
-        return st_row_set_add_set(diff_->sets->inserted, diff_->to.rows, err);
-    }
     if (diff_->from.type && diff_->to.type)
         PF_TRY(prepare_properties(diff_, err));
     PF_TRY(make_block(diff_, err));
@@ -587,7 +556,7 @@ static sluice_status compare_candidates(diff *diff_, sluice_error *err)
             PF_TRY(tell(diff_, &diff_->block[i].rows, err));
     } while (diff_->count == diff_->most && diff_->most > 0);
     begin_walk(&diff_->old_rows, &diff_->from);
-    for (uint64_t i = 0; next_candidate(&diff_->old_rows, &rows.from); i++)
+    for (uint64_t i = 0; diff_->each && next_candidate(&diff_->old_rows, &rows.from); i++)
         if (!(diff_->met[i / 8] >> i % 8 & 1))
             PF_TRY(tell(diff_, &rows, err));
     return SLUICE_OK;
@@ -600,17 +569,20 @@ static void free_side(side *side_)
     st_row_set_free(side_->own_rows);
 }
 
-static sluice_status run(diff *diff_, st_snapshot *from, st_snapshot *to, uint64_t table, sluice_error *err)
+static sluice_status open_sides(diff *diff_, st_snapshot *from, st_snapshot *to, uint64_t table, sluice_error *err)
 {
-    sluice_status status;
-    PF_GOTO(status, done, open_side(&diff_->from, from, table, err));
-    PF_GOTO(status, done, open_side(&diff_->to, to, table, err));
+    PF_TRY(open_side(&diff_->from, from, table, err));
+    PF_TRY(open_side(&diff_->to, to, table, err));
     if (diff_->from.type && diff_->to.type)
         match_fragments(&diff_->from, &diff_->to);
-    if (!diff_->from.rows)
-        PF_GOTO(status, done, find_candidates(diff_, table, err));
-    status = compare_candidates(diff_, err);
-done:
+    return diff_->from.rows ? SLUICE_OK : find_candidates(diff_, table, err);
+}
+
+static sluice_status run(diff *diff_, st_snapshot *from, st_snapshot *to, uint64_t table, sluice_error *err)
+{
+    sluice_status status = open_sides(diff_, from, to, table, err);
+    if (status == SLUICE_OK)
+        status = compare_candidates(diff_, err);
     for (uint32_t i = 0; i < diff_->absent_count; i++)
         st_column_builder_free(diff_->absent[i]);
     free(diff_->absent);
@@ -643,25 +615,29 @@ sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, 
     return st_diff_table_with(from, to, table, &(st_diff_options){0}, each, context, err);
 }
 
-sluice_status st_diff_sets_make(st_snapshot *from, st_snapshot *to, uint64_t table, bool by_id, st_watch watch,
-                                st_diff_sets *ret_sets, sluice_error *err)
+sluice_status st_diff_match(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
+                            uint64_t *ret_places, sluice_error *err)
 {
-    diff diff_ = {.watch = watch, .sets = ret_sets, .by_id = by_id};
-    *ret_sets = (st_diff_sets){0};
-    PF_TRY(st_row_set_new(&ret_sets->old_rows, err));
-    PF_TRY(st_row_set_new(&ret_sets->deleted, err));
-    PF_TRY(st_row_set_new(&ret_sets->new_rows, err));
-    PF_TRY(st_row_set_new(&ret_sets->inserted, err));
-    PF_TRY(run(&diff_, from, to, table, err));
-    PF_TRY(st_row_set_add_set(ret_sets->old_rows, ret_sets->deleted, err));
-    return st_row_set_add_set(ret_sets->new_rows, ret_sets->inserted, err);
+    diff diff_ = {.from.rows = options->from_rows, .to.rows = options->to_rows, .watch = options->watch};
+    diff_.matches = ret_places;
+    return run(&diff_, from, to, table, err);
 }
 
-void st_diff_sets_free(st_diff_sets *sets)
+sluice_status st_diff_candidates(st_snapshot *from, st_snapshot *to, uint64_t table, st_diff_rows *ret_rows,
+                                 sluice_error *err)
 {
-    st_row_set_free(sets->old_rows);
-    st_row_set_free(sets->deleted);
-    st_row_set_free(sets->new_rows);
-    st_row_set_free(sets->inserted);
-    *sets = (st_diff_sets){0};
+    diff diff_ = {0};
+    sluice_status status = open_sides(&diff_, from, to, table, err);
+    *ret_rows = (st_diff_rows){diff_.from.own_rows, diff_.to.own_rows};
+    diff_.from.own_rows = diff_.to.own_rows = NULL;
+    free_side(&diff_.from);
+    free_side(&diff_.to);
+    return status;
+}
+
+void st_diff_rows_free(st_diff_rows *rows)
+{
+    st_row_set_free(rows->from);
+    st_row_set_free(rows->to);
+    *rows = (st_diff_rows){0};
 }

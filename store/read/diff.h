@@ -51,13 +51,19 @@ typedef struct st_diff_options {
 sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
                                  st_row_change_fn *each, void *context, sluice_error *err);
 
-typedef struct st_diff_sets {        /* a difference as sets of places */
-    st_row_set *old_rows, *deleted;  /* in `from`: updated or deleted; the latter */
-    st_row_set *new_rows, *inserted; /* in `to`: updated or inserted; the latter */
-} st_diff_sets;
-/* With `by_id`, a row that only got another row id counts as updated. The caller frees the sets, also on failure. */
-sluice_status st_diff_sets_make(st_snapshot *from, st_snapshot *to, uint64_t table, bool by_id, st_watch watch,
-                                st_diff_sets *ret_sets, sluice_error *err);
-void st_diff_sets_free(st_diff_sets *sets); /* safe on a zeroed one */
+/* Sets ret_places[i] to the place in `from` of the key of the i-th of options->to_rows, or to ST_NOWHERE. Only
+ * options->from_rows are searched, and no values are compared. */
+sluice_status st_diff_match(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
+                            uint64_t *ret_places, sluice_error *err);
+uint64_t st_diff_block_rows(void); /* `from` is read once for so many rows of `to` */
+
+typedef struct st_diff_rows {
+    st_row_set *from, *to; /* places */
+} st_diff_rows;
+/* The rows that a diff would compare. All others are in both snapshots, with the same values and row id. Reads no
+ * values. The caller frees the sets, also on failure. */
+sluice_status st_diff_candidates(st_snapshot *from, st_snapshot *to, uint64_t table, st_diff_rows *ret_rows,
+                                 sluice_error *err);
+void st_diff_rows_free(st_diff_rows *rows); /* safe on a zeroed one */
 
 #endif

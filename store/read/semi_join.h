@@ -1,11 +1,11 @@
 /*
  * Hash semi-joins between tables, in bounded memory: the keys of the build side are held one hash range at a time, and
- * the other side is read once per range.
+ * the other side is read once per range. A few rows are looked up in the other side's runs instead.
  */
 #ifndef STORE_READ_SEMI_JOIN_H
 #define STORE_READ_SEMI_JOIN_H
 
-#include "store/read/key_pass.h"
+#include "store/read/row_cursor.h"
 
 /* Calls `each` with the keys of `build` (whose parts and callbacks are ignored), for each range in turn. */
 typedef sluice_status st_key_range_fn(void *context, st_key_set *keys, uint32_t part, uint32_t parts,
@@ -14,12 +14,31 @@ sluice_status st_key_ranges(st_hash_walk build, st_key_range_fn *each, void *con
 
 typedef struct st_join_side {
     st_table_reader *reader;
-    const st_row_set *rows; /* places; NULL: none */
+    const st_row_set *rows; /* places; NULL: all */
     st_run_use use;         /* the key of a type without one is its row id */
     uint32_t unique;
 } st_join_side;
+uint64_t st_join_rows(const st_join_side *side);
 /* Adds to `matches` the places of `probe` whose value occurs in `build`. Tuples with a null match nothing. */
 sluice_status st_semi_join(st_join_side probe, st_join_side build, st_watch watch, st_row_set *matches,
                            sluice_error *err);
+
+/* ---- one row at a time ---- */
+
+/* Is looking up so many values cheaper than a pass over the side? */
+bool st_join_looks_up(uint64_t values, const st_join_side *side);
+
+typedef struct st_join_value { /* must not be copied */
+    st_row_key key;            /* an endpoint is split into the members of its node's key */
+    uint32_t count;
+    uint64_t id;
+} st_join_value;
+sluice_status st_join_read(const st_join_side *side, uint64_t place, st_join_value *ret_value, sluice_error *err);
+/* Calls `each`, in the order of places, for the rows of `build` that have the value of this row of `probe`. */
+sluice_status st_join_row(const st_join_side *probe, uint64_t place, const st_join_side *build, st_match_fn *each,
+                          void *context, sluice_error *err);
+/* The first of them, or ST_NOWHERE. */
+sluice_status st_join_first(const st_join_side *probe, uint64_t place, const st_join_side *build, uint64_t *ret_place,
+                            sluice_error *err);
 
 #endif

@@ -160,21 +160,43 @@ class BatchJobs(ProgramTest):
             self.assertTrue(self.content() == after)
         self.clean()
 
-    def test_mutations_and_merges_spill(self):
+    def test_mutations_spill_and_merges_need_not(self):
         rows, little, nowhere = 3000 if SANITIZED else 90000, ("--memory", "24M"), {"TMPDIR": self.path("missing")}
         self.fill(rows)
         self.done("branch", "create", "G", "b")
         self.done("mutate", "G", self.updates(rows, v=str), "--branch", "b", *little)
-        for words in ("mutate", "G", self.updates(rows, u=lambda i: i + 1)), ("merge", "G", "b"):
-            log = self.done("log", "G").out
-            if not SANITIZED:  # which enforces no bound
-                self.assertIn("TMPDIR", self.refused(10, *words, *little, env=nowhere).err)
-            self.assertEqual(self.done("log", "G").out, log)
-            self.assertEqual(self.done(*words, *little, "--json").document["updated"], rows - 1)
+        words, log = ("mutate", "G", self.updates(rows, u=lambda i: i + 1), *little), self.done("log", "G").out
+        if not SANITIZED:  # which enforces no bound
+            self.assertIn("TMPDIR", self.refused(10, *words, env=nowhere).err)
+        self.assertEqual(self.done("log", "G").out, log)
+        self.assertEqual(self.done(*words, "--json").document["updated"], rows - 1)
+        self.assertEqual(self.done("merge", "G", "b", *little, "--json", env=nowhere).document["updated"], rows - 1)
         expected = ["k%d,%d,%d" % (i, i + 1, i) for i in range(rows) if i != 3]
         self.assertTrue(sorted(self.done("scan", "G", "N", "--format", "csv").out.split()[1:]) == sorted(expected))
         for words in ("verify", "G"), ("export", "G", "out"), ("backup", "G", "copy"), ("diff", "G", "1", "main"):
             self.done(*words, *little)
+
+    def test_a_contested_merge_reads_and_writes_in_proportion_to_the_changes(self):
+        """Both sides update the same nodes and add edges. Work is counted as the rows that progress reports."""
+        rows, changed = 30000, range(0, 30000, 5)
+        self.init(SCHEMA)
+        self.write("n.csv", "id,u\n" + "".join("k%d,%d\n" % (i, i) for i in range(rows)))
+        self.write("e.csv", "from,to,w\n" + "".join("k%d,k%d,1\n" % (i % rows, i % 77) for i in range(5 * rows)))
+        self.load("N=n.csv", "E=e.csv")
+        self.done("branch", "create", "G", "b")
+        self.write("e.csv", "from,to,w\n" + "".join("k%d,k%d,2\n" % (i, i) for i in changed) * 2)
+        for branch, column in ("b", "v"), ("main", "u"):
+            self.write("n.csv", "id,%s\n" % column + "".join("k%d,%d\n" % (i, -1 - i) for i in changed))
+            self.load("N=n.csv", "--mode", "upsert", "--branch", branch)
+            self.load("E=e.csv", "--branch", branch)
+        fragments = set(pathlib.Path(self.path("G/tables")).glob("*/fragments/*"))
+        said = self.done("merge", "G", "b", "--json", env={"SLUICE_PROGRESS_MS": "0"})
+        self.assertEqual((said.document["inserted"], said.document["updated"]), (2 * len(changed), len(changed)))
+        self.assertLess(json.loads(said.err.splitlines()[-1])["done"], 8 * 3 * len(changed))  # the graph has 180,000
+        written = set(pathlib.Path(self.path("G/tables")).glob("*/fragments/*")) - fragments
+        self.assertEqual(len(written), 1)  # the combined nodes; the edges are adopted
+        self.assertEqual(self.done("get", "G", "N", "k5", "--json").document, {"id": "k5", "u": -6, "v": "-6"})
+        self.clean()
 
 
 if __name__ == "__main__":

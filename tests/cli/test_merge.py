@@ -107,20 +107,17 @@ class Merging(ProgramTest):
         self.assertEqual([commit for commit in left if commit in mine], mine)
         self.assertEqual(left, [commit for commit in ids if commit in set(left)])
 
-    def test_memory_is_bounded_and_what_only_one_side_did_needs_none(self):
+    def test_memory_is_bounded(self):
         if self.done("version", "--json").document["build"]["sanitizers"]:
             self.skipTest("the sanitizers' own memory is far beyond any bound")
         self.write("many.csv", "id,name\n" + "".join("%d,%s\n" % (i, "n" * 40) for i in range(10, 120_010)))
         self.done("load", "G", "P=many.csv", "--branch", "b")
         self.rename("b", 0, "x")
         self.done("branch", "create", "G", "same", "--from", "main")
-        self.done("load", "G", "P=many.csv", "--branch", "same")  # the same keys on both sides: row by row
-        before = self.done("log", "G", "--json", "--branch", "same").out
-        said = self.refused(10, "merge", "G", "b", "--into", "same", "--memory", "24M", "--json",
-                            env={"TMPDIR": self.path("missing")})  # nowhere to spill
-        self.assertEqual((said.error["code"], said.error["committed"]), ("RESOURCE_LIMIT", False))
-        self.assertIn("--memory", said.err)
-        self.assertEqual(self.done("log", "G", "--json", "--branch", "same").out, before)
+        self.done("load", "G", "P=many.csv", "--branch", "same")
+        same = self.done("merge", "G", "b", "--into", "same", "--memory", "24M", "--json",
+                         env={"TMPDIR": self.path("missing")}).document  # nowhere to spill
+        self.assertEqual((same["inserted"], same["updated"]), (0, 1))
         self.refused(2, "merge", "G", "b", "--memory", "0")
         self.rename("main", 1, "y")
         self.assertEqual(self.done("merge", "G", "b", "--memory", "24M", "--json").document["inserted"], 120_000)

@@ -405,7 +405,7 @@ static sluice_status use_every_operation(st_row_set *set, const st_row_set *vari
         PF_TRY(st_row_set_add(set, (1u << 20) + row, NULL));
     PF_TRY(st_row_set_add_shifted(set, varied, (UINT64_C(1) << 40) - 100, 70000, NULL));
     PF_TRY(st_row_set_add_part(set, 5, set, 0, NULL));
-    PF_TRY(st_row_set_add_common(set, varied, varied, NULL));
+    PF_TRY(st_row_set_add_set(set, varied, NULL));
     PF_TRY(st_row_set_remove_set(set, varied, NULL));
     PF_TRY(st_row_set_add_set(set, varied, NULL));
     PF_TRY(st_row_set_pack(set, NULL));

@@ -57,7 +57,7 @@ class Layers(unittest.TestCase):
             ("lib/graph.c", "host/host.h"),
             ("store/graph/open.c", "store/state/state.h"),
             ("adapters/load/load.c", "adapters/merge/merge.h"),
-            ("adapters/common/mutate_job.h", "adapters/mutate/mutate.h"),
+            ("adapters/common/deletes.h", "adapters/mutate/mutate.h"),
         ):
             self.assertFalse(may_use(user, used), (user, used))
 

@@ -3,7 +3,7 @@
  *
  * A tuple may be taken that another object of the file gives up, by deletion or by another value: so two may swap.
  */
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
 
@@ -215,9 +215,10 @@ static sluice_status check_unique(mut_job *job, mut_type *type, const st_unique 
         if (sets_tuple(&all, object))
             PF_GOTO(status, done, add_tuple(&all, object, object->values, err));
     }
-    qsort(all.by_row, all.by_row_count, sizeof(*all.by_row), by_row);
-    if (all.count > 0)
+    if (all.count > 0) {
+        qsort(all.by_row, all.by_row_count, sizeof(*all.by_row), by_row);
         status = judge(&all, err);
+    }
 done:
     end(&all);
     return status;
@@ -247,13 +248,6 @@ sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *un
 done:
     end(&all);
     return status;
-}
-
-void mut_settle(mut_job *job)
-{
-    for (uint32_t i = 0; i < job->type_count; i++)
-        for (uint32_t k = 0; k < job->types[i].object_count; k++)
-            settle(job, job->types[i].objects[k]);
 }
 
 sluice_status mut_check(mut_job *job, sluice_error *err)

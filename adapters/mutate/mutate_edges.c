@@ -9,7 +9,7 @@
  * many nodes. An edge that a later record names gets its object then, already deleted.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
 

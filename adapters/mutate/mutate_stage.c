@@ -6,7 +6,8 @@
  * them is too large for that, all are staged like those of a load, and the write arms.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/common/mutate_job.h"
+#include "adapters/common/record_limits.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
@@ -18,10 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define ATTACHED_ROWS  2048u                       /* of one edit, before its size is tried */
-#define ATTACHED_BYTES (ST_ATTACHED_EDIT_MAX / 2)  /* of the rows of one edit; the other half is the edit's */
-#define ATTACHED_ALL   (4u * ST_ATTACHED_EDIT_MAX) /* of all rows of a record */
 
 typedef struct table_edit {
     mut_job *job;
@@ -72,10 +69,9 @@ static sluice_status gather(table_edit *table, sluice_error *err)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < type->object_count; i++) {
         mut_object *object = type->objects[i];
-        bool comes = object->exists && !object->existed;
-        if (comes && !object->keeps_id)
+        if (object->exists && !object->existed)
             table->inserted[table->inserted_count++] = object;
-        if (object->changed || (comes && object->keeps_id))
+        if (object->changed)
             table->changed[table->changed_count++] = object;
         if (object->changed || (object->existed && !object->exists))
             table->gone[table->gone_count++] = object->row_id;
@@ -159,8 +155,6 @@ static sluice_status attach_rows(table_edit *table, uint32_t count, const row_co
     mut_job *job = table->job;
     const st_view *base = st_snapshot_view(job->write->base);
     char id[PF_ID_TEXT];
-    const pf_sha256 *schema =
-        job->schema == base->schema ? &base->schema_identity : NULL; /* a merge may have its own */
     pf_id_text(&job->write->delta.commit.id, id);
     (void)PF_JOIN(add->fragment.name, sizeof(add->fragment.name), id, "-", PF_DECIMAL(job->staged++), ".arrow");
     add->fragment.rows = count;
@@ -172,8 +166,8 @@ static sluice_status attach_rows(table_edit *table, uint32_t count, const row_co
     }
     if (job->write->row_records)
         return st_row_block_encode(from->specs, from->views, from->count, &add->fragment, err);
-    return st_workspace_encode(job->graph, schema, table->type->def->table, from->specs, from->views, from->count,
-                               &add->fragment, err);
+    return st_workspace_encode(job->graph, &base->schema_identity, table->type->def->table, from->specs, from->views,
+                               from->count, &add->fragment, err);
 }
 
 static sluice_status attach(table_edit *table, mut_object *const *objects, uint32_t count, bool ids, sluice_error *err)
@@ -191,21 +185,9 @@ done:
     return status;
 }
 
-/* SLUICE_NO_ATTACH=1 in builds with failpoints: everything is staged (everything-off runs). */
-static bool attaching_is_off(void)
-{
-#if SLUICE_FAILPOINTS
-    const char *text = getenv("SLUICE_NO_ATTACH");
-    return text && strcmp(text, "1") == 0;
-#else
-    return false;
-#endif
-}
-
 static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fits, sluice_error *err)
 {
-    *ret_fits = !attaching_is_off() && table->inserted_count + table->changed_count <= ATTACHED_ROWS &&
-                table->gone_count <= ST_LISTED_ROWS_MAX;
+    *ret_fits = ad_may_attach(table->inserted_count + table->changed_count, table->gone_count);
     if (!*ret_fits)
         return SLUICE_OK;
     table->edit.adds = calloc(2, sizeof(*table->edit.adds));
@@ -217,7 +199,7 @@ static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fi
     for (uint32_t i = 0; i < table->edit.add_count; i++)
         own += table->edit.adds[i].fragment.bytes;
     *bytes += own;
-    *ret_fits = own <= ATTACHED_BYTES && *bytes <= ATTACHED_ALL;
+    *ret_fits = ad_fits_record(own, *bytes);
     return SLUICE_OK;
 }
 
@@ -299,28 +281,12 @@ static sluice_status stage_gone(table_edit *table, sluice_error *err)
     return ad_edit_delete(st_graph_volume(table->job->graph), name, type->deleted_ids, &table->edit, err);
 }
 
-/* Starts the edit with the adopted fragments, and room for two more. */
-static sluice_status begin_edit(table_edit *table, sluice_error *err)
-{
-    const mut_type *type = table->type;
-    char stem[64];
-    st_edit_free(&table->edit);
-    table->edit = (st_edit){.table = type->def->table};
-    stem_of(table, stem);
-    if (type->adopted.count > 0)
-        PF_TRY(st_edit_adopt(table->job->graph, type->def->table, &type->adopted, stem, &table->edit, err));
-    table->edit.replace = false;
-    st_edit_add *adds = reallocarray(table->edit.adds, table->edit.add_count + 2, sizeof(*adds));
-    if (!adds)
-        return pf_fail_memory(err);
-    memset(adds + table->edit.add_count, 0, 2 * sizeof(*adds));
-    table->edit.adds = adds;
-    return SLUICE_OK;
-}
-
 static sluice_status stage_all(table_edit *table, sluice_error *err)
 {
-    PF_TRY(begin_edit(table, err));
+    st_edit_free(&table->edit);
+    table->edit = (st_edit){.table = table->type->def->table, .adds = calloc(2, sizeof(st_edit_add))};
+    if (!table->edit.adds)
+        return pf_fail_memory(err);
     PF_TRY(stage(table, table->inserted, table->inserted_count, false, err));
     PF_TRY(stage(table, table->changed, table->changed_count, true, err));
     if (table->inserted_count + table->changed_count > 0) {
@@ -368,7 +334,7 @@ static bool has_effect(const mut_type *type)
     for (uint32_t i = 0; i < type->object_count; i++)
         if (type->objects[i]->exists != type->objects[i]->existed || type->objects[i]->changed)
             return true;
-    return type->adopted.count > 0 || st_row_set_count(type->deleted_ids) > 0;
+    return st_row_set_count(type->deleted_ids) > 0;
 }
 
 sluice_status mut_add_edits(mut_job *job, sluice_error *err)

@@ -5,7 +5,7 @@
  * Values lie in one pool of columns per type; an object names rows of it, of each column by itself. Keys lie in columns
  * of their own, in step, so that they can be hashed and compared like those of the base.
  */
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "store/fragment/fragment_format.h"
 #include "store/read/key_pass.h"
@@ -202,16 +202,11 @@ sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err)
     return type->specs ? SLUICE_OK : make_type(job, type, err);
 }
 
-static st_snapshot *mut_rows(const mut_job *job)
-{
-    return job->rows ? job->rows : job->write->base;
-}
-
 sluice_status mut_reader(mut_job *job, mut_type *type, st_table_reader **ret_reader, sluice_error *err)
 {
     PF_TRY(mut_type_need(job, type, err));
     if (!type->reader)
-        PF_TRY(st_table_reader_get(mut_rows(job), type->def->table, &type->reader, err));
+        PF_TRY(st_table_reader_get(job->write->base, type->def->table, &type->reader, err));
     type->probed = true;
     *ret_reader = type->reader;
     return SLUICE_OK;
@@ -326,7 +321,8 @@ static sluice_status load_row(mut_job *job, mut_object *object, uint32_t fragmen
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < type->count; i++)
         object->base[i] = object->values[i] = st_builder_length(type->pool[i]);
-    PF_TRY(st_table_row(mut_rows(job), type->def, type->reader, fragment, position, type->pool, &object->row_id, err));
+    PF_TRY(
+        st_table_row(job->write->base, type->def, type->reader, fragment, position, type->pool, &object->row_id, err));
     object->existed = object->exists = true;
     if (!type->def->edge)
         return SLUICE_OK;
@@ -456,15 +452,6 @@ sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_
         drop_key(type, before);
         return SLUICE_OK;
     }
-    return find_key(job, type, ret_object, err);
-}
-
-sluice_status mut_of_key(mut_job *job, mut_type *type, const st_column *const *key, uint64_t row,
-                         mut_object **ret_object, sluice_error *err)
-{
-    PF_TRY(mut_type_need(job, type, err));
-    for (uint32_t i = 0; i < type->key_members; i++)
-        PF_TRY(st_append_from(type->keys[i], key[i], row, err));
     return find_key(job, type, ret_object, err);
 }
 

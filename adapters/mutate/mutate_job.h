@@ -13,8 +13,8 @@
  *
  * A plan makes its model anew from the text, so nothing of an earlier base is left in it.
  */
-#ifndef ADAPTERS_COMMON_MUTATE_JOB_H
-#define ADAPTERS_COMMON_MUTATE_JOB_H
+#ifndef ADAPTERS_MUTATE_MUTATE_JOB_H
+#define ADAPTERS_MUTATE_MUTATE_JOB_H
 
 #include "coord/write.h"
 #include "store/format/tree.h"
@@ -57,8 +57,6 @@ struct mut_object {
     uint64_t count;              /* of a node: edges in one direction, while cardinality is checked */
     uint32_t stamp;              /* which check `count` belongs to */
     bool changed;                /* net: existed, exists, and some value differs */
-    bool keeps_id;               /* comes to be under the row id that it has elsewhere (merge) */
-    bool merged;                 /* its sides have been compared (merge) */
 };
 
 struct mut_type {
@@ -86,7 +84,6 @@ struct mut_type {
     /* Changes that have no objects: */
     st_row_set *detached;    /* places of edges that were deleted with a node, unless `loaded`; NULL: none */
     st_row_set *deleted_ids; /* NULL: none */
-    st_table_list adopted;   /* borrowed: fragments of another branch to list (merge) */
 };
 
 typedef struct mut_job {
@@ -96,8 +93,6 @@ typedef struct mut_job {
     st_watch watch;
     /* of one plan */
     co_write *write;
-    st_snapshot
-        *rows; /* the base, or the base under the schema below where the write changes it (merge); NULL: the base */
     const st_schema *schema;
     struct mut_model *model; /* owns `types` */
     mut_type *types;
@@ -111,10 +106,7 @@ typedef struct mut_job {
     uint64_t inserted, updated, deleted, skipped;
     uint64_t detached; /* edges of the base that were met for that */
     uint64_t staged;   /* numbers of staged names used */
-    bool stages;       /* nothing is attached, because the write arms (merge) */
-    /* Set: faults are told here, all of them, and none ends the plan (merge). */
-    void (*on_fault)(void *context, uint32_t record, sluice_status code, const char *text);
-    void *fault_context;
+    bool stages;       /* nothing is attached, because edges were deleted without objects */
 } mut_job;
 
 /* Notes a fault of a record; the least by record is kept. */
@@ -164,9 +156,6 @@ sluice_status mut_new(mut_job *job, mut_type *type, mut_object **ret_object, slu
 /* The object behind a row of the base. */
 sluice_status mut_of_row(mut_job *job, mut_type *type, uint32_t fragment, uint64_t position, mut_object **ret_object,
                          sluice_error *err);
-/* The object of a key that stands in row `row` of these columns (one of row ids where the type has no key). */
-sluice_status mut_of_key(mut_job *job, mut_type *type, const st_column *const *key, uint64_t row,
-                         mut_object **ret_object, sluice_error *err);
 /* The node that row `row` of an end's column names. */
 sluice_status mut_of_end(mut_job *job, mut_type *node, const st_column *column, uint64_t row, mut_object **ret_object,
                          sluice_error *err);
@@ -188,8 +177,6 @@ bool mut_is_detached(const mut_type *type, uint32_t fragment, uint64_t position)
 sluice_status mut_settle_detached(mut_job *job, sluice_error *err);
 sluice_status mut_check_ends(mut_job *job, sluice_error *err);
 sluice_status mut_check(mut_job *job, sluice_error *err);
-/* Without the rules: what has changed, and how much. */
-void mut_settle(mut_job *job);
 
 /* The hashes of tuples without nulls that objects have come to hold, or (`freed`) have given up. Malloc'd. */
 sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *unique, bool freed, uint64_t **ret_hashes,

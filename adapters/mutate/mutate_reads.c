@@ -14,12 +14,11 @@
  * everything.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/common/mutate_job.h"
+#include "adapters/common/record_limits.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define LISTED_MAX 65536u
 
 typedef bool pick_fn(const mut_object *object, uint32_t column);
 
@@ -52,7 +51,7 @@ static int by_value(const void *a, const void *b)
 static st_change make_set(list *from, uint64_t table, st_space space)
 {
     st_change set = {.table = table, .space = space};
-    if (from->count > LISTED_MAX) {
+    if (from->count > AD_LISTED_MAX) {
         set.whole = true;
         free(from->hashes);
     } else {
@@ -263,7 +262,7 @@ sluice_status mut_add_sets(mut_job *job, sluice_error *err)
         if (type->object_count > 0)
             PF_TRY(add_type(job, type, err));
         if (type->detached)
-            PF_TRY(ad_declare_deletes(job->write, type->reader, type->detached, LISTED_MAX, err));
+            PF_TRY(ad_declare_deletes(job->write, type->reader, type->detached, AD_LISTED_MAX, err));
     }
     return SLUICE_OK;
 }

@@ -4,7 +4,7 @@
  * Numbers go by their text, so all 64 bits count; a JSON string stands for any type whose text form it is (dates,
  * bytes, NaN), as in files of JSON Lines. Whether null may be, and what a check says, is looked at on the net effect.
  */
-#include "adapters/common/mutate_job.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "store/schema/nearest.h"
 #include "store/schema/value.h"
@@ -22,10 +22,6 @@ void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fm
     va_start(arguments, fmt);
     (void)vsnprintf(text, sizeof text, fmt, arguments);
     va_end(arguments);
-    if (job->on_fault) {
-        job->on_fault(job->fault_context, record, code, text);
-        return;
-    }
     wk_fault_set(&fault, code, "%s", text);
     fault.record = record;
     fault.line = job->lines[record];
