@@ -22,7 +22,7 @@ sluice_status op_pool_workers(const op_call *call, uint64_t amount, uint64_t eac
     each = getenv("SLUICE_TEST_BULK") ? 1 : each;
 #endif
     *ret_workers = 1;
-    if (!call->owns_process || call->hosted || amount / each < 2)
+    if (!call->owns_process || amount / each < 2)
         return SLUICE_OK;
     PF_TRY(co_pool_workers((unsigned)op_number(call, "workers"), &allowed, &asked, err));
     allowed = allowed < co_memory_workers(memory) ? allowed : co_memory_workers(memory);
@@ -101,7 +101,8 @@ sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err)
                           .close = leave,
                           .task = run_task,
                           .conduct = lead};
-    co_pool_options options = {.progress_context = &job, .progress = show_progress};
+    co_pool_options options = {
+        .stopped_seconds = call->stopped_seconds, .progress_context = &job, .progress = show_progress};
     if (call->snapshot) {
         const st_view *view = st_snapshot_view(call->snapshot);
         job.place = (st_reach){view->incarnation, view->generation, view->index};

@@ -28,6 +28,11 @@ pf_charge pf_allowance_charge(const char *path)
     return PF_CHARGE_COUNTED;
 }
 
+bool pf_allowance_has_room(uint64_t bytes)
+{
+    return !allowance.used || __atomic_load_n(allowance.used, __ATOMIC_RELAXED) + bytes <= allowance.limit;
+}
+
 sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err)
 {
     if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||

@@ -3,6 +3,7 @@
  * SIGBUS later. In builds with failpoints, SLUICE_TEST_BULK spills every block that may.
  */
 #include "platform/spill.h"
+#include "platform/allowance.h"
 #include "platform/memory.h"
 #include "platform/user_file.h"
 #include <fcntl.h>
@@ -17,11 +18,12 @@ static struct spilled {
     size_t bytes;
 } blocks[BLOCKS_MAX];
 unsigned pf_spilled_blocks;
+static uint64_t spilled_bytes;
 static bool spills;
 
-void pf_spill_allow(void)
+void pf_spill_allow(bool allowed)
 {
-    spills = true;
+    spills = allowed;
 }
 
 /* Asks the kernel, which enforces the bound. */
@@ -41,7 +43,7 @@ void *pf_spill_take(size_t bytes)
     pf_scratch *file = NULL;
     void *data = MAP_FAILED;
     if (!spills || bytes > INT64_MAX || pf_spilled_blocks == BLOCKS_MAX || heap_has_room(bytes) ||
-        pf_scratch_open(&file, NULL) != SLUICE_OK)
+        !pf_allowance_has_room(spilled_bytes + bytes) || pf_scratch_open(&file, NULL) != SLUICE_OK)
         return NULL;
     if (posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
         data = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(file), 0);
@@ -49,6 +51,7 @@ void *pf_spill_take(size_t bytes)
     if (data == MAP_FAILED)
         return NULL;
     blocks[pf_spilled_blocks++] = (struct spilled){data, bytes};
+    spilled_bytes += bytes;
     return data;
 }
 
@@ -72,6 +75,7 @@ bool pf_spill_free(void *block)
     if (!found)
         return false;
     (void)munmap(found->data, found->bytes);
+    spilled_bytes -= found->bytes;
     *found = blocks[--pf_spilled_blocks];
     return true;
 }

@@ -3,6 +3,7 @@
  * temporary files, which the kernel pages in and out. It is for jobs whose data is small as a rule, and is accessed at
  * random. Callers use malloc and free as always.
  *
+ * Together they must fit into the process's disk allowance (allowance.h).
  * Only a process of one thread that does not fork may allow it.
  */
 #ifndef PLATFORM_SPILL_H
@@ -15,7 +16,7 @@
 
 #define PF_SPILL_HINT "increase --memory, or make room for temporary files in TMPDIR (default /var/tmp)"
 
-void pf_spill_allow(void); /* for the rest of the process */
+void pf_spill_allow(bool allowed); /* blocks that have spilled stay valid in any case */
 
 /* For allocation.c. */
 extern unsigned pf_spilled_blocks;

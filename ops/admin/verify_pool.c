@@ -110,7 +110,7 @@ sluice_status op_verify_in_pool(op_call *call, op_work objects, bool *ret_intact
     finding found[2 * OP_READ_WORKERS_MAX];
     op_pool pool = {.run = check_share, .results = found, .result_size = sizeof *found, .work = objects};
     *ret_intact = false;
-    if (!call->owns_process || call->hosted)
+    if (!call->owns_process)
         return SLUICE_OK;
     PF_TRY(op_open(call, PF_READ, err));
     PF_TRY(op_pool_workers(call, stored_bytes(call->graph), WORKER_BYTES, &pool.workers, err));

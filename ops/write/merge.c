@@ -91,14 +91,11 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     co_merge_result result = {0};
     wk_executor executor = op_executor(call);
     PF_TRY(op_limit_memory(call, err));
-    if (call->owns_process && !call->hosted) /* no quota would count the temporary files */
-        pf_spill_allow();
+    if (call->owns_process) /* for decompressed columns, and for runs that must be rebuilt */
+        pf_spill_allow(true);
     PF_TRY(op_open(call, PF_WRITE, err));
-    sluice_status status = op_hint_at_memory(
-        co_merge(call->graph, &options, &executor, &result, err),
-        call->hosted ? "rows that both sides changed are compared in memory: increase --memory, or merge more often"
-                     : PF_SPILL_HINT,
-        err);
+    sluice_status status =
+        op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);
     if (status == SLUICE_MERGE_CONFLICT)
         status = report_conflicts(call, &result, err);
     else if (status == SLUICE_OK)

@@ -48,9 +48,12 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     co_mutate_result result = {0};
     if (!file && !text->given)
         return pf_fail(err, SLUICE_USAGE, "mutate needs \"file\" or \"text\"");
-    if (call->owns_process && !call->hosted && op_given(call, "memory")) { /* a host's runner outlives the call */
+    /* A host gives every job a limit, which a small mutation need not attend to. */
+    bool spills = call->owns_process &&
+                  (call->hosted ? !text->given || text->number >= PF_SPILL_LEAST : op_given(call, "memory"));
+    if (spills) {
         PF_TRY(op_limit_memory(call, err));
-        pf_spill_allow();
+        pf_spill_allow(true);
     }
     if (!call->owns_process) /* co_mutate handles signals when it opens the graph itself */
         PF_TRY(op_open(call, PF_WRITE, err));
@@ -68,11 +71,9 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
                                  .if_head = op_arg(call, "if-head")->id,
                                  .message = op_text(call, "message")};
     sluice_status status = co_mutate(&options, &result, err);
-    PF_TRY(op_hint_at_memory(status,
-                             call->hosted
-                                 ? "a host holds a mutation's rows in memory: load them with --mode upsert or delete"
-                                 : PF_SPILL_HINT,
-                             err));
+    if (spills) /* a host's runner outlives the call */
+        pf_spill_allow(false);
+    PF_TRY(op_hint_at_memory(status, PF_SPILL_HINT, err));
     call->receipt = result.receipt;
     call->receipt.inserted = result.inserted;
     call->receipt.updated = result.updated;

@@ -1,47 +1,68 @@
 #!/usr/bin/env python3
-"""--memory of hosted commands bounds their own process: a merge that needs more is refused and changes nothing, and the supervisor goes on."""
+"""Batch jobs on a host keep to the graph's memory, use its workers, and outlive their deaths."""
+
+import json
 
 from serve.serving import ServeTest
 from support.program import main
 
-ROWS = 120_000
+ROWS = 100_000
+SCHEMA = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "u": "string?", "v": "string?"}}},
+    "edges": {"E": {"from": "P", "to": "P"}},
+}
 
 
 class HostedMemory(ServeTest):
-    def test_a_hosted_merge_and_diff_keep_to_their_memory(self):
+    def fill(self, rows):
+        """The branches b and main have changed different properties of every node."""
+        self.init(SCHEMA)
+        self.write("e.csv", "from,to\n" + "".join("%d,%d\n" % (i, i // 2) for i in range(rows)))
+        for name, column, value in ("old", "u", "old"), ("u", "u", "u" * 20), ("v", "v", "v" * 20):
+            self.write(name + ".csv", "id,%s\n" % column + "".join("%d,%s\n" % (i, value) for i in range(rows)))
+        self.done("load", "G", "P=old.csv", "E=e.csv")
+        self.done("load", "G", "P=v.csv", "--mode", "upsert", "--branch", "b", "--create-branch")
+        self.done("load", "G", "P=u.csv", "--mode", "upsert")
+        delete = '{"op": "delete", "node": "P", "key": %d, "detach": true}\n'
+        self.write("gone.jsonl", "".join(delete % i for i in range(1, rows)))
+
+    def submit(self, command, *words):
+        connection = self.connect()
+        answer = connection.ask("submit", graph="G", command=command, words=["G", *words, "--json"])["result"]
+        connection.close()
+        return answer
+
+    def test_jobs_keep_to_their_memory(self):
         if self.sanitized():
             self.skipTest("the sanitizers' own memory is far beyond any bound")
-        self.graphs("G")
-        self.write("first.csv", "id,v\n0,a\n1,b\n")
-        self.write("many.csv", "id,v\n" + "".join("%d,%s\n" % (i, "n" * 40) for i in range(10, 10 + ROWS)))
-        self.done("load", "G", "P=first.csv")
-        self.done("branch", "create", "G", "b")
-        self.done("branch", "create", "G", "same")
-        self.done("load", "G", "P=many.csv", "--branch", "b")
-        self.done("load", "G", "P=many.csv", "--branch", "same")  # the same keys on both sides: row by row
-        for branch, key in (("b", 0), ("same", 1)):
-            self.write("m.jsonl", {"op": "update", "node": "P", "key": key, "set": {"v": branch}})
-            self.done("mutate", "G", "m.jsonl", "--branch", branch)
-        before = self.done("log", "G", "--branch", "same", "--json").out
-        self.configure("G")
+        self.fill(ROWS)
+        self.configure({"path": "G", "memory": "256M"})
         self.serve()
-        merge = ("merge", "G", "b", "--into", "same", "--json")
-        said = self.say(self.start(*merge, "--memory", "16M"))
-        self.assertEqual((said.code, said.error["code"], said.error["committed"]), (10, "RESOURCE_LIMIT", False), said.err)
-        self.assertIn("--memory", said.err)
-        self.assertEqual(self.say(self.start("log", "G", "--branch", "same", "--json")).out, before)
-        connection = self.connect()
-        words = ["G", "main", "b", "--json", "--memory", "24M"]
-        answer = connection.ask("submit", graph="G", command="diff", words=words)["result"]
-        self.assertEqual(answer["exit"], 0, answer["stderr"])
-        self.assertIn('"inserted":%d,"updated":1' % ROWS, answer["stdout"])
-        starved = connection.ask("submit", graph="G", command="diff", words=words[:-1] + ["1M"])["result"]
+        little = ("--json", "--memory", "24M")
+        self.assertIn('"updated":%d' % ROWS, self.submit("diff", "main", "b", *little[1:])["stdout"])
+        starved = self.submit("diff", "main", "b", "--memory", "1M")
         self.assertEqual((starved["exit"], starved["reason"]), (2, "--memory must be at least 8M"))
-        connection.close()
-        self.assertEqual(self.say(self.start(*merge)).document["outcome"], "merged")
+        self.assertEqual(self.say(self.start("merge", "G", "b", *little)).document["updated"], ROWS)
+        self.assertEqual(self.say(self.start("get", "G", "P", "7", "--json")).document["v"], "v" * 20)
+        self.assertEqual(self.say(self.start("mutate", "G", "gone.jsonl", *little)).document["deleted"], 2 * ROWS - 2)
+        self.assertEqual({"diff", "merge", "mutate"} - {job["command"] for job in self.jobs()}, set())
         self.end()
-        self.assertEqual(self.done("count", "G", "P", "--branch", "same").out, "%d\n" % (ROWS + 2))
         self.clean()
+
+    def test_killed_workers_and_runners_lose_nothing(self):
+        self.fill(2000)
+        order = ("P", "--order-by", "key")
+        expected = self.done("scan", "G", *order, "--json").out
+        self.configure("G")
+        rules = "worker.before_done=kill@1,load.before_fragment=kill@1"
+        trace = self.path(self.write("G/trace", ""))  # where a confined runner can write
+        self.serve(env={"SLUICE_TEST_BULK": "1", "SLUICE_FAILPOINT": rules, "SLUICE_FAILPOINT_TRACE": trace})
+        self.assertEqual(self.submit("scan", *order)["stdout"], expected)
+        self.assertTrue(json.loads(self.submit("verify")["stdout"])["ok"])
+        self.assertEqual(json.loads(self.submit("merge", "b")["stdout"])["updated"], 2000)
+        self.end()
+        kills = [line.split()[0] for line in self.read("G/trace").splitlines() if line.endswith(" kill")]
+        self.assertEqual(kills, ["worker.before_done", "worker.before_done", "load.before_fragment"])
 
 
 if __name__ == "__main__":

@@ -104,7 +104,7 @@ class Limits(ServeTest):
         if self.sanitized():
             self.skipTest("the sanitizers' own memory is far beyond any bound")
         self.graphs("G")
-        self.configure({"path": "G", "memory": "64M"})
+        self.configure({"path": "G", "memory": "64M", "quota": "16M"})  # which leaves too little room to spill
         self.serve()
         failed = self.say(self.mutate("".join('{"op": "insert", "node": "P", "set": {"id": %d, "v": "%s"}}\n' % (key, "x" * 200)
                                               for key in range(300000))))
