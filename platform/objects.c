@@ -50,19 +50,6 @@ sluice_status pf_object_write(const pf_object_request *request, uint64_t offset,
     return pf_buffer_append(request->buffer, bytes, length, err);
 }
 
-static void count_try(pf_object_counts *counts, const pf_object_try *attempt)
-{
-    const pf_object_request *request = attempt->request;
-    bool done = attempt->reply == PF_REPLY_DONE;
-    counts->retries += attempt->failures > 0;
-    counts->gets += request->verb == PF_OBJECT_GET;
-    counts->heads += request->verb == PF_OBJECT_HEAD;
-    counts->puts += request->verb == PF_OBJECT_PUT;
-    counts->deletes += request->verb == PF_OBJECT_DELETE;
-    counts->bytes_received += done && request->verb == PF_OBJECT_GET ? request->size : 0;
-    counts->bytes_sent += done && request->verb == PF_OBJECT_PUT ? request->length : 0;
-}
-
 /* The outcome if this was the request's last try. */
 static pf_object_outcome outcome_of(const pf_object_try *attempt)
 {
@@ -87,8 +74,7 @@ static unsigned settle_round(pf_objects *objects, pf_object_try *tries, size_t *
     unsigned worst = 0;
     for (size_t i = 0; i < *count; i++) {
         pf_object_try attempt = tries[i];
-        if (attempt.reply != PF_REPLY_NONE)
-            count_try(&objects->counts, &attempt);
+        objects->retries += attempt.reply != PF_REPLY_NONE && attempt.failures > 0;
         attempt.in_doubt |= attempt.reply == PF_REPLY_LOST;
         attempt.failures += pf_reply_is_transient(attempt.reply);
         attempt.request->outcome = outcome_of(&attempt);
@@ -143,18 +129,6 @@ sluice_status pf_objects_run(pf_objects *objects, pf_object_request *requests, s
     return status;
 }
 
-sluice_status pf_objects_get(pf_objects *objects, const char *key, pf_buffer *ret_bytes, char *ret_etag,
-                             sluice_error *err)
-{
-    pf_object_request request = {.verb = PF_OBJECT_GET, .key = key, .buffer = ret_bytes};
-    PF_TRY(pf_objects_run(objects, &request, 1, err));
-    if (request.outcome != PF_OBJECT_DONE)
-        return pf_fail_private(err, SLUICE_NOT_FOUND, "no such object", "no such object: %s", key);
-    if (ret_etag)
-        memcpy(ret_etag, request.etag, PF_ETAG_BYTES);
-    return SLUICE_OK;
-}
-
 sluice_status pf_objects_put(pf_objects *objects, const char *key, const void *bytes, size_t length, sluice_error *err)
 {
     pf_object_request request = {.verb = PF_OBJECT_PUT, .key = key, .bytes = bytes, .length = length};
@@ -176,8 +150,7 @@ sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object
     do {
         sluice_error failure;
         pf_fail(&failure, SLUICE_IO, "the object store did not answer");
-        objects->counts.lists++;
-        objects->counts.retries += failures > 0;
+        objects->retries += failures > 0;
         status = objects->methods->list(objects, prefix, &page, &failure);
         failures = pf_reply_is_transient(page.reply) ? failures + 1 : 0;
         if (status != SLUICE_OK || !pf_objects_may_retry(objects, failures)) {
@@ -191,9 +164,9 @@ sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object
     return status;
 }
 
-const pf_object_counts *pf_objects_counts(const pf_objects *objects)
+uint64_t pf_objects_retries(const pf_objects *objects)
 {
-    return &objects->counts;
+    return objects->retries;
 }
 
 void pf_objects_while_waiting(pf_objects *objects, pf_objects_waiting_fn *proceed, void *context)

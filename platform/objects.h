@@ -1,6 +1,6 @@
 /*
  * The objects port: named, immutable byte strings below one prefix of an object store. The S3 backend (s3.h) and the
- * simulated store of the tests implement objects_impl.h; retries, counts and paging are here, for both.
+ * simulated store of the tests implement objects_impl.h; retries and paging are here, for both.
  *
  * Keys are relative to the prefix. A stored object is durable, complete and visible to every later GET and listing.
  *
@@ -60,9 +60,7 @@ typedef struct pf_object_request {
  * file or stream. After an error some requests may have run; each outcome is still set. */
 sluice_status pf_objects_run(pf_objects *objects, pf_object_request *requests, size_t count, sluice_error *err);
 
-/* Single requests. A missing object is NOT_FOUND for get. `ret_etag` may be NULL. */
-sluice_status pf_objects_get(pf_objects *objects, const char *key, pf_buffer *ret_bytes, char *ret_etag,
-                             sluice_error *err);
+/* Single requests. */
 sluice_status pf_objects_put(pf_objects *objects, const char *key, const void *bytes, size_t length, sluice_error *err);
 sluice_status pf_objects_delete(pf_objects *objects, const char *key, sluice_error *err);
 
@@ -79,12 +77,8 @@ typedef sluice_status pf_object_fn(void *context, const pf_object_entry *entry, 
 sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object_fn *each, void *context,
                               sluice_error *err);
 
-/* What this handle sent. Every try counts, as it does on a bill; `retries` are included in the other counts. */
-typedef struct pf_object_counts {
-    uint64_t gets, heads, puts, deletes, lists, retries;
-    uint64_t bytes_received, bytes_sent; /* of objects */
-} pf_object_counts;
-const pf_object_counts *pf_objects_counts(const pf_objects *objects);
+/* How many requests this handle has sent again. For tests. */
+uint64_t pf_objects_retries(const pf_objects *objects);
 
 /* `proceed` is called at least once a second while a call waits, and must not use this handle. Its error ends the call. */
 typedef sluice_status pf_objects_waiting_fn(void *context, sluice_error *err);

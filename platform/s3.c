@@ -71,7 +71,6 @@ static sluice_status send_parts(upload *own, sluice_error *err)
         own->calls[i] =
             (pf_s3_call){.method = "PUT", .query = own->queries[i], .request = &own->parts[i], .body_offset = i * size};
     }
-    own->s3->port.counts.puts += count + 1; /* the port counts one more */
     return perform_all(own->s3, own->calls, count, err);
 }
 
@@ -111,7 +110,6 @@ static void abort_upload(upload *own)
     pf_object_request request = {.verb = PF_OBJECT_DELETE, .key = own->request->key};
     pf_s3_call call = {.method = "DELETE", .query = (const char *)own->query.data, .request = &request};
     sluice_error ignored;
-    own->s3->port.counts.deletes++;
     (void)pf_s3_perform(own->s3, &call, 1, &ignored);
     pf_buffer_free(&call.response);
 }
