@@ -1,4 +1,5 @@
 #include "lib/call.h"
+#include "platform/interruption.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,19 +7,36 @@
 
 #define REQUEST_NODES_MAX (UINT32_C(1) << 20)
 
+static bool is_traversal(const op_call *call)
+{
+    return call->op == &op_path_def || call->op == &op_neighbors_def;
+}
+
+/* Waits for an object store poll the callback too. Not that of a traversal with shared streams, which would let them
+ * use the store in the middle of a request. */
+static sluice_status run_cancellable(const sluice_graph *graph, op_call *call, sluice_error *err)
+{
+    const bool polls = !graph || !graph->guard.sharer || !is_traversal(call);
+    const pf_cancel_source outer =
+        pf_interruption_of_thread((pf_cancel_source){polls ? call->cancelled : NULL, call->context});
+    sluice_status status = op_run(call, err);
+    (void)pf_interruption_of_thread(outer);
+    return status;
+}
+
 sluice_status lib_run(sluice_graph *graph, op_call *call, sluice_error *err)
 {
     call->actor = call->actor ? call->actor : LIB_ACTOR;
     if (!graph) {
         pf_preflight_without_children();
-        return op_run(call, err);
+        return run_cancellable(NULL, call, err);
     }
     PF_TRY(lib_check(graph, err));
     LIB_GUARD(entered, &graph->guard, call->op->traits & OP_WRITES, err);
     call->graph = graph->graph;
     call->path = graph->path;
     call->epoch = graph->epoch;
-    return op_run(call, err);
+    return run_cancellable(graph, call, err);
 }
 
 /* ---- inputs ---- */
@@ -174,7 +192,7 @@ static sluice_status run_request(sluice_graph *graph, op_call *call, const char 
     if (options->snapshot && options->snapshot->graph != graph)
         return pf_fail(err, SLUICE_USAGE, "the snapshot belongs to another graph handle");
     PF_GOTO(status, done, decode_request(call, operation, request, &tree, err));
-    if (graph && options->cancelled && (call->op == &op_path_def || call->op == &op_neighbors_def)) {
+    if (graph && options->cancelled && is_traversal(call)) {
         result->guard = &graph->guard;
         call->context = result;
         call->cancelled = poll_traversal;

@@ -3,6 +3,7 @@
 
 static bool (*source)(void *context);
 static void *source_context;
+static _Thread_local pf_cancel_source of_thread;
 
 void pf_interruption_source(bool (*is_interrupted)(void *context), void *context)
 {
@@ -10,7 +11,14 @@ void pf_interruption_source(bool (*is_interrupted)(void *context), void *context
     source_context = context;
 }
 
+pf_cancel_source pf_interruption_of_thread(pf_cancel_source cancel)
+{
+    const pf_cancel_source previous = of_thread;
+    of_thread = cancel;
+    return previous;
+}
+
 bool pf_is_interrupted(void)
 {
-    return source && source(source_context);
+    return (source && source(source_context)) || (of_thread.cancelled && of_thread.cancelled(of_thread.context));
 }

@@ -2,7 +2,9 @@
 
 import os
 import shutil
+import signal
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
@@ -98,6 +100,22 @@ class Handles(GraphTest):
         self.proxy.requests.clear()
         graph.sql("select max(id) from P")
         self.assertEqual({request.key for request in self.proxy.requests}, {"g/ROOT"})
+
+    def test_an_interrupt_ends_the_wait_for_a_silent_store(self):
+        graph, released = self.open(), threading.Event()
+
+        def interrupt_and_stay_silent(request):
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+            if not released.wait(30):  # well below the time after which the client gives up by itself
+                self.proxy.rule = None
+
+        self.proxy.rule = interrupt_and_stay_silent
+        self.addCleanup(released.set)
+        with self.assertRaises(KeyboardInterrupt):
+            graph.mutate([insert(1)])
+        self.assertIsNotNone(self.proxy.rule, "it has waited for the answer")
+        self.proxy.rule = None
+        self.assertEqual(graph.mutate([insert(1)]).inserted, 1)
 
     def test_a_replaced_graph_fences_its_handles(self):
         graph = self.open()
