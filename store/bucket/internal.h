@@ -119,6 +119,12 @@ static inline bk_volume *bk_of(pf_volume *volume)
     return (bk_volume *)volume;
 }
 
+/* ---- volume.c ---- */
+
+/* After an interrupt the store has a second to answer, so that a commit or cleanup under way normally completes.
+ * `context` is an int64_t that begins as 0. */
+sluice_status bk_keep_waiting(void *context, sluice_error *err);
+
 /* ---- tree.c ---- */
 
 /* The first node whose path is not less than `path`. */

@@ -5,9 +5,11 @@
  * shows that what follows it is ours. It also serves to test the conditional headers, on which every commit relies.
  */
 #include "platform/failpoint.h"
+#include "platform/s3.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define CLAIM     "CLAIM"
@@ -66,4 +68,35 @@ sluice_status st_bucket_prepare(pf_volume *volume, sluice_error *err)
     PF_TRY(put_claim(objects, &second, err));
     PF_TRY(expect_refusal(objects, "If-None-Match", &(pf_object_request){.if_absent = true}, err));
     return expect_refusal(objects, "If-Match", &(pf_object_request){.if_match = first.etag}, err);
+}
+
+static sluice_status holds_graph(const char *url, bool *ret_holds, sluice_error *err)
+{
+    pf_object_request heads[] = {{.verb = PF_OBJECT_HEAD, .key = CLAIM},
+                                 {.verb = PF_OBJECT_HEAD, .key = ST_BUCKET_ROOT}};
+    pf_objects *objects = NULL;
+
+    PF_TRY(pf_s3_open(url, &objects, err));
+    pf_objects_while_waiting(objects, bk_keep_waiting, &(int64_t){0});
+    sluice_status status = pf_objects_run(objects, heads, sizeof heads / sizeof *heads, err);
+    pf_objects_close(objects);
+    *ret_holds = heads[0].outcome == PF_OBJECT_DONE && heads[1].outcome == PF_OBJECT_DONE;
+    if (status != SLUICE_PERMISSION)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+sluice_status st_bucket_is_nested(const char *url, bool *ret_nested, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+
+    *ret_nested = false;
+    for (const char *slash = strchr(url + strlen("s3://"), '/');
+         slash && slash[strspn(slash, "/")] && !*ret_nested && status == SLUICE_OK; slash = strchr(slash + 1, '/')) {
+        char *outer = strndup(url, (size_t)(slash - url));
+        status = outer ? holds_graph(outer, ret_nested, err) : pf_fail_memory(err);
+        free(outer);
+    }
+    return status;
 }

@@ -515,16 +515,15 @@ void st_bucket_share(pf_volume *volume)
     bk_of(volume)->owners++;
 }
 
-/* After an interrupt the store has a second to answer, so that a commit or cleanup under way normally completes. */
-static sluice_status keep_waiting(void *context, sluice_error *err)
+sluice_status bk_keep_waiting(void *context, sluice_error *err)
 {
-    bk_volume *bucket = context;
+    int64_t *interrupted_ns = context;
 
     if (!pf_is_interrupted())
-        bucket->interrupted_ns = 0;
-    else if (bucket->interrupted_ns == 0)
-        bucket->interrupted_ns = pf_monotonic_ns();
-    else if (pf_monotonic_ns() - bucket->interrupted_ns > GRACE_NS)
+        *interrupted_ns = 0;
+    else if (*interrupted_ns == 0)
+        *interrupted_ns = pf_monotonic_ns();
+    else if (pf_monotonic_ns() - *interrupted_ns > GRACE_NS)
         return pf_fail(err, SLUICE_CANCELLED, "cancelled while waiting for the object store");
     return SLUICE_OK;
 }
@@ -545,7 +544,7 @@ sluice_status st_bucket_open_on(pf_objects *objects, const char *location, pf_vo
                           .objects = objects,
                           .location = strdup(location),
                           .cache_bytes = cache_bytes};
-    pf_objects_while_waiting(objects, keep_waiting, bucket);
+    pf_objects_while_waiting(objects, bk_keep_waiting, &bucket->interrupted_ns);
     PF_GOTO(status, failed, bucket->location ? bk_cache_prepare(bucket, err) : pf_fail_memory(err));
     PF_GOTO(status, failed, bk_pull(bucket, err));
     *ret_volume = &bucket->base;

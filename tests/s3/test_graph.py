@@ -1,14 +1,16 @@
 """Commands on an s3:// graph do what they do in a directory."""
 
+import json
 import os
 import re
 import shutil
 import socket
 import tarfile
+from pathlib import Path
 
 from s3.graphs import SCHEMA, GraphTest, insert
 from support.program import main
-from support.s3 import environment
+from support.s3 import KEY_ID, SECRET, environment
 
 VARYING = re.compile(
     r'[0-9a-f]{8}-[0-9a-f-]{27}|"(time|seconds|memory\w*|cursor|\w+_per_second)": ?("[^"]*"|[\d.e+-]+)'
@@ -163,6 +165,28 @@ class Creating(GraphTest):
         root[-20] ^= 1
         self.server.put(self.bucket, "g/ROOT", bytes(root))
         self.assertIn("ROOT is damaged", self.refused(6, "count", self.graph).err)
+
+
+class Secrets(GraphTest):
+    def test_error_documents_and_stored_objects_name_no_credential_server_or_address(self):
+        token = "sluicetesttoken"
+        proxy = self.use_proxy(lambda request: "ignore-token")
+        self.environment.update(AWS_SESSION_TOKEN=token, AWS_MAX_ATTEMPTS="1")
+        self.load(self.people(0, 10), graph=self.graph)
+        self.done("gc", self.graph)
+        kept = [self.server.get(self.bucket, key) for key in self.objects("")]
+        self.done("backup", self.graph, "copy")  # ROOT's content, uncompressed
+        kept += [
+            path.read_bytes() for top in ("copy", "cache") for path in Path(self.path(top)).rglob("*") if path.is_file()
+        ]
+        for fault in ((403, "SignatureDoesNotMatch"), (503, "SlowDown"), (404, "NoSuchBucket"), "drop-request"):
+            proxy.rule = lambda request, fault=fault: fault
+            result = self.run_program("load", self.graph, self.people(10, 10), "--json")
+            kept.append(json.dumps(result.error).encode())
+            for secret in (KEY_ID, SECRET, token):
+                self.assertNotIn(secret, result.err)
+        for canary in (KEY_ID, SECRET, token, "127.0.0.1", self.bucket):
+            self.assertEqual([content for content in kept if canary.encode() in content], [], canary)
 
 
 class Stored(GraphTest):
