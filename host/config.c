@@ -431,7 +431,9 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     PF_TRY(read_name(parser, object, graph));
     PF_TRY(read_settings(parser, object, graph));
     if (in_bucket && graph->quota)
-        return fault(parser, object, "\"quota\" needs a local directory: set the bucket's own quota instead");
+        return fault(parser, object,
+                     "\"quota\" needs a local directory, because other machines write to a bucket unseen: set the "
+                     "bucket's own quota instead");
     return SLUICE_OK;
 }
 

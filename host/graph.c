@@ -12,6 +12,7 @@
 #include "host/bucket.h"
 #include "host/host.h"
 #include "platform/check.h"
+#include "platform/s3.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -170,6 +171,26 @@ static void evict(host_server *host, uint32_t count)
     }
 }
 
+/* The home of a graph on an object store is in the cache, and its lock and ledger are deleted with that. */
+static bool has_lost_home(const host_graph *graph)
+{
+    return pf_is_s3_url(graph->config.path) && pf_volume_check_identity(graph->volume, NULL) != SLUICE_OK;
+}
+
+/* Running jobs rely on the graph having files, so the old ones stay if this fails. */
+static sluice_status renew_home(host_server *host, host_graph *graph, sluice_error *err)
+{
+    host_graph renewed = {.config = graph->config};
+    PF_TRY(open_files(host, &renewed, err));
+    close_files(graph);
+    graph->volume = renewed.volume;
+    graph->locks = renewed.locks;
+    graph->device = renewed.device;
+    graph->inode = renewed.inode;
+    host_ledger_open(host, graph);
+    return SLUICE_OK;
+}
+
 sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err)
 {
     uint32_t limit = host_open_limit(host);
@@ -190,8 +211,10 @@ sluice_status host_graph_activate(host_server *host, host_graph *graph, host_nee
         *at = graph;
         host->active_count++;
     }
-    if (graph->volume || !graph->ready || graph->leaving)
+    if (!graph->ready || graph->leaving)
         return SLUICE_OK;
+    if (graph->volume)
+        return has_lost_home(graph) ? renew_home(host, graph, err) : SLUICE_OK;
     PF_TRY(open_files(host, graph, err));
     host_ledger_open(host, graph);
     return SLUICE_OK;

@@ -107,7 +107,8 @@ void host_ledger_drop(host_job *job)
     host_graph *graph = job->graph;
     if (job->ledger_slot == 0)
         return;
-    (void)pf_write(graph->ledger, (uint64_t)(job->ledger_slot - 1) * LEDGER_SLOT, "", 1, NULL);
+    if (graph->ledger) /* it may have been lost with a cache */
+        (void)pf_write(graph->ledger, (uint64_t)(job->ledger_slot - 1) * LEDGER_SLOT, "", 1, NULL);
     graph->ledger_used[job->ledger_slot - 1] = false;
     job->ledger_slot = 0;
 }

@@ -41,6 +41,7 @@ typedef struct work_state {
     char *line;        /* and after it the orders of its companions */
     host_files files;
     bool confined;
+    int64_t renew_us; /* once confined with a home: when its credentials are due for renewal */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
 } work_state;
@@ -214,6 +215,8 @@ static bool confine(work_state *worker, const st_node *params)
     st_graph *graph = NULL;
     if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && is_true(params, "folder"))
         return true;
+    if (worker->home)
+        worker->renew_us = pf_s3_retain_credentials();
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
         st_graph_close(graph);
@@ -317,8 +320,10 @@ int host_work(const host_place *place)
             change_catalog(&worker);
             break;
         }
-        /* A process that is confined to a deleted cache cannot create another. Its successor gets the order. */
-        if (home && pf_volume_check_identity(home, NULL) != SLUICE_OK)
+        /* A confined process can neither create a deleted cache again nor run a credential_process. Its successor gets
+         * the order. */
+        if (home &&
+            (pf_volume_check_identity(home, NULL) != SLUICE_OK || (worker.confined && pf_wall_us() >= worker.renew_us)))
             break;
         worker.interrupted = false;
         pf_drop_interrupts();

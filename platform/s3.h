@@ -14,6 +14,11 @@ void pf_s3_hint_scheme(const char *path, sluice_error *err);
  * USAGE for a malformed address or setting, PERMISSION without credentials. */
 sluice_status pf_s3_open(const char *url, pf_objects **ret_objects, sluice_error *err);
 
+/* For a process of one thread that is about to lose the right to run programs. If the profile has a credential_process,
+ * runs it once; its keys or its failure then serve this process and its children. Returns the wall time in microseconds
+ * from which a new process should take over. */
+int64_t pf_s3_retain_credentials(void);
+
 /* The endpoint, bucket and prefix as one URL without secrets, for naming a cache. Valid until the handle is closed. */
 const char *pf_s3_location(const pf_objects *objects);
 

@@ -3,6 +3,7 @@
  * is asked. Errors name a setting, never its value.
  */
 #include "platform/kernel.h"
+#include "platform/s3.h"
 #include "platform/s3_impl.h"
 #include "platform/user_file.h"
 #include <cjson/cJSON.h>
@@ -340,6 +341,23 @@ done:
     return status;
 }
 
+/* What credential_process gave before this process was confined. */
+static struct {
+    bool taken;
+    sluice_error failure;
+    pf_s3_credentials credentials;
+} retained;
+
+static sluice_status use_retained(pf_s3_credentials *credentials, sluice_error *err)
+{
+    const pf_s3_credentials *from = &retained.credentials;
+    if (retained.failure.code == SLUICE_OK)
+        return keep(credentials, "credential_process", from->key_id, from->secret, from->token, err);
+    if (err)
+        *err = retained.failure;
+    return retained.failure.code;
+}
+
 static sluice_status ask_profile(pf_s3_credentials *credentials, const profile *own, sluice_error *err)
 {
     if (profile_value(own, "role_arn") || profile_value(own, "sso_session") || profile_value(own, "sso_start_url")) {
@@ -351,17 +369,36 @@ static sluice_status ask_profile(pf_s3_credentials *credentials, const profile *
         return keep(credentials, "the profile", profile_value(own, "aws_access_key_id"),
                     profile_value(own, "aws_secret_access_key"), profile_value(own, "aws_session_token"), err);
     if (profile_value(own, "credential_process"))
-        return ask_process(credentials, profile_value(own, "credential_process"), err);
+        return retained.taken ? use_retained(credentials, err)
+                              : ask_process(credentials, profile_value(own, "credential_process"), err);
     pf_fail(err, SLUICE_PERMISSION, "no credentials for the object store");
     pf_hint(err, "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE");
     return SLUICE_PERMISSION;
+}
+
+static bool has_keys_in_environment(void)
+{
+    return variable("AWS_ACCESS_KEY_ID") || variable("AWS_SECRET_ACCESS_KEY");
+}
+
+int64_t pf_s3_retain_credentials(void)
+{
+    profile own;
+    if (has_keys_in_environment())
+        return INT64_MAX;
+    bool runs_process = read_profile(&own, NULL) == SLUICE_OK && !profile_value(&own, "aws_access_key_id") &&
+                        profile_value(&own, "credential_process");
+    sluice_status status = runs_process ? ask_profile(&retained.credentials, &own, &retained.failure) : SLUICE_OK;
+    retained.taken = runs_process;
+    pf_buffer_free(&own.pairs);
+    return !runs_process ? INT64_MAX : status == SLUICE_OK ? retained.credentials.renew_us : 0;
 }
 
 sluice_status pf_s3_credentials_renew(pf_s3_credentials *credentials, sluice_error *err)
 {
     if (pf_wall_us() < credentials->renew_us)
         return SLUICE_OK;
-    if (variable("AWS_ACCESS_KEY_ID") || variable("AWS_SECRET_ACCESS_KEY"))
+    if (has_keys_in_environment())
         return keep(credentials, "the environment", variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
                     variable("AWS_SESSION_TOKEN"), err);
     profile own;

@@ -1,12 +1,15 @@
 """A host serves a graph on an object store to clients without credentials, beside direct writers."""
 
+import fcntl
 import os
 import shutil
 
 from gateway import ApiTest
 from serving import SCHEMA, insert
 from support.program import main
-from support.s3 import shared_server, without_aws
+from support.s3 import KEY_ID, SECRET, shared_server, without_aws
+
+HOST_BYTE = 3
 
 
 class Hosted(ApiTest):
@@ -25,9 +28,12 @@ class Hosted(ApiTest):
         self.assertEqual(result.code, 0, (words, result.err))
         return result.lines
 
-    def test_tenants_and_direct_writers_see_each_other(self):
+    def configure_bucket(self):
         self.configure_api("G")
         self.write("c.json", self.read("c.json").replace('"path": "G"', f'"path": "{self.address}"'))
+
+    def test_tenants_and_direct_writers_see_each_other(self):
+        self.configure_bucket()
         self.assertNotIn("warning", self.done("serve", "--config", "c.json", "--check").err)
         self.serve(env=self.hosts)
         ways = (("G", self.tenant), (self.url(), self.tenant), (self.address, {**self.tenant, **self.direct}))
@@ -48,6 +54,39 @@ class Hosted(ApiTest):
         self.assertEqual(len(self.lines("scan", "G", "P", env=self.tenant)), 13)
         (home,) = os.listdir(self.path("hosts-cache/sluice-cache-1"))
         self.assertTrue(home.startswith("hosted-"))
+        with open(self.path(f"hosts-cache/sluice-cache-1/{home}/locks/graph"), "r+b") as locks:
+            self.assertRaises(BlockingIOError, fcntl.lockf, locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, HOST_BYTE)
+        nested = self.say(self.start("backup", "G", self.address + "/old/copy", env={**self.tenant, **self.direct}))
+        self.assertEqual((nested.code, "inside a graph" in nested.err), (2, True), nested.err)
+        self.lines("backup", "G", self.address + "2", env={**self.tenant, **self.direct})
+        self.end()
+
+    def test_a_credential_process_runs_again_for_keys_that_expire(self):
+        def give(secret, expiration):
+            self.write(
+                "keys", {"Version": 1, "AccessKeyId": KEY_ID, "SecretAccessKey": secret, "Expiration": expiration}
+            )
+
+        def mutate(key):
+            return self.say(self.start("mutate", "G", self.write("m.jsonl", insert(key)), env=self.tenant))
+
+        config = self.write("config", f"[default]\ncredential_process = cat {self.path('keys')}\n")
+        self.configure_bucket()
+        self.serve(
+            env={
+                **self.hosts,
+                "AWS_ACCESS_KEY_ID": "",
+                "AWS_SECRET_ACCESS_KEY": "",
+                "AWS_CONFIG_FILE": self.path(config),
+            }
+        )
+        self.assertIn("credential_process failed", mutate(0).err)
+        give("expired", "2001-01-01T00:00:00Z")
+        self.assertIn("denied access", mutate(0).err)
+        give(SECRET, "2999-01-01T00:00:00Z")
+        self.assertEqual(mutate(0).code, 0)
+        self.lines("load", "G", "P=" + self.write("p.csv", "id\n1\n"), env=self.tenant)
+        self.assertEqual(len(self.lines("scan", "G", "P", env=self.tenant)), 2)
         self.end()
 
     def test_a_quota_is_refused(self):
