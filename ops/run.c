@@ -152,17 +152,6 @@ static void hint_at_branches(op_call *call, sluice_error *err)
             hint_at_nearest(call->graph, call->values[i].text, err);
 }
 
-/* The damage may be in the cached copy alone. */
-static void drop_damaged_copy(pf_volume *volume, sluice_error *err)
-{
-    const char *named = strstr(err->message, "tables/");
-    char path[160];
-    if (named && sscanf(named, "%159[^ :]", path) == 1 && st_bucket_evict(volume, path))
-        pf_hint(
-            err,
-            "its cached copy was removed, so try again; if the error stays, `sluice verify GRAPH` shows all damage");
-}
-
 void op_mark_committed(const op_call *call, sluice_error *err)
 {
     if (!call->receipt.committed || !err)
@@ -210,9 +199,6 @@ static sluice_status run_current(op_call *call, sluice_error *err)
         st_bucket_set_fresh(st_graph_volume(call->graph), true);
     }
     sluice_status status = call->op->run(call, err);
-    if (status == SLUICE_CORRUPT && err && call->path && pf_is_s3_url(call->path) &&
-        op_open(call, PF_READ, NULL) == SLUICE_OK)
-        drop_damaged_copy(st_graph_volume(call->graph), err);
     if (call->graph) {
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
         st_bucket_release_copies(st_graph_volume(call->graph));

@@ -152,6 +152,17 @@ static sluice_status take_fragment(table_scan *all, thread_scan *own, sluice_err
     return status;
 }
 
+static sluice_status next_batch(thread_scan *own, sluice_error *err)
+{
+    sluice_status status = st_scan_next(own->scan, &own->batch, err);
+    if (status != SLUICE_CORRUPT)
+        return status;
+    sql_lock(own->session);
+    status = st_scan_retry_detached(own->scan, &own->batch, err);
+    sql_unlock(own->session);
+    return status;
+}
+
 static sluice_status fill_chunk(table_scan *all, thread_scan *own, void *chunk, sluice_error *err)
 {
     while (!own->batch || own->row == own->batch->rows) {
@@ -160,7 +171,7 @@ static sluice_status fill_chunk(table_scan *all, thread_scan *own, void *chunk, 
         if (!own->scan)
             return SLUICE_OK;
         own->row = 0;
-        PF_TRY(st_scan_next(own->scan, &own->batch, err));
+        PF_TRY(next_batch(own, err));
     }
     uint64_t left = own->batch->rows - own->row, count = left < duck.vector_size() ? left : duck.vector_size();
     const st_column ids = {.type = ST_ROW_ID, .length = own->batch->rows, .values = own->batch->row_ids};

@@ -276,6 +276,29 @@ bool st_bucket_evict(pf_volume *volume, const char *path)
     return pf_remove(volume->local, cached, NULL) == SLUICE_OK || was_kept;
 }
 
+/* Other readers of the copy lose nothing: the bytes that they have verified are written again as they are. */
+bool st_bucket_repair_copy(pf_volume *volume, const char *path)
+{
+    bk_volume *bucket = bk_of(volume);
+    pf_object_request get = {.verb = PF_OBJECT_GET, .key = path};
+    char cached[2 * BK_NAME_BYTES];
+    fetched *object;
+    pf_stat stat;
+
+    if (!volume || !st_is_bucket(volume))
+        return false;
+    bk_cache_path(bucket, "objects", path, cached);
+    if (find_fetched(bucket, cached) || pf_open(volume->local, cached, PF_WRITE, &get.file, NULL) != SLUICE_OK)
+        return false;
+    bool repaired = count_fetch(bucket, cached, &object, NULL) == SLUICE_OK &&
+                    pf_objects_run(bucket->objects, &get, 1, NULL) == SLUICE_OK && get.outcome == PF_OBJECT_DONE &&
+                    pf_file_stat(get.file, &stat, NULL) == SLUICE_OK;
+    (void)pf_close(get.file, NULL);
+    if (!repaired || stat.size != get.size) /* a copy that is too long was never mapped; opening fetches another */
+        (void)st_bucket_evict(volume, path);
+    return repaired;
+}
+
 void st_bucket_distrust_cache(pf_volume *volume, bool distrust)
 {
     if (st_is_bucket(volume))

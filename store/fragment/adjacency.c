@@ -15,6 +15,7 @@
 #include <string.h>
 
 struct st_adjacency {
+    pf_volume *volume;
     pf_map map;
     st_adjacency_footer footer;
     uint64_t marks_offset;
@@ -111,7 +112,7 @@ static bool has_entries(const st_adjacency *adjacency, const uint32_t *ordinal, 
            adjacency->covers[*ordinal].rows == entries;
 }
 
-static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_info *info,
+static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_info *info,
                                st_adjacency_direction direction, const uint32_t *ordinal, st_adjacency **ret_adjacency,
                                sluice_error *err)
 {
@@ -119,6 +120,7 @@ static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_i
     st_adjacency *adjacency = calloc(1, sizeof *adjacency);
     if (!adjacency)
         return pf_fail_memory(err);
+    adjacency->volume = volume;
     PF_GOTO(status, failed, st_sealed_path(table, "indexes", info->name, adjacency->path, err));
     PF_GOTO(status, failed, st_sealed_map(volume, adjacency->path, info->bytes, &adjacency->map, err));
     PF_GOTO(status, failed, read_footer(adjacency, table, info, direction, err));
@@ -130,6 +132,20 @@ static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_i
     return SLUICE_OK;
 failed:
     st_adjacency_close(adjacency);
+    return status;
+}
+
+static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_info *info,
+                               st_adjacency_direction direction, const uint32_t *ordinal, st_adjacency **ret_adjacency,
+                               sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+    sluice_status status;
+
+    do
+        status = open_once(volume, table, info, direction, ordinal, ret_adjacency, err);
+    while (status != SLUICE_OK && st_sealed_path(table, "indexes", info->name, path, NULL) == SLUICE_OK &&
+           st_sealed_retry(volume, path, status, err));
     return status;
 }
 
@@ -165,8 +181,10 @@ uint64_t st_adjacency_edges(const st_adjacency *adjacency)
 
 static sluice_status check_block(st_adjacency *adjacency, uint64_t block, sluice_error *err)
 {
-    if (!st_block_is_whole(adjacency->map.data, adjacency->footer.end, block, adjacency->digests))
-        return st_sealed_damaged(err, adjacency->path, "block %llu is not what was written", (unsigned long long)block);
+    while (!st_block_is_whole(adjacency->map.data, adjacency->footer.end, block, adjacency->digests))
+        if (!st_sealed_retry(adjacency->volume, adjacency->path, SLUICE_CORRUPT, NULL))
+            return st_sealed_damaged(err, adjacency->path, "block %llu is not what was written",
+                                     (unsigned long long)block);
     adjacency->checked[block] = 1;
     return SLUICE_OK;
 }

@@ -198,16 +198,13 @@ failed:
     return status;
 }
 
-sluice_status st_deletion_read(pf_volume *volume, uint64_t table, const st_dead_ref *ref, st_row_set **ret_set,
-                               sluice_error *err)
+static sluice_status read_once(pf_volume *volume, uint64_t table, const char *path, const st_dead_ref *ref,
+                               st_row_set **ret_set, sluice_error *err)
 {
-    char path[ST_PATH_MAX];
     pf_file *file = NULL;
     pf_map map = {0};
     sluice_status status;
 
-    *ret_set = NULL;
-    PF_TRY(st_sealed_path(table, "deletions", ref->name, path, err));
     PF_TRY(st_sealed_open(volume, path, &file, err));
     PF_GOTO(status, done, pf_map_file(file, &map, err));
     pf_sha256 digest = pf_sha256_of(map.data, map.length);
@@ -224,6 +221,20 @@ sluice_status st_deletion_read(pf_volume *volume, uint64_t table, const st_dead_
 done:
     pf_unmap(&map);
     (void)pf_close(file, NULL);
+    return status;
+}
+
+sluice_status st_deletion_read(pf_volume *volume, uint64_t table, const st_dead_ref *ref, st_row_set **ret_set,
+                               sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+    sluice_status status;
+
+    *ret_set = NULL;
+    PF_TRY(st_sealed_path(table, "deletions", ref->name, path, err));
+    do
+        status = read_once(volume, table, path, ref, ret_set, err);
+    while (st_sealed_retry(volume, path, status, err));
     return status;
 }
 

@@ -69,6 +69,9 @@ void st_fragment_close(st_fragment *fragment); /* NULL allowed */
 /* One more close is needed to end it. Any thread may do that last one, whatever became of the volume: for columns that
  * are handed out as they lie in it. */
 void st_fragment_hold(st_fragment *fragment);
+/* Reading a column replaces a damaged cached copy through the volume that opened the fragment. Set NULL while that volume
+ * may not be used. */
+void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume);
 /* About the bytes that it holds in memory of compressed columns that were read. */
 uint64_t st_fragment_unpacked(const st_fragment *fragment);
 /* Frees those, unless somebody else holds it too: no column that was read is valid any more. */

@@ -28,7 +28,8 @@ typedef struct stored_batch {
 } stored_batch;
 
 struct st_fragment {
-    unsigned holds; /* besides the first */
+    unsigned holds;    /* besides the first */
+    pf_volume *volume; /* to replace a damaged cached copy; NULL: that is not tried */
     pf_map map;
     uint8_t *copy; /* of one that is attached: what `map` shows, aligned */
     uint64_t footer_at, rows;
@@ -323,12 +324,18 @@ static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table
     if (!fragment)
         return pf_fail_memory(err);
     memcpy(fragment->path, path, strnlen(path, sizeof fragment->path - 1));
+    fragment->volume = info->attached ? NULL : volume;
     status = map_and_open(volume, table, info, like, fragment, err);
     if (status == SLUICE_OK)
         *ret_fragment = fragment;
     else
         st_fragment_close(fragment);
     return status;
+}
+
+void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume)
+{
+    fragment->volume = fragment->copy ? NULL : volume;
 }
 
 sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
@@ -344,7 +351,11 @@ sluice_status st_fragment_open_like(pf_volume *volume, uint64_t table, const st_
 
     *ret_fragment = NULL;
     PF_TRY(st_sealed_path(table, info->attached ? ST_FRAGMENT_ATTACHED : ST_FRAGMENT_FOLDER, info->name, path, err));
-    return open_at(volume, path, table, info, like, ret_fragment, err);
+    sluice_status status;
+    do
+        status = open_at(volume, path, table, info, like, ret_fragment, err);
+    while (st_sealed_retry(volume, path, status, err));
+    return status;
 }
 
 sluice_status st_fragment_open(pf_volume *volume, uint64_t table, const st_fragment_info *info,
@@ -468,10 +479,18 @@ void st_fragment_locate(const st_fragment *fragment, uint64_t position, uint32_t
 
 /* ---- batches ---- */
 
+static bool has_checksum(const st_fragment *fragment, const uint8_t *bytes, uint64_t length, pf_xxh128 expected)
+{
+    while (!pf_xxh128_equal(pf_xxh128_of(bytes, length), expected))
+        if (!st_sealed_retry(fragment->volume, fragment->path, SLUICE_CORRUPT, NULL))
+            return false;
+    return true;
+}
+
 static sluice_status check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
                                    sluice_error *err)
 {
-    if (!pf_xxh128_equal(pf_xxh128_of(fragment->map.data + at, length), fragment->messages[number]))
+    if (!has_checksum(fragment, fragment->map.data + at, length, fragment->messages[number]))
         return st_sealed_damaged(err, fragment->path, "message %u is not what was written", number);
     return SLUICE_OK;
 }
@@ -560,7 +579,7 @@ static sluice_status touch(void *context, uint32_t i, const uint8_t *bytes, uint
     const st_fragment *fragment = at->fragment;
     pf_xxh128 expected = fragment->checksums[(size_t)at->batch * fragment->buffers_per_batch + i];
 
-    if (!pf_xxh128_equal(pf_xxh128_of(bytes, length), expected))
+    if (!has_checksum(fragment, bytes, length, expected))
         return pf_fail(err, SLUICE_CORRUPT, "buffer %u of batch %u is not what was written", i, at->batch);
     return SLUICE_OK;
 }

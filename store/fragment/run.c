@@ -183,8 +183,8 @@ static inline sluice_status release_run(st_run *run, sluice_status status)
     return status;
 }
 
-sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
-                          sluice_error *err)
+static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
+                               sluice_error *err)
 {
     sluice_status status;
     st_run *run = calloc(1, sizeof *run);
@@ -204,6 +204,19 @@ sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *
     return release_run(run, SLUICE_OK);
 failed:
     st_run_close(run);
+    return status;
+}
+
+sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
+                          sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+    sluice_status status;
+
+    do
+        status = open_once(volume, table, info, ret_run, err);
+    while (status != SLUICE_OK && st_sealed_path(table, "keys", info->name, path, NULL) == SLUICE_OK &&
+           st_sealed_retry(volume, path, status, err));
     return status;
 }
 
@@ -233,8 +246,10 @@ uint64_t st_run_entries(const st_run *run)
 
 static sluice_status check_block(st_run *run, uint64_t block, sluice_error *err)
 {
-    if (!st_block_is_whole(run->map.data, run->footer.end, block, run->map.data + run->footer.end + run->footer_size))
-        return st_sealed_damaged(err, run->path, "block %llu is not what was written", (unsigned long long)block);
+    while (
+        !st_block_is_whole(run->map.data, run->footer.end, block, run->map.data + run->footer.end + run->footer_size))
+        if (!st_sealed_retry(run->volume, run->path, SLUICE_CORRUPT, NULL))
+            return st_sealed_damaged(err, run->path, "block %llu is not what was written", (unsigned long long)block);
     run->checked[block] = 1;
     return SLUICE_OK;
 }

@@ -10,6 +10,7 @@
 
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include "store/bucket/bucket.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -147,6 +148,14 @@ void st_output_abandon(st_output *output)
         (void)pf_close(output->file, NULL); /* an unfinished file is litter already */
     free(output->staging);
     *output = (st_output){.failed = SLUICE_INTERNAL};
+}
+
+bool st_sealed_retry(pf_volume *volume, const char *path, sluice_status status, sluice_error *err)
+{
+    if ((status != SLUICE_CORRUPT && status != SLUICE_UNSUPPORTED_FORMAT) || !st_bucket_repair_copy(volume, path))
+        return false;
+    pf_error_clear(err);
+    return true;
 }
 
 sluice_status st_sealed_open(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)

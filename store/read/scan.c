@@ -411,14 +411,15 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
             return pf_fail_memory(err);
         st_row_set_mask(dead, rows.first, rows.rows, rows.keep);
     }
-    scan->next_batch++;
-    scan->first += rows.rows;
     st_fragment_drop_unpacked(scan->fragment);
     *ret_any = rows.live > 0;
     sluice_status status = *ret_any ? fill_batch(scan, batch, &rows, err) : SLUICE_OK;
     if (!scan->matches)
         free(rows.keep);
-    return status;
+    PF_TRY(status);
+    scan->next_batch++;
+    scan->first += rows.rows;
+    return SLUICE_OK;
 }
 
 sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
@@ -437,10 +438,22 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
     PF_TRY(st_scan_open_fragment(snapshot, type, columns, count, fragment, &scan, err));
     scan->no_row_ids = !row_ids;
     sluice_status status = next_fragment(scan, &any, err);
+    if (scan->fragment)
+        st_fragment_set_volume(scan->fragment, NULL);
     if (status == SLUICE_OK)
         *ret_scan = scan;
     else
         st_scan_close(scan);
+    return status;
+}
+
+sluice_status st_scan_retry_detached(st_scan *scan, const st_batch **ret_batch, sluice_error *err)
+{
+    pf_error_clear(err);
+    st_fragment_set_volume(scan->fragment, st_graph_volume(scan->snapshot->graph));
+    sluice_status status = st_scan_next(scan, ret_batch, err);
+    if (scan->fragment)
+        st_fragment_set_volume(scan->fragment, NULL);
     return status;
 }
 

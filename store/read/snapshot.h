@@ -72,6 +72,8 @@ sluice_status st_scan_open_fragment(st_snapshot *snapshot, const st_type_def *ty
 sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
                                     uint32_t count, uint32_t fragment, bool row_ids, st_scan **ret_scan,
                                     sluice_error *err);
+/* Repeats an st_scan_next of such a scan that gave CORRUPT, now replacing a damaged cached copy. It uses the snapshot. */
+sluice_status st_scan_retry_detached(st_scan *scan, const st_batch **ret_batch, sluice_error *err);
 void st_scan_only_fragment(st_scan *scan, uint32_t fragment); /* before the first batch */
 /* Before the first batch: where the filter (NULL allowed) fixes a key, a unique tuple or an endpoint, the scan looks
  * those rows up in the runs and skips all others. The caller still applies the filter, which must outlive the scan. */

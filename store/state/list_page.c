@@ -4,6 +4,7 @@
  */
 #include "platform/check.h"
 #include "store/format/document.h"
+#include "store/fragment/sealed.h"
 #include "store/state/list.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,12 +44,10 @@ static void staged_path(uint64_t table, const char *file, char ret_path[160])
     (void)snprintf(ret_path, 160, "tables/%llu/lists/%s", (unsigned long long)table, file);
 }
 
-sluice_status st_list_file_read(pf_volume *volume, uint64_t table, const char *file, const pf_sha256 *digest,
-                                pf_buffer *buffer, sluice_error *err)
+static sluice_status read_checked(pf_volume *volume, const char *path, const pf_sha256 *digest, pf_buffer *buffer,
+                                  sluice_error *err)
 {
-    char path[160];
     sluice_error probe = {0};
-    staged_path(table, file, path);
     sluice_status status = st_document_read(volume, path, STAGED_MAX, buffer, &probe);
     if (status == SLUICE_NOT_FOUND)
         return pf_fail(err, SLUICE_CORRUPT, "%s is missing", path);
@@ -59,6 +58,18 @@ sluice_status st_list_file_read(pf_volume *volume, uint64_t table, const char *f
     }
     pf_sha256 found = pf_sha256_of(buffer->data, buffer->length);
     return pf_sha256_equal(&found, digest) ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "%s is damaged", path);
+}
+
+sluice_status st_list_file_read(pf_volume *volume, uint64_t table, const char *file, const pf_sha256 *digest,
+                                pf_buffer *buffer, sluice_error *err)
+{
+    char path[160];
+    sluice_status status;
+    staged_path(table, file, path);
+    do
+        status = read_checked(volume, path, digest, buffer, err);
+    while (st_sealed_retry(volume, path, status, err));
+    return status;
 }
 
 sluice_status st_list_file_write(pf_volume *volume, uint64_t table, const char *file, const pf_buffer *content,

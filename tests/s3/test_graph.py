@@ -224,17 +224,51 @@ class Cache(GraphTest):
             self.assertTrue(0 < sum(self.cached(small["SLUICE_CACHE_DIR"]).values()) <= bound, words)
         self.assertEqual(len(self.done("scan", self.graph, "P", "--json", env=small).lines), 24000)
 
-    def test_losing_or_damaging_the_cache_loses_nothing(self):
+    def test_losing_the_cache_loses_nothing(self):
         self.load(self.people(0, 3000), graph=self.graph)
         shutil.rmtree(self.path("cache"))
-        rows = self.rows("P", self.graph)
-        self.assertEqual(len(rows), 3000)
-        for path, size in self.cached(self.path("cache")).items():
-            with open(path, "r+b") as file:
-                file.seek(size // 2)
-                file.write(b"damage")
-        self.assertIn("cached copy was removed", self.refused(6, "scan", self.graph, "P").err)
-        self.assertEqual(self.rows("P", self.graph), rows)
+        self.assertEqual(len(self.rows("P", self.graph)), 3000)
+
+    def test_a_damaged_copy_is_fetched_again(self):
+        proxy = self.use_proxy()
+        self.load(self.people(0, 3000), self.links(0, 2000), "--index", graph=self.graph)
+        self.load(
+            "P=" + self.write("gone.csv", "id\n" + "".join(f"{n}\n" for n in range(2500, 3000))),
+            "--mode",
+            "delete",
+            graph=self.graph,
+        )
+        self.load(self.people(1000, 1500), "--mode", "upsert", graph=self.graph)  # leaves a deletion set
+        commands = [("scan", self.graph, "P"), ("get", self.graph, "P", "7"), ("neighbors", self.graph, "P", "7")]
+        commands += [("sql", self.graph, "select sum(id), max(name) from P")]
+        answers = [self.done(*words).out for words in commands]
+        sound = {path: Path(path).read_bytes() for path in self.cached(self.path("cache"))}
+        damages = (
+            lambda content: content[: len(content) // 4] + b"damage" + content[len(content) // 4 + 6 :],
+            lambda content: content[:-30] + b"damage" + content[-24:],
+            lambda content: content[:-1],
+            lambda content: content + b"x",
+        )
+        for number, damage in enumerate(damages):
+            for words, answer in zip([*commands, ("backup", self.graph, f"copy-{number}")], [*answers, None]):
+                for path, content in sound.items():
+                    Path(path).write_bytes(damage(content))
+                proxy.requests.clear()
+                result = self.done(*words)
+                self.assertIn(answer, (result.out, None), words)
+                self.assertTrue(number == 0 or len(proxy.requests) > 1, words)  # the first may hit unread bytes
+                if words[0] == "neighbors":  # which can do without a damaged index
+                    self.assertTrue(any("/indexes/" in request.key for request in proxy.requests))
+
+    def test_a_damaged_object_is_fetched_once_and_reported(self):
+        self.load(self.people(0, 3000), graph=self.graph)
+        (key,) = (key for key in self.objects() if key.endswith(".arrow"))
+        content = self.server.get(self.bucket, key)
+        self.server.put(self.bucket, key, content[:5000] + b"damage" + content[5006:])
+        proxy, machine = self.use_proxy(), self.elsewhere()
+        for times in (1, 2):
+            self.assertIn("is damaged", self.refused(6, "scan", self.graph, "P", env=machine).err)
+            self.assertEqual([request.key for request in proxy.requests].count(key), times)
 
     def test_verify_checks_the_store_and_not_the_cache(self):
         self.load(self.people(0, 3000), graph=self.graph)
