@@ -74,7 +74,8 @@ static unsigned settle_round(pf_objects *objects, pf_object_try *tries, size_t *
     unsigned worst = 0;
     for (size_t i = 0; i < *count; i++) {
         pf_object_try attempt = tries[i];
-        objects->retries += attempt.reply != PF_REPLY_NONE && attempt.failures > 0;
+        objects->counts.tries += attempt.reply != PF_REPLY_NONE;
+        objects->counts.retries += attempt.reply != PF_REPLY_NONE && attempt.failures > 0;
         attempt.in_doubt |= attempt.reply == PF_REPLY_LOST;
         attempt.failures += pf_reply_is_transient(attempt.reply);
         attempt.request->outcome = outcome_of(&attempt);
@@ -150,7 +151,8 @@ sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object
     do {
         sluice_error failure;
         pf_fail(&failure, SLUICE_IO, "the object store did not answer");
-        objects->retries += failures > 0;
+        objects->counts.tries++;
+        objects->counts.retries += failures > 0;
         status = objects->methods->list(objects, prefix, &page, &failure);
         failures = pf_reply_is_transient(page.reply) ? failures + 1 : 0;
         if (status != SLUICE_OK || !pf_objects_may_retry(objects, failures)) {
@@ -164,9 +166,9 @@ sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object
     return status;
 }
 
-uint64_t pf_objects_retries(const pf_objects *objects)
+pf_object_counts pf_objects_counts(const pf_objects *objects)
 {
-    return objects->retries;
+    return objects->counts;
 }
 
 void pf_objects_while_waiting(pf_objects *objects, pf_objects_waiting_fn *proceed, void *context)

@@ -77,8 +77,11 @@ typedef sluice_status pf_object_fn(void *context, const pf_object_entry *entry, 
 sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object_fn *each, void *context,
                               sluice_error *err);
 
-/* How many requests this handle has sent again. For tests. */
-uint64_t pf_objects_retries(const pf_objects *objects);
+/* What this handle has sent, for tests. An upload in parts counts once; `tries` includes `retries`. */
+typedef struct pf_object_counts {
+    uint64_t tries, retries;
+} pf_object_counts;
+pf_object_counts pf_objects_counts(const pf_objects *objects);
 
 /* `proceed` is called at least once a second while a call waits, and must not use this handle. Its error ends the call. */
 typedef sluice_status pf_objects_waiting_fn(void *context, sluice_error *err);

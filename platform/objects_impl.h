@@ -42,7 +42,7 @@ typedef struct pf_objects_methods {
 struct pf_objects {
     const pf_objects_methods *methods;
     unsigned max_tries; /* of one request; 0 is the default */
-    uint64_t retries;
+    pf_object_counts counts;
     pf_objects_waiting_fn *proceed;
     void *proceed_context;
 };

@@ -141,7 +141,7 @@ class Client(S3Test):
         self.connect()
         self.server.put(self.bucket, "p2/other", b"")
         reply = self.ask("fill", "a+b/", 1003)
-        self.assertEqual(len(proxy.requests) - reply["retries"], 1003)
+        self.assertEqual((reply["requests"], reply["requests"] - reply["retries"]), (len(proxy.requests), 1003))
         proxy.rule = in_turn(None, "cut-reply")
         self.assertEqual(
             [entry["key"] for entry in self.ask("list", "")["entries"]], [f"a+b/{i:05}" for i in range(1003)]

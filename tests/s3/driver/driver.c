@@ -104,7 +104,7 @@ static void run_command(pf_objects *objects, char *line)
     cJSON *reply = cJSON_CreateObject();
     sluice_error err;
     sluice_status status = SLUICE_OK;
-    uint64_t retries = pf_objects_retries(objects);
+    uint64_t retries = pf_objects_counts(objects).retries;
     if (strcmp(words[0], "location") == 0)
         cJSON_AddStringToObject(reply, "location", pf_s3_location(objects));
     else if (strcmp(words[0], "list") == 0)
@@ -113,7 +113,8 @@ static void run_command(pf_objects *objects, char *line)
         status = fill(objects, words[1], strtoull(words[2], NULL, 10), &err);
     else
         status = run_request(objects, words, reply, &err);
-    cJSON_AddNumberToObject(reply, "retries", (double)(pf_objects_retries(objects) - retries));
+    cJSON_AddNumberToObject(reply, "retries", (double)(pf_objects_counts(objects).retries - retries));
+    cJSON_AddNumberToObject(reply, "requests", (double)pf_objects_counts(objects).tries);
     answer(reply, status, &err);
 }
 
