@@ -10,16 +10,27 @@
 
 #include <stdlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #define CONTINUATION 0xFFFFFFFFu
 #define PLAIN_MARK   UINT64_MAX /* "length" of a buffer that would not shrink: -1 */
 
-/* zstd's fastest level, but it looks for matches of four bytes, in a table for all of a batch: numbers of eight bytes
- * have many short ones, far apart, and become a seventh shorter at half its speed. The table is made no larger than a
- * buffer needs. */
-#define ZSTD_LEVEL    1
-#define ZSTD_MATCH    4
-#define ZSTD_HASH_LOG 18
+#define ZSTD_LEVEL 1
+
+typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS } content;
+
+/* zstd's search for each kind of buffer. Numbers of eight bytes have many short matches, far apart, so their table
+ * covers a whole batch; zstd makes it no larger than a buffer needs. An offset shares three bytes with the one before,
+ * and only the optimal parser takes so short a match: it saves more than half. */
+static const struct search {
+    int strategy, match, hash_log;
+} searches[] = {
+    [NUMBERS] = {ZSTD_fast, 4, 18},
+    [FLOATS] = {ZSTD_fast, 4, 20},
+    [TEXT] = {ZSTD_fast, 5, 18},
+    [OFFSETS] = {ZSTD_btopt, 3, 12},
+};
+#define SEARCH_BYTES 4096u /* a shorter buffer has too little to gain: it is searched as NUMBERS */
 
 /* The bytes of one buffer: in the column, or in the writer's scratch at `scratch`. */
 typedef struct piece {
@@ -27,6 +38,7 @@ typedef struct piece {
     size_t length;
     size_t scratch;
     bool in_scratch;
+    content content;
 } piece;
 
 struct st_ipc_writer {
@@ -131,14 +143,7 @@ static sluice_status allocate(st_ipc_writer *writer, sluice_error *err)
         return SLUICE_OK;
     writer->batch.codec = ST_ARROW_ZSTD;
     writer->zstd = ZSTD_createCCtx();
-    if (!writer->zstd)
-        return pf_fail_memory(err);
-    if (ZSTD_isError(ZSTD_CCtx_setParameter(writer->zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)) ||
-        ZSTD_isError(ZSTD_CCtx_setParameter(writer->zstd, ZSTD_c_strategy, ZSTD_fast)) ||
-        ZSTD_isError(ZSTD_CCtx_setParameter(writer->zstd, ZSTD_c_minMatch, ZSTD_MATCH)) ||
-        ZSTD_isError(ZSTD_CCtx_setParameter(writer->zstd, ZSTD_c_hashLog, ZSTD_HASH_LOG)))
-        return pf_fail(err, SLUICE_INTERNAL, "zstd refuses its parameters");
-    return SLUICE_OK;
+    return writer->zstd ? SLUICE_OK : pf_fail_memory(err);
 }
 
 sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err)
@@ -277,10 +282,13 @@ static sluice_status lay_out_column(st_ipc_writer *writer, layout *at, const st_
         return add_bits(writer, at, column.values, rows.count, err);
     if (st_type_has_offsets(column.type)) {
         PF_TRY(add_offsets(writer, at, &column, err));
+        writer->pieces[at->piece - 1].content = OFFSETS;
         add_bytes(writer, at, column.data ? column.data + column.offsets[0] : NULL,
                   (size_t)(column.offsets[rows.count] - column.offsets[0]));
+        writer->pieces[at->piece - 1].content = TEXT;
     } else if (column.type != ST_STRUCT) {
         add_bytes(writer, at, column.values, rows.count * st_type_width(column.type));
+        writer->pieces[at->piece - 1].content = column.type == ST_FLOAT64 ? FLOATS : NUMBERS;
     }
     for (uint32_t m = 0; m < spec->child_count; m++)
         PF_TRY(lay_out_column(writer, at, &from->children[m], &spec->children[m], rows, err));
@@ -306,6 +314,18 @@ static const uint8_t *piece_bytes(const st_ipc_writer *writer, const piece *part
     return part->in_scratch ? writer->scratch.data + part->scratch : part->bytes;
 }
 
+static sluice_status choose_search(ZSTD_CCtx *zstd, const piece *part, sluice_error *err)
+{
+    const struct search *search = &searches[part->length < SEARCH_BYTES ? NUMBERS : part->content];
+
+    if (ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)) ||
+        ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_strategy, search->strategy)) ||
+        ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_minMatch, search->match)) ||
+        ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_hashLog, search->hash_log)))
+        return pf_fail(err, SLUICE_INTERNAL, "zstd refuses its parameters");
+    return SLUICE_OK;
+}
+
 /* Replaces a piece by its compressed form: the plain length, then zstd, or -1 and the plain bytes where that is
  * shorter. */
 static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_error *err)
@@ -318,7 +338,10 @@ static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_e
     PF_TRY(pf_buffer_reserve(&writer->scratch, 8 + (bound > part->length ? bound : part->length), err));
     const uint8_t *bytes = piece_bytes(writer, part);
     uint8_t *to = writer->scratch.data + from;
+    PF_TRY(choose_search(writer->zstd, part, err));
     size_t size = ZSTD_compress2(writer->zstd, to + 8, bound, bytes, part->length);
+    if (ZSTD_getErrorCode(size) == ZSTD_error_memory_allocation)
+        return pf_fail_memory(err);
     if (ZSTD_isError(size))
         return pf_fail(err, SLUICE_INTERNAL, "compressing a buffer failed: %s", ZSTD_getErrorName(size));
     if (size >= part->length) {
