@@ -28,10 +28,10 @@ typedef struct traversal_rows {
     uint64_t next;
 } traversal_rows;
 
-/* The query decides the snapshot and the output. */
+/* The query decides the snapshot, the output and the memory limit. */
 static bool is_parameter(const op_field *field)
 {
-    static const char *const others[] = {"branch", "at", "format", "columns"};
+    static const char *const others[] = {"branch", "at", "format", "columns", "memory"};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(field->name, others[i]) == 0)
             return false;

@@ -4,6 +4,7 @@
 #include "ops/operation.h"
 #include "ops/output/table.h"
 #include "ops/read/node.h"
+#include "platform/spill.h"
 #include "store/read/filter.h"
 #include <stdlib.h>
 
@@ -14,7 +15,7 @@
     {"direction", 0, OP_CHOICE, "out|in|both", "the direction to follow edges in (default: out)", 0}
 #define OUTPUT_FIELDS {"columns", 0, OP_TEXT, "A,B", "also print these properties of each node", 0}, \
     {"format", 0, OP_CHOICE, "table|jsonl|dot", "output format (default: table; with --json: jsonl)", 0}, \
-    OP_SNAPSHOT_FIELDS
+    OP_OPTIONAL_MEMORY_FIELD, OP_SNAPSHOT_FIELDS
 /* clang-format on */
 
 static const op_field neighbors_fields[] = {
@@ -290,6 +291,12 @@ static sluice_status parse_node(op_call *call, const char *type, const char *key
     return st_key_parse(node->type, node->text, &node->key, err);
 }
 
+/* Not in a host's runner, which has its own and outlives the call. */
+static bool has_limit(const op_call *call)
+{
+    return call->owns_process && !call->hosted && op_given(call, "memory");
+}
+
 static sluice_status traverse(listing *list, const char *limit, uint32_t depth, sluice_error *err)
 {
     op_call *call = list->call;
@@ -300,6 +307,10 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
                         .context = list};
     if (op_number(call, limit) > UINT32_MAX)
         return pf_fail(err, SLUICE_USAGE, "--%s is too large", limit);
+    if (has_limit(call)) {
+        PF_TRY(op_limit_memory(call, err));
+        pf_spill_allow(true);
+    }
     PF_TRY(op_pin(call, err));
     list->schema = st_snapshot_view(call->snapshot)->schema;
     list->format = !call->each && (call->detail || op_given(call, "format")) ? op_number(call, "format") : DOCUMENTS;
@@ -323,6 +334,8 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
 static sluice_status run_listing(listing list, const char *limit, uint32_t depth, sluice_error *err)
 {
     sluice_status status = traverse(&list, limit, depth, err);
+    if (has_limit(list.call))
+        (void)op_hint_at_memory(status, PF_SPILL_HINT, err);
     for (uint32_t i = 0; list.readers && i < list.schema->type_count; i++) {
         st_row_json_free(&list.readers[i].row);
         st_filter_free(list.readers[i].filter);

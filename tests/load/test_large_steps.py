@@ -29,7 +29,8 @@ class LargeSteps(ProgramTest):
     def test_the_offsets_of_short_texts_compress_to_less_than_two_bytes(self):
         rows, choose = 30000, random.Random(1).choice
         self.init({"nodes": {"N": {"properties": {"v": "string"}}}})
-        self.load("N=" + self.write("n.csv", "v\n" + "".join("a" * choose(range(5, 20)) + "\n" for _ in range(rows))), "--compress")
+        self.write("n.csv", "v\n" + "".join("a" * choose(range(5, 20)) + "\n" for _ in range(rows)))
+        self.load("N=n.csv", "--compress")
         stored = sum(path.stat().st_size for path in pathlib.Path(self.path("G")).glob("tables/*/fragments/*"))
         self.assertTrue(rows / 2 < stored < 2 * rows, stored)
 
