@@ -2,10 +2,14 @@
  * Signed HTTP calls to an S3 server, in parallel on one thread, and the meaning of their replies.
  *
  * The signature covers Content-MD5, which the server checks against the body, so the body is not hashed a second time.
+ * MD5 is a quarter of a load's processor time, so large bodies get CRC-32C instead if the server is known to check that.
+ * One that refuses it, or does not confirm it, gets this body again and all later ones with MD5.
  * Of an error reply only the code is reported: its text can echo the key id and the session token.
  */
 #define OPENSSL_SUPPRESS_DEPRECATED /* see digest.c */
+#include "platform/crc32c.h"
 #include "platform/s3_impl.h"
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <netdb.h>
 #include <openssl/evp.h>
@@ -23,6 +27,8 @@
 #define ADDRESSES_MS       60000
 #define MAX_RESPONSE_BYTES (32 << 20)
 #define BLOCK_BYTES        ((size_t)2 << 20)
+#define CRC_FROM_BYTES     (1u << 20)
+#define CRC_HEADER         "x-amz-checksum-crc32c"
 #define CODE_BYTES         64
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
@@ -33,9 +39,10 @@ typedef struct transfer {
     struct curl_slist *headers;
     bool connected;
     uint64_t sent, received;
-    pf_buffer block;      /* the end of what was received, not yet written */
-    char region[64];      /* where the server says that the bucket is */
-    sluice_status status; /* of a callback */
+    pf_buffer block;                      /* the end of what was received, not yet written */
+    char region[64];                      /* where the server says that the bucket is */
+    char crc_sent[12], crc_confirmed[12]; /* in Base64, or empty */
+    sluice_status status;                 /* of a callback */
     sluice_error *err;
 } transfer;
 
@@ -204,6 +211,8 @@ static size_t receive_header(char *line, size_t size, size_t count, void *contex
     transfer *own = context;
     if (http_status(own) == 412) /* MinIO closes the connection without saying so, and a resend would be in doubt */
         (void)own->s3->curl.easy_setopt(own->easy, CURLOPT_FORBID_REUSE, 1L);
+    copy_header(line, size * count, "server:", own->s3->server, sizeof own->s3->server);
+    copy_header(line, size * count, CRC_HEADER ":", own->crc_confirmed, sizeof own->crc_confirmed);
     copy_header(line, size * count, "etag:", own->call->request->etag, PF_ETAG_BYTES);
     copy_header(line, size * count, "x-amz-bucket-region:", own->region, sizeof own->region);
     return size * count;
@@ -219,21 +228,41 @@ static sluice_status add_header(transfer *own, const char *name, const char *val
     return status;
 }
 
+/* Only for a request that is safe to repeat, and not for the parts of an upload, which would have to announce it. */
+static bool may_use_crc(const transfer *own)
+{
+    const pf_s3 *s3 = own->s3;
+    const pf_object_request *request = own->call->request;
+    return request->length >= CRC_FROM_BYTES && !own->call->query && !request->if_match && !request->if_absent &&
+           !s3->lacks_crc && (strcmp(s3->server, "AmazonS3") == 0 || strcmp(s3->server, "MinIO") == 0) &&
+           pf_crc32c_is_available();
+}
+
 static sluice_status add_body_headers(transfer *own, sluice_error *err)
 {
     const pf_object_request *request = own->call->request;
+    const bool uses_crc = may_use_crc(own);
     unsigned char piece[32 << 10], digest[MD5_DIGEST_LENGTH], text[25];
+    uint32_t crc = 0;
     MD5_CTX md5;
     (void)MD5_Init(&md5);
     for (uint64_t at = 0; at < request->length; at += sizeof piece) {
         size_t length = request->length - at < sizeof piece ? (size_t)(request->length - at) : sizeof piece;
         PF_TRY(pf_object_read(request, own->call->body_offset + at, piece, length, err));
-        (void)MD5_Update(&md5, piece, length);
+        if (uses_crc)
+            crc = pf_crc32c(crc, piece, length);
+        else
+            (void)MD5_Update(&md5, piece, length);
+    }
+    PF_TRY(add_header(own, "Content-Type", "application/octet-stream", err));
+    if (uses_crc) {
+        crc = htonl(crc);
+        (void)EVP_EncodeBlock((unsigned char *)own->crc_sent, (const unsigned char *)&crc, sizeof crc);
+        return add_header(own, CRC_HEADER, own->crc_sent, err);
     }
     (void)MD5_Final(digest, &md5);
     (void)EVP_EncodeBlock(text, digest, sizeof digest);
-    PF_TRY(add_header(own, "Content-MD5", (const char *)text, err));
-    return add_header(own, "Content-Type", "application/octet-stream", err);
+    return add_header(own, "Content-MD5", (const char *)text, err);
 }
 
 static sluice_status add_headers(transfer *own, sluice_error *err)
@@ -393,7 +422,11 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
     if (!pf_s3_xml_find(&call->response, "Error/Code", code, sizeof code) || code[strspn(code, LETTERS_AND_DIGITS ".")])
         code[0] = '\0';
 
-    if (status / 100 == 2 && !code[0]) { /* an error can follow "200 OK" */
+    if (own->crc_sent[0] && (status == 400 || status == 501 ||
+                             (status == 200 && !code[0] && strcmp(own->crc_sent, own->crc_confirmed) != 0))) {
+        own->s3->lacks_crc = true;
+        fail_reply(own, SLUICE_IO, "the object store did not confirm an upload's checksum", code, err);
+    } else if (status / 100 == 2 && !code[0]) { /* an error can follow "200 OK" */
         curl_off_t size = (curl_off_t)own->received;
         PF_TRY(write_block(own, err));
         if (request->verb == PF_OBJECT_HEAD)

@@ -22,6 +22,9 @@ typedef struct pf_s3 {
     uint64_t part_bytes;
     pf_s3_credentials credentials;
 
+    char server[16]; /* as it last named itself */
+    bool lacks_crc;  /* it has failed to check a CRC-32C */
+
     pf_curl curl;
     CURLM *multi; /* holds the connections; NULL before the first call */
     pid_t owner;  /* the process that made `multi` */

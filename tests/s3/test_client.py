@@ -2,6 +2,7 @@
 
 import json
 import os
+import platform
 import random
 import socket
 import subprocess
@@ -9,12 +10,13 @@ import time
 from pathlib import Path
 
 from support.program import main
-from support.s3 import KEY_ID, SECRET, S3Test, environment
+from support.s3 import KEY_ID, SECRET, Minio, S3Test, environment, sign
 from support.s3_proxy import in_turn
 
 DRIVER = Path(os.environ["SLUICE_BUILD_DIR"]) / "tests/s3_driver"
 NO_KEYS = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
 TOKEN = "sluicetesttoken"
+CRC = "x-amz-checksum-crc32c"
 
 
 class Client(S3Test):
@@ -134,6 +136,27 @@ class Client(S3Test):
         self.connect()
         self.ask("put", "k", self.write("in", "content"), outcome="done", retries=1)
         self.assertEqual(self.stored("k"), b"content")
+
+    def test_a_large_upload_has_a_crc_only_while_the_server_checks_it(self):
+        def ignore(request):
+            request.headers = sign("PUT", request.target, {k: v for k, v in request.headers.items() if k != CRC})
+
+        def damage(request):
+            request.body = b"?" + request.body[1:]
+
+        content = bytes(range(256)) * 4096 + b"odd"
+        offered = isinstance(self.server, Minio) and platform.machine() == "x86_64"
+        proxy = self.use_proxy()
+        for number, fault in enumerate((None, ignore, damage, lambda request: (501, "NotImplemented"))):
+            proxy.rule = lambda request, fault=fault: fault(request) if fault and CRC in request.headers else None
+            self.connect()
+            self.ask("head", "k")
+            proxy.requests.clear()
+            for _ in range(2):
+                self.ask("put", number, self.write("in", content), outcome="done")
+            sent = ["md5" if "content-md5" in request.headers else "crc" for request in proxy.requests]
+            self.assertEqual(sent, ["md5"] * 2 if not offered else ["crc", "md5", "md5"] if fault else ["crc"] * 2)
+            self.assertEqual(self.stored(str(number)), content)
 
     def test_a_batch_with_failures_and_a_listing_of_two_pages(self):
         chance = random.Random(1)
