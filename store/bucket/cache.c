@@ -1,7 +1,7 @@
 /*
  * The cache: local copies of immutable objects, shared by all graphs and processes that use the directory.
  *
- *   objects/<hash>  a complete, synced copy
+ *   objects/<hash>  a complete copy. It is not synced: readers verify it, and replace one that a power loss has torn
  *   incoming/<id>   a file being written, whose writer locks its first byte
  *   incoming/<id>.<hash>  a copy that one call keeps for itself, for as long as incoming/<id> is locked
  *   attempts/<id>/  a job's scratch files
@@ -361,7 +361,6 @@ sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const cha
     PF_TRY(cache_failure(pf_file_stat(incoming->file, &stat, err), err));
     if (stat.size > bucket->cache_bytes)
         return SLUICE_OK;
-    PF_TRY(cache_failure(pf_sync(incoming->file, err), err));
     /* Behind a stopped process the file is simply not kept. */
     if (pf_lock(bucket->cache_index, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_WAIT_MS), NULL) != SLUICE_OK)
         return SLUICE_OK;
@@ -414,8 +413,6 @@ static sluice_status fetch(bk_volume *bucket, download *all, size_t count, sluic
     if (status == SLUICE_NOT_FOUND) /* the bucket, not the file */
         return pf_fail(err, SLUICE_IO, "the bucket no longer exists");
     PF_TRY(status);
-    for (size_t i = 0; i < count; i++)
-        pf_write_behind(gets[i].file, 0, gets[i].size);
     for (size_t i = 0; i < count; i++) {
         fetched *object;
         all[i].found = gets[i].outcome == PF_OBJECT_DONE;
@@ -486,9 +483,9 @@ sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_fi
 
     *ret_file = NULL;
     bk_cache_path(bucket, "objects", key, path);
-    if (bucket->distrusts_cache && bk_listing_first_use(bucket, key))
-        (void)st_bucket_evict(&bucket->base, key);
     const fetched *object = find_fetched(bucket, path);
+    if (bucket->distrusts_cache && !object)
+        (void)st_bucket_evict(&bucket->base, key);
     if (object && object->kept[0] && pf_open(object->local, object->kept, PF_READ, ret_file, NULL) == SLUICE_OK)
         return SLUICE_OK;
     if (pf_open(bucket->base.local, path, PF_READ, ret_file, NULL) != SLUICE_OK) {

@@ -82,7 +82,6 @@ typedef struct bk_file {
 typedef struct bk_listed {
     char *key;
     uint64_t size;
-    bool used;
 } bk_listed;
 
 typedef struct bk_volume {
@@ -176,8 +175,6 @@ sluice_status bk_table_stat(bk_volume *bucket, const char *path, pf_stat *ret_st
 sluice_status bk_table_list(bk_volume *bucket, const char *path, pf_list_fn *each, void *context, sluice_error *err);
 sluice_status bk_table_remove(bk_volume *bucket, const char *path, sluice_error *err);
 void bk_listing_forget(bk_volume *bucket);
-/* False only if the object is listed and this was asked of it before. */
-bool bk_listing_first_use(bk_volume *bucket, const char *key);
 
 /* ---- cache.c ---- */
 
@@ -189,7 +186,7 @@ void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key,
 /* Opens the cached copy, fetching it if need be. *ret_file is NULL if the store has no such object. */
 sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err);
 sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluice_error *err);
-/* Syncs a complete file and makes it the copy of `key`, evicting others for it. The file stays open. */
+/* Makes a complete file the copy of `key`, evicting others for it. The file stays open. */
 sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const char *key, sluice_error *err);
 /* Closes the file, and removes it unless it was admitted. Safe on a zeroed one. */
 void bk_cache_end(bk_volume *bucket, bk_incoming *incoming);

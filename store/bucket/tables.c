@@ -46,15 +46,6 @@ static bk_listed *find(const bk_volume *bucket, const char *key)
     return at < bucket->listed_count && strcmp(bucket->listed[at].key, key) == 0 ? &bucket->listed[at] : NULL;
 }
 
-bool bk_listing_first_use(bk_volume *bucket, const char *key)
-{
-    bk_listed *listed = find(bucket, key);
-    bool first = !listed || !listed->used;
-    if (listed)
-        listed->used = true;
-    return first;
-}
-
 static sluice_status add(void *context, const pf_object_entry *entry, sluice_error *err)
 {
     bk_volume *bucket = context;
@@ -187,7 +178,6 @@ sluice_status bk_table_upload(bk_volume *bucket, bk_file *file, sluice_error *er
 
     PF_TRY(pf_file_stat(put.file, &stat, err));
     put.length = stat.size;
-    pf_write_behind(put.file, 0, stat.size);
     PF_TRY(pf_objects_run(bucket->objects, &put, 1, err));
     PF_TRY(PF_FAILPOINT(BUCKET_AFTER_UPLOAD, err));
     if (bucket->is_listed)

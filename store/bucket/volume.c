@@ -348,10 +348,10 @@ static sluice_status sync_file(pf_file *base, sluice_error *err)
     return bk_table_upload(bk_of(base->volume), file, err);
 }
 
+/* The cache's disk makes nothing durable. */
 static void write_behind(pf_file *base, uint64_t offset, uint64_t length)
 {
-    if (file_of(base)->incoming.file)
-        pf_write_behind(file_of(base)->incoming.file, offset, length);
+    (void)base, (void)offset, (void)length;
 }
 
 static sluice_status stat_file(pf_file *base, pf_stat *ret_stat, sluice_error *err)

@@ -24,6 +24,7 @@ sluice_status st_graph_open_damaged(const char *path, st_graph **ret_graph, slui
         pf_volume_close(volume);
         return pf_fail_memory(err);
     }
+    st_bucket_distrust_cache(volume, true); /* a torn copy must not pass for lost rows */
     graph->volume = volume;
     graph->access = PF_READ;
     graph->damaged = true;
