@@ -6,11 +6,13 @@
  * the one that deleted it.
  *
  * Beyond the first OBJECT_EDGES, detached edges get no objects: they are a set of places, which one scan can find for
- * many nodes. An edge that a later record names gets its object then, already deleted.
+ * many nodes. An edge that a later record names gets its object then, already deleted. Likewise the ends
+ * of further inserted edges are checked by one join with the base, and get objects only if a record names them too.
  */
 #include "adapters/common/deletes.h"
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
+#include "store/read/semi_join.h"
 #include <stdlib.h>
 
 #define KEY_ROOM     160
@@ -22,7 +24,19 @@ static mut_type *end_type(mut_job *job, const mut_type *edge, uint32_t end)
     return &job->types[end == 0 ? edge->def->from : edge->def->to];
 }
 
-sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err)
+/* SLUICE_TEST_BULK=1 in builds with failpoints: none. */
+static uint64_t object_edges(void)
+{
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_BULK"))
+        return 0;
+#endif
+    return OBJECT_EDGES;
+}
+
+/* ---- the ends of inserted edges ---- */
+
+static sluice_status join_ends(mut_job *job, mut_object *edge, sluice_error *err)
 {
     mut_type *type = edge->type;
     for (uint32_t end = 0; end < 2; end++) {
@@ -38,6 +52,65 @@ sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err)
         node->edges = edge;
     }
     return SLUICE_OK;
+}
+
+sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err)
+{
+    const st_type_def *def = edge->type->def;
+    if (job->joined++ < object_edges() || edge->existed || def->max_out != ST_NO_LIMIT || def->max_in != ST_NO_LIMIT)
+        return join_ends(job, edge, err);
+    return pf_buffer_append(&edge->type->unjoined, &edge, sizeof(mut_object *), err);
+}
+
+static sluice_status join_all(mut_job *job, mut_type *type, sluice_error *err)
+{
+    mut_object *const *edges = (void *)type->unjoined.data;
+    for (size_t i = 0; i < type->unjoined.length / sizeof(mut_object *); i++)
+        PF_TRY(join_ends(job, edges[i], err));
+    type->unjoined.length = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status drop_found(void *context, st_key_set *keys, uint32_t part, uint32_t parts, sluice_error *err)
+{
+    (void)part, (void)parts;
+    return st_key_set_filter(keys, context, false, err);
+}
+
+/* Joins those unjoined edges whose node at this end is missing from the base, or is named by a record. */
+static sluice_status join_doubtful(mut_job *job, mut_type *type, uint32_t end, sluice_error *err)
+{
+    mut_type *node = end_type(job, type, end);
+    mut_object *const *edges = (void *)type->unjoined.data;
+    uint32_t count = (uint32_t)(type->unjoined.length / sizeof(mut_object *));
+    st_column values;
+    const st_column *key = &values;
+    st_table_reader *reader = NULL;
+    st_row_set *missing = NULL;
+    sluice_status status;
+    PF_TRY(mut_reader(job, node, &reader, err));
+    if (st_join_looks_up(count, &(st_join_side){.reader = reader}))
+        return join_all(job, type, err);
+    st_builder_view(type->pool[end], &values);
+    uint64_t *hashes = malloc(values.length * sizeof *hashes + count * sizeof(uint32_t));
+    if (!hashes)
+        return pf_fail_memory(err);
+    st_key_batch sought = {&key, 1, hashes, (uint32_t *)(hashes + values.length), count};
+    st_key_hash_rows(&key, 1, values.length, hashes);
+    for (uint32_t i = 0; i < count; i++)
+        sought.rows[i] = (uint32_t)edges[i]->values[end];
+    const st_hash_walk nodes = {
+        .reader = reader, .columns = node->key_columns, .column_count = node->key_count, .watch = job->watch};
+    PF_GOTO(status, done, st_key_ranges(nodes, drop_found, &sought, err));
+    PF_GOTO(status, done, st_row_set_new(&missing, err));
+    PF_GOTO(status, done, st_row_set_add_selected(missing, NULL, 0, &sought, err));
+    for (uint32_t i = 0; i < count; i++)
+        if (st_row_set_contains(missing, edges[i]->values[end]) || mut_may_know(node, hashes[edges[i]->values[end]]))
+            PF_GOTO(status, done, join_ends(job, edges[i], err));
+done:
+    st_row_set_free(missing);
+    free(hashes);
+    return status;
 }
 
 static mut_object *next_edge(const mut_object *node, const mut_object *edge)
@@ -65,16 +138,6 @@ static void take_away(mut_job *job, mut_object *edge)
     edge->replaced = edge->existed;
     edge->detached = true;
     edge->record = job->record;
-}
-
-/* SLUICE_TEST_BULK=1 in builds with failpoints: none. */
-static uint64_t object_edges(void)
-{
-#if SLUICE_FAILPOINTS
-    if (getenv("SLUICE_TEST_BULK"))
-        return 0;
-#endif
-    return OBJECT_EDGES;
 }
 
 bool mut_is_detached(const mut_type *type, uint32_t fragment, uint64_t position)
@@ -138,6 +201,9 @@ static sluice_status walk_edges(mut_job *job, mut_object *node, base_edge_fn *ea
 
 sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err)
 {
+    for (mut_type *type = job->types; job->joined > object_edges() && type < job->types + job->type_count; type++)
+        if (type->def->edge && (end_type(job, type, 0) == node->type || end_type(job, type, 1) == node->type))
+            PF_TRY(join_all(job, type, err));
     for (mut_object *edge = node->edges; edge; edge = next_edge(node, edge))
         take_away(job, edge);
     if (!node->existed)
@@ -266,7 +332,7 @@ static sluice_status check_deleted(mut_job *job, mut_type *type, bool returned, 
     return SLUICE_OK;
 }
 
-/* ---- ends of inserted edges ---- */
+/* ---- missing ends ---- */
 
 static bool is_inserted(const mut_object *object)
 {
@@ -278,7 +344,7 @@ static void check_inserted(mut_job *job, const mut_object *edge)
     char key[KEY_ROOM];
     for (uint32_t end = 0; end < 2; end++) {
         const mut_object *node = edge->ends[end];
-        if (node->exists)
+        if (!node || node->exists)
             continue;
         mut_key_text(node, key, sizeof key);
         mut_fault(job, edge->record, SLUICE_CONSTRAINT_ENDPOINT, "column %s: there is no %s %s",
@@ -330,6 +396,9 @@ static sluice_status check_counts(mut_job *job, mut_type *type, uint32_t end, ui
 sluice_status mut_check_ends(mut_job *job, sluice_error *err)
 {
     PF_TRY(mut_detach_now(job, err));
+    for (mut_type *type = job->types; job->joined > object_edges() && type < job->types + job->type_count; type++)
+        for (uint32_t end = 0; end < 2 && type->unjoined.length > 0; end++)
+            PF_TRY(join_doubtful(job, type, end, err));
     bool returned = has_returned_edges(job);
     for (uint32_t i = 0; i < job->type_count; i++) {
         mut_type *type = &job->types[i];

@@ -52,7 +52,8 @@ struct mut_object {
     bool reads_absent, reads_row, reads_object; /* for the read set; `reads_property`: per column */
     bool reads_edges;                           /* of a node: all that hang on it were looked for */
     bool *reads_property;
-    mut_object *ends[2];         /* of an edge that was inserted here */
+    mut_object *ends
+        [2]; /* of an edge that was inserted here; NULL if both are untouched nodes of the base, of a large mutation */
     mut_object *edges, *next[2]; /* of a node: edges inserted here; of such an edge: the next one of each end */
     uint64_t count;              /* of a node: edges in one direction, while cardinality is checked */
     uint32_t stamp;              /* which check `count` belongs to */
@@ -80,6 +81,7 @@ struct mut_type {
     st_table_reader *reader;
     bool probed;         /* the base was asked about it */
     pf_buffer detaching; /* of a node type: objects whose edges in the base are still to be deleted */
+    pf_buffer unjoined;  /* of an edge type: inserted objects whose ends are still to be found */
     st_row_set *loaded;  /* of an edge type: places of the base that have objects */
     /* Changes that have no objects: */
     st_row_set *detached;    /* places of edges that were deleted with a node, unless `loaded`; NULL: none */
@@ -105,6 +107,7 @@ typedef struct mut_job {
     wk_fault fault; /* the least so far */
     uint64_t inserted, updated, deleted, skipped;
     uint64_t detached; /* edges of the base that were met for that */
+    uint64_t joined;   /* edges that were inserted */
     uint64_t staged;   /* numbers of staged names used */
     bool stages;       /* nothing is attached, because edges were deleted without objects */
 } mut_job;
@@ -159,13 +162,15 @@ sluice_status mut_of_row(mut_job *job, mut_type *type, uint32_t fragment, uint64
 /* The node that row `row` of an end's column names. */
 sluice_status mut_of_end(mut_job *job, mut_type *node, const st_column *column, uint64_t row, mut_object **ret_object,
                          sluice_error *err);
+/* Might an object have a key of this hash? */
+bool mut_may_know(const mut_type *type, uint64_t hash);
 /* The node's key as an end's column has it: row object->key of it. `members` is room for what it points to. */
 void mut_end_view(const mut_type *node, st_column *members, st_column *ret_column);
 void mut_key_views(const mut_type *type, st_column *storage, const st_column **ret_key);
 
 /* ---- mutate_edges.c, mutate_check.c ---- */
 
-/* An edge that is being inserted: finds its ends, and joins them. */
+/* An edge that is being inserted: finds its ends and joins them, now or when that is needed. */
 sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err);
 /* Deletes the edges of a node. */
 sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err);

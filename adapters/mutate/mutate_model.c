@@ -71,6 +71,7 @@ static void clear_objects(mut_type *type)
 {
     free(type->objects);
     pf_buffer_free(&type->detaching);
+    pf_buffer_free(&type->unjoined);
     st_row_set_free(type->loaded);
     st_row_set_free(type->detached);
     st_row_set_free(type->deleted_ids);
@@ -188,7 +189,7 @@ void mut_model_free(mut_job *job)
     job->lines = NULL;
     job->line_room = job->record = 0;
     job->fault = (wk_fault){0};
-    job->inserted = job->updated = job->deleted = job->skipped = job->detached = 0;
+    job->inserted = job->updated = job->deleted = job->skipped = job->detached = job->joined = 0;
 }
 
 mut_type *mut_type_find(mut_job *job, const char *name)
@@ -254,6 +255,14 @@ static mut_object *look_up(const mut_type *type, uint64_t hash, uint64_t key)
             return object;
     }
     return NULL;
+}
+
+bool mut_may_know(const mut_type *type, uint64_t hash)
+{
+    for (uint32_t at = (uint32_t)hash; type->slot_count > 0 && type->slots[at & (type->slot_count - 1)]; at++)
+        if (type->slots[at & (type->slot_count - 1)]->hash == hash)
+            return true;
+    return false;
 }
 
 static void put(mut_object **slots, uint32_t slot_count, mut_object *object)

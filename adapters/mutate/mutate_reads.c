@@ -180,6 +180,14 @@ static bool is_new_edge(const mut_object *object)
     return object->type->def->edge && object->exists && !object->existed;
 }
 
+static uint64_t end_hash(const mut_object *edge, uint32_t end)
+{
+    st_column values;
+    const st_column *key = &values;
+    st_builder_view(edge->type->pool[end], &values);
+    return st_key_hash_row(&key, 1, edge->values[end]);
+}
+
 static sluice_status add_end(mut_job *job, mut_type *type, uint32_t end, sluice_error *err)
 {
     const mut_type *node = &job->types[end == 0 ? type->def->from : type->def->to];
@@ -188,14 +196,15 @@ static sluice_status add_end(mut_job *job, mut_type *type, uint32_t end, sluice_
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < type->object_count && status == SLUICE_OK; i++) {
         const mut_object *edge = type->objects[i], *at = edge->ends[end];
-        if (!at) /* no edge that was inserted here, or was deleted here and came back */
+        if (!at && !is_new_edge(edge)) /* no edge that was inserted here, or was deleted here and came back */
             continue;
-        if (at->existed)
-            status = push(&present, at->hash, err);
+        uint64_t hash = at ? at->hash : end_hash(edge, end);
+        if (!at || at->existed)
+            status = push(&present, hash, err);
         if (status == SLUICE_OK && is_new_edge(edge))
-            status = push(&used, at->hash, err);
+            status = push(&used, hash, err);
         if (status == SLUICE_OK && is_new_edge(edge) && limited)
-            status = push(&counted, at->hash, err);
+            status = push(&counted, hash, err);
     }
     if (status == SLUICE_OK)
         status = add_read(job, &present, CO_READ_KEY_PRESENT, node->def->table, ST_SPACE_KEY_DELETED, 0, 0, err);

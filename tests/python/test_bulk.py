@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Seeded histories under every kind of constraint: merges, diffs and detaching deletes give the same result by
+"""Seeded histories under every kind of constraint: merges, diffs, detaching deletes and inserted edges give the same result by
 the paths for many rows (SLUICE_TEST_BULK) as row by row. SLUICE_LONG runs many."""
 
 import collections
@@ -153,6 +153,39 @@ class Bulk(ProgramTest):
                 deleted += len(results[0]) == 4
         self.assertGreater(deleted, 1)
         self.clean()
+
+    def test_joining_endpoints_in_bulk_equals_looking_them_up(self):
+        chance, outcomes = random.Random(seed_of_run()), collections.Counter()
+        schema = {"nodes": {**SCHEMA["nodes"], "C": {"key": ["a", "b"], "properties": {"a": "string", "b": "int64"}}},
+                  "edges": {"K": {"from": "P", "to": "P", "key": []}, "L": SCHEMA["edges"]["L"],
+                            "M": {"from": "C", "to": "P", "key": []}}}
+
+        def record():
+            one, two = ("p%d" % chance.randrange(9) for _ in range(2))  # p8 is not in the base
+            return chance.choice((
+                *[{"op": "upsert", "edge": "K", "from": one, "to": two}] * 3,
+                {"op": "upsert", "edge": "M", "from": [one, 1], "to": two},
+                {"op": "insert", "edge": "L", "from": one, "to": chance.choice((*free, *free, 999))},
+                {"op": "upsert", "node": "P", "key": one},
+                {"op": "delete", "node": "P", "key": one, "detach": chance.random() < 0.6}))
+
+        with sluice.Graph.create(self.path("G"), schema) as graph:
+            keys = ["p%d" % i for i in range(8)]
+            graph.load({"P": [{"id": key} for key in keys], "C": [{"a": key, "b": 1} for key in keys],
+                        "F": [{"v": 1}] * 3})
+            free = [row["_row_id"] for row in rows(graph, "main")["F"]]
+            for _ in range(3000 if os.environ.get("SLUICE_LONG") else 150):
+                changes, results = [record() for _ in range(5)], []
+                for environment in {}, BULK:
+                    with mock.patch.dict(os.environ, environment):
+                        try:
+                            receipt = graph.mutate(changes, dry_run=True)
+                            results.append(("ok", receipt.inserted, receipt.deleted))
+                        except sluice.SluiceError as error:
+                            results.append((error.code, error.text))
+                self.assertEqual(*results, changes)
+                outcomes[results[0][0]] += 1
+        self.assertGreater(min(outcomes["ok"], outcomes["CONSTRAINT_ENDPOINT"]), 10, outcomes)
 
 
 if __name__ == "__main__":
