@@ -134,11 +134,14 @@ static void close_handover(cli_handover *handover)
     pf_descriptor_close(&handover->job.folder);
 }
 
+#define SMALL_MUTATION 65536u /* bytes of one that is answered in a single message, without progress */
+
 static sluice_status add_mutation(cli_run *run, cli_handover *handover, sluice_error *err)
 {
     const char *path = op_text(&run->call, "file");
     PF_TRY(pf_input_read_all(path, OP_CONTENT_MAX, &run->text, err));
     op_set_content(&run->call, (const char *)run->text.data, run->text.length);
+    handover->job.streams = run->text.length > SMALL_MUTATION;
     if (co_call_fits(&handover->job))
         return SLUICE_OK;
     *op_set(&run->call, "text") = (op_value){0};

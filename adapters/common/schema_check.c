@@ -96,7 +96,7 @@ static sluice_status check_batch(const schema_check *check, const st_batch *batc
                                          .text = is_null ? text : fault.text};
         PF_TRY(refuse(check, &breach, is_null ? "a row lacks a required value" : "a row fails a new check"));
     }
-    return SLUICE_OK;
+    return check->watch ? st_watch_step(check->watch->progress, batch->rows, check->err) : SLUICE_OK;
 }
 
 /* `rule` NULL: there must be a value. */
@@ -235,6 +235,7 @@ static sluice_status check_groups(const schema_check *check, st_key_pass *pass, 
     sluice_status status;
     PF_GOTO(status, done, st_snapshot_count(check->rows, check->type, &rows, check->err));
     PF_GOTO(status, done, st_table_reader_get(check->rows, check->type->table, &pass->reader, check->err));
+    pass->watch = check->watch ? check->watch->progress : (st_watch){0};
     pass->parts = st_key_parts(rows);
     for (pass->part = 0; pass->part < pass->parts && status == SLUICE_OK; pass->part++) {
         PF_GOTO(status, done, st_key_pass_fill(pass, check->err));

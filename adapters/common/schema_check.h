@@ -5,6 +5,7 @@
 #define ADAPTERS_COMMON_SCHEMA_CHECK_H
 
 #include "store/read/snapshot.h"
+#include "store/read/watch.h"
 #include "store/schema/evolve.h"
 
 typedef enum co_step_cost {
@@ -49,6 +50,7 @@ typedef struct co_schema_watch { /* for whoever wants to know of all of them, an
     void *context;
     bool (*elsewhere)(void *context, const st_step *step, uint64_t row_id);
     sluice_status (*found)(void *context, const co_schema_breach *breach, sluice_error *err);
+    st_watch progress;
 } co_schema_watch;
 /* Goes through all rows for each step that newly demands something; `rows`: a snapshot under the newer schema. */
 sluice_status co_schema_look(st_snapshot *rows, const st_evolution *evolution, const co_schema_watch *watch,

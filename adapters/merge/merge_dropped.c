@@ -48,6 +48,12 @@ static sluice_status report_value(dropped *drop, const st_row_change *change, co
     return mrg_conflict_value(drop->job, CO_SIDE_BASE, &before, 0, err);
 }
 
+static sluice_status compare(dropped *drop, st_row_change_fn *each, sluice_error *err)
+{
+    const st_diff_options options = {.watch = drop->job->options->watch};
+    return st_diff_table_with(drop->base, drop->side, drop->step->before->table, &options, each, drop, err);
+}
+
 /* A null, or the default in a new row, is no data to lose. */
 static sluice_status check_value(void *context, const st_row_change *change, sluice_error *err)
 {
@@ -81,7 +87,7 @@ static sluice_status check_property(dropped *drop, const st_type_def *base_type,
     PF_GOTO(status, done, st_value_append(&property->default_value, drop->fallback, err));
     PF_GOTO(status, done, st_row_json_begin(st_snapshot_view(drop->side)->schema, type, &drop->row, err));
     PF_GOTO(status, done, st_row_json_begin(st_snapshot_view(drop->base)->schema, base_type, &drop->base_row, err));
-    status = st_diff_table(drop->base, drop->side, type->table, check_value, drop, err);
+    status = compare(drop, check_value, err);
 done:
     st_row_json_free(&drop->base_row);
     st_row_json_free(&drop->row);
@@ -111,8 +117,7 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
         const st_type_def *type = st_schema_find_table(st_snapshot_view(drop.base)->schema, step->before->table);
         if (!type)
             continue;
-        PF_TRY(step->kind == ST_STEP_DROP_TYPE ? st_diff_table(drop.base, side, type->table, note_change, &drop, err)
-                                               : check_property(&drop, type, err));
+        PF_TRY(step->kind == ST_STEP_DROP_TYPE ? compare(&drop, note_change, err) : check_property(&drop, type, err));
         if (drop.written)
             break;
     }

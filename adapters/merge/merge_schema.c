@@ -224,7 +224,8 @@ static bool demands(const mrg_job *job, const st_step *step)
 sluice_status mrg_check_schema(mrg_job *job, sluice_error *err)
 {
     staying rows = {.job = job};
-    const co_schema_watch watch = {.context = &rows, .elsewhere = is_elsewhere, .found = note_breach};
+    const co_schema_watch watch = {
+        .context = &rows, .elsewhere = is_elsewhere, .found = note_breach, .progress = job->options->watch};
     for (uint32_t i = 0; i < job->changes.count; i++) {
         const st_step *step = &job->changes.steps[i];
         if (!demands(job, step))

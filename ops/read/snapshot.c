@@ -55,7 +55,8 @@ static sluice_status compare_types(comparison *state, const st_schema *schema, c
         if (except && st_schema_find_table(except, table))
             continue;
         PF_TRY(st_change_text_begin(&state->text, state->call->snapshot, state->to, table, err));
-        PF_TRY(st_diff_table(state->call->snapshot, state->to, table, put_change, state, err));
+        PF_TRY(st_diff_table_with(state->call->snapshot, state->to, table,
+                                  &(st_diff_options){.watch = op_watch_rows(state->call)}, put_change, state, err));
     }
     return SLUICE_OK;
 }

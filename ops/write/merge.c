@@ -3,7 +3,9 @@
  */
 #include "adapters/merge/merge.h"
 #include "ops/operation.h"
+#include "platform/interruption.h"
 #include "platform/spill.h"
+#include "platform/watch.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -77,6 +79,12 @@ static sluice_status report_merge(op_call *call, const co_merge_result *result, 
     return op_end(call, err);
 }
 
+static bool is_interrupted(void *context)
+{
+    (void)context;
+    return pf_is_interrupted();
+}
+
 static sluice_status run_merge(op_call *call, sluice_error *err)
 {
     co_merge_options options = {.source = op_text(call, "source"),
@@ -89,10 +97,13 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
                                 .watch = op_watch_rows(call),
                                 .dry_run = op_given(call, "dry-run")};
     co_merge_result result = {0};
-    wk_executor executor = op_executor(call);
     PF_TRY(op_limit_memory(call, err));
-    if (call->owns_process) /* for decompressed columns, and for runs that must be rebuilt */
-        pf_spill_allow(true);
+    if (call->owns_process) {
+        pf_spill_allow(true); /* for decompressed columns, and for runs that must be rebuilt */
+        pf_hold_interrupts();
+        call->cancelled = call->cancelled ? call->cancelled : is_interrupted;
+    }
+    wk_executor executor = op_executor(call);
     PF_TRY(op_open(call, PF_WRITE, err));
     sluice_status status =
         op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""Batch jobs on a host keep to the graph's memory, use its workers, and outlive their deaths."""
+"""Batch jobs on a host keep to the graph's memory, use its workers, and outlive their deaths.
+They report progress and can be cancelled."""
 
 import json
+import os
+import signal
 
-from serve.serving import ServeTest
+from serve.serving import ServeTest, insert
 from support.program import main
 
 ROWS = 100_000
@@ -63,6 +66,25 @@ class HostedMemory(ServeTest):
         self.end()
         kills = [line.split()[0] for line in self.read("G/trace").splitlines() if line.endswith(" kill")]
         self.assertEqual(kills, ["worker.before_done", "worker.before_done", "load.before_fragment"])
+
+    def test_jobs_report_progress_and_can_be_cancelled(self):
+        self.fill(3000)
+        self.configure("G")
+        self.write("m.jsonl", insert(*range(3000, 6000)))
+        log = self.done("log", "G").out
+        self.serve(env={"SLUICE_PROGRESS_MS": "0", "SLUICE_FAILPOINT": "load.before_fragment=stop@*"})
+        for words in ("merge", "G", "b"), ("mutate", "G", "m.jsonl"):
+            client = self.start(*words, "--json")
+            runner = self.stopped()
+            connection = self.connect()
+            self.assertIn("result", connection.ask("cancel", job=self.jobs()[-1]["job"]))
+            connection.close()
+            os.kill(runner, signal.SIGCONT)
+            said = self.say(client)
+            self.assertEqual((said.error["code"], said.error["committed"]), ("CANCELLED", False))
+            self.assertIn('"event":"progress"', said.err)
+        self.end()
+        self.assertEqual(self.done("log", "G").out, log)
 
 
 if __name__ == "__main__":
