@@ -1,29 +1,36 @@
 /*
  * diff: the changes between two places, one document per type or per row.
  */
-#include "ops/operation.h"
+#include "ops/pool.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#define WORKER_ROWS (UINT64_C(1) << 19) /* whose comparison is worth a worker */
 
 static const op_field fields[] = {
     {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint or branch", OP_OPERAND | OP_REQUIRED},
     {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
     {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
     {"branch", 0, OP_TEXT, "B", "the branch that the places are on (default: main)", OP_BRANCH},
+    OP_READ_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     {0},
 };
 
 static const char *const words[] = {[ST_INSERTED] = "inserted", [ST_UPDATED] = "updated", [ST_DELETED] = "deleted"};
 
+typedef uint64_t tally[3]; /* by st_difference */
+
 typedef struct comparison {
     op_call *call;
     bool keys;
     pf_buffer name;
     const st_type_def *type; /* as the newer place has it, or the older one alone */
-    uint64_t counts[3];
+    tally counts;
+    tally *counted; /* by workers, for each type of the newer place; NULL: there were none */
 } comparison;
 
 /* Places come first, so that no branch's name takes one away. */
@@ -103,12 +110,15 @@ static sluice_status report_counts(comparison *state, const char *schema, sluice
 }
 
 static sluice_status compare_type(comparison *state, st_snapshot *from, st_snapshot *to, const st_type_def *type,
-                                  const char *schema, sluice_error *err)
+                                  const char *schema, const uint64_t *counted, sluice_error *err)
 {
     state->type = type;
     memset(state->counts, 0, sizeof state->counts);
-    PF_TRY(st_diff_table_with(from, to, type->table, &(st_diff_options){.watch = op_watch_rows(state->call)},
-                              take_change, state, err));
+    if (counted)
+        memcpy(state->counts, counted, sizeof state->counts);
+    else
+        PF_TRY(st_diff_table_with(from, to, type->table, &(st_diff_options){.watch = op_watch_rows(state->call)},
+                                  take_change, state, err));
     bool changed = schema || state->counts[0] + state->counts[1] + state->counts[2] > 0;
     return changed && !state->keys ? report_counts(state, schema, err) : SLUICE_OK;
 }
@@ -118,29 +128,83 @@ static sluice_status compare_types(comparison *state, st_snapshot *from, st_snap
     const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
     for (uint32_t i = 0; i < newer->type_count; i++) {
         const char *schema = st_schema_find_table(older, newer->types[i].table) ? NULL : "added";
-        PF_TRY(compare_type(state, from, to, &newer->types[i], schema, err));
+        PF_TRY(compare_type(state, from, to, &newer->types[i], schema, state->counted ? state->counted[i] : NULL, err));
     }
     for (uint32_t i = 0; i < older->type_count; i++) {
         if (!st_schema_find_table(newer, older->types[i].table))
-            PF_TRY(compare_type(state, from, to, &older->types[i], "dropped", err));
+            PF_TRY(compare_type(state, from, to, &older->types[i], "dropped", NULL, err));
     }
     return SLUICE_OK;
+}
+
+/* ---- counting in workers, a type each ---- */
+
+static sluice_status count_type(const op_task *task, void *older, sluice_error *err)
+{
+    st_snapshot *from = NULL, *to = task->call->snapshot;
+    comparison state = {0};
+    PF_TRY(st_snapshot_open_commit(task->call->graph, older, &from, err));
+    sluice_status status = st_diff_table_with(from, to, st_snapshot_view(to)->schema->types[task->index].table,
+                                              &(st_diff_options){.watch = task->watch}, take_change, &state, err);
+    memcpy(task->result, state.counts, sizeof state.counts);
+    st_snapshot_close(from);
+    return status;
+}
+
+/* The largest type takes one worker in any case, so only the others can pay for more. */
+static sluice_status choose_workers(op_call *call, st_snapshot *from, unsigned *ret_workers, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    uint64_t stored = 0, all = 0, largest = 0;
+    for (uint32_t i = 0; i < st_snapshot_view(call->snapshot)->table_count; i++)
+        stored += st_snapshot_view(call->snapshot)->tables[i].rows;
+    PF_TRY(op_pool_workers(call, stored, WORKER_ROWS, ret_workers, err));
+    for (uint32_t i = 0; *ret_workers > 1 && i < schema->type_count; i++) {
+        st_diff_rows candidates = {0};
+        sluice_status status = st_diff_candidates(from, call->snapshot, schema->types[i].table, &candidates, err);
+        uint64_t rows = st_row_set_count(candidates.from) + st_row_set_count(candidates.to);
+        st_diff_rows_free(&candidates);
+        PF_TRY(status);
+        all += rows;
+        largest = rows > largest ? rows : largest;
+    }
+    PF_TRY(op_pool_workers(call, 2 * (all - largest), WORKER_ROWS, ret_workers, err));
+    *ret_workers = *ret_workers < schema->type_count ? *ret_workers : schema->type_count;
+    return SLUICE_OK;
+}
+
+static sluice_status count_in_pool(comparison *state, st_snapshot *from, sluice_error *err)
+{
+    const st_view *view = st_snapshot_view(from);
+    st_reach older = {view->incarnation, view->generation, view->index};
+    op_pool pool = {.run = count_type,
+                    .context = &older,
+                    .tasks = st_snapshot_view(state->call->snapshot)->schema->type_count,
+                    .result_size = sizeof(tally),
+                    .work.unit = "rows"};
+    PF_TRY(choose_workers(state->call, from, &pool.workers, err));
+    if (pool.workers < 2)
+        return SLUICE_OK;
+    pool.results = state->counted = calloc(pool.tasks, sizeof(tally));
+    return pool.results ? op_pool_run(state->call, &pool, err) : pf_fail_memory(err);
 }
 
 static sluice_status run_diff(op_call *call, sluice_error *err)
 {
     comparison state = {.call = call, .keys = op_given(call, "keys")};
-    st_snapshot *from = NULL, *to = NULL;
+    st_snapshot *from = NULL;
     sluice_status status;
     PF_TRY(op_limit_memory(call, err));
     PF_TRY(op_open(call, PF_READ, err));
     PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "from"), &from, err));
-    PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "to"), &to, err));
-    status = compare_types(&state, from, to, err);
+    PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "to"), &call->snapshot, err));
+    if (!state.keys)
+        PF_GOTO(status, done, count_in_pool(&state, from, err));
+    status = compare_types(&state, from, call->snapshot, err);
 done:
     pf_buffer_free(&state.name);
     st_snapshot_close(from);
-    st_snapshot_close(to);
+    free(state.counted);
     return status;
 }
 

@@ -20,6 +20,7 @@ POOLED = (
     ("verify", "G", "--json"),
     ("export", "G", "out", "--force", "--json"),
     ("export", "G", "out", "--force", "--json", "--format", "arrow", "--at", "3"),
+    ("diff", "G", "2", "head", "--json"),
     ("scan", "G", "E", "--order-by", "key", "--json"),
     ("scan", "G", "N", "--order-by", "key", "--where", "u > 50", "--limit", "70", "--format", "csv"),
 )
@@ -159,6 +160,21 @@ class BatchJobs(ProgramTest):
             self.done(*words, env=BULK)
             self.assertTrue(self.content() == after)
         self.clean()
+
+    def test_an_interrupted_merge_says_so_and_leaves_nothing(self):
+        self.fill()
+        self.done("branch", "create", "G", "b")
+        self.done("mutate", "G", self.updates(3000, v=str), "--branch", "b")
+        self.done("mutate", "G", self.updates(3000, u=lambda i: i + 1))
+        files = sorted(pathlib.Path(self.path("G/tables")).glob("*/*/*"))
+        process = self.start("merge", "G", "b", "--json", env={"SLUICE_FAILPOINT": "load.before_fragment=stop"})
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+        process.send_signal(signal.SIGINT)
+        process.send_signal(signal.SIGCONT)
+        said = self.finish(process)
+        self.assertEqual((said.error["code"], said.error["committed"]), ("CANCELLED", False))
+        self.assertEqual(sorted(pathlib.Path(self.path("G/tables")).glob("*/*/*")), files)
+        self.assertEqual(os.listdir(self.path("G/attempts")), [])
 
     def test_mutations_spill_and_merges_need_not(self):
         rows, little, nowhere = 3000 if SANITIZED else 90000, ("--memory", "24M"), {"TMPDIR": self.path("missing")}
