@@ -50,7 +50,7 @@ static sluice_status run_request(op_call *call, const char *request, sluice_erro
     PF_GOTO(status, done, op_run(call, err));
     status = pf_output_flush(call->out, err);
 done:
-    pf_output_discard(call->out);
+    (void)pf_output_close(call->out, false, NULL); /* a failed merge or verify has a result too */
     op_request_free(call);
     st_tree_free(tree);
     return status;

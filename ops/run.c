@@ -211,6 +211,18 @@ static sluice_status run_current(op_call *call, sluice_error *err)
     return status;
 }
 
+/* A library call cannot limit its process, but sizes its buffers by the field "memory". */
+static sluice_status run_advised(op_call *call, sluice_error *err)
+{
+    if (call->owns_process || call->op->traits & OP_SHORT || op_field_index(call->op, "memory") < 0 ||
+        !op_given(call, "memory"))
+        return run_current(call, err);
+    uint64_t before = pf_memory_advise(op_number(call, "memory"));
+    sluice_status status = run_current(call, err);
+    (void)pf_memory_advise(before);
+    return status;
+}
+
 sluice_status op_run(op_call *call, sluice_error *err)
 {
     st_graph *borrowed_graph = call->graph;
@@ -219,7 +231,7 @@ sluice_status op_run(op_call *call, sluice_error *err)
     if (!call->graph && op_is_url(call->path))
         return op_run_remote(call, err);
     call->began_ns = pf_monotonic_ns();
-    sluice_status status = run_current(call, err);
+    sluice_status status = run_advised(call, err);
     if (status == SLUICE_NOT_FOUND && err && call->path)
         hint_at_branches(call, err);
     if (status != SLUICE_OK)

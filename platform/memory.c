@@ -33,6 +33,7 @@
 #define PROMPT_BELOW (UINT64_C(256) << 20) /* bounds below it: free pages are given back at once */
 
 static uint64_t share = PF_MEMORY_UNBOUND;
+static _Thread_local uint64_t advised = PF_MEMORY_UNBOUND;
 
 /* ---- what there is ---- */
 
@@ -169,9 +170,16 @@ uint64_t pf_memory_share(void)
     return share;
 }
 
+uint64_t pf_memory_advise(uint64_t bytes)
+{
+    uint64_t before = advised;
+    advised = bytes;
+    return before;
+}
+
 uint64_t pf_memory_part(uint64_t parts, uint64_t least, uint64_t wanted)
 {
-    uint64_t part = share / parts;
+    uint64_t part = (advised < share ? advised : share) / parts;
 
     PF_ASSERT(parts > 0);
     if (part < least)

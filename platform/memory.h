@@ -23,6 +23,9 @@ void pf_memory_bound_again(uint64_t before);
 void pf_memory_discount_inherited(void);
 /* The bound of this process; PF_MEMORY_UNBOUND when it has none. */
 uint64_t pf_memory_share(void);
+/* For a process that cannot be bounded: lowers the share that pf_memory_part divides, in the calling thread only.
+ * Nothing enforces it. Returns the previous one, at first PF_MEMORY_UNBOUND. */
+uint64_t pf_memory_advise(uint64_t bytes);
 /* The smaller of `wanted` and that part of the share, but at least `least`: how much of it one use may take. */
 uint64_t pf_memory_part(uint64_t parts, uint64_t least, uint64_t wanted);
 /* A block that is about to be filled: large pages, where the machine has them, save most of its first touches. */

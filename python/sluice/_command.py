@@ -44,11 +44,11 @@ def _spool(given: Input, file: IO[bytes]) -> None:
 
 
 @contextlib.contextmanager
-def _started(words: list[str], output: IO[bytes], descriptors: list[int],
+def _started(words: list[str], records: IO[bytes] | None, output: IO[bytes], descriptors: list[int],
              environment: Mapping[str, str] | None) -> Iterator[subprocess.Popen[bytes]]:
     """An exception in the block cancels the command and waits for it."""
     # In its own session, or the terminal's Ctrl-C and ours would make the two signals that kill without cleaning up.
-    with subprocess.Popen(words, stdout=output, stderr=subprocess.PIPE, pass_fds=descriptors,
+    with subprocess.Popen(words, stdin=records, stdout=output, stderr=subprocess.PIPE, pass_fds=descriptors,
                           start_new_session=True, env=environment and {**os.environ, **environment}) as process:
         try:
             yield process
@@ -71,7 +71,8 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
             failure = from_document(event)
         else:
             operation.on_event(event)
-    if process.wait() != 0 or failure or not hasattr(operation, "receipt"):
+    commits = operation.writes or operation.name == "import"
+    if process.wait() != 0 or failure or (commits and not hasattr(operation, "receipt")):
         message = f"the sluice command exited with status {process.returncode} and no result"
         raise failure or SluiceError({"code": "INTERNAL", "message": message,
                                       "text": f"{message} {other.decode(errors='replace')}".strip(),
@@ -87,10 +88,15 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
     if command is None:
         raise refusal("NOT_FOUND", "worker processes need the sluice command, which is not installed with the library",
                       "install the package with pip, or pass workers=0")
-    words = [command, "--delegate", _library.version(), path, operation.actor or "python", operation.name,
-             to_json(operation.request)]
-    descriptors = []
+    request, records, descriptors = dict(operation.request), None, []
     with contextlib.ExitStack() as files:
+        if operation.name == "mutate":  # too long for an argument
+            records = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
+            records.write(request.pop("text").encode())
+            records.seek(0)
+            request["file"] = "-"
+        words = [command, "--delegate", _library.version(), path, operation.actor or "python", operation.name,
+                 to_json(request)]
         for given in operation.inputs:
             if isinstance(given.rows, str):
                 descriptors += [int(own) for own in re.findall(r"^/(?:dev|proc/self)/fd/(\d+)$", given.rows)]
@@ -100,8 +106,15 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
                 _spool(given, file)
                 descriptors.append(file.fileno())
                 words += [given.type, "arrow", str(file.fileno())]
-        output = files.enter_context(tempfile.TemporaryFile())
-        with _started(words, output, descriptors, environment) as process:
-            _follow(process, operation)
-        output.seek(0)
-        operation.output = output.read()
+        output = operation.sink or files.enter_context(tempfile.TemporaryFile())
+        try:
+            with _started(words, records, output, descriptors, environment) as process:
+                _follow(process, operation)
+        except SluiceError as error:
+            output.seek(0)
+            if operation.name in ("merge", "verify") and error.code in ("MERGE_CONFLICT", "CORRUPT"):
+                error.report = json.loads(output.read() or "{}")
+            raise
+        if not operation.sink:
+            output.seek(0)
+            operation.output = output.read()

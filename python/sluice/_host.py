@@ -76,7 +76,7 @@ class Host(abc.ABC):
         pieces: list[bytes] = []
         try:
             with contextlib.closing(self.stream(operation)) as output:
-                pieces.extend(output)
+                (operation.sink.writelines if operation.sink else pieces.extend)(output)
         except SluiceError as error:
             if pieces and error.code in ("MERGE_CONFLICT", "CORRUPT") and operation.name in ("merge", "verify"):
                 error.report = json.loads(b"".join(pieces))

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
 _SHORT_READS = ("branch_list", "checkpoint_list", "log")
-_LONG_READS = ("describe", "export", "status", "verify")
+_LONG_READS = ("describe", "export", "scan", "status", "verify")
 _TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
@@ -74,7 +74,7 @@ class Local:
             # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
             return (sum(each.size for each in operation.inputs) >= POOL_BYTES and not request.get("op_id")
                     and self._writable and self._is_at_path() and _command.find() is not None)
-        if not self._writable or not self._is_at_path():
+        if (operation.writes and not self._writable) or not self._is_at_path():
             raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
                                    "not moved since", "open the graph again")
         return True
@@ -100,7 +100,7 @@ class Local:
     def run(self, operation: Operation) -> Operation:
         with rows_in_files(operation):
             if self._uses_pool(operation):
-                with self.writer.lock.mutex:
+                with self.writer.lock.mutex if operation.writes else contextlib.nullcontext():
                     _command.run(operation, self._path)
             elif operation.name in _LONG_READS and self._is_at_path():
                 call_library(operation, path=self._path)
@@ -159,6 +159,9 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
         options.event = call.callback("void(void *, char *)",
                                       lambda text: operation.on_event(json.loads(string(text))), None)
         options.cancelled = call.callback("bool(void *)", bool, True)  # false, until a callback has raised
+    if sink := operation.sink:
+        options.output = call.callback("bool(void *, void *, size_t)",
+                                       lambda data, size: sink.write(ffi.buffer(data, size)) == size, False)
     try:
         for slot, given in zip(inputs, operation.inputs):
             slot.type = call.text(given.type)
@@ -172,7 +175,7 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
             operation.output = ffi.string(result[0])
         else:
             call.run(lib.sluice_call, graph or ffi.NULL, c_text(operation.name), request, options, result, length)
-            operation.output = ffi.buffer(result[0], length[0])[:]
+            operation.output = ffi.buffer(result[0], length[0])[:] if result[0] else b""
     except SluiceError as error:
         if result[0] and operation.name in ("merge", "verify"):
             error.report = json.loads(string(result[0]))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Any, Callable, Sequence
+from typing import IO, Any, Callable, Sequence
 
 from ._sources import Input
 from ._values import Document, from_microseconds
@@ -24,6 +24,7 @@ class Operation:
     progress: Progress | None = None
     rejects: list[Reject] | None = None
     output: bytes = b""
+    sink: IO[bytes] | None = None  # a file that receives the output instead
     info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
 from . import _command, copies
 from ._call import Handle, c_text
@@ -16,7 +16,7 @@ from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Hop, MergeReceipt, Neighbor,
                       Receipt, Reject)
-from .snapshot import Snapshot
+from .snapshot import Snapshot, joined, read_through_file
 from .table import Table
 
 if TYPE_CHECKING:
@@ -112,9 +112,9 @@ class Graph:
         return self._local.id()
 
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
-             rejects: list[Reject] | None = None, **request: Any) -> Operation:
+             rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
-        return self._local.run(Operation(name, fields, resolve(data), actor, progress, rejects))
+        return self._local.run(Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink))
 
     def _environment(self) -> dict[str, str] | None:
         """What the command needs, besides `path`, to reach the graph."""
@@ -173,6 +173,15 @@ class Graph:
         with self.snapshot(branch, at) as snapshot:
             return snapshot.scan(type, columns=columns, where=where, limit=limit)
 
+    def sorted_scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
+                    limit: int | None = None, branch: str | None = None, at: Place | None = None,
+                    workers: int | None = None, memory: int | str | None = None,
+                    progress: Progress | None = None) -> pyarrow.RecordBatchReader:
+        """Like scan, but ordered by key (edges by both endpoints). The rows are first sorted into a temporary file."""
+        return read_through_file(lambda file: self._run(
+            "scan", type=type, columns=joined(columns or ()), where=where, limit=limit, order_by="key", format="arrow",
+            branch=branch, at=place(at), workers=workers, memory=memory, progress=progress, sink=file))
+
     def to_arrow(self, type: str, *, branch: str | None = None, at: Place | None = None,
                  **choice: Any) -> pyarrow.Table:
         """The rows of a type as a table, which unlike a scan can be queried repeatedly; takes the arguments of scan."""
@@ -206,7 +215,8 @@ class Graph:
 
     def mutate(self, changes: str | bytes | Iterable[Mapping[str, Any]], *, branch: str | None = None,
                message: str | None = None, actor: str | None = None, operation: str | None = None,
-               if_head: str | None = None, dry_run: bool = False) -> Receipt:
+               if_head: str | None = None, dry_run: bool = False, memory: int | str | None = None,
+               progress: Progress | None = None) -> Receipt:
         """Commits changes atomically: dicts or JSON Lines, as `sluice mutate` takes them."""
         if isinstance(changes, bytes):
             changes = _decoded(changes, "batch")
@@ -215,7 +225,7 @@ class Graph:
         if changes and not changes.endswith("\n"):
             changes += "\n"  # as a C batch does, so that a retry has the same digest
         return self._run("mutate", text=changes, branch=branch, message=message, actor=actor, op_id=operation,
-                         if_head=if_head, dry_run=bool(dry_run)).receipt
+                         if_head=if_head, dry_run=bool(dry_run), memory=memory, progress=progress).receipt
 
     def load(self, data: Sources, *, mode: str = "insert", branch: str | None = None, message: str | None = None,
              actor: str | None = None, operation: str | None = None, if_head: str | None = None, dry_run: bool = False,
@@ -298,12 +308,13 @@ class Graph:
         self._run("branch_delete", name=name)
 
     def merge(self, source: str, *, into: str | None = None, on_conflict: str = "fail", delete_source: bool = False,
-              message: str | None = None, operation: str | None = None, if_head: str | None = None) -> MergeReceipt:
+              message: str | None = None, operation: str | None = None, if_head: str | None = None,
+              memory: int | str | None = None, progress: Progress | None = None) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict."""
         try:
             done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
                              on_conflict=choice(on_conflict, ("fail", "ours", "theirs")),
-                             delete_source=bool(delete_source))
+                             delete_source=bool(delete_source), memory=memory, progress=progress)
         except MergeConflict as error:
             error.conflicts = []
             for each in error.report.get("conflicts", ()):
@@ -352,9 +363,10 @@ class Graph:
         """Branches, sizes, pending intents and held gates."""
         return self._run("status").document
 
-    def verify(self, *, quick: bool = False) -> Document:
+    def verify(self, *, quick: bool = False, workers: int | None = None, memory: int | str | None = None,
+               progress: Progress | None = None) -> Document:
         """Checks every byte, or with quick=True the structure. Damage raises CORRUPT, with the findings in `report`."""
-        return self._run("verify", quick=quick).document
+        return self._run("verify", quick=quick, workers=workers, memory=memory, progress=progress).document
 
     def recover(self, *, probe: bool = False) -> list[Document]:
         """Completes or discards the writes of dead processes and lists them; probe=True changes nothing."""

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import dataclasses
 import json
-import mmap
 import os
 import subprocess
 import tempfile
 import time
-from typing import TYPE_CHECKING, Any, Callable, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Sequence
 
 from . import _command
 from ._call import Lock
@@ -22,7 +22,7 @@ from .errors import SluiceError, refusal
 from .feed import Feed
 from .graph import Graph
 from .results import Change, Copied, Neighbor, Reject
-from .snapshot import Snapshot, _joined, _key_text
+from .snapshot import Snapshot, _key_text, joined, read_through_file
 from .table import Table
 
 if TYPE_CHECKING:
@@ -82,11 +82,11 @@ class RemoteGraph(Graph):
         return str(self.status()["graph_id"])
 
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
-             rejects: list[Reject] | None = None, **request: Any) -> Operation:
+             rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
         if name == "export":
             return self._run_on_copy(name, fields.pop("directory"), fields)
-        operation = Operation(name, fields, resolve(data), actor, progress, rejects)
+        operation = Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink)
         if not self._needs_command(operation):
             return self._open_host().run(operation)
         if fields.get("workers") == 0:
@@ -140,6 +140,9 @@ class RemoteGraph(Graph):
 class SocketGraph(RemoteGraph):
     """A graph on a host of this machine. `path` is its name there, which the command could take for a directory."""
 
+    def _run_to_file(self, operation: Operation) -> None:
+        self._open_host().run(operation)
+
     def _needs_command(self, operation: Operation) -> bool:
         return False
 
@@ -177,13 +180,8 @@ class RemoteSnapshot(Snapshot):
 
     def _read_arrow(self, name: str, /, **request: Any) -> pyarrow.RecordBatchReader:
         """Downloads first, so that a slow consumer holds no worker of the host and never sees a partial result."""
-        import pyarrow.ipc
-
-        with tempfile.TemporaryFile(dir=_command.scratch_directory()) as file:
-            with contextlib.closing(self._host.stream(self._operation(name, format="arrow", **request))) as output:
-                file.writelines(output)
-            file.flush()
-            return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)))
+        operation = self._operation(name, format="arrow", **request)
+        return read_through_file(lambda file: self._host.run(dataclasses.replace(operation, sink=file)))
 
     def schema(self) -> Document:
         return self._run("schema_show").document
@@ -213,7 +211,7 @@ class RemoteSnapshot(Snapshot):
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              limit: int | None = None) -> pyarrow.RecordBatchReader:
-        return self._read_arrow("scan", type=type, columns=_joined(columns or ()), where=where, limit=limit)
+        return self._read_arrow("scan", type=type, columns=joined(columns or ()), where=where, limit=limit)
 
     def diff(self, to: Snapshot) -> list[Change]:
         return list(map(_change, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))

@@ -5,10 +5,13 @@ from __future__ import annotations
 import copy
 import datetime
 import json
+import mmap
+import tempfile
 import weakref
-from typing import TYPE_CHECKING, Any, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
 
 from ._call import Call, Handle, c_text, collect
+from ._command import scratch_directory
 from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
@@ -38,8 +41,18 @@ def _names(columns: Sequence[str]) -> Sequence[str]:
     return [columns] if columns and isinstance(columns, str) else columns
 
 
-def _joined(columns: Sequence[str]) -> str | None:
+def joined(columns: Sequence[str]) -> str | None:
     return ",".join(_names(columns)) or None
+
+
+def read_through_file(write: Callable[[IO[bytes]], Any]) -> pyarrow.RecordBatchReader:
+    """Maps the Arrow stream that `write` puts into a temporary file."""
+    import pyarrow.ipc
+
+    with tempfile.TemporaryFile(dir=scratch_directory()) as file:
+        write(file)
+        file.flush()
+        return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)))
 
 
 class Snapshot:
@@ -111,7 +124,7 @@ class Snapshot:
         if where is not None or columns:
             found = []
             for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
-                                  depth=depth, where=where, columns=_joined(columns)).lines:
+                                  depth=depth, where=where, columns=joined(columns)).lines:
                 found.append(Neighbor(line["type"], line["key"], line["depth"]))
                 found[-1].properties = line.get("properties")
             return found
@@ -129,7 +142,7 @@ class Snapshot:
         """The nodes of a path with the fewest edges, both ends included; empty if there is none."""
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
-                             edge=edge, direction=direction, max_depth=max_depth, columns=_joined(columns))
+                             edge=edge, direction=direction, max_depth=max_depth, columns=joined(columns))
         except SluiceError as error:
             if error.message == "there is no path":
                 return []

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Seeded histories under every kind of constraint: merges, diffs, detaching deletes and inserted edges give the same result by
-the paths for many rows (SLUICE_TEST_BULK) as row by row. SLUICE_LONG runs many."""
+"""Seeded histories under every kind of constraint: merges, diffs, detaching deletes and inserted edges give the
+same result by the paths for many rows (SLUICE_TEST_BULK) as row by row. SLUICE_LONG runs many."""
 
 import collections
 import copy

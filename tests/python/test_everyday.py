@@ -360,6 +360,42 @@ class Workers(Case):
         with sluice.Graph.open(self.graph.path, write=False) as reader:
             self.assertRaises(sluice.SluiceError, reader.load, {"P": nodes(1)}, workers=2)
 
+    def test_batch_jobs_take_workers_memory_and_progress(self):
+        graph, keys, seen = self.graph, list(range(5000)), set()
+
+        def job(name, **more):
+            return {"memory": "128M", "progress": lambda *_: seen.add(name), **more}
+
+        def update(**values):
+            return [{"op": "update", "node": "P", "key": key, "set": values} for key in keys]
+
+        graph.load({"P": {"id": keys[::-1]}})
+        graph.create_branch("b")
+        with mock.patch.dict(os.environ, SLUICE_PROGRESS_MS="0", SLUICE_TEST_BULK="1"):
+            self.assertEqual(graph.mutate(update(n=1, s="b"), branch="b", **job("mutate")).updated, 5000)
+            graph.mutate(update(n=2))
+            with self.assertRaises(sluice.MergeConflict) as caught:
+                graph.merge("b", **job("merge"))
+            self.assertEqual(caught.exception.conflicts[0].values, {"base": None, "ours": 2, "theirs": 1})
+            with self.assertRaises(ZeroDivisionError):
+                graph.merge("b", on_conflict="theirs", progress=lambda *_: 1 / 0)
+            self.assertEqual(graph.merge("b", on_conflict="theirs", memory="64M").receipt.updated, 5000)
+            with sluice.Graph.open(graph.path, write=False) as reader:
+                self.assertTrue(reader.verify(**job("verify", workers=2))["ok"])
+                self.assertEqual(reader.export(self.folder / "out", **job("export", workers=2))["rows"]["P"], 5000)
+                for workers in 0, 2:
+                    found = reader.sorted_scan("P", columns=["id"], **job("scan", workers=workers)).read_all()
+                    self.assertEqual(found["id"].to_pylist(), keys)
+        self.assertGreaterEqual(seen, {"mutate", "merge", "scan"})
+
+    def test_a_library_call_sizes_its_buffers_by_memory(self):
+        self.graph.load({"P": nodes(50000)})
+        request = {"type": "P", "order_by": "key", "format": "csv", "workers": 0}
+        with mock.patch.dict(os.environ, TMPDIR=str(self.folder / "missing")):
+            with self.assertRaisesRegex(sluice.SluiceError, "temporary file"):
+                self.graph._run("scan", memory="8M", **request)
+            self.assertEqual(self.graph._run("scan", **request).output.count(b"\n"), 50001)
+
     def test_large_inputs_use_the_pool_unasked(self):
         with mock.patch("sluice._local.POOL_BYTES", 800), mock.patch("subprocess.Popen", wraps=subprocess.Popen) as spy:
             self.graph.load({"P": nodes(99)})

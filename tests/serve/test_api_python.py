@@ -120,6 +120,7 @@ class Connect(ApiTest):
             "to_arrow('N')",
             "to_arrow('E')",
             "scan('P', columns=['v'], where='id > 1', limit=2).read_all()",
+            "sorted_scan('P', where='id > 1', memory='64M').read_all()",
             "to_arrow('P', at='c', limit=0)",
             "table('P').schema",
             "describe('P')",
