@@ -325,21 +325,14 @@ done:
     return status;
 }
 
-static sluice_status check_value(mrg_job *job, const st_property *property, const wk_check *rule,
-                                 const st_row_cursor *cursor, uint32_t column, sluice_error *err)
+static bool is_valid(const st_property *property, const wk_check *rule, const st_column *value, wk_fault *ret_fault)
 {
-    wk_fault fault; /* filled by the check that fails */
-    if (!st_column_is_null(&cursor->columns[column], cursor->row)) {
-        if (!rule->any || wk_check_value(rule, property->name, &cursor->columns[column], cursor->row, &fault))
-            return SLUICE_OK;
-    } else if (property->nullable) {
-        return SLUICE_OK;
-    } else {
-        wk_fault_set(&fault, SLUICE_CONSTRAINT_NULL, "column %s: there is no value, and it may not be null",
+    if (!st_column_is_null(value, 0))
+        return !rule->any || wk_check_value(rule, property->name, value, 0, ret_fault);
+    if (!property->nullable)
+        wk_fault_set(ret_fault, SLUICE_CONSTRAINT_NULL, "column %s: there is no value, and it may not be null",
                      property->name);
-    }
-    return mrg_conflict(job, CO_CONFLICT_VALUE, cursor->reader, cursor->first + cursor->row, NULL, NULL, NULL,
-                        fault.text, err);
+    return property->nullable;
 }
 
 static sluice_status check_property(mrg_job *job, mrg_table *table, uint32_t number, sluice_error *err)
@@ -347,22 +340,32 @@ static sluice_status check_property(mrg_job *job, mrg_table *table, uint32_t num
     const st_property *property = &table->type->properties[number];
     st_row_cursor cursor = {.reader = table->merged};
     st_row_set *changed = NULL;
+    st_column_builder *widened = NULL; /* an adopted fragment may have a narrower type */
     wk_check rule = {0};
     sluice_status status;
+    PF_TRY(st_column_builder_new(&table->specs[table->ends + number], &widened, err));
     PF_GOTO(status, done, wk_check_make(property, property->type, false, &rule, err));
     if (rule.any || !property->nullable)
         PF_GOTO(status, done, mrg_new_rows(table, &number, 1, &changed, err));
     st_row_iterator rows = {.set = changed};
     for (uint64_t place, done = 0; st_row_next(&rows, &place); done++) {
+        st_column value;
+        wk_fault fault; /* filled by the check that fails */
         if (place >> 32 != cursor.first >> 32)
             st_row_cursor_close(&cursor);
         PF_GOTO(status, done, st_row_cursor_move(&cursor, place, err));
-        PF_GOTO(status, done, check_value(job, property, &rule, &cursor, table->ends + number, err));
+        st_builder_truncate(widened, 0);
+        PF_GOTO(status, done, st_append_from(widened, &cursor.columns[table->ends + number], cursor.row, err));
+        st_builder_view(widened, &value);
+        if (!is_valid(property, &rule, &value, &fault))
+            PF_GOTO(status, done,
+                    mrg_conflict(job, CO_CONFLICT_VALUE, cursor.reader, place, NULL, NULL, NULL, fault.text, err));
         PF_GOTO(status, done, mrg_step(job, done, err));
     }
 done:
     st_row_cursor_close(&cursor);
     st_row_set_free(changed);
+    st_column_builder_free(widened);
     wk_check_free(&rule);
     return status;
 }

@@ -168,13 +168,28 @@ static sluice_status attach(co_merge_result *result, co_merge_side side, const p
     return *value ? SLUICE_OK : pf_fail_memory(err);
 }
 
-sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column *column, uint64_t row,
-                                 sluice_error *err)
+/* In the type of `spec`, which the column's may be narrower than. */
+static sluice_status value_json(const st_column_spec *spec, const st_column *column, uint64_t row, pf_buffer *text,
+                                sluice_error *err)
+{
+    st_column_builder *builder = NULL;
+    st_column widened;
+    PF_TRY(st_column_builder_new(spec, &builder, err));
+    sluice_status status = st_append_from(builder, column, row, err);
+    st_builder_view(builder, &widened);
+    if (status == SLUICE_OK)
+        status = st_value_json(&widened, 0, text, err);
+    st_column_builder_free(builder);
+    return status;
+}
+
+sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column_spec *spec, const st_column *column,
+                                 uint64_t row, sluice_error *err)
 {
     pf_buffer text = {0};
     if (job->result->conflicts_found > CO_CONFLICTS_MAX)
         return SLUICE_OK;
-    sluice_status status = st_value_json(column, row, &text, err);
+    sluice_status status = value_json(spec, column, row, &text, err);
     if (status == SLUICE_OK)
         status = attach(job->result, side, &text, err);
     pf_buffer_free(&text);
@@ -193,7 +208,7 @@ sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mrg_table
     st_json_object(&json);
     for (uint32_t i = 0; i < table->count; i++) {
         value.length = 0;
-        PF_GOTO(status, done, st_value_json(&values[i]->columns[i], values[i]->row, &value, err));
+        PF_GOTO(status, done, value_json(&table->specs[i], &values[i]->columns[i], values[i]->row, &value, err));
         st_json_name(&json, table->specs[i].name);
         st_json_raw(&json, (const char *)value.data, value.length);
     }

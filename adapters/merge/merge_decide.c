@@ -186,8 +186,8 @@ static sluice_status report_clash(const comparing *with, uint32_t column, sluice
     for (co_merge_side side = 0; side < CO_SIDES; side++) {
         const row *shown = row_of(with, side);
         if (has_value(shown, column))
-            PF_TRY(mrg_conflict_value(with->job, side, &shown->values[column]->columns[column],
-                                      shown->values[column]->row, err));
+            PF_TRY(mrg_conflict_value(with->job, side, &with->table->specs[column],
+                                      &shown->values[column]->columns[column], shown->values[column]->row, err));
     }
     return SLUICE_OK;
 }

@@ -40,12 +40,12 @@ static sluice_status report_value(dropped *drop, const st_row_change *change, co
                                      type->properties[drop->step->property_before].name, text, err);
     pf_buffer_free(&key);
     PF_TRY(status);
-    PF_TRY(mrg_conflict_value(drop->job, drop->keeper, value, 0, err));
+    PF_TRY(mrg_conflict_value(drop->job, drop->keeper, &(st_column_spec){.type = value->type}, value, 0, err));
     if (change->kind == ST_INSERTED)
         return SLUICE_OK;
     PF_TRY(st_row_json_read(&drop->base_row, drop->base, &change->from, err));
     st_builder_view(drop->base_row.builders[column_of(&drop->base_row, drop->base_property)], &before);
-    return mrg_conflict_value(drop->job, CO_SIDE_BASE, &before, 0, err);
+    return mrg_conflict_value(drop->job, CO_SIDE_BASE, &(st_column_spec){.type = before.type}, &before, 0, err);
 }
 
 static sluice_status compare(dropped *drop, st_row_change_fn *each, sluice_error *err)

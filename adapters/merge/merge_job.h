@@ -222,8 +222,8 @@ sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *ke
 sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *type, const char *key,
                                const char *property, const pf_id *ours, const char *text, sluice_error *err);
 /* Attach one side's value, or its row (a cursor per column), to the conflict reported last. */
-sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column *column, uint64_t row,
-                                 sluice_error *err);
+sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column_spec *spec, const st_column *column,
+                                 uint64_t row, sluice_error *err);
 sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mrg_table *table,
                                const st_row_cursor *const *values, sluice_error *err);
 /* MERGE_CONFLICT, with a hint that fits the listed conflicts. */

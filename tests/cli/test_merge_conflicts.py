@@ -40,6 +40,15 @@ class Conflicts(ProgramTest):
         self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "P", "key": 1}))
         self.assertEqual(self.values(), {1: {"base": {"id": 1, "v": "old"}, "theirs": {"id": 1, "v": "a\nb"}}})
 
+    def test_values_have_the_merged_type(self):
+        self.apply("main", v="string?", x="float32?")
+        self.done("merge", "G", "main", "--into", "b")
+        self.apply("b", v="string?", x="float64?")
+        self.write("m.jsonl", {"op": "update", "node": "P", "key": 1, "set": {"x": 0.1}})
+        for branch in "main", "b":
+            self.done("mutate", "G", "m.jsonl", "--branch", branch)
+        self.assertEqual(self.values(), {1: {"base": None, "ours": 0.10000000149011612, "theirs": 0.1}})
+
     def test_writes_to_a_dropped_property_are_discarded_only_on_request(self):
         self.apply("main")
         for key, value in ((1, "edit"), (2, "new"), (3, None)):
