@@ -8,6 +8,7 @@ as there are workers. Prints a JSON line per measure."""
 
 import json
 import os
+import select
 import socket
 import subprocess
 import sys
@@ -69,8 +70,9 @@ def measure(client, host, seconds):
 
 def read_slowly(clients, over):
     while not over.wait(0.05):
-        for client in clients:
-            client.socket.recv(4096)
+        ready, _, _ = select.select([client.socket for client in clients], [], [], 0)  # a queued scan sends nothing
+        for waiting in ready:
+            waiting.recv(4096)
 
 
 def running(client):
