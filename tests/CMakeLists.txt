@@ -30,7 +30,8 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/build/venv/bin/python)
   set(python ${PROJECT_SOURCE_DIR}/build/venv/bin/python)
 endif()
 set(script_environment SLUICE_SOURCE_DIR=${PROJECT_SOURCE_DIR} SLUICE_BUILD_DIR=${PROJECT_BINARY_DIR}
-  PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
+  PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
+  OPENBLAS_NUM_THREADS=1) # its idle threads spin whenever NumPy is imported
 if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)
 endif()
@@ -128,9 +129,12 @@ if(NOT SLUICE_SANITIZE)
 endif()
 
 # What takes longest begins first, so that nothing long runs alone at the end.
-foreach(long cases.test_cases sabotage.test_sabotage log.test_log_crash log.test_log_damage sim.test_sim shm.test_instruction_kill
-        model.test_model serve.test_hosted serve.test_sights matrix.test_matrix history.test_history load.test_variants
-        load.test_full_disk cli.test_branches cli.test_modes cli.test_skip maintain.test_maintain_kill interop.test_arrow_input)
+foreach(long measure.test_bench cases.test_cases sabotage.test_sabotage log.test_log_crash sim.test_sim shm.test_instruction_kill
+        model.test_model serve.test_hosted serve.test_maintenance serve.test_api serve.test_api_access serve.test_api_command
+        serve.test_api_openapi matrix.test_matrix matrix.test_every_disk history.test_power load.test_memory load.test_full_disk
+        python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak
+        cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored
+        interop.test_arrow_input)
   if(TEST ${long})
     set_tests_properties(${long} PROPERTIES COST 100)
   endif()

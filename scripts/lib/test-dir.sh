@@ -54,6 +54,9 @@ use_test_dir() {
   elif admitted "$build"; then
     SLUICE_TEST_DIR=$(realpath "$build")/test-dir
     mkdir -p "$SLUICE_TEST_DIR"
+    # Spreads the tests over block groups. To create a file, ext4 without a journal first passes over every inode that
+    # was recently freed in its group. Other filesystems refuse the attribute, and do not need it.
+    chattr +T "$SLUICE_TEST_DIR" 2>/dev/null || true
   elif [ "$(id -u)" = 0 ] && mount_image "$build" 2>/dev/null; then
     SLUICE_TEST_DIR=$test_dir_mount
   else
