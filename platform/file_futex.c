@@ -3,6 +3,7 @@
 #include "platform/volume_posix.h"
 #include <errno.h>
 #include <linux/futex.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -49,4 +50,9 @@ void pf_file_futex_wake(const pf_file_futex *futex, uint32_t bits)
 {
     if (futex->word && bits != 0) /* after a failure, sleepers wake at their deadlines */
         (void)syscall(SYS_futex, futex->word, FUTEX_WAKE_BITSET, INT32_MAX, NULL, NULL, bits);
+}
+
+bool pf_file_futex_yield(const pf_file_futex *futex)
+{
+    return futex->word && sched_yield() == 0;
 }

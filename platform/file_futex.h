@@ -16,5 +16,7 @@ void pf_file_futex_close(pf_file_futex *futex); /* safe on a zeroed one */
 /* Sleeps while the word equals `value`, until a wake that has one of its `bits`, or the deadline. May return early. */
 void pf_file_futex_wait(const pf_file_futex *futex, uint32_t value, uint32_t bits, pf_deadline deadline);
 void pf_file_futex_wake(const pf_file_futex *futex, uint32_t bits);
+/* For a caller that polls instead of sleeping: lets other processes run. False if polling is pointless (simulation). */
+bool pf_file_futex_yield(const pf_file_futex *futex);
 
 #endif

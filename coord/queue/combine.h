@@ -41,6 +41,8 @@ typedef struct co_combiner { /* kept with the graph handle */
     int64_t returned_ns;
     bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;
+    uint32_t expected;    /* offers in the last round that it led, whose owners may be about to post again */
+    uint32_t impatient;   /* rounds in which it does not wait for them, since that was in vain */
     co_queue_offer offer; /* scratch */
     co_companion *companions;
     uint32_t companion_count;

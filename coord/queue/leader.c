@@ -11,7 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GROUP_TEXT_MAX ((size_t)128 * 1024) /* bounds the record, and the delay of the leader's own write */
+#define GROUP_TEXT_MAX   ((size_t)128 * 1024) /* bounds the record, and the delay of the leader's own write */
+#define GATHER_NS        INT64_C(200000)      /* about one flush */
+#define IMPATIENT_ROUNDS 8u
 
 _Static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
 
@@ -107,30 +109,48 @@ static void plan_companions(const co_run *run)
     combiner->companion_count = 0;
 }
 
+/* Plans the offers that are waiting and not yet visited. Returns their number. */
+static uint32_t plan_waiting(co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
+{
+    co_queue *queue = &run->leading->queue;
+    co_queue_offer *offer = &run->leading->offer;
+    uint32_t found = 0;
+    if (co_queue_read_tokens(queue, NULL) != SLUICE_OK)
+        return 0;
+    for (uint32_t i = 0; i < CO_QUEUE_SLOTS && *bytes < GROUP_TEXT_MAX; i++) {
+        uint32_t slot = (queue->board.round * 37 + i) % CO_QUEUE_SLOTS; /* so that a full group starves nobody */
+        if (visited[slot] || !co_queue_is_waiting(queue, slot))
+            continue;
+        visited[slot] = true;
+        found++;
+        bool intact = co_queue_fetch(queue, slot, offer);
+        if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
+            continue;
+        if (intact && plan_offer(run, slot, offer))
+            *bytes += offer->length;
+        else
+            decline(queue, slot, queue->board.tokens[slot]);
+    }
+    return found;
+}
+
+/* The members that the last round answered need a moment to post again. Without a short wait they miss this flush, and
+ * every other flush serves the leader alone. */
 void co_guests_plan(co_run *run)
 {
     co_combiner *combiner = run->leading;
-    co_queue *queue = &combiner->queue;
-    co_queue_offer *offer = &combiner->offer;
     bool visited[CO_QUEUE_SLOTS] = {false};
     size_t bytes = 0;
-    /* Offers keep arriving while these are planned. The first slot varies, so that a full group starves nobody. */
-    for (bool more = true; more && co_queue_read_tokens(queue, NULL) == SLUICE_OK;) {
-        more = false;
-        for (uint32_t i = 0; i < CO_QUEUE_SLOTS && bytes < GROUP_TEXT_MAX; i++) {
-            uint32_t slot = (queue->board.round * 37 + i) % CO_QUEUE_SLOTS;
-            if (visited[slot] || !co_queue_is_waiting(queue, slot))
-                continue;
-            more = visited[slot] = true;
-            bool intact = co_queue_fetch(queue, slot, offer);
-            if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
-                continue;
-            if (intact && plan_offer(run, slot, offer))
-                bytes += offer->length;
-            else
-                decline(queue, slot, queue->board.tokens[slot]);
-        }
-    }
+    uint32_t offers = 0, found = 0, expected = combiner->impatient > 0 ? 0 : combiner->expected;
+    const pf_deadline until = {pf_monotonic_ns() + GATHER_NS};
+    do {
+        found = plan_waiting(run, visited, &bytes);
+        offers += found;
+    } while (found > 0 ||
+             (offers < expected && !pf_deadline_passed(until) && pf_file_futex_yield(&combiner->queue.futex)));
+    combiner->impatient =
+        expected > 0 && offers == 0 ? IMPATIENT_ROUNDS : combiner->impatient - (combiner->impatient > 0);
+    combiner->expected = offers;
     plan_companions(run);
 }
 
