@@ -261,14 +261,15 @@ void st_snapshot_advance_readers(st_snapshot *snapshot, st_view *head)
     while (head->generation == snapshot->view->generation + 1 && snapshot->reader_count > 0) {
         st_table_reader *last = snapshot->readers[--snapshot->reader_count];
         uint64_t table = last->table;
-        const st_type_def *type = st_schema_find_table(head->schema, table);
+        st_table_reader *reader = NULL;
         st_reader_keep(snapshot, last);
-        st_table_reader *reader = type ? st_reader_kept(&next, table, type) : NULL;
-        if (reader && st_attached_indexes_follow(reader, NULL) == SLUICE_OK)
-            st_reader_keep(&next, reader);
-        else /* the next snapshot builds it again, and reports what fails */
-            st_table_reader_free(reader);
+        /* Whatever fails here fails again, with its error, at the next probe. */
+        if (find(all_of(&next), table) && st_table_reader_get(&next, table, &reader, NULL) == SLUICE_OK &&
+            st_attached_indexes_follow(reader, NULL) != SLUICE_OK)
+            st_attached_indexes_free(reader);
     }
+    st_snapshot_close_readers(&next);
+    free(next.readers);
     st_snapshot_close_readers(snapshot);
 }
 
