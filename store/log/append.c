@@ -171,12 +171,12 @@ done:
     return status;
 }
 
-/* Readers mostly need the last two segments. The memory of the one before serves the next, so that a stream of commits
+/* Readers mostly need only the segment that is being closed. The memory of the one before serves the next, so that a stream of commits
  * neither fills the page cache with padding nor pays for fresh pages. */
 static void uncache_old_segment(const st_log *log)
 {
     for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++)
-        if (log->old[i].file && log->old[i].number + 2 == log->active.number)
+        if (log->old[i].file && log->old[i].number + 1 == log->active.number && log->made == log->active.number)
             pf_uncache(log->old[i].file);
 }
 
@@ -202,7 +202,12 @@ static sluice_status switch_segment(st_log *log, unsigned version, const st_open
         .manifest = &manifest,
         .attachments = &attachments,
         .room = size};
+    /* The opening record costs as much as the zeros of a full segment, so a handle that fills segments gets larger ones. */
+    if (version >= 2 && log->made == log->active.number && st_segment_room(log->made) == ST_SEGMENT_MAX &&
+        size < ST_SEGMENT_STREAM)
+        plan.room = ST_SEGMENT_STREAM;
     PF_GOTO(status, done, st_log_switch_to(log, &plan, log->current.sequence + 1, err));
+    log->made = plan.number;
 done:
     note_failure(log, status);
     free(earlier);

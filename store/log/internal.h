@@ -291,6 +291,7 @@ struct st_log {
     bool salvage;       /* records that the chain does not reach are searched for */
     bool cut;           /* opened as of `until`: neither CURRENT nor the mark is read */
     st_log_cut until;
+    uint64_t made;    /* the last segment that this handle switched to; 0: none */
     pf_buffer record; /* that is being appended */
     st_segment active;
     st_segment old[ST_LOG_OLD_OPEN]; /* indexes of earlier segments, by last use */

@@ -48,7 +48,7 @@ done:
 
 /* ---- noted ones ---- */
 
-#define NOTED 1024u /* generations of a handle: about what a segment of small ones holds */
+#define NOTED 2048u /* generations of a handle: about what a segment of small ones holds */
 
 typedef struct noted_receipts { /* of one generation */
     uint64_t incarnation, number;

@@ -204,7 +204,7 @@ static void reading_a_row_costs_the_same_after_thousands_of_commits(void **state
     for (unsigned k = 0; k < 2; k++) {
         uint64_t tail = k == 0 ? 0 : ST_ROW_RECORD_FACTOR * ST_STREAM_FOLD_AT; /* a new handle reads each record */
         assert_true(most[1][k].calls <= most[0][k].calls * 2 + 20 + tail);
-        assert_true(most[1][k].bytes <= ST_SEGMENT_MAX + MORE); /* it looks through the active segment, once */
+        assert_true(most[1][k].bytes <= ST_SEGMENT_STREAM + MORE); /* it looks through the active segment, once */
     }
     sluice_close(reader);
 }
