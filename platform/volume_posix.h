@@ -23,6 +23,9 @@ typedef struct pf_posix_names { /* volume_posix_names.c; zeroed at first */
     int fd;
     unsigned checks; /* in this period */
     pf_deadline period;
+    bool just_locked;        /* and the queue was not read since */
+    int64_t shared_until_ns; /* so long its last read stands, */
+    uint64_t changes;        /* unless the volume has itself changed more names than these */
     char absent[64];         /* the last path that was not found, */
     uint64_t absent_version; /* and the version in which that holds; 0: none */
 } pf_posix_names;
@@ -85,6 +88,8 @@ void pf_posix_fill_stat(const struct stat *from, pf_stat *ret_stat);
 uint64_t pf_posix_names_version(pf_posix_volume *volume);
 /* Call it after reading the version and before looking at the path. False: the answer must not be cached. */
 bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path);
+/* For each lock call: whether it tries to take a lock. */
+void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked);
 void pf_posix_names_close(pf_posix_volume *volume);
 
 /* ---- volume_posix_fork.c ---- */

@@ -18,6 +18,7 @@
 /* A user has few inotify instances, and closing one takes milliseconds: so many checks in a period earn one. */
 #define BUSY_CHECKS 512u
 #define PERIOD_MS   100
+#define SHARED_NS   INT64_C(20000)
 
 #define NAME_EVENTS (IN_CREATE | IN_DELETE | IN_MOVE | IN_ONLYDIR | IN_DONT_FOLLOW)
 
@@ -34,13 +35,27 @@ static void start_if_busy(pf_posix_volume *volume)
     names->version = names->fd >= 0;
 }
 
+static uint64_t changes_made(const pf_counters *made)
+{
+    return made->creates + made->renames + made->removes;
+}
+
+/* Checks that directly follow a lock share one read of the queue: they need only be later than the lock. */
 uint64_t pf_posix_names_version(pf_posix_volume *volume)
 {
     pf_posix_names *names = &volume->names;
     int queued = 0;
     if (names->version == 0) {
         start_if_busy(volume);
-    } else if (ioctl(names->fd, FIONREAD, &queued) != 0 || queued > 0 || pf_deadline_passed(names->period)) {
+        return names->version;
+    }
+    const int64_t now = pf_monotonic_ns();
+    if (now < names->shared_until_ns && names->changes == changes_made(&volume->base.counters))
+        return names->version;
+    names->shared_until_ns = names->just_locked ? now + SHARED_NS : 0;
+    names->just_locked = false;
+    names->changes = changes_made(&volume->base.counters);
+    if (ioctl(names->fd, FIONREAD, &queued) != 0 || queued > 0 || now >= names->period.monotonic_ns) {
         char events[4096];
         while (read(names->fd, events, sizeof events) > 0)
             continue;
@@ -48,6 +63,12 @@ uint64_t pf_posix_names_version(pf_posix_volume *volume)
         names->version++;
     }
     return names->version;
+}
+
+void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked)
+{
+    volume->names.shared_until_ns = 0;
+    volume->names.just_locked = locked;
 }
 
 /* From the root down, so that each directory is named by one that is already watched. */
