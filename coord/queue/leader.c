@@ -60,6 +60,7 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
                                           .row_records = run->write.row_records},
                                 .request = *request,
                                 .adapter = run->adapter,
+                                .incarnation = run->incarnation,
                                 .log = run->log,
                                 .claim.seen = PF_SABOTAGE(queue_repeat_ignored) ? UINT64_MAX : since,
                                 .is_guest = true}};
@@ -215,24 +216,13 @@ static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer 
                                         .deleted = commit->deleted});
 }
 
-static void answer_companion(const co_run *run, const co_guest *guest, const co_answer *answer)
+static void answer_companion(const co_guest *guest, const co_answer *answer)
 {
-    const st_commit *commit = &guest->run.write.delta.commit;
     co_companion *companion = guest->companion;
     companion->in_doubt |= answer->tried && answer->outcome != ST_APPEND_ACKNOWLEDGED;
     if (!answer->tried || companion->in_doubt)
         return;
-    companion->receipt = (co_receipt){.committed = true,
-                                      .acknowledged = true,
-                                      .commit = commit->id,
-                                      .operation = companion->request.operation,
-                                      .incarnation = run->incarnation,
-                                      .generation = answer->generation,
-                                      .index = answer->index,
-                                      .time_us = commit->time_us,
-                                      .inserted = commit->inserted,
-                                      .updated = commit->updated,
-                                      .deleted = commit->deleted};
+    companion->receipt = co_receipt_of(&guest->run, answer);
     pf_tally_add(PF_TALLY_COMMITS, 1);
 }
 
@@ -266,7 +256,7 @@ static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_
     for (uint32_t i = 0; i < combiner->guest_count; i++) {
         const co_answer *answer = &members[i + 1].answer;
         if (combiner->guests[i]->companion)
-            answer_companion(run, combiner->guests[i], answer);
+            answer_companion(combiner->guests[i], answer);
         else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
             acknowledge(&combiner->queue, combiner->guests[i], answer);
     }

@@ -156,25 +156,31 @@ sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count
     return SLUICE_OK;
 }
 
-/* What the append's outcome says about the commit (DESIGN 10): committed is false only when the chain surely lacks it.
- */
-static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_error *err)
+co_receipt co_receipt_of(const co_run *run, const co_answer *answer)
 {
     const st_commit *commit = &run->write.delta.commit;
-    run->receipt = (co_receipt){.commit = commit->id,
-                                .operation = run->request.operation,
-                                .incarnation = run->incarnation,
-                                .generation = answer->generation,
-                                .index = answer->index,
-                                .time_us = commit->time_us,
-                                .inserted = commit->inserted,
-                                .updated = commit->updated,
-                                .deleted = commit->deleted,
-                                .restarts = run->restarts};
+    const bool acknowledged = answer->outcome == ST_APPEND_ACKNOWLEDGED;
+    return (co_receipt){.committed = acknowledged,
+                        .acknowledged = acknowledged,
+                        .commit = commit->id,
+                        .operation = run->request.operation,
+                        .incarnation = run->incarnation,
+                        .generation = answer->generation,
+                        .index = answer->index,
+                        .time_us = commit->time_us,
+                        .inserted = commit->inserted,
+                        .updated = commit->updated,
+                        .deleted = commit->deleted,
+                        .restarts = run->restarts};
+}
+
+/* What the append's outcome says about the commit: committed is false only when the chain surely lacks it. */
+static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_error *err)
+{
+    run->receipt = co_receipt_of(run, answer);
     switch (answer->outcome) {
     case ST_APPEND_ACKNOWLEDGED:
         run->committed = run->acknowledged = SLUICE_TRUE;
-        run->receipt.committed = run->receipt.acknowledged = true;
         if (run->only_folds && run->write.delta.folded == run->fold_count) /* all that was staged is named now */
             run->folds.litter = false;
         run->done = true;

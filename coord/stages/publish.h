@@ -28,5 +28,7 @@ typedef struct co_member {
  * those that hold. Afterwards each is answered, or `again`. A failure is the publisher's own: then no member is
  * answered and nothing was appended. *ret_block: a block of row ids is needed first. */
 sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count, bool *ret_block, sluice_error *err);
+/* For a member whose append was tried. */
+co_receipt co_receipt_of(const co_run *run, const co_answer *answer);
 
 #endif
