@@ -96,8 +96,8 @@ static void an_append_costs_one_flush_however_many_came_before(void **state)
         if (i == 100)
             expect_opening_reads_the_same(disk, i);
     }
-    /* Segments of 64, 128, 256, 512 and then 1,024 records. */
-    assert_int_equal(switches, 4 + (APPENDS - 1 - 960) / 1024);
+    /* Segments of 64, 128, 256, 512, 1,024 and then 2,048 records. */
+    assert_int_equal(switches, 5 + (APPENDS - 1 - 1984) / 2048);
     expect_opening_reads_the_same(disk, APPENDS);
     st_log_close(log);
     pf_volume_close(volume);

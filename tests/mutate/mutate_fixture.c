@@ -65,6 +65,10 @@ void mutate_run(st_graph *graph, mutate_try *try_)
     const co_adapter adapter = test_adapter(&ad_mutate, NULL, plan);
     co_request request = {.branch = "main", .operation = try_->operation};
     co_receipt receipt = {0};
+    if (!try_->after_plan) { /* like the library's; a hook must see each plan, so such a write does not speculate */
+        request.text = try_->text;
+        request.text_length = strlen(try_->text);
+    }
     request.operation_given = !pf_id_is_nil(&try_->operation);
     if (!request.operation_given)
         request.operation = pf_id_new();

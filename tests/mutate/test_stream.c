@@ -5,6 +5,7 @@
 #include "coord/control/gc.h"
 #include "mutate_fixture.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -170,6 +171,35 @@ static void rows_and_ends_are_found_in_any_of_many_records(void **state)
         1 + WRITES * ROWS);
 }
 
+/* The sixth block of the first segment: after the opening record, the first generation and three commits. */
+static void tear_record(void *context)
+{
+    const stream *at = context;
+    assert_int_equal(pf_sim_flip(at->disk, "g/branches/1/log/1.seg", 5 * ST_RECORD_ALIGN + ST_RECORD_HEAD, 1, NULL),
+                     SLUICE_OK);
+}
+
+/* The handle has read its own record during the flush. The other handle's then takes that generation's number. */
+static void a_record_that_a_failed_flush_lost_is_forgotten(void **state)
+{
+    stream *at = *state;
+    char text[TEXT];
+    for (unsigned key = 0; key < 3; key++) {
+        (void)snprintf(text, TEXT, "{\"op\":\"insert\",\"node\":\"P\",\"key\":%u}\n", key);
+        assert_true(mutate_text(at->graphs[0], text).receipt.committed);
+    }
+    mutate_try lost = {.text = "{\"op\":\"insert\",\"node\":\"P\",\"key\":3}\n"};
+    mutate_try taken = {.text = "{\"op\":\"insert\",\"node\":\"P\",\"key\":4}\n"};
+    pf_sim_interrupt_at(st_graph_volume(at->graphs[0]), 2, tear_record, at);
+    pf_sim_fail_at(st_graph_volume(at->graphs[0]), 2, EIO, 1); /* the write, then the flush */
+    mutate_run(at->graphs[0], &lost);
+    assert_int_equal(lost.status, SLUICE_IO);
+    assert_true(mutate_text(at->graphs[1], taken.text).receipt.committed);
+    mutate_run(at->graphs[0], &taken);
+    assert_int_equal(taken.status, SLUICE_KEY_CONFLICT);
+    assert_true(mutate_text(at->graphs[0], lost.text).receipt.committed);
+}
+
 /* ---- waiting for the publish lock ---- */
 
 typedef struct overtaking {
@@ -246,6 +276,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_comes_while_a_write_waits_is_judged_outside_of_the_lock, begin, end),
         cmocka_unit_test_setup_teardown(a_handle_whose_last_generation_was_collected_stands_in_no_collections_way,
                                         begin, end),
+        cmocka_unit_test_setup_teardown(a_record_that_a_failed_flush_lost_is_forgotten, begin, end),
         cmocka_unit_test_setup_teardown(two_handles_in_turns_read_what_a_fresh_one_reads, begin, end),
         cmocka_unit_test_setup_teardown(every_operation_is_known_again_to_each_handle, begin, end),
         cmocka_unit_test_setup_teardown(changes_under_operation_ids_open_and_read_next_to_nothing, begin, end),

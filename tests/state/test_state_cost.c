@@ -161,7 +161,7 @@ static void receipts_are_kept_up_to_their_bounds(void **state)
     bool found = false;
     unsigned tables_read = 0;
     graph_fixture_make(&fixture, 18);
-    for (unsigned i = 0; i < 420; i++) { /* a segment more than ST_RECEIPTS_MAX */
+    for (unsigned i = 0; i < 480; i++) { /* a segment more than ST_RECEIPTS_MAX */
         st_delta members[GROUP], *deltas[GROUP];
         for (unsigned k = 0; k < GROUP; k++) {
             st_edit edit = {.table = PERSON, .replace = true}; /* keeps the entry short */
