@@ -5,6 +5,7 @@
 #include "ops/operation.h"
 #include "ops/remote/remote.h"
 #include "platform/check.h"
+#include "platform/interruption.h"
 #include "platform/memory.h"
 #include "platform/s3.h"
 #include "store/bucket/bucket.h"
@@ -54,6 +55,12 @@ pf_id op_operation_id(const op_call *call)
     return op_given(call, "op-id") ? op_arg(call, "op-id")->id : pf_id_new();
 }
 
+static bool is_interrupted(void *context)
+{
+    (void)context;
+    return pf_is_interrupted();
+}
+
 wk_executor op_executor(const op_call *call)
 {
     if (call->executor)
@@ -63,7 +70,7 @@ wk_executor op_executor(const op_call *call)
                          .advance = call->advance,
                          .epoch = pf_id_is_nil(&call->epoch) ? pf_id_new() : call->epoch,
                          .own_epoch = true,
-                         .cancelled = call->cancelled};
+                         .cancelled = call->owns_process && !call->cancelled ? is_interrupted : call->cancelled};
 }
 
 sluice_status op_limit_memory(const op_call *call, sluice_error *err)

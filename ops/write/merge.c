@@ -3,7 +3,6 @@
  */
 #include "adapters/merge/merge.h"
 #include "ops/operation.h"
-#include "platform/interruption.h"
 #include "platform/spill.h"
 #include "platform/watch.h"
 #include <string.h>
@@ -79,12 +78,6 @@ static sluice_status report_merge(op_call *call, const co_merge_result *result, 
     return op_end(call, err);
 }
 
-static bool is_interrupted(void *context)
-{
-    (void)context;
-    return pf_is_interrupted();
-}
-
 static sluice_status run_merge(op_call *call, sluice_error *err)
 {
     co_merge_options options = {.source = op_text(call, "source"),
@@ -101,9 +94,9 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     if (call->owns_process) {
         pf_spill_allow(true); /* for decompressed columns, and for runs that must be rebuilt */
         pf_hold_interrupts();
-        call->cancelled = call->cancelled ? call->cancelled : is_interrupted;
     }
     wk_executor executor = op_executor(call);
+    call->cancelled = executor.cancelled; /* so that the watch hears of interrupts too */
     PF_TRY(op_open(call, PF_WRITE, err));
     sluice_status status =
         op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);

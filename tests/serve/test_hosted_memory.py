@@ -67,6 +67,27 @@ class HostedMemory(ServeTest):
         kills = [line.split()[0] for line in self.read("G/trace").splitlines() if line.endswith(" kill")]
         self.assertEqual(kills, ["worker.before_done", "worker.before_done", "load.before_fragment"])
 
+    def cancelled(self, *words):
+        """Cancels a job while its runner stands at a failpoint."""
+        client = self.start(*words, "--json")
+        runner = self.stopped()
+        connection = self.connect()
+        self.assertIn("result", connection.ask("cancel", job=self.jobs()[-1]["job"]))
+        connection.close()
+        os.kill(runner, signal.SIGCONT)
+        said = self.say(client)
+        self.assertEqual((said.error["code"], said.error["committed"]), ("CANCELLED", False))
+        return said
+
+    def test_reverts_and_schema_changes_can_be_cancelled(self):
+        self.fill(3)
+        self.configure("G")
+        self.serve(env={"SLUICE_FAILPOINT": "prepare.after_pin=stop@*"})
+        self.cancelled("revert", "G", "--to", "2")
+        wider = {**SCHEMA, "edges": {**SCHEMA["edges"], "F": {"from": "P", "to": "P"}}}
+        self.cancelled("schema", "apply", "G", self.write("wider.json", wider))
+        self.end()
+
     def test_jobs_report_progress_and_can_be_cancelled(self):
         self.fill(3000)
         self.configure("G")
@@ -74,15 +95,7 @@ class HostedMemory(ServeTest):
         log = self.done("log", "G").out
         self.serve(env={"SLUICE_PROGRESS_MS": "0", "SLUICE_FAILPOINT": "load.before_fragment=stop@*"})
         for words in ("merge", "G", "b"), ("mutate", "G", "m.jsonl"):
-            client = self.start(*words, "--json")
-            runner = self.stopped()
-            connection = self.connect()
-            self.assertIn("result", connection.ask("cancel", job=self.jobs()[-1]["job"]))
-            connection.close()
-            os.kill(runner, signal.SIGCONT)
-            said = self.say(client)
-            self.assertEqual((said.error["code"], said.error["committed"]), ("CANCELLED", False))
-            self.assertIn('"event":"progress"', said.err)
+            self.assertIn('"event":"progress"', self.cancelled(*words).err)
         self.end()
         self.assertEqual(self.done("log", "G").out, log)
 
