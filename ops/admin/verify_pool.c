@@ -3,6 +3,7 @@
  * The other walks all logs and lists, and checks the data files whose names hash to its share.
  */
 #include "ops/admin/verify_pool.h"
+#include "store/bucket/bucket.h"
 #include "store/read/verify.h"
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* stored bytes that are worth a worker */
@@ -52,8 +53,10 @@ static bool is_skipped(void *context, const char *path)
 static sluice_status check_files(share_check *check, sluice_error *err)
 {
     finding *found = check->found;
-    sluice_status status =
-        st_graph_verify_new(check->task->call->graph, is_skipped, note_damage, check, &found->checked, err);
+    st_graph *graph = check->task->call->graph;
+    st_bucket_distrust_cache(st_graph_volume(graph), true);
+    sluice_status status = st_graph_verify_new(graph, is_skipped, note_damage, check, &found->checked, err);
+    st_bucket_distrust_cache(st_graph_volume(graph), false);
     st_path_set_free(&check->files);
     found->checked += check->others;
     return status == SLUICE_OK ? check->status : status;

@@ -276,7 +276,12 @@ class Cache(GraphTest):
         content = bytearray(self.server.get(self.bucket, key))
         content[len(content) // 2] ^= 1
         self.server.put(self.bucket, key, bytes(content))
-        self.assertIn(key[2:], self.refused(6, "verify", self.graph).out)
+        (cached,) = (Path(path) for path, size in self.cached(self.path("cache")).items() if size == len(content))
+        sound = cached.read_bytes()
+        for workers in ("1", "2"):
+            cached.write_bytes(sound)
+            result = self.refused(6, "verify", self.graph, "--workers", workers, env={"SLUICE_TEST_BULK": "1"})
+            self.assertIn(key[2:], result.out)
         self.server.delete(self.bucket, key)
         self.assertIn("missing", self.refused(6, "scan", self.graph, "P", env=self.elsewhere()).err)
 
