@@ -1,5 +1,6 @@
 """Loads in parts: by their three calls, and on a Dask cluster whose workers die and repeat tasks."""
 
+import faulthandler
 import os
 import signal
 import sys
@@ -222,6 +223,8 @@ class OnS3(Parts, S3Test):
         import pandas
         import sluice.dask
 
+        faulthandler.dump_traceback_later(TIMEOUT)  # so that a hang shows where each thread waits
+        self.addCleanup(faulthandler.cancel_dump_traceback_later)
         nodes = dask.dataframe.from_pandas(pandas.DataFrame({"id": range(3000)}), npartitions=3)
         pairs = dask.bag.from_sequence([{"from": i, "to": (i + 1) % 3000} for i in range(3000)], npartitions=3)
         files = [self.path(self.write(f"{i}.csv", f"from,to\n{i},0\n{i},0\n")) for i in range(2)]

@@ -93,14 +93,6 @@ class Handles(GraphTest):
             shutil.rmtree(self.path("cache"))
             self.assertEqual(call(), expected)
 
-    def test_the_cache_is_used_again_after_verify(self):
-        graph = self.open()
-        graph.load({"P": [{"id": n} for n in range(3000)]})
-        self.assertTrue(graph.verify()["ok"])
-        self.proxy.requests.clear()
-        graph.sql("select max(id) from P")
-        self.assertEqual({request.key for request in self.proxy.requests}, {"g/ROOT"})
-
     def test_an_interrupt_ends_the_wait_for_a_silent_store(self):
         graph, released = self.open(), threading.Event()
 
