@@ -39,7 +39,7 @@ static sluice_status send_file(const sender *to, const char *path, sluice_error 
     pf_file *file = NULL;
     pf_stat stat;
     sluice_status status;
-    (void)st_bucket_repair_copy(to->volume, path); /* the receiver cannot fetch a damaged copy again */
+    st_bucket_renew_copy(to->volume, path); /* the receiver cannot fetch a damaged copy again */
     PF_TRY(pf_open(to->volume, path, PF_READ, &file, err));
     PF_GOTO(status, done, pf_file_stat(file, &stat, err));
     PF_GOTO(status, done, send_header(to, path, &stat.size, err));

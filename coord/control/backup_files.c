@@ -81,8 +81,8 @@ static sluice_status copy_file(co_backup_job *job, const char *path, sluice_erro
         PF_TRY(pf_remove(job->to, path, err));
     else if (status != SLUICE_NOT_FOUND)
         return hand_on(&local, err);
-    (void)st_bucket_repair_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
-    if (st_is_bucket(job->to)) {                                     /* an upload is atomic */
+    st_bucket_renew_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
+    if (st_is_bucket(job->to)) {                              /* an upload is atomic */
         PF_TRY(write_copy(job, path, path, here.size, err));
     } else {
         PF_TRY(pf_remove_if_there(job->to, COPY_NAME, err));

@@ -38,8 +38,10 @@ void st_bucket_distrust_cache(pf_volume *volume, bool distrust);
 /* A call has ended: removes the copies that it kept beyond the bound of the cache. */
 void st_bucket_release_copies(pf_volume *volume);
 /* After a file has failed a check: downloads it again over its cached copy, which mappings of the copy then show. False
- * if there is no copy, if this call has downloaded the file before, or if the download fails. `volume` may be NULL. */
+ * if there is no copy, if this call has downloaded the file twice, or if the download fails. `volume` may be NULL. */
 bool st_bucket_repair_copy(pf_volume *volume, const char *path);
+/* Before a file is copied unchecked: replaces a cached copy that this call has not downloaded. */
+void st_bucket_renew_copy(pf_volume *volume, const char *path);
 /* Removes the cached copy of a file. True if there was one. */
 bool st_bucket_evict(pf_volume *volume, const char *path);
 

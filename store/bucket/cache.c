@@ -277,7 +277,7 @@ bool st_bucket_evict(pf_volume *volume, const char *path)
 }
 
 /* Other readers of the copy lose nothing: the bytes that they have verified are written again as they are. */
-bool st_bucket_repair_copy(pf_volume *volume, const char *path)
+static bool fetch_in_place(pf_volume *volume, const char *path, unsigned fetches_max)
 {
     bk_volume *bucket = bk_of(volume);
     pf_object_request get = {.verb = PF_OBJECT_GET, .key = path};
@@ -288,7 +288,9 @@ bool st_bucket_repair_copy(pf_volume *volume, const char *path)
     if (!volume || !st_is_bucket(volume))
         return false;
     bk_cache_path(bucket, "objects", path, cached);
-    if (find_fetched(bucket, cached) || pf_open(volume->local, cached, PF_WRITE, &get.file, NULL) != SLUICE_OK)
+    object = find_fetched(bucket, cached);
+    if ((object && object->times >= fetches_max) ||
+        pf_open(volume->local, cached, PF_WRITE, &get.file, NULL) != SLUICE_OK)
         return false;
     bool repaired = count_fetch(bucket, cached, &object, NULL) == SLUICE_OK &&
                     pf_objects_run(bucket->objects, &get, 1, NULL) == SLUICE_OK && get.outcome == PF_OBJECT_DONE &&
@@ -297,6 +299,16 @@ bool st_bucket_repair_copy(pf_volume *volume, const char *path)
     if (!repaired || stat.size != get.size) /* a copy that is too long was never mapped; opening fetches another */
         (void)st_bucket_evict(volume, path);
     return repaired;
+}
+
+bool st_bucket_repair_copy(pf_volume *volume, const char *path)
+{
+    return fetch_in_place(volume, path, 2);
+}
+
+void st_bucket_renew_copy(pf_volume *volume, const char *path)
+{
+    (void)fetch_in_place(volume, path, 1); /* after a failure, opening the file fetches it or says why not */
 }
 
 void st_bucket_distrust_cache(pf_volume *volume, bool distrust)

@@ -49,7 +49,7 @@ sluice_status st_output_finish(st_output *output, uint64_t *ret_bytes, sluice_er
 void st_output_abandon(st_output *output); /* closes and releases; safe on a zeroed or finished one */
 
 /* Is it worth reading a file once more after this status? On an object store the damage may be in the cached copy alone,
- * which is then replaced, and `err` cleared. True at most once for a file in a call. */
+ * which is then replaced, and `err` cleared. True at most twice for a file in a call. */
 bool st_sealed_retry(pf_volume *volume, const char *path, sluice_status status, sluice_error *err);
 /* Opens a sealed file for reading. */
 sluice_status st_sealed_open(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err);

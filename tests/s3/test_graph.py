@@ -260,13 +260,26 @@ class Cache(GraphTest):
                 if words[0] == "neighbors":  # which can do without a damaged index
                     self.assertTrue(any("/indexes/" in request.key for request in proxy.requests))
 
-    def test_a_damaged_object_is_fetched_once_and_reported(self):
+    def test_a_copy_that_is_damaged_since_this_call_fetched_it_is_fetched_again(self):
+        def damage_once(request):
+            status, headers, body = forward(request)
+            if "/fragments/" in request.key:
+                proxy.forward, body = forward, body[:5000] + b"damage" + body[5006:]
+            return status, headers, body
+
+        self.load(self.people(0, 3000), graph=self.graph)
+        proxy = self.use_proxy()
+        forward, proxy.forward = proxy.forward, damage_once
+        self.assertEqual(self.ids(), list(range(3000)))
+        self.assertEqual(sum("/fragments/" in request.key for request in proxy.requests), 2)
+
+    def test_a_damaged_object_is_fetched_twice_and_reported(self):
         self.load(self.people(0, 3000), graph=self.graph)
         (key,) = (key for key in self.objects() if key.endswith(".arrow"))
         content = self.server.get(self.bucket, key)
         self.server.put(self.bucket, key, content[:5000] + b"damage" + content[5006:])
         proxy, machine = self.use_proxy(), self.elsewhere()
-        for times in (1, 2):
+        for times in (2, 4):
             self.assertIn("is damaged", self.refused(6, "scan", self.graph, "P", env=machine).err)
             self.assertEqual([request.key for request in proxy.requests].count(key), times)
 
