@@ -115,6 +115,9 @@ typedef enum host_lane { HOST_SMALL, HOST_POOL, HOST_FOLLOW, HOST_LANES } host_l
 
 typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
 
+/* In place of an exit status: the runner has not begun the job, and leaves so that a new one can. */
+#define HOST_EXIT_DECLINED 256
+
 typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t exit, fate;
     pf_id commit;      /* with its fate */
@@ -572,6 +575,8 @@ void host_job_free(host_job *job);
 void host_dispatch(host_server *host);
 void host_job_begin(host_server *host, host_job *job);  /* from waiting to running, without a place */
 void host_job_return(host_server *host, host_job *job); /* of a companion, to the front of the queue */
+/* Its runner has declined it. It waits again, and that attempt does not count. */
+void host_job_declined(host_server *host, host_job *job);
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 /* The end of a job, in any state: `failed` NULL for one that ended by itself. */
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);

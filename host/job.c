@@ -544,6 +544,14 @@ void host_job_return(host_server *host, host_job *job)
         (void)host_job_cancel(host, job, NULL); /* never refused for a waiting job */
 }
 
+void host_job_declined(host_server *host, host_job *job)
+{
+    give_back(host, job);
+    job->runner = NULL;
+    job->attempts--;
+    host_job_return(host, job);
+}
+
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
 {
     pf_buffer *kept = &job->output[stream];

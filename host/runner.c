@@ -367,6 +367,11 @@ static void take_answer(host_server *host, host_runner *runner)
     runner->graph->last_idle = runner->stays ? runner : runner->graph->last_idle;
     runner->state = HOST_RUNNER_IDLE;
     runner->idle_since_ns = pf_monotonic_ns();
+    if (answer.exit == HOST_EXIT_DECLINED) { /* the graph's other idle runners would decline it too */
+        host_runners_dismiss(host, runner->graph);
+        host_job_declined(host, job);
+        return;
+    }
     if (!runner->stays || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
         host->draining)
         dismiss(host, runner);

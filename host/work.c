@@ -293,6 +293,12 @@ static void change_catalog(work_state *worker)
     (void)answer(worker, host_exit_status(status));
 }
 
+/* A confined process can neither create a deleted cache again nor run a credential_process. */
+static bool needs_successor(const work_state *worker, pf_volume *home)
+{
+    return pf_volume_check_identity(home, NULL) != SLUICE_OK || (worker->confined && pf_wall_us() >= worker->renew_us);
+}
+
 int host_work(const host_place *place)
 {
     static work_state worker; /* one per process */
@@ -320,11 +326,10 @@ int host_work(const host_place *place)
             change_catalog(&worker);
             break;
         }
-        /* A confined process can neither create a deleted cache again nor run a credential_process. Its successor gets
-         * the order. */
-        if (home &&
-            (pf_volume_check_identity(home, NULL) != SLUICE_OK || (worker.confined && pf_wall_us() >= worker.renew_us)))
+        if (place->stays && home && needs_successor(&worker, home)) {
+            (void)answer(&worker, HOST_EXIT_DECLINED);
             break;
+        }
         worker.interrupted = false;
         pf_drop_interrupts();
         if (place->stays && !bounded && worker.order.memory > 0)

@@ -61,6 +61,16 @@ class Hosted(ApiTest):
         self.lines("backup", "G", self.address + "2", env={**self.tenant, **self.direct})
         self.end()
 
+    def test_an_idle_runner_whose_cache_was_deleted_passes_its_job_on(self):
+        self.configure_bucket()
+        self.serve(env=self.hosts)
+        self.lines("load", "G", "P=" + self.write("p.csv", "id\n1\n"), env=self.tenant)
+        for graph in ("G", self.url(), "G"):
+            self.lines("get", graph, "P", "1", env=self.tenant)
+            shutil.rmtree(self.path("hosts-cache"))
+            self.assertEqual([row["id"] for row in self.lines("get", graph, "P", "1", env=self.tenant)], [1])
+        self.end()
+
     def test_a_credential_process_runs_again_for_keys_that_expire(self):
         def give(secret, expiration):
             self.write(
@@ -83,6 +93,7 @@ class Hosted(ApiTest):
         self.assertIn("credential_process failed", mutate(0).err)
         give("expired", "2001-01-01T00:00:00Z")
         self.assertIn("denied access", mutate(0).err)
+        self.assertIn("denied access", self.say(self.start("get", self.url(), "P", "0", env=self.tenant)).err)
         give(SECRET, "2999-01-01T00:00:00Z")
         self.assertEqual(mutate(0).code, 0)
         self.lines("load", "G", "P=" + self.write("p.csv", "id\n1\n"), env=self.tenant)
