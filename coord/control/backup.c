@@ -374,21 +374,6 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
     return SLUICE_USAGE;
 }
 
-/* check_paths cannot see this when the source is a host's graph, whose address the client does not know. */
-static sluice_status open_bucket(const char *destination, pf_volume **ret_volume, sluice_error *err)
-{
-    bool nested = false;
-    PF_TRY(st_bucket_open(destination, PF_WRITE, ret_volume, err));
-    sluice_status status = st_bucket_sequence(*ret_volume) ? SLUICE_OK : st_bucket_is_nested(destination, &nested, err);
-    if (nested) {
-        status = pf_fail(err, SLUICE_USAGE, "the backup would be inside a graph");
-        pf_hint(err, "choose a separate prefix, preferably in another bucket");
-    }
-    if (status != SLUICE_OK)
-        pf_volume_close(*ret_volume);
-    return status;
-}
-
 /* 7. A backup is whole without it. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
 static void tidy_copy(st_graph *source, const char *destination, co_backup_report *report)
 {
@@ -413,7 +398,7 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
     *ret_report = (co_backup_report){0};
     PF_TRY(check_paths(graph_path, destination, err));
     if (pf_is_s3_url(destination)) {
-        PF_TRY(open_bucket(destination, &volume, err));
+        PF_TRY(st_bucket_open_target(destination, &volume, err));
         PF_TRY(co_backup_into_bucket(graph, volume, progress, context, ret_report, err));
     } else {
         PF_TRY(st_folder_prepare(destination, &volume, err));

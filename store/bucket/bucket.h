@@ -23,8 +23,9 @@ sluice_status st_bucket_open(const char *url, pf_access access, pf_volume **ret_
  * the graphs that share a cache. */
 sluice_status st_bucket_open_on(pf_objects *objects, const char *location, pf_volume *cache, uint64_t cache_bytes,
                                 pf_access access, pf_volume **ret_volume, sluice_error *err);
-/* Does a graph exist at a shorter prefix of this address? Prefixes that these credentials may not read count as free. */
-sluice_status st_bucket_is_nested(const char *url, bool *ret_nested, sluice_error *err);
+/* st_bucket_open for a caller that may create the graph. USAGE if there is none yet, but one at a shorter prefix that
+ * these credentials may read. */
+sluice_status st_bucket_open_target(const char *url, pf_volume **ret_volume, sluice_error *err);
 bool st_is_bucket(const pf_volume *volume);
 
 /* ---- These accept any volume, and do nothing on another kind ---- */

@@ -2,7 +2,7 @@
  * The cache: local copies of immutable objects, shared by all graphs and processes that use the directory.
  *
  *   objects/<hash>  a complete copy. It is not synced: readers verify it, and replace one that a power loss has torn
- *   incoming/<id>   a file being written, whose writer locks its first byte
+ *   incoming/<id>   a file being written, whose writer locks its first byte. Opening and evicting remove unlocked ones
  *   incoming/<id>.<hash>  a copy that one call keeps for itself, for as long as incoming/<id> is locked
  *   attempts/<id>/  a job's scratch files
  *   index           the bytes in objects/, then a table of last uses by hash. Byte 0 locks admission, others fetches
@@ -29,8 +29,8 @@
 #define HASH_DIGITS   32u
 #define LOCK_WAIT_MS  2000
 #define FETCH_WAIT_MS 10000
-#define FETCHES_MAX   3u    /* of one object in one call; the last is kept */
-#define ORPHAN_MS     60000 /* by then the writer of an incoming file has locked it */
+#define CREATES_MAX   8u /* of an incoming file that other processes take for an orphan */
+#define FETCHES_MAX   3u /* of one object in one call; the last is kept */
 
 /* A failure of the cache must not pass for a missing or damaged file of the graph. */
 static sluice_status cache_failure(sluice_status status, sluice_error *err)
@@ -52,6 +52,27 @@ static sluice_status unless_exists(sluice_status status, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Holds the owner's lock while it removes, so a writer that has not locked its new file yet fails to and makes another. */
+static sluice_status remove_orphan(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    pf_volume *local = context;
+    char owner[PF_ID_TEXT], path[2 * BK_NAME_BYTES];
+    pf_file *file = NULL;
+    pf_id id;
+
+    (void)snprintf(owner, sizeof owner, "%.*s", PF_ID_TEXT - 1, name);
+    if (kind != PF_KIND_FILE || !pf_id_parse(owner, &id))
+        return SLUICE_OK;
+    (void)snprintf(path, sizeof path, "incoming/%s", owner);
+    sluice_status status = pf_open(local, path, PF_WRITE, &file, NULL);
+    bool is_orphan = status == SLUICE_NOT_FOUND ||
+                     (status == SLUICE_OK && pf_lock(file, 0, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) == SLUICE_OK);
+    (void)snprintf(path, sizeof path, "incoming/%s", name);
+    status = is_orphan ? pf_remove_if_there(local, path, err) : SLUICE_OK;
+    (void)pf_close(file, NULL);
+    return status;
+}
+
 sluice_status bk_cache_prepare(bk_volume *bucket, sluice_error *err)
 {
     static const char *const folders[] = {"objects", "incoming", "attempts"};
@@ -59,6 +80,7 @@ sluice_status bk_cache_prepare(bk_volume *bucket, sluice_error *err)
 
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
         PF_TRY(cache_failure(unless_exists(pf_make_folder(local, folders[i], err), err), err));
+    PF_TRY(cache_failure(pf_list(local, "incoming", remove_orphan, local, err), err));
     PF_TRY(cache_failure(unless_exists(pf_create(local, INDEX, &bucket->cache_index, err), err), err));
     return bucket->cache_index ? SLUICE_OK
                                : cache_failure(pf_open(local, INDEX, PF_WRITE, &bucket->cache_index, err), err);
@@ -142,26 +164,6 @@ static sluice_status count_copy(void *context, const char *name, pf_kind kind, s
     one.used = read_number(all->bucket, use_slot(one.path));
     all->total += one.size;
     return pf_buffer_append(&all->copies, &one, sizeof one, err);
-}
-
-static sluice_status remove_orphan(void *context, const char *name, pf_kind kind, sluice_error *err)
-{
-    pf_volume *local = context;
-    char owner[PF_ID_TEXT], path[2 * BK_NAME_BYTES];
-    pf_file *file = NULL;
-    bool is_free = false;
-    pf_id id;
-
-    (void)snprintf(owner, sizeof owner, "%.*s", PF_ID_TEXT - 1, name);
-    if (kind != PF_KIND_FILE || !pf_id_parse(owner, &id) || pf_id_time_ms(&id) > pf_wall_us() / 1000 - ORPHAN_MS)
-        return SLUICE_OK;
-    (void)snprintf(path, sizeof path, "incoming/%s", owner);
-    sluice_status status = pf_open(local, path, PF_READ, &file, NULL);
-    if (status == SLUICE_OK)
-        (void)pf_lock_is_free(file, 0, 1, &is_free, NULL);
-    (void)pf_close(file, NULL);
-    (void)snprintf(path, sizeof path, "incoming/%s", name);
-    return is_free || status == SLUICE_NOT_FOUND ? pf_remove_if_there(local, path, err) : SLUICE_OK;
 }
 
 static int by_use(const void *a, const void *b)
@@ -324,7 +326,7 @@ bool st_bucket_distrusts_cache(const pf_volume *volume)
 
 /* ---- admission ---- */
 
-sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluice_error *err)
+static sluice_status create_incoming(bk_volume *bucket, bk_incoming *ret_incoming, sluice_error *err)
 {
     char name[PF_ID_TEXT];
     pf_id id = pf_id_new();
@@ -337,7 +339,18 @@ sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluic
         status = pf_lock(ret_incoming->file, 0, 1, PF_LOCK_SHARED, PF_AT_ONCE, err);
     if (status != SLUICE_OK)
         bk_cache_end(bucket, ret_incoming);
-    return cache_failure(status, err);
+    return status;
+}
+
+sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluice_error *err)
+{
+    for (unsigned tries = 1;; tries++) {
+        sluice_status status = create_incoming(bucket, ret_incoming, err);
+        bool was_taken = status == SLUICE_LIVE_WRITER_CONTENTION || status == SLUICE_FENCED || status == SLUICE_CORRUPT;
+        if (!was_taken || tries == CREATES_MAX)
+            return cache_failure(status, err);
+        pf_error_clear(err);
+    }
 }
 
 void bk_cache_end(bk_volume *bucket, bk_incoming *incoming)

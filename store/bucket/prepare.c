@@ -87,7 +87,7 @@ static sluice_status holds_graph(const char *url, bool *ret_holds, sluice_error 
     return SLUICE_OK;
 }
 
-sluice_status st_bucket_is_nested(const char *url, bool *ret_nested, sluice_error *err)
+static sluice_status is_nested(const char *url, bool *ret_nested, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
 
@@ -98,5 +98,20 @@ sluice_status st_bucket_is_nested(const char *url, bool *ret_nested, sluice_erro
         status = outer ? holds_graph(outer, ret_nested, err) : pf_fail_memory(err);
         free(outer);
     }
+    return status;
+}
+
+sluice_status st_bucket_open_target(const char *url, pf_volume **ret_volume, sluice_error *err)
+{
+    bool nested = false;
+
+    PF_TRY(st_bucket_open(url, PF_WRITE, ret_volume, err));
+    sluice_status status = st_bucket_sequence(*ret_volume) ? SLUICE_OK : is_nested(url, &nested, err);
+    if (nested) {
+        status = pf_fail(err, SLUICE_USAGE, "the prefix is inside a graph");
+        pf_hint(err, "choose a prefix that is not below another graph's");
+    }
+    if (status != SLUICE_OK)
+        pf_volume_close(*ret_volume);
     return status;
 }

@@ -357,7 +357,7 @@ static sluice_status init_at_url(const char *url, st_schema *schema, st_write_mo
         pf_hint(err, "omit --mode: a graph on an object store is optimistic");
         return SLUICE_USAGE;
     }
-    PF_TRY(st_bucket_open(url, PF_WRITE, &volume, err));
+    PF_TRY(st_bucket_open_target(url, &volume, err));
     sluice_status status = st_graph_init_in_bucket(volume, schema, id, err);
     pf_volume_close(volume);
     return status;

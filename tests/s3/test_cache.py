@@ -87,6 +87,19 @@ class DeletedCache(GraphTest):
 
 
 class Interrupts(GraphTest):
+    def test_the_next_command_removes_the_downloads_of_a_killed_one(self):
+        self.load(self.people(0, 3000), graph=self.graph)
+        machine = self.elsewhere()
+        stopped = self.start("scan", self.graph, "P", env={**machine, "SLUICE_FAILPOINT": "cache.before_admit=stop"})
+        self.stopped_process(stopped)
+        (partial,) = Path(machine["SLUICE_CACHE_DIR"]).glob("*/incoming/*")
+        self.assertEqual(self.finish(self.start("count", self.graph, env=machine)).code, 0)
+        self.assertTrue(partial.exists(), "its owner lives")
+        stopped.kill()
+        self.finish(stopped)
+        self.done("count", self.graph, env=machine)
+        self.assertFalse(partial.exists())
+
     def interrupted_at(self, is_silent, *words):
         reached, released = threading.Event(), threading.Event()
 

@@ -160,6 +160,11 @@ class Creating(GraphTest):
             ):
                 self.assertRegex(self.run_program(*words).err, "hint: .* as s3://BUCKET/PATH", words)
 
+    def test_a_graph_inside_another_is_refused(self):
+        before = self.objects("")
+        self.assertIn("inside a graph", self.refused(2, "init", self.graph + "/a/b", "--schema", "schema.json").err)
+        self.assertEqual(self.objects(""), before)
+
     def test_a_damaged_root_is_reported(self):
         root = bytearray(self.server.get(self.bucket, "g/ROOT"))
         root[-20] ^= 1
