@@ -32,8 +32,11 @@ sluice_status pf_run_watched(sluice_status (*work)(void *, sluice_error *), void
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     int problem = pthread_create(&thread, NULL, run, &own);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (problem)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "starting a thread: %s", pf_errno_text(problem));
+    if (problem) {
+        pf_fail(err, SLUICE_RESOURCE_LIMIT, "starting a thread: %s", pf_errno_text(problem));
+        pf_hint(err, "increase --memory, which its stack counts against, or the limit on processes");
+        return SLUICE_RESOURCE_LIMIT;
+    }
     for (;; tick(context)) {
         (void)clock_gettime(CLOCK_REALTIME, &until);
         until.tv_sec += (until.tv_nsec + TICK_NS) / 1000000000;

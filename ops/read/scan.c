@@ -381,7 +381,8 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
                     scan.printed_specs[i]->name);
 done:
     free_scan(&scan);
-    return status;
+    return op_given(call, "memory") && call->owns_process ? op_hint_at_memory(status, "increase --memory", err)
+                                                          : status;
 }
 
 const op_def op_scan_def = {.name = "scan", .fields = fields, .run = run_scan};

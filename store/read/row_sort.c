@@ -2,7 +2,8 @@
  * Sorting rows (row_sort.h). A row becomes a record: u32 size, u32 key size, the key, the values.
  *
  * Keys are encoded so that memcmp orders them, and none is a prefix of another. They end with the row id. A value is
- * u32 length + 1 (0: null), then its bytes. Full buffers are sorted and spilled as runs, which one pass merges.
+ * u32 length + 1 (0: null), then its bytes. Full buffers are sorted and spilled as runs, which are merged: in
+ * one pass if memory holds a block of each, else some of them first.
  * In a file, a run is followed by the u64 offset at which it begins.
  */
 #include "store/read/row_sort.h"
@@ -295,6 +296,65 @@ static sluice_status refill(run *from, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Drops the least record of a heap of runs. A run that ends leaves the heap, and its place is zeroed. */
+static sluice_status advance(run *runs, size_t *count, sluice_error *err)
+{
+    runs->at += pf_get_u32(runs->block.data + runs->at);
+    PF_TRY(refill(runs, err));
+    if (runs->at == runs->block.length) {
+        pf_buffer_free(&runs->block);
+        runs[0] = runs[--*count];
+        runs[*count] = (run){0};
+    }
+    if (*count > 1)
+        heap_sift(runs, *count, 0);
+    return SLUICE_OK;
+}
+
+/* Replaces the first `count` runs, whose blocks are filled, by one after all others. */
+static sluice_status merge_first(st_row_sort *sort, size_t count, sluice_error *err)
+{
+    run *runs = (void *)sort->runs.data;
+    pf_buffer block = {0};
+    sluice_status status = SLUICE_OK;
+    if (!sort->file)
+        PF_TRY(pf_scratch_open(&sort->file, err));
+    run merged = {.file = sort->file, .next = pf_scratch_bytes(sort->file)};
+    heap_build(runs, count);
+    for (size_t left = count; left > 0;) {
+        const uint8_t *record = runs->block.data + runs->at;
+        PF_GOTO(status, done, pf_buffer_append(&block, record, pf_get_u32(record), err));
+        PF_GOTO(status, done, advance(runs, &left, err));
+        if (block.length >= BLOCK || left == 0) {
+            PF_GOTO(status, done, pf_scratch_append(sort->file, block.data, block.length, err));
+            block.length = 0;
+        }
+    }
+    merged.end = pf_scratch_bytes(sort->file);
+    sort->runs.length -= count * sizeof *runs;
+    memmove(runs, runs + count, sort->runs.length);
+    status = pf_buffer_append(&sort->runs, &merged, sizeof merged, err);
+done:
+    pf_buffer_free(&block);
+    return status;
+}
+
+/* Fills the block of every run, after merging runs until all of them fit. A block may yet double. */
+static sluice_status fill_blocks(st_row_sort *sort, sluice_error *err)
+{
+    uint64_t room = pf_memory_part(8, BLOCK, UINT64_MAX), held = 0;
+    for (size_t filled = 0; filled < sort->runs.length / sizeof(run);) {
+        if (held > room && filled >= 2) {
+            PF_TRY(merge_first(sort, filled, err));
+            held = filled = 0;
+        }
+        run *next = (run *)(void *)sort->runs.data + filled++;
+        PF_TRY(refill(next, err));
+        held += next->block.capacity;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status begin_merge(st_row_sort *sort, sluice_error *err)
 {
     sort->reading = true;
@@ -302,16 +362,13 @@ static sluice_status begin_merge(st_row_sort *sort, sluice_error *err)
     pf_buffer_free(&sort->entries);
     if (sort->file)
         PF_TRY(st_row_sort_adopt(sort, sort->file, pf_scratch_bytes(sort->file), err));
+    PF_TRY(fill_blocks(sort, err));
     if (sort->records.length > 0) {
         run last = {.block = sort->records};
         PF_TRY(pf_buffer_append(&sort->runs, &last, sizeof last, err));
         sort->records = (pf_buffer){0};
     }
-    run *runs = (void *)sort->runs.data;
-    size_t count = sort->runs.length / sizeof *runs;
-    for (size_t i = 0; i < count; i++)
-        PF_TRY(refill(&runs[i], err));
-    heap_build(runs, count);
+    heap_build((void *)sort->runs.data, sort->runs.length / sizeof(run));
     return SLUICE_OK;
 }
 
@@ -329,14 +386,7 @@ sluice_status st_row_sort_next(st_row_sort *sort, st_column_builder *const *buil
     *ret_row_id = __builtin_bswap64(pf_get_u64(values - 8));
     for (; *builders; builders++)
         PF_TRY(get_value(&values, *builders, err));
-    runs->at += pf_get_u32(record);
-    PF_TRY(refill(runs, err));
-    if (runs->at == runs->block.length) {
-        pf_buffer_free(&runs->block);
-        runs[0] = runs[--count];
-        sort->runs.length -= sizeof *runs;
-    }
-    if (count > 1)
-        heap_sift(runs, count, 0);
+    PF_TRY(advance(runs, &count, err));
+    sort->runs.length = count * sizeof *runs;
     return SLUICE_OK;
 }

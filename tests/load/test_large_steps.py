@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Steps that differ for large inputs: keys that are compared late or in batches, and the search for compression."""
+"""Steps that differ for large inputs: late or batched comparisons of keys, merge passes and compression."""
 
 import pathlib
 import random
@@ -33,6 +33,13 @@ class LargeSteps(ProgramTest):
         self.load("N=n.csv", "--compress")
         stored = sum(path.stat().st_size for path in pathlib.Path(self.path("G")).glob("tables/*/fragments/*"))
         self.assertTrue(rows / 2 < stored < 2 * rows, stored)
+
+    def test_an_ordered_scan_merges_more_runs_than_its_memory_holds(self):
+        self.init(SCHEMA)
+        keys = ["k%03d" % (i * 37 % 500) for i in range(500)]
+        self.load("N=" + self.write("n.csv", "id,v\n" + "".join("%s,%s\n" % (key, key * 33000) for key in keys)))
+        said = self.done("scan", "G", "N", "--order-by", "key", "--format", "csv", "--memory", "8M")
+        self.assertTrue(said.out.split()[1:] == ["%s,%s" % (key, key * 33000) for key in sorted(keys)])
 
 
 if __name__ == "__main__":
