@@ -33,7 +33,7 @@ static void settle(mut_job *job, mut_object *object)
 {
     const mut_type *type = object->type;
     for (uint32_t i = 0; i < type->count && object->exists; i++) {
-        bool differs = !object->existed || !mut_same(type, i, object->values[i], object->base[i]);
+        bool differs = !object->existed || mut_differs(object, i);
         object->changed = object->changed || (object->existed && differs);
         if (differs)
             check_value(job, object, i);

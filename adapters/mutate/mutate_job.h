@@ -133,6 +133,8 @@ sluice_status mut_set(mut_job *job, mut_object *object, const st_node *members, 
 /* Gives every column that has no value its default, or null. */
 sluice_status mut_fill(mut_job *job, mut_object *object, sluice_error *err);
 bool mut_same(const mut_type *type, uint32_t column, uint64_t a, uint64_t b); /* rows of the pool */
+/* Is the value to store another than the base's? Unlike for mut_same, -0.0 is not 0.0. */
+bool mut_differs(const mut_object *object, uint32_t column);
 bool mut_is_null(const mut_type *type, uint32_t column, uint64_t row);
 /* A key for messages: its values, as JSON. */
 void mut_key_text(const mut_object *object, char *ret_text, size_t room);

@@ -138,8 +138,7 @@ static bool was_replaced(const mut_object *object, uint32_t column)
 }
 static bool was_changed(const mut_object *object, uint32_t column)
 {
-    return object->changed && !object->replaced &&
-           !mut_same(object->type, column, object->values[column], object->base[column]);
+    return object->changed && !object->replaced && mut_differs(object, column);
 }
 
 static sluice_status pick(const mut_type *type, pick_fn *picks, uint32_t column, list *into, sluice_error *err)

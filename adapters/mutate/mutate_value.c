@@ -152,6 +152,13 @@ bool mut_same(const mut_type *type, uint32_t column, uint64_t a, uint64_t b)
     return st_key_equal(columns, a, columns, b, 1);
 }
 
+bool mut_differs(const mut_object *object, uint32_t column)
+{
+    st_column view;
+    st_builder_view(object->type->pool[column], &view);
+    return !st_value_same(&view, object->values[column], &view, object->base[column]);
+}
+
 bool mut_is_null(const mut_type *type, uint32_t column, uint64_t row)
 {
     st_column view;
