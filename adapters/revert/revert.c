@@ -54,6 +54,17 @@ static sluice_status add_gate(co_write *write, uint64_t table, sluice_error *err
     return SLUICE_OK;
 }
 
+/* Does the revert bring back a type or a property? Dropping it left its data in the base's list, where a diff does not
+ * look. */
+static bool restores(const st_view *base, const st_type_def *after)
+{
+    const st_type_def *before = st_schema_find_table(base->schema, after->table);
+    for (uint32_t i = 0; before && i < after->property_count; i++)
+        if (st_type_find_property_id(before, after->properties[i].id) < 0)
+            return true;
+    return !before;
+}
+
 /* A table that the target's schema lacks goes with the schema. */
 static sluice_status revert_table(revert_job *job, co_write *write, uint64_t table, sluice_error *err)
 {
@@ -65,13 +76,16 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     char stem[48], id[PF_ID_TEXT];
     PF_TRY(get_list(write->base, table, &before, err));
     PF_TRY(get_list(job->target, table, &after, err));
-    if (st_table_list_same(before, after))
+    const st_view *base = st_snapshot_view(write->base);
+    const st_type_def *type = st_schema_find_table(schema, table);
+    bool hides_rows = !st_schema_find_table(base->schema, table) && st_view_table(base, table);
+    if (!hides_rows && st_table_list_same(before, after))
         return SLUICE_OK;
     PF_TRY(st_diff_table(write->base, job->target, table, count_change, commit, err));
-    if (commit->inserted + commit->updated + commit->deleted == counted) /* the same rows, written again since */
-        return SLUICE_OK;
+    if (commit->inserted + commit->updated + commit->deleted == counted && !(type && restores(base, type)))
+        return SLUICE_OK; /* the same rows, written again since */
     PF_TRY(st_changes_add_whole(&write->delta.changes, table, err));
-    if (!st_schema_find_table(schema, table))
+    if (!type)
         return SLUICE_OK;
     pf_id_text(&write->attempt->id, id);
     (void)snprintf(stem, sizeof stem, "%s-%ur", id, write->plan_number);
