@@ -38,6 +38,24 @@ static sluice_status join(const mrg_job *job, st_join_side probe, st_join_side b
     return st_semi_join(probe, build, job->options->watch, *ret_matches, err);
 }
 
+/* With the commits that last wrote the row's key on each side. */
+static sluice_status report(mrg_job *job, co_conflict_kind kind, st_table_reader *reader, uint64_t place,
+                            const char *text, sluice_error *err)
+{
+    const st_join_side row = {.reader = reader, .use = ST_RUN_KEY};
+    st_snapshot *const snapshots[] = {mrg_target(job), mrg_rows(&job->source)};
+    pf_id commits[2] = {{{0}}};
+    for (unsigned i = 0; i < 2 && mrg_lists_conflicts(job); i++) {
+        st_join_side side = {.use = ST_RUN_KEY};
+        uint64_t found;
+        PF_TRY(st_table_reader_get(snapshots[i], reader->table, &side.reader, err));
+        PF_TRY(st_join_first(&row, place, &side, &found, err));
+        if (found != ST_NOWHERE)
+            PF_TRY(mrg_row_commit(side.reader, found, &commits[i], err));
+    }
+    return mrg_conflict(job, kind, reader, place, NULL, &commits[0], &commits[1], text, err);
+}
+
 /* Reports each row of the side. Its text is `before`, the row's value and `after`; without `after`, only `before`. */
 static sluice_status report_all(mrg_job *job, co_conflict_kind kind, st_join_side side, const char *before,
                                 const char *after, sluice_error *err)
@@ -57,7 +75,7 @@ static sluice_status report_all(mrg_job *job, co_conflict_kind kind, st_join_sid
         }
         (void)snprintf(text, sizeof text, "%s%.*s%s", before, (int)(key.length < KEY_ROOM ? key.length : KEY_ROOM),
                        key.data ? (const char *)key.data : "", after ? after : "");
-        PF_GOTO(status, done, mrg_conflict(job, kind, side.reader, place, NULL, NULL, NULL, text, err));
+        PF_GOTO(status, done, report(job, kind, side.reader, place, text, err));
     }
 done:
     pf_buffer_free(&key);
@@ -303,7 +321,7 @@ static sluice_status check_lengths(mrg_job *job, const st_join_side *tuples, slu
             st_key_bytes(key->columns, value.count, key->row, NULL, 0) <= ST_KEY_BYTES_MAX)
             continue;
         (void)snprintf(text, sizeof text, "a unique value is longer than the limit of %u bytes", ST_KEY_BYTES_MAX);
-        PF_TRY(mrg_conflict(job, CO_CONFLICT_VALUE, tuples->reader, place, NULL, NULL, NULL, text, err));
+        PF_TRY(report(job, CO_CONFLICT_VALUE, tuples->reader, place, text, err));
     }
     return SLUICE_OK;
 }
@@ -358,8 +376,7 @@ static sluice_status check_property(mrg_job *job, mrg_table *table, uint32_t num
         PF_GOTO(status, done, st_append_from(widened, &cursor.columns[table->ends + number], cursor.row, err));
         st_builder_view(widened, &value);
         if (!is_valid(property, &rule, &value, &fault))
-            PF_GOTO(status, done,
-                    mrg_conflict(job, CO_CONFLICT_VALUE, cursor.reader, place, NULL, NULL, NULL, fault.text, err));
+            PF_GOTO(status, done, report(job, CO_CONFLICT_VALUE, cursor.reader, place, fault.text, err));
         PF_GOTO(status, done, mrg_step(job, done, err));
     }
 done:

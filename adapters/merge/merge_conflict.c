@@ -119,10 +119,10 @@ sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, st_table_reader 
         status = add(job, kind, reader->type->name, (const char *)key.data, property, text, &conflict, err);
     pf_buffer_free(&key);
     PF_TRY(status);
-    if (conflict && ours)
+    if (conflict) {
         conflict->ours = *ours;
-    if (conflict && theirs)
         conflict->theirs = *theirs;
+    }
     return SLUICE_OK;
 }
 

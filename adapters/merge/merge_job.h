@@ -211,7 +211,7 @@ static inline bool mrg_lists_conflicts(const mrg_job *job) /* the next one, rath
 }
 /* The commit that last wrote the row. */
 sluice_status mrg_row_commit(st_table_reader *reader, uint64_t place, pf_id *ret_commit, sluice_error *err);
-/* Of the row at a place of any side. The property and the commits may be NULL. */
+/* Of the row at a place of any side. The property may be NULL. */
 sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, st_table_reader *reader, uint64_t place,
                            const char *property, const pf_id *ours, const pf_id *theirs, const char *text,
                            sluice_error *err);

@@ -40,6 +40,53 @@ class Conflicts(ProgramTest):
         self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "P", "key": 1}))
         self.assertEqual(self.values(), {1: {"base": {"id": 1, "v": "old"}, "theirs": {"id": 1, "v": "a\nb"}}})
 
+    def test_what_a_revert_restored_on_one_side_is_a_conflict(self):
+        full = {**schema(v="string?"), "edges": {"E": {"from": "P", "to": "P"}}}
+        self.done("schema", "apply", "G", self.write("s.json", full))
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "edge": "E", "from": 1, "to": 1}))
+        self.done("checkpoint", "create", "G", "full")
+        self.apply("main")
+        self.done("branch", "create", "G", "c")
+        self.done("revert", "G", "--to", "full")
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "upsert", "node": "P", "key": 2}), "--branch", "c")
+        for optimized in False, True:
+            if optimized:
+                self.done("optimize", "G", "--branch", "c")
+            for words in ("c",), ("main", "--into", "c"):
+                conflicts = self.refused(3, "merge", "G", *words, "--json").lines[0]["conflicts"]
+                self.assertCountEqual([(one["kind"], one["type"], one["property"]) for one in conflicts],
+                                      [("schema", "P", "v"), ("schema", "E", None)])
+        self.apply("main")
+        self.done("merge", "G", "c")
+        self.clean()
+
+    def test_a_revert_does_not_revive_later_rows_or_values_that_were_dropped(self):
+        full = {**schema(v="string?"), "edges": {"E": {"from": "P", "to": "P"}}}
+        self.done("schema", "apply", "G", self.write("s.json", full))
+        self.put("main", 1, None)
+        self.done("checkpoint", "create", "G", "empty")
+        self.put("main", 1, "later")
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "edge": "E", "from": 1, "to": 1}))
+        self.apply("main")
+        self.done("revert", "G", "--to", "empty")
+        self.assertEqual(self.rows("P"), [{"id": 1, "v": None}])
+        self.assertEqual(self.rows("E"), [])
+        self.clean()
+
+    def test_a_constraint_conflict_names_the_commits_of_its_row(self):
+        self.apply("main", v="string?", unique=[["v"]])
+        self.put("b", 2, "old")
+        conflict = self.refused(3, "merge", "G", "b", "--json").lines[0]["conflicts"][0]
+        head = self.done("log", "G", "--branch", "b", "--json").lines[0]["commit"]
+        self.assertEqual((conflict["key"], conflict["ours"], conflict["theirs"]), (2, None, head))
+
+    def test_negative_zero_is_a_change(self):
+        self.apply("main", v="string?", x="float64?")
+        for value in 0.0, -0.0:
+            self.write("m.jsonl", {"op": "update", "node": "P", "key": 1, "set": {"x": value}})
+            self.assertEqual(self.done("mutate", "G", "m.jsonl", "--json").document["updated"], 1)
+        self.assertIn("-0", self.done("scan", "G", "P", "--format", "csv").out)
+
     def test_values_have_the_merged_type(self):
         self.apply("main", v="string?", x="float32?")
         self.done("merge", "G", "main", "--into", "b")
