@@ -106,6 +106,8 @@ static bool is_allowed(void *context)
 /* The graph of a runner that stays. What is wrong with it the command says, when it opens it itself. */
 static void open_graph(work_state *worker)
 {
+    if (worker->graph)
+        st_graph_close_idle_logs(worker->graph);
     if (!worker->place->stays || worker->graph ||
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &worker->graph, NULL) != SLUICE_OK)
         return;

@@ -103,6 +103,7 @@ sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_l
 
     for (uint32_t i = 0; i < graph->log_count; i++)
         if (graph->logs[i].incarnation == incarnation) {
+            graph->logs[i].used = ++graph->log_uses;
             *ret_log = graph->logs[i].log;
             return SLUICE_OK;
         }
@@ -112,7 +113,19 @@ sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_l
     graph->logs = grown;
     st_branch_folder(incarnation, folder);
     PF_TRY(st_graph_open_log(graph, folder, incarnation, &log, err));
-    graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log};
+    graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log, .used = ++graph->log_uses};
     *ret_log = log;
     return SLUICE_OK;
+}
+
+void st_graph_close_idle_logs(st_graph *graph)
+{
+    while (graph->log_count > ST_IDLE_LOGS) {
+        st_open_log *oldest = graph->logs;
+        for (uint32_t i = 1; i < graph->log_count; i++)
+            if (graph->logs[i].used < oldest->used)
+                oldest = &graph->logs[i];
+        st_log_close(oldest->log);
+        *oldest = graph->logs[--graph->log_count];
+    }
 }

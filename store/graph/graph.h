@@ -136,8 +136,11 @@ sluice_status st_branch_list(st_graph *graph, st_branch_fn *each, void *context,
 /* Pins all generations of a branch: until *ret_pins is closed, collection lets none of them go that stands then (the
  * boundary is looked at after this). *ret_pins NULL: the branch has no pin file. For verify and copies of a graph. */
 sluice_status st_branch_hold(st_graph *graph, uint64_t incarnation, pf_file **ret_pins, sluice_error *err);
-/* The log of a branch incarnation, opened once per handle and kept until the graph is closed. */
+/* The log of a branch incarnation, opened once per handle and kept until st_graph_close_idle_logs. */
 sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err);
+/* Closes all logs but the most recently used. For long-lived handles, between operations: nobody may hold a log. */
+#define ST_IDLE_LOGS 16u
+void st_graph_close_idle_logs(st_graph *graph);
 
 /* ---- control ---- */
 

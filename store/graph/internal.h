@@ -29,6 +29,7 @@
 typedef struct st_open_log {
     uint64_t incarnation;
     st_log *log;
+    uint64_t used; /* the graph's `log_uses` when it was last asked for */
 } st_open_log;
 
 struct st_graph {
@@ -44,6 +45,7 @@ struct st_graph {
     uint64_t now_at;
     st_open_log *logs;
     uint32_t log_count;
+    uint64_t log_uses;
     uint64_t *durable_refs; /* incarnations whose ref this handle has synced */
     uint32_t durable_count;
     struct st_kept_ref { /* the ref that was read last: refs never change, they go */

@@ -13,7 +13,7 @@ struct st_feed {
     st_graph *graph;
     char *branch;
     uint64_t incarnation;
-    st_log *log;
+    st_log *log;     /* valid within one call */
     st_snapshot *at; /* behind the last commit that was told whole */
     st_cursor cursor;
     /* The generation that is read, with the log that it stands in and how many of its commits are of this lineage. */
@@ -371,6 +371,7 @@ static uint64_t end_of(const st_feed *feed)
 
 static sluice_status go_on(st_feed *feed, st_feed_fn *each, void *context, sluice_error *err)
 {
+    PF_TRY(st_graph_log(feed->graph, feed->incarnation, &feed->log, err));
     PF_TRY(st_log_refresh(feed->log, err));
     uint64_t end = end_of(feed), number = feed->cursor.generation;
     uint32_t next = feed->cursor.index + 1;

@@ -126,12 +126,48 @@ static void an_input_without_a_descriptor_notices_its_replacement(void **state)
     free(other);
 }
 
+static unsigned count_descriptors(void)
+{
+    unsigned open_ones = 0;
+    for (int fd = 0; fd < 1024; fd++)
+        open_ones += fcntl(fd, F_GETFD) >= 0;
+    return open_ones;
+}
+
+static bool count_change(void *context, const sluice_change *change)
+{
+    (void)change;
+    ++*(unsigned *)context;
+    return true;
+}
+
+static void branches_that_come_and_go_leave_no_descriptors(void **state)
+{
+    lib_fixture *fixture = *state;
+    sluice_feed *feed = NULL;
+    unsigned after_first = 0, changes = 0;
+    ASSERT_OK(sluice_branch_create(fixture->graph, "followed", NULL, &err));
+    ASSERT_OK(sluice_feed_open(fixture->graph, "followed", NULL, &feed, &err));
+    for (unsigned round = 0; round < 40; round++) {
+        sluice_snapshot *snapshot = NULL;
+        ASSERT_OK(sluice_branch_create(fixture->graph, "work", NULL, &err));
+        ASSERT_OK(sluice_snapshot_open(fixture->graph, "work", NULL, &snapshot, &err));
+        sluice_snapshot_close(snapshot);
+        ASSERT_OK(sluice_branch_delete(fixture->graph, "work", &err));
+        after_first = round == 19 ? count_descriptors() : after_first;
+    }
+    assert_in_range(count_descriptors(), 1, after_first + 3);        /* the control log gains segments */
+    ASSERT_OK(sluice_feed_read(feed, count_change, &changes, &err)); /* its log was closed meanwhile */
+    sluice_feed_close(feed);
+}
+
 int main(void)
 {
 #define CASE(test) cmocka_unit_test_setup_teardown(test, lib_fixture_make, lib_fixture_free)
     const struct CMUnitTest tests[] = {
         CASE(closed_standard_descriptors_are_never_given_to_a_file),
         CASE(closing_another_descriptor_of_a_file_keeps_its_locks),
+        CASE(branches_that_come_and_go_leave_no_descriptors),
         CASE(mappings_are_read_only_and_bounded),
         CASE(an_input_without_a_descriptor_notices_its_replacement),
     };
