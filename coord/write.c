@@ -213,10 +213,16 @@ static sluice_status find_branch(co_run *run, sluice_error *err)
     }
 }
 
-/* A branch that was deleted and collected takes its lock file along: the name says whether that is what was met. */
+/* A branch that was deleted and collected takes its lock file along: the name says whether that is what was met. A
+ * graph that was deleted takes everything along. */
 static sluice_status tell_deletion(co_run *run, sluice_status failed, sluice_error *err)
 {
     uint64_t now = 0;
+    bool misses_files = failed == SLUICE_FENCED || failed == SLUICE_NOT_FOUND || failed == SLUICE_READ_SET_CHANGED;
+    if (misses_files && !st_is_bucket(run->volume) && pf_volume_check_identity(run->volume, NULL) == SLUICE_FENCED) {
+        pf_error_clear(err);
+        return pf_fail(err, SLUICE_FENCED, "the graph's directory was moved or replaced");
+    }
     if (failed != SLUICE_FENCED || run->request.creates || !run->incarnation)
         return failed;
     sluice_status name = st_ref_read(run->write.graph, run->request.branch, &now, NULL);

@@ -136,7 +136,8 @@ bool op_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err
 {
     near_branch near;
     st_nearest_begin(&near.nearest, name);
-    if (st_ref_list(graph, offer_branch, &near, NULL) != SLUICE_OK || !near.nearest.best)
+    if (st_ref_list(graph, offer_branch, &near, NULL) != SLUICE_OK || !near.nearest.best ||
+        strcmp(near.best, name) == 0) /* it was created meanwhile */
         return false;
     pf_hint(err, "did you mean the branch \"%s\"?", near.best);
     return true;

@@ -85,6 +85,14 @@ sluice_status pf_posix_create(pf_volume *volume, const char *path, pf_file **ret
     return status;
 }
 
+static sluice_status fail_links(const char *path, uintmax_t links, sluice_error *err)
+{
+    (void)pf_fail(err, SLUICE_CORRUPT, "opening %s: it has %ju hard links, but must have one", path, links);
+    pf_hint(err, "a copy by hard links (cp -al, rsync --link-dest) shares this file: delete that copy, or use a "
+                 "real one (cp -r GRAPH NEW)");
+    return SLUICE_CORRUPT;
+}
+
 static sluice_status check_opened(const pf_posix_volume *volume, int fd, const char *path, struct stat *ret_stat,
                                   sluice_error *err)
 {
@@ -97,13 +105,8 @@ static sluice_status check_opened(const pf_posix_volume *volume, int fd, const c
         return pf_fail(err, SLUICE_NOT_FOUND, "opening %s: it was removed", path);
     if (volume->read_only_mount)
         return SLUICE_OK;
-    if (st.st_nlink != 1) {
-        (void)pf_fail(err, SLUICE_CORRUPT, "opening %s: it has %ju hard links, but must have one", path,
-                      (uintmax_t)st.st_nlink);
-        pf_hint(err, "a copy by hard links (cp -al, rsync --link-dest) shares this file: delete that copy, or use a "
-                     "real one (cp -r GRAPH NEW)");
-        return SLUICE_CORRUPT;
-    }
+    if (st.st_nlink != 1)
+        return fail_links(path, st.st_nlink, err);
     if (st.st_uid != volume->owner) {
         (void)pf_fail(err, SLUICE_PERMISSION, "opening %s: it does not belong to the graph's owner", path);
         pf_hint(err, "chown -R %u GRAPH", (unsigned)volume->owner);
@@ -167,7 +170,7 @@ sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error 
     return SLUICE_OK;
 }
 
-/* Only the inode's number is asked for. Once its times were looked at, Linux (6.13 on) gives the next write a new,
+/* Only the inode's number and links are asked for. Once its times were looked at, Linux (6.13 on) gives the next write a new,
  * fine-grained one, and without a journal the flush behind that write then writes the inode too. */
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
 {
@@ -180,10 +183,11 @@ sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
     const int root = volume->root;
     struct statx named_one; /* whatever lies on the way to the name: it leads to this very file, or not */
     struct stat st = {0};
-    int result = statx(root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO, &named_one);
+    int result = statx(root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_NLINK, &named_one);
 
     if (result == 0) {
         st.st_ino = named_one.stx_ino;
+        st.st_nlink = named_one.stx_nlink;
         st.st_dev = makedev(named_one.stx_dev_major, named_one.stx_dev_minor);
     } else if (errno == EPERM || errno == ENOSYS) { /* filtered */
         result = fstatat(root, file->path, &st, AT_SYMLINK_NOFOLLOW);
@@ -191,6 +195,8 @@ sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
     if (result != 0 && errno == ENOMEM)
         return pf_volume_fail(err, errno, "examining", file->path);
     bool same = result == 0 && st.st_ino == open_one->inode && st.st_dev == open_one->device;
+    if (same && file->access == PF_WRITE && st.st_nlink > 1) /* a write would change the copy too */
+        return fail_links(file->path, st.st_nlink, err);
     open_one->named_version = same && watched ? version : 0;
     return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
 }

@@ -4,7 +4,8 @@
  *
  * inotify watches every directory on the way to such a path. The kernel queues its event before the call that changes a
  * name returns, so an empty queue proves that an earlier answer still holds. Any event expires all answers. So does
- * time, which bounds how long a mount inside the graph, of which there is no event, goes unnoticed. Without inotify
+ * time, which bounds how long a mount inside the graph or a new hard link, which give no event here, goes unnoticed.
+ * Without inotify
  * nothing is cached. The root's own path is never cached.
  */
 #include "platform/volume_posix.h"

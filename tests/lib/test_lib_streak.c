@@ -92,6 +92,31 @@ static void a_graph_that_was_moved_takes_no_write(void **state)
     free(moved);
 }
 
+static void a_graph_that_was_deleted_takes_no_write(void **state)
+{
+    lib_fixture *fixture = *state;
+    sluice_error err = {0};
+    start_streak(fixture->graph);
+    test_folder_remove(test_path(fixture->folder, strrchr(fixture->path, '/') + 1));
+    for (unsigned i = 0; i < 2; i++)
+        ASSERT_FAILS(SLUICE_FENCED, try_commit(fixture->graph, INSERT(1), &err));
+}
+
+static void a_copy_by_hard_links_stops_the_writer(void **state)
+{
+    lib_fixture *fixture = *state;
+    sluice_error err = {0};
+    char *segment = test_path(fixture->path, "branches/1/log/1.seg"), *copy = test_path(fixture->folder, "copy");
+    start_streak(fixture->graph);
+    assert_int_equal(link(segment, copy), 0);
+    ASSERT_FAILS(SLUICE_CORRUPT, try_commit(fixture->graph, INSERT(1), &err));
+    assert_int_equal(err.committed, SLUICE_FALSE);
+    assert_int_equal(unlink(copy), 0);
+    assert_true(lib_commit(fixture->graph, INSERT(1)).acknowledged);
+    free(segment);
+    free(copy);
+}
+
 #define IN_GRAPH(name) cmocka_unit_test_setup_teardown(name, lib_fixture_make, lib_fixture_free)
 
 int main(void)
@@ -100,6 +125,8 @@ int main(void)
         IN_GRAPH(a_write_sees_all_that_was_acknowledged_before_it),
         IN_GRAPH(a_lock_file_that_was_replaced_between_writes_is_opened_again),
         IN_GRAPH(a_graph_that_was_moved_takes_no_write),
+        IN_GRAPH(a_graph_that_was_deleted_takes_no_write),
+        IN_GRAPH(a_copy_by_hard_links_stops_the_writer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
