@@ -105,6 +105,7 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
         gates->count = count;
         sort_and_join(gates);
     }
+    lk_look_again(lockfile); /* a plan may have taken long */
     int64_t clock = pf_tally_clock();
     for (; gates->held < gates->count; gates->held++) {
         PF_ASSERT(gates->keys[gates->held].incarnation == gates->keys[0].incarnation);

@@ -17,8 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_LASTS_MS 1
-
 typedef enum file_kind { OF_BRANCH, OF_CONTROL, OF_GRAPH, OF_OTHER } file_kind;
 
 typedef struct hold {
@@ -35,9 +33,9 @@ struct lk_lockfile {
     hold *holds;
     uint32_t count;
     uint32_t capacity;
-    char path[64];               /* empty: longer than that */
-    bool reused;                 /* and not locked since: the name may lead to another file by now */
-    pf_deadline no_waiter_until; /* the last look at all turnstiles found them free, and counts until then */
+    char path[64];  /* empty: longer than that */
+    bool reused;    /* and not locked since: the name may lead to another file by now */
+    bool no_waiter; /* at any turnstile, at the last look; nothing was released since */
 };
 
 /* What a byte of this file is in the order of everything lockable; false: it stands outside of it. */
@@ -126,7 +124,6 @@ sluice_status lk_lockfile_open(pf_volume *volume, const char *path, lk_lockfile 
     if (!lockfile)
         return pf_fail_memory(err);
     lockfile->volume = volume;
-    lockfile->no_waiter_until = PF_AT_ONCE;
     if (strlen(path) < sizeof lockfile->path)
         memcpy(lockfile->path, path, strlen(path) + 1);
     classify(lockfile, path);
@@ -167,7 +164,7 @@ static bool reopen(lk_lockfile *lockfile)
         return false;
     (void)pf_close(lockfile->file, NULL); /* it holds no lock */
     lockfile->file = file;
-    lockfile->no_waiter_until = PF_AT_ONCE;
+    lockfile->no_waiter = false;
     return true;
 }
 
@@ -198,22 +195,22 @@ static sluice_status make_room(lk_lockfile *lockfile, sluice_error *err)
  * kernel has; the next take of the byte tries again, and closing the file ends it in any case. */
 static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, sluice_error *err)
 {
-    lockfile->no_waiter_until = PF_AT_ONCE;
+    lockfile->no_waiter = false;
     PF_TRY(pf_unlock(lockfile->file, held->byte, 1, err));
     *held = lockfile->holds[--lockfile->count];
     return SLUICE_OK;
 }
 
-/* Takes that follow each other closely, with no release in between, share one look. */
+/* Takes with no release in between share one look. */
 static sluice_status look_at_turnstile(lk_lockfile *lockfile, uint64_t byte, bool *ret_free, sluice_error *err)
 {
-    *ret_free = !pf_deadline_passed(lockfile->no_waiter_until);
+    *ret_free = lockfile->no_waiter;
     if (*ret_free)
         return SLUICE_OK;
     PF_TRY(pf_lock_is_free(lockfile->file, LK_TURNSTILE, INT64_MAX - LK_TURNSTILE, ret_free, err));
     if (!*ret_free)
         return pf_lock_is_free(lockfile->file, LK_TURNSTILE + byte, 1, ret_free, err);
-    lockfile->no_waiter_until = pf_deadline_in_ms(LOOK_LASTS_MS);
+    lockfile->no_waiter = true;
     return SLUICE_OK;
 }
 
@@ -289,6 +286,11 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
     return SLUICE_OK;
 }
 
+void lk_look_again(lk_lockfile *lockfile)
+{
+    lockfile->no_waiter = false;
+}
+
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err)
 {
     return pf_lock_is_free(lockfile->file, first, count, ret_free, err);
@@ -316,7 +318,7 @@ void lk_release(lk_lockfile *lockfile, uint64_t byte)
 
 bool lk_lockfile_clear(lk_lockfile *lockfile)
 {
-    lockfile->no_waiter_until = PF_AT_ONCE;
+    lockfile->no_waiter = false;
     for (uint32_t i = lockfile->count; i-- > 0;) {
         hold *held = &lockfile->holds[i];
         if (held->count > 0)

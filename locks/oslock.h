@@ -42,6 +42,8 @@ bool lk_lockfile_clear(lk_lockfile *lockfile);
 bool lk_lockfile_reuse(lk_lockfile *lockfile, const char *path);
 /* LIVE_WRITER_CONTENTION at the deadline; a deadline that has passed is one try. FENCED when the file was replaced. */
 sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err);
+/* Takes share one test of the turnstiles until the next release, or this call. */
+void lk_look_again(lk_lockfile *lockfile);
 /* As pf_lock_while_waiting, for the takes that follow. */
 void lk_while_waiting(lk_lockfile *lockfile, pf_waiting_fn *work, void *context);
 void lk_release(lk_lockfile *lockfile, uint64_t byte);

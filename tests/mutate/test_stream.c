@@ -223,7 +223,6 @@ static void close_turnstile(void *context)
     const overtaking *other = context;
     assert_int_equal(pf_lock(other->locks, LK_TURNSTILE + LK_BYTE_PUBLISH, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL),
                      SLUICE_OK);
-    pf_sleep_until(pf_deadline_in_ms(2).monotonic_ns); /* the write's look at the turnstiles expires */
 }
 
 /* In the first pause the other handle commits ten times; the second is the last. */
