@@ -5,6 +5,7 @@
  *   merge_base.c      the common ancestors, and the virtual base where there are several
  *   merge_dropped.c   data written to a type or property that the other side dropped
  *   merge_adopt.c     tables that a fast-forward takes over as they are
+ *   merge_restored.c  a type or property that one side restored by a revert
  *   merge_schema.c    schemas that went apart
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
  *   merge_decide.c    what comes of a row that both sides may have changed
@@ -148,6 +149,9 @@ sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error
 
 /* merge_dropped.c: lists the conflicts of a step that drops a type or property of `side`. */
 sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
+
+/* merge_restored.c: likewise for a step that adds one. */
+sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
 /* merge_rows.c */
 uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */

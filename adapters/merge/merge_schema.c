@@ -108,46 +108,6 @@ static sluice_status cast_all(mrg_job *job, st_schema *schema, const pf_sha256 *
 
 /* ---- do the rows of a side fit? ---- */
 
-/* Do the snapshot's files still hold the type or property that the step adds, although its schema lacks it? */
-static sluice_status holds_remains(st_snapshot *snapshot, const st_step *step, bool *ret_holds, sluice_error *err)
-{
-    const st_view *view = st_snapshot_view(snapshot);
-    const st_type_def *type = st_schema_find_table(view->schema, step->after->table);
-    const st_table_entry *entry = st_view_table(view, step->after->table);
-    st_table_reader *reader = NULL;
-    *ret_holds = !type && entry && entry->page_count + entry->edit_count > 0;
-    if (!type || step->kind == ST_STEP_ADD_TYPE)
-        return SLUICE_OK;
-    uint64_t id = step->after->properties[step->property_after].id;
-    if (st_type_find_property_id(type, id) >= 0)
-        return SLUICE_OK;
-    PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
-    for (uint32_t i = 0; i < reader->list.count && !*ret_holds; i++) {
-        st_fragment *fragment = NULL;
-        PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
-        *ret_holds = st_fragment_find_property(fragment, id) >= 0;
-    }
-    return SLUICE_OK;
-}
-
-/* Dropping removes no data. If the other side has brought the type or property back, by a revert, the remains would
- * reappear under the merged schema as if this side or the base had kept them up to date. */
-static sluice_status check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err)
-{
-    bool remains = false;
-    PF_TRY(holds_remains(side, step, &remains, err));
-    for (uint32_t i = 0; i < job->ancestor_count && !remains; i++)
-        PF_TRY(holds_remains(job->bases[i].snapshot, step, &remains, err));
-    if (!remains)
-        return SLUICE_OK;
-    return mrg_schema_conflict(job, step->after->name, NULL,
-                               step->kind == ST_STEP_ADD_TYPE ? NULL
-                                                              : step->after->properties[step->property_after].name,
-                               "one branch restored it by a revert, the other one went on without it: export its data, "
-                               "drop it there, merge, then add it again and load the data",
-                               err);
-}
-
 /* What leads from a side's schema to that of the merge: whatever its rows make impossible. */
 static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolution *changes, sluice_error *err)
 {
@@ -157,7 +117,7 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
         if (step->kind == ST_STEP_DROP_TYPE || step->kind == ST_STEP_DROP_PROPERTY)
             PF_TRY(mrg_check_dropped(job, side, step, err));
         if (step->kind == ST_STEP_ADD_TYPE || step->kind == ST_STEP_ADD_PROPERTY)
-            PF_TRY(check_restored(job, side, step, err));
+            PF_TRY(mrg_check_restored(job, side, step, err));
         if (step->kind != ST_STEP_ADD_PROPERTY && step->kind != ST_STEP_RETYPE_PROPERTY && step->kind != ST_STEP_KEY &&
             step->kind != ST_STEP_ENDS)
             continue;

@@ -40,15 +40,39 @@ class Conflicts(ProgramTest):
         self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "P", "key": 1}))
         self.assertEqual(self.values(), {1: {"base": {"id": 1, "v": "old"}, "theirs": {"id": 1, "v": "a\nb"}}})
 
-    def test_what_a_revert_restored_on_one_side_is_a_conflict(self):
-        full = {**schema(v="string?"), "edges": {"E": {"from": "P", "to": "P"}}}
+    def restore(self, *records, optimize_first=False):
+        """Main drops P.v and E and restores them. Branch c begins in between, and commits the records."""
+        full = {**schema(v="string?", w="int64?"), "edges": {"E": {"from": "P", "to": "P"}}}
         self.done("schema", "apply", "G", self.write("s.json", full))
+        self.put("main", 3, "three")
         self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "edge": "E", "from": 1, "to": 1}))
         self.done("checkpoint", "create", "G", "full")
-        self.apply("main")
+        self.apply("main", w="int64?")
+        if optimize_first:
+            self.done("optimize", "G")
         self.done("branch", "create", "G", "c")
         self.done("revert", "G", "--to", "full")
-        self.done("mutate", "G", self.write("m.jsonl", {"op": "upsert", "node": "P", "key": 2}), "--branch", "c")
+        for record in records:
+            self.done("mutate", "G", self.write("m.jsonl", record), "--branch", "c")
+
+    def merges_restored(self, **how):
+        self.restore({"op": "insert", "node": "P", "key": 2}, **how)
+        self.done("branch", "create", "G", "d")
+        for source, target in ("c", "d"), ("main", "c"):
+            self.done("merge", "G", source, "--into", target)
+            self.assertEqual({row["id"]: row["v"] for row in self.rows("P", "G", "--branch", target)},
+                             {1: "old", 2: None, 3: "three"})
+            self.assertEqual(len(self.rows("E", "G", "--branch", target)), 1)
+        self.clean()
+
+    def test_what_a_revert_restored_merges_with_a_side_that_left_it_alone(self):
+        self.merges_restored()
+
+    def test_what_a_revert_restored_merges_after_its_remains_were_compacted(self):
+        self.merges_restored(optimize_first=True)
+
+    def test_what_a_revert_restored_conflicts_with_a_side_that_disturbed_it(self):
+        self.restore({"op": "delete", "node": "P", "key": 1}, {"op": "update", "node": "P", "key": 3, "set": {"w": 1}})
         for optimized in False, True:
             if optimized:
                 self.done("optimize", "G", "--branch", "c")
@@ -56,7 +80,7 @@ class Conflicts(ProgramTest):
                 conflicts = self.refused(3, "merge", "G", *words, "--json").lines[0]["conflicts"]
                 self.assertCountEqual([(one["kind"], one["type"], one["property"]) for one in conflicts],
                                       [("schema", "P", "v"), ("schema", "E", None)])
-        self.apply("main")
+        self.apply("main", w="int64?")
         self.done("merge", "G", "c")
         self.clean()
 

@@ -1,0 +1,113 @@
+/*
+ * A type or property that one side restored by a revert, checked against the side that went on without it.
+ *
+ * Dropping removes no data, so under the merged schema its remains reappear in that side and in the bases. The merge is
+ * right if the side has left the remains as each base has them. Otherwise their differences would count as the side's
+ * changes, or its edges would lack endpoints, so it is a conflict.
+ */
+#include "adapters/merge/merge_job.h"
+#include "store/state/page.h"
+#include "store/state/places.h"
+#include <string.h>
+
+typedef struct search {
+    st_difference kind;
+    bool found;
+} search;
+
+static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    search *sought = context;
+    (void)err;
+    sought->found |= change->kind == sought->kind;
+    return SLUICE_OK;
+}
+
+static bool has_type(const st_snapshot *snapshot, uint64_t table)
+{
+    return st_schema_find_table(st_snapshot_view(snapshot)->schema, table) != NULL;
+}
+
+/* Sets *disturbed if the side has such a change of a table that both have. */
+static sluice_status seek_change(const mrg_job *job, st_snapshot *base, st_snapshot *side, uint64_t table,
+                                 st_difference kind, bool *disturbed, sluice_error *err)
+{
+    search sought = {.kind = kind};
+    if (!*disturbed && has_type(base, table) && has_type(side, table))
+        PF_TRY(st_diff_table_with(base, side, table, &(st_diff_options){.watch = job->options->watch}, note_change,
+                                  &sought, err));
+    *disturbed |= sought.found;
+    return SLUICE_OK;
+}
+
+static sluice_status check_type(const mrg_job *job, st_snapshot *base, st_snapshot *side, const st_type_def *type,
+                                bool *disturbed, sluice_error *err)
+{
+    static const st_table_entry empty;
+    const st_table_entry *then = st_view_table(st_snapshot_view(base), type->table);
+    const st_table_entry *now = st_view_table(st_snapshot_view(side), type->table);
+    then = then && !has_type(base, type->table) ? then : &empty;
+    now = now ? now : &empty;
+    *disturbed |= then->page_count != now->page_count || then->edit_count != now->edit_count ||
+                  !st_list_refs_equal(then->pages, now->pages, now->page_count) ||
+                  !st_edit_places_equal(then->edits, now->edits, now->edit_count);
+    if (!type->edge || now->page_count + now->edit_count == 0)
+        return SLUICE_OK;
+    PF_TRY(seek_change(job, base, side, job->schema->types[type->from].table, ST_DELETED, disturbed, err));
+    return seek_change(job, base, side, job->schema->types[type->to].table, ST_DELETED, disturbed, err);
+}
+
+/* Identifies the fragments that hold a property which the snapshot's schema lacks. */
+static sluice_status list_holders(st_snapshot *snapshot, uint64_t table, uint64_t property, pf_buffer *ret_list,
+                                  sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(st_snapshot_view(snapshot)->schema, table);
+    st_table_reader *reader = NULL;
+    if (!type || st_type_find_property_id(type, property) >= 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
+    for (uint32_t i = 0; i < reader->list.count; i++) {
+        const st_edit_add *add = &reader->list.fragments[i];
+        st_fragment *fragment = NULL;
+        PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
+        if (st_fragment_find_property(fragment, property) < 0)
+            continue;
+        PF_TRY(pf_buffer_append(ret_list, add->fragment.name, strlen(add->fragment.name) + 1, err));
+        PF_TRY(pf_buffer_append(ret_list, &add->commit, sizeof add->commit, err));
+    }
+    return SLUICE_OK;
+}
+
+/* An update or a compaction writes a row again without the property. */
+static sluice_status check_property(const mrg_job *job, st_snapshot *base, st_snapshot *side, const st_step *step,
+                                    bool *disturbed, sluice_error *err)
+{
+    const uint64_t table = step->after->table, property = step->after->properties[step->property_after].id;
+    pf_buffer then = {0}, now = {0};
+    sluice_status status;
+    PF_GOTO(status, done, list_holders(base, table, property, &then, err));
+    PF_GOTO(status, done, list_holders(side, table, property, &now, err));
+    *disturbed |= then.length != now.length || (now.length > 0 && memcmp(then.data, now.data, now.length) != 0);
+    if (now.length > 0)
+        status = seek_change(job, base, side, table, ST_UPDATED, disturbed, err);
+done:
+    pf_buffer_free(&then);
+    pf_buffer_free(&now);
+    return status;
+}
+
+sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err)
+{
+    const bool is_type = step->kind == ST_STEP_ADD_TYPE;
+    bool disturbed = false;
+    for (uint32_t i = 0; i < job->ancestor_count && !disturbed; i++)
+        PF_TRY(is_type ? check_type(job, job->bases[i].snapshot, side, step->after, &disturbed, err)
+                       : check_property(job, job->bases[i].snapshot, side, step, &disturbed, err));
+    if (!disturbed)
+        return SLUICE_OK;
+    return mrg_schema_conflict(
+        job, step->after->name, NULL, is_type ? NULL : step->after->properties[step->property_after].name,
+        "one branch restored it by a revert, the other one changed its rows or endpoints without "
+        "it: export its data, drop it there, merge, then add it again and load the data",
+        err);
+}
