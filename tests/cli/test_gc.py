@@ -188,7 +188,9 @@ class Gc(ProgramTest):
         shutil.copytree(self.path("G"), self.path("full"))
         log = self.done("log", "G", "--json").out
         ends = set()
-        points = [point for point in self.done("version", "--failpoints").out.split() if point.startswith("gc.")]
+        on_object_stores = ("gc.after_expiry", "gc.after_delete")
+        points = [point for point in self.done("version", "--failpoints").out.split()
+                  if point.startswith("gc.") and point not in on_object_stores]
         self.assertEqual(len(points), 5)
         cells = [(point, "kill") for point in points] + [(point, "error") for point in points[1::2]]
         if self.done("version", "--json").document["build"]["sanitizers"]:
