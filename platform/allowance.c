@@ -6,6 +6,7 @@
 #include <string.h>
 
 static pf_allowance allowance;
+static uint64_t unnamed; /* reserved bytes */
 
 void pf_allowance_set(const pf_allowance *given)
 {
@@ -28,9 +29,18 @@ pf_charge pf_allowance_charge(const char *path)
     return PF_CHARGE_COUNTED;
 }
 
-bool pf_allowance_has_room(uint64_t bytes)
+bool pf_allowance_reserve(uint64_t bytes)
 {
-    return !allowance.used || __atomic_load_n(allowance.used, __ATOMIC_RELAXED) + bytes <= allowance.limit;
+    uint64_t total = __atomic_add_fetch(&unnamed, bytes, __ATOMIC_RELAXED);
+    if (!allowance.used || __atomic_load_n(allowance.used, __ATOMIC_RELAXED) + total <= allowance.limit)
+        return true;
+    pf_allowance_release(bytes);
+    return false;
+}
+
+void pf_allowance_release(uint64_t bytes)
+{
+    (void)__atomic_sub_fetch(&unnamed, bytes, __ATOMIC_RELAXED);
 }
 
 sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err)

@@ -31,8 +31,9 @@ uint64_t pf_allowance_quota(void); /* 0: none is set */
 typedef enum pf_charge { PF_CHARGE_NONE, PF_CHARGE_COUNTED, PF_CHARGE_LIMITED } pf_charge;
 /* How a file that is created now is charged. */
 pf_charge pf_allowance_charge(const char *path);
-/* Would so many bytes of unnamed files, which no measurement sees, stay within the limit? */
-bool pf_allowance_has_room(uint64_t bytes);
+/* Counts so many more bytes of this process's unnamed files, which no measurement sees. False: they exceed the limit. */
+bool pf_allowance_reserve(uint64_t bytes);
+void pf_allowance_release(uint64_t bytes);
 /* QUOTA when so much more is not allowed. */
 sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err);
 

@@ -18,7 +18,6 @@ static struct spilled {
     size_t bytes;
 } blocks[BLOCKS_MAX];
 unsigned pf_spilled_blocks;
-static uint64_t spilled_bytes;
 static bool spills;
 
 void pf_spill_allow(bool allowed)
@@ -43,15 +42,16 @@ void *pf_spill_take(size_t bytes)
     pf_scratch *file = NULL;
     void *data = MAP_FAILED;
     if (!spills || bytes > INT64_MAX || pf_spilled_blocks == BLOCKS_MAX || heap_has_room(bytes) ||
-        !pf_allowance_has_room(spilled_bytes + bytes) || pf_scratch_open(&file, NULL) != SLUICE_OK)
+        !pf_allowance_reserve(bytes))
         return NULL;
-    if (posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
+    if (pf_scratch_open(&file, NULL) == SLUICE_OK && posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
         data = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(file), 0);
     pf_scratch_close(file);
-    if (data == MAP_FAILED)
+    if (data == MAP_FAILED) {
+        pf_allowance_release(bytes);
         return NULL;
+    }
     blocks[pf_spilled_blocks++] = (struct spilled){data, bytes};
-    spilled_bytes += bytes;
     return data;
 }
 
@@ -75,7 +75,7 @@ bool pf_spill_free(void *block)
     if (!found)
         return false;
     (void)munmap(found->data, found->bytes);
-    spilled_bytes -= found->bytes;
+    pf_allowance_release(found->bytes);
     *found = blocks[--pf_spilled_blocks];
     return true;
 }

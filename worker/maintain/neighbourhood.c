@@ -4,7 +4,7 @@
 #include "platform/memory.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/key.h"
-#include "worker/sink/sorter.h"
+#include "store/fragment/sorter.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@ uint64_t wk_neighbourhood_edges(uint64_t most)
 typedef struct building {
     const wk_neighbourhood *work;
     st_adjacency_cover *covers;
-    wk_sorter *near;
+    st_sorter *near;
     uint64_t **far; /* per fragment, by position */
     st_run_info *info;
 } building;
@@ -47,7 +47,7 @@ static sluice_status hash_batch(building *b, st_fragment *fragment, uint32_t bat
     PF_TRY(end_column(fragment, batch, out ? "to" : "from", work->table, &far, err));
     uint64_t *hashes = b->far[ordinal] + first;
     st_key_hash_rows(key, 1, rows, hashes);
-    PF_TRY(wk_sorter_add(b->near, 0, hashes, rows, (uint64_t)ordinal << 32 | first, err));
+    PF_TRY(st_sorter_add(b->near, 0, hashes, rows, (uint64_t)ordinal << 32 | first, err));
     key[0] = &far;
     st_key_hash_rows(key, 1, rows, hashes);
     return SLUICE_OK;
@@ -125,16 +125,17 @@ sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *
         status = pf_fail_memory(err);
         goto done;
     }
-    PF_GOTO(status, done, wk_sorter_open(work->spool, 1, edges, &b.near, err));
+    PF_GOTO(status, done,
+            st_sorter_open(work->volume, work->spool ? work->spool->folder : NULL, 1, edges, &b.near, err));
     for (uint32_t i = 0; i < work->count; i++)
         PF_GOTO(status, done, hash_fragment(&b, i, err));
-    status = wk_sorter_read(b.near, 0, write_file, &b, err);
+    status = st_sorter_read(b.near, 0, write_file, &b, err);
 done:
     for (uint32_t i = 0; b.far && i < work->count; i++)
         free(b.far[i]);
     free(b.far);
     free(b.covers);
-    wk_sorter_close(b.near);
+    st_sorter_close(b.near);
     return status;
 }
 

@@ -15,7 +15,7 @@
 typedef struct wk_neighbourhood {
     pf_volume *volume;
     unsigned graph_format;
-    const wk_spool *spool; /* where near ends go that do not fit into memory; NULL: nowhere */
+    const wk_spool *spool; /* where near ends go that do not fit into memory; NULL: a temporary file */
     uint64_t table;
     const st_edit_add *const *fragments; /* staged ones */
     uint32_t count;

@@ -2,8 +2,8 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/fragment/sorter.h"
 #include "store/state/layout.h"
-#include "worker/sink/sorter.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@ struct wk_sink {
     uint64_t number; /* taken */
     wk_run_plan *plans;
     uint32_t plan_count;
-    wk_sorter *sorter;
+    st_sorter *sorter;
     uint64_t *hashes;
     st_column_spec *specs; /* as they are stored; their insides are the setup's */
     st_column *stored;     /* one batch of them */
@@ -100,7 +100,7 @@ static sluice_status add_present(wk_sink *s, uint32_t run, const st_column *cons
         end = first;
         while (end < rows && !st_key_has_null(key, count, end))
             end++;
-        PF_TRY(wk_sorter_add(s->sorter, run, s->hashes + first, end - first, s->written + first, err));
+        PF_TRY(st_sorter_add(s->sorter, run, s->hashes + first, end - first, s->written + first, err));
     }
     return SLUICE_OK;
 }
@@ -117,7 +117,7 @@ static sluice_status add_entries(wk_sink *s, const st_column *columns, uint64_t 
         if (plan->use == ST_RUN_UNIQUE)
             PF_TRY(add_present(s, p, key, plan->count, rows, err));
         else
-            PF_TRY(wk_sorter_add(s->sorter, p, s->hashes, rows, s->written, err));
+            PF_TRY(st_sorter_add(s->sorter, p, s->hashes, rows, s->written, err));
     }
     return SLUICE_OK;
 }
@@ -268,7 +268,7 @@ static sluice_status write_runs(wk_sink *s, st_edit_add *add, sluice_error *err)
         ref->use = s->plans[p].use;
         ref->unique = s->plans[p].unique;
         run_name(s, &s->plans[p], name, sizeof name);
-        PF_TRY(wk_sorter_write(s->sorter, p, s->setup.volume, s->setup.type->table, name, &ref->info, err));
+        PF_TRY(st_sorter_write(s->sorter, p, s->setup.volume, s->setup.type->table, name, &ref->info, err));
         add->run_count++;
     }
     return SLUICE_OK;
@@ -323,7 +323,9 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
         return pf_fail_memory(err);
     s->setup = *setup;
     PF_GOTO(status, failed, wk_run_plans(setup->type, &s->plans, &s->plan_count, err));
-    PF_GOTO(status, failed, wk_sorter_open(setup->spool, s->plan_count, setup->expected, &s->sorter, err));
+    PF_GOTO(status, failed,
+            st_sorter_open(setup->volume, setup->spool ? setup->spool->folder : NULL, s->plan_count, setup->expected,
+                           &s->sorter, err));
     PF_GOTO(status, failed, make_buffers(s, err));
     *ret_sink = s;
     return SLUICE_OK;
@@ -336,7 +338,7 @@ void wk_sink_close(wk_sink *s)
 {
     if (s == NULL)
         return;
-    wk_sorter_close(s->sorter);
+    st_sorter_close(s->sorter);
     free(s->hashes);
     free(s->specs);
     free(s->stored);

@@ -37,7 +37,7 @@ typedef struct wk_sink_setup {
     uint32_t count;
     char prefix[48];       /* of its files' names: "<attempt id>-" ... */
     uint64_t number;       /* the first of WK_SINK_NAMES */
-    const wk_spool *spool; /* where entries of runs go that do not fit into memory; NULL: they have to fit */
+    const wk_spool *spool; /* where entries of runs go that do not fit into memory; NULL: a temporary file */
     uint64_t expected;     /* about how many rows; 0: not known */
     bool compress;
     bool narrow; /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */

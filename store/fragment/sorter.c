@@ -1,10 +1,12 @@
-#include "worker/sink/sorter.h"
+#include "store/fragment/sorter.h"
 
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"
+#include "platform/spill_buffer.h"
 #include "store/fragment/heap.h"
+#include "store/fragment/sealed.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +15,8 @@
 #define PART        6u    /* of the process's memory goes into entries, all runs and the scratch of one sort together */
 #define ENTRIES_MIN 4096u /* of one run in memory: below it merging would read too little at a time */
 #define ENTRIES_MAX (UINT64_C(1) << 27)
-#define BLOCK       1024u /* entries merged at a time */
+#define JOB_BYTES   (UINT64_C(128) << 20) /* of a sorter without an attempt directory */
+#define BLOCK       1024u                 /* entries merged at a time */
 
 typedef struct segment { /* sorted entries in the spill file */
     uint64_t offset, count;
@@ -27,17 +30,19 @@ typedef struct gathered { /* one run */
     uint32_t segment_count;
 } gathered;
 
-struct wk_sorter {
-    const wk_spool *spool;
+struct st_sorter {
+    pf_volume *volume;
+    const char *folder;
     gathered *runs;
     uint32_t run_count;
-    uint64_t most;  /* entries of a run in memory */
-    uint64_t first; /* room made at first */
-    pf_file *file;
+    uint64_t most;             /* entries of a run in memory */
+    uint64_t first;            /* room made at first */
+    pf_file *file;             /* in `folder` */
+    pf_spill_buffer temporary; /* without one */
     uint64_t length;
 };
 
-static uint64_t most_entries(uint32_t runs)
+static uint64_t most_entries(uint32_t runs, bool in_attempt)
 {
 #if SLUICE_FAILPOINTS
     const char *value = getenv("SLUICE_TEST_SPILL");
@@ -46,20 +51,21 @@ static uint64_t most_entries(uint32_t runs)
         return entries;
 #endif
     const uint64_t each = sizeof(st_run_entry) * ((uint64_t)runs + 1);
-    return pf_memory_part(PART, ENTRIES_MIN * each, ENTRIES_MAX * each) / each;
+    return pf_memory_part(PART, ENTRIES_MIN * each, in_attempt ? ENTRIES_MAX * each : JOB_BYTES) / each;
 }
 
-sluice_status wk_sorter_open(const wk_spool *spool, uint32_t runs, uint64_t expected, wk_sorter **ret_sorter,
-                             sluice_error *err)
+sluice_status st_sorter_open(pf_volume *volume, const char *folder, uint32_t runs, uint64_t expected,
+                             st_sorter **ret_sorter, sluice_error *err)
 {
-    wk_sorter *sorter = calloc(1, sizeof *sorter);
+    st_sorter *sorter = calloc(1, sizeof *sorter);
 
     if (sorter == NULL)
         return pf_fail_memory(err);
-    sorter->spool = spool;
-    sorter->most = spool ? most_entries(runs) : UINT64_MAX / sizeof(st_run_entry);
+    sorter->volume = volume;
+    sorter->folder = folder;
+    sorter->most = most_entries(runs, folder != NULL);
     sorter->first = expected < sorter->most ? expected : sorter->most;
-    if (sorter->first < BLOCK)
+    if (sorter->first == 0)
         sorter->first = BLOCK;
     sorter->runs = calloc((size_t)runs + 1, sizeof *sorter->runs);
     sorter->run_count = runs;
@@ -78,7 +84,7 @@ static void drop_entries(gathered *run)
     run->count = run->room = 0;
 }
 
-void wk_sorter_close(wk_sorter *sorter)
+void st_sorter_close(st_sorter *sorter)
 {
     if (sorter == NULL)
         return;
@@ -88,6 +94,7 @@ void wk_sorter_close(wk_sorter *sorter)
     }
     free(sorter->runs);
     (void)pf_close(sorter->file, NULL); /* nobody reads it any more */
+    pf_spill_buffer_free(&sorter->temporary);
     free(sorter);
 }
 
@@ -95,17 +102,17 @@ void wk_sorter_close(wk_sorter *sorter)
 
 /* The file loses its name at once: what a dead worker leaves is freed by the kernel, but for a death between the two
  * calls. */
-static sluice_status create_file(wk_sorter *sorter, sluice_error *err)
+static sluice_status create_file(st_sorter *sorter, sluice_error *err)
 {
-    char path[WK_SPOOL_PATH];
-    int length = snprintf(path, sizeof path, "%s/spill-%016" PRIx64, sorter->spool->folder, pf_random_u64());
+    char path[ST_PATH_MAX];
+    int length = snprintf(path, sizeof path, "%s/spill-%016" PRIx64, sorter->folder, pf_random_u64());
 
     PF_ALWAYS(length > 0 && (size_t)length < sizeof path);
-    PF_TRY(pf_create(sorter->spool->volume, path, &sorter->file, err));
-    return pf_remove(sorter->spool->volume, path, err);
+    PF_TRY(pf_create(sorter->volume, path, &sorter->file, err));
+    return pf_remove(sorter->volume, path, err);
 }
 
-static sluice_status spill(wk_sorter *sorter, gathered *run, sluice_error *err)
+static sluice_status spill(st_sorter *sorter, gathered *run, sluice_error *err)
 {
     size_t bytes = (size_t)run->count * sizeof *run->entries;
     segment *segments = realloc(run->segments, ((size_t)run->segment_count + 1) * sizeof *segments);
@@ -113,19 +120,20 @@ static sluice_status spill(wk_sorter *sorter, gathered *run, sluice_error *err)
     if (segments == NULL)
         return pf_fail_memory(err);
     run->segments = segments;
-    if (sorter->file == NULL)
+    if (sorter->folder && sorter->file == NULL)
         PF_TRY(create_file(sorter, err));
     PF_TRY(st_run_sort(run->entries, run->count, err));
-    PF_TRY(pf_write(sorter->file, sorter->length, run->entries, bytes, err));
+    PF_TRY(sorter->folder ? pf_write(sorter->file, sorter->length, run->entries, bytes, err)
+                          : pf_spill_buffer_append(&sorter->temporary, run->entries, bytes, err));
     run->segments[run->segment_count++] = (segment){.offset = sorter->length, .count = run->count};
     sorter->length += bytes;
     run->spilled += run->count;
     run->count = 0;
-    return PF_FAILPOINT(LOAD_AFTER_SPILL, err);
+    return sorter->folder ? PF_FAILPOINT(LOAD_AFTER_SPILL, err) : SLUICE_OK;
 }
 
 /* Room for one more entry. */
-static sluice_status make_room(wk_sorter *sorter, gathered *run, sluice_error *err)
+static sluice_status make_room(st_sorter *sorter, gathered *run, sluice_error *err)
 {
     uint64_t room = run->room ? run->room * 2 : sorter->first;
 
@@ -144,7 +152,7 @@ static sluice_status make_room(wk_sorter *sorter, gathered *run, sluice_error *e
     return SLUICE_OK;
 }
 
-sluice_status wk_sorter_add(wk_sorter *sorter, uint32_t which, const uint64_t *hashes, uint64_t count,
+sluice_status st_sorter_add(st_sorter *sorter, uint32_t which, const uint64_t *hashes, uint64_t count,
                             uint64_t position, sluice_error *err)
 {
     gathered *run = &sorter->runs[which];
@@ -164,6 +172,19 @@ sluice_status wk_sorter_add(wk_sorter *sorter, uint32_t which, const uint64_t *h
     return SLUICE_OK;
 }
 
+sluice_status st_sorter_add_entries(st_sorter *sorter, uint32_t which, const st_run_entry *entries, uint64_t count,
+                                    sluice_error *err)
+{
+    gathered *run = &sorter->runs[which];
+
+    for (uint64_t i = 0; i < count; i++) {
+        if (run->count == run->room)
+            PF_TRY(make_room(sorter, run, err));
+        run->entries[run->count++] = entries[i];
+    }
+    return SLUICE_OK;
+}
+
 /* ---- merging ---- */
 
 typedef struct cursor {
@@ -172,7 +193,7 @@ typedef struct cursor {
 
 typedef struct merge {
     const gathered *run;
-    pf_map map;
+    const uint8_t *spilled;
     cursor *cursors; /* a heap, the least first */
     uint32_t count;
     st_run_entry block[BLOCK];
@@ -193,7 +214,7 @@ static sluice_status rewind_merge(void *context, sluice_error *err)
     m->count = 0;
     for (uint32_t i = 0; i < m->run->segment_count; i++) {
         const segment *s = &m->run->segments[i];
-        const st_run_entry *at = (const st_run_entry *)(const void *)(m->map.data + s->offset);
+        const st_run_entry *at = (const st_run_entry *)(const void *)(m->spilled + s->offset);
         m->cursors[m->count++] = (cursor){at, at + s->count};
     }
     heap_build(m->cursors, m->count);
@@ -220,10 +241,11 @@ static sluice_status next_of_merge(void *context, const st_run_entry **ret_entri
     return SLUICE_OK;
 }
 
-static sluice_status read_merged(const wk_sorter *sorter, const gathered *run, wk_sorted_fn *use, void *context,
+static sluice_status read_merged(st_sorter *sorter, const gathered *run, st_sorted_fn *use, void *context,
                                  sluice_error *err)
 {
     sluice_status status;
+    pf_map map = {0};
     merge *m = calloc(1, sizeof *m);
     st_run_source source = {.context = m, .rewind = rewind_merge, .next = next_of_merge};
 
@@ -231,16 +253,23 @@ static sluice_status read_merged(const wk_sorter *sorter, const gathered *run, w
         return pf_fail_memory(err);
     m->run = run;
     m->cursors = calloc((size_t)run->segment_count + 1, sizeof *m->cursors);
-    status = m->cursors ? pf_map_file(sorter->file, &m->map, err) : pf_fail_memory(err);
-    if (status == SLUICE_OK)
-        status = use(context, &source, run->spilled, err);
-    pf_unmap(&m->map);
+    PF_GOTO(status, done, m->cursors ? SLUICE_OK : pf_fail_memory(err));
+    if (sorter->file) {
+        PF_GOTO(status, done, pf_map_file(sorter->file, &map, err));
+        m->spilled = map.data;
+    } else {
+        PF_GOTO(status, done, pf_spill_buffer_read(&sorter->temporary, &m->spilled, err));
+    }
+    PF_GOTO(status, done, rewind_merge(m, err));
+    status = use(context, &source, run->spilled, err);
+done:
+    pf_unmap(&map);
     free(m->cursors);
     free(m);
     return status;
 }
 
-sluice_status wk_sorter_read(wk_sorter *sorter, uint32_t which, wk_sorted_fn *use, void *context, sluice_error *err)
+sluice_status st_sorter_read(st_sorter *sorter, uint32_t which, st_sorted_fn *use, void *context, sluice_error *err)
 {
     gathered *run = &sorter->runs[which];
     st_run_array array = {.entries = run->entries, .count = run->count};
@@ -271,9 +300,9 @@ static sluice_status write_run(void *context, const st_run_source *source, uint6
     return st_run_write_sorted(file->volume, file->table, file->name, source, count, file->info, err);
 }
 
-sluice_status wk_sorter_write(wk_sorter *sorter, uint32_t which, pf_volume *volume, uint64_t table, const char *name,
+sluice_status st_sorter_write(st_sorter *sorter, uint32_t which, pf_volume *volume, uint64_t table, const char *name,
                               st_run_info *ret_info, sluice_error *err)
 {
     run_file file = {volume, table, name, ret_info};
-    return wk_sorter_read(sorter, which, write_run, &file, err);
+    return st_sorter_read(sorter, which, write_run, &file, err);
 }
