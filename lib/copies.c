@@ -40,7 +40,8 @@ sluice_status sluice_backup(sluice_graph *graph, const char *destination, sluice
         *ret_result = (sluice_backup_result){0};
     LIB_ENTER_EXCLUSIVE(graph, err);
     PF_TRY(lib_need(destination, "the destination", err));
-    PF_TRY(op_backup(graph->graph, graph->path, destination, each ? tell_backup : NULL, &watch, &report, err));
+    PF_TRY(op_backup(graph->graph, graph->path, destination, (co_backup_hooks){each ? tell_backup : NULL, NULL, &watch},
+                     &report, err));
     if (ret_result)
         *ret_result = result_of(&report);
     return SLUICE_OK;

@@ -45,8 +45,11 @@ static sluice_status join(const void *spec, wk_executor *executor, void **ret_co
     read_job *job = *(read_job *const *)spec;
     const op_call *owner = job->owner;
     job->executor = executor;
-    job->call =
-        (op_call){.op = owner->op, .path = owner->path, .context = executor->context, .cancelled = executor->cancelled};
+    job->call = (op_call){.op = owner->op,
+                          .path = owner->path,
+                          .context = executor->context,
+                          .advance = executor->advance,
+                          .cancelled = executor->cancelled};
     memcpy(job->call.values, owner->values, sizeof owner->values);
     *ret_context = job;
     PF_TRY(op_open(&job->call, PF_READ, err));
@@ -87,7 +90,8 @@ static void show_progress(void *context, const wk_progress *progress, int64_t el
     const read_job *job = context;
     op_work now = job->pool->work;
     (void)elapsed_ms;
-    now.done = progress->rows;
+    now.done += progress->rows;
+    now.bytes += progress->bytes;
     (void)op_progress(job->owner, &now, NULL); /* the pool itself watches for interrupts */
 }
 

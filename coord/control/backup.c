@@ -13,6 +13,8 @@
  *     one whole state to the other
  *   7 what nothing names any more is collected
  *
+ * Workers may do the data files of 4 and 5. They hold no locks, die with this process, and have exited when a step ends.
+ *
  * Killed before 6, a first backup is no graph yet and is taken up by the same command; another one shows the state
  * before to readers, and is put back to it by whoever writes there first, or by the same command. An error puts it back
  * at once, but only while backup.before stands: nothing else hides the steps of that, should it be cut short too.
@@ -335,11 +337,11 @@ static sluice_status run(co_backup_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress, void *context,
-                           co_backup_report *ret_report, sluice_error *err)
+static sluice_status back_up(st_graph *graph, pf_volume *to, const char *destination, co_backup_hooks hooks,
+                             co_backup_report *ret_report, sluice_error *err)
 {
     co_backup_job job = {
-        .source = graph, .to = destination, .progress = progress, .context = context, .report = ret_report};
+        .source = graph, .to = to, .shares = 1, .destination = destination, .hooks = hooks, .report = ret_report};
     *ret_report = (co_backup_report){0};
     sluice_status status = run(&job, err);
     bool guarded = false;
@@ -358,7 +360,14 @@ sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_pr
     st_cut_free(&job.before);
     co_objects_free(&job.objects);
     co_objects_free(&job.old);
+    free(job.missing);
     return status;
+}
+
+sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress, void *context,
+                           co_backup_report *ret_report, sluice_error *err)
+{
+    return back_up(graph, destination, NULL, (co_backup_hooks){progress, NULL, context}, ret_report, err);
 }
 
 /* ---- at a path ---- */
@@ -391,19 +400,19 @@ static void tidy_copy(st_graph *source, const char *destination, co_backup_repor
     st_graph_close(graph);
 }
 
-sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination,
-                        co_backup_progress_fn *progress, void *context, co_backup_report *ret_report, sluice_error *err)
+sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination, co_backup_hooks hooks,
+                        co_backup_report *ret_report, sluice_error *err)
 {
     pf_volume *volume = NULL;
     *ret_report = (co_backup_report){0};
     PF_TRY(check_paths(graph_path, destination, err));
     if (pf_is_s3_url(destination)) {
         PF_TRY(st_bucket_open_target(destination, &volume, err));
-        PF_TRY(co_backup_into_bucket(graph, volume, progress, context, ret_report, err));
+        PF_TRY(co_backup_into_bucket(graph, volume, hooks.progress, hooks.context, ret_report, err));
     } else {
         PF_TRY(st_folder_prepare(destination, &volume, err));
         pf_volume_leave_to_parent(volume);
-        PF_TRY(co_backup_on(graph, volume, progress, context, ret_report, err));
+        PF_TRY(back_up(graph, volume, destination, hooks, ret_report, err));
     }
     if (!ret_report->first || pf_is_s3_url(destination))
         tidy_copy(graph, destination, ret_report);

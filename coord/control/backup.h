@@ -19,14 +19,32 @@ typedef struct co_backup_report {
 /* Called after each file, and before each that is verified; false ends the backup (CANCELLED). */
 typedef bool co_backup_progress_fn(void *context, const co_backup_report *so_far);
 
+/* Data files are copied, and later verified, in shares that worker processes can take. */
+typedef struct co_backup_job co_backup_job;
+typedef struct co_backup_share {
+    uint32_t index, count;
+    st_graph *source;                /* the worker's own handle */
+    co_backup_progress_fn *progress; /* counts from 0 */
+    void *context;
+} co_backup_share;
+/* In a worker that was forked during a co_backup_pool_fn. It can be repeated after a death. */
+sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_share *share, sluice_error *err);
+/* Runs all shares of the job's current step, which reads `bytes`, or none if that is not worth a pool. */
+typedef sluice_status co_backup_pool_fn(void *context, co_backup_job *job, uint64_t bytes,
+                                        const co_backup_report *so_far, bool *ret_ran, sluice_error *err);
+typedef struct co_backup_hooks { /* either may be NULL */
+    co_backup_progress_fn *progress;
+    co_backup_pool_fn *pool; /* not used with an object store */
+    void *context;
+} co_backup_hooks;
+
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it
  * cannot be (a read-only mount), for reading. ALREADY_EXISTS: the folder holds something else, another graph, or a copy
  * that was written to since; WRITER_BUSY: somebody writes into it; CORRUPT, SUSPECT: the graph, of which then nothing
  * counts as copied. After any error the folder is what it was before for every reader. */
-sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination,
-                        co_backup_progress_fn *progress, void *context, co_backup_report *ret_report,
-                        sluice_error *err);
-/* The same on an open volume, which is taken over; what nothing needs any more stays there. */
+sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination, co_backup_hooks hooks,
+                        co_backup_report *ret_report, sluice_error *err);
+/* The same in one process, on an open volume, which is taken over; what nothing needs any more stays there. */
 sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress, void *context,
                            co_backup_report *ret_report, sluice_error *err);
 

@@ -4,6 +4,9 @@
  * A file is written in trash/, synced, and renamed to its name: under a name there is a whole file or none. One that is
  * there with the same size is taken as it is: if the state before names it, it was looked at when it was copied, else
  * it is looked at now. All names are synced before anything says that they are there.
+ *
+ * Object i belongs to share i % shares. What is missing is decided before workers start, so that the report counts a
+ * file once, whichever try of a share copied it.
  */
 #include "coord/control/backup_job.h"
 #include "platform/check.h"
@@ -13,8 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COPY_NAME "trash/backup-copy"
-#define CHUNK     (1024u * 1024u)
+#define CHUNK (1024u * 1024u)
 
 static sluice_status hand_on(const sluice_error *from, sluice_error *err)
 {
@@ -64,36 +66,62 @@ done:
     return status;
 }
 
-static sluice_status copy_file(co_backup_job *job, const char *path, sluice_error *err)
+/* Counts a file that the copy has already; removes one of another size. */
+static sluice_status compare_file(co_backup_job *job, const char *path, uint64_t *ret_size, bool *ret_missing,
+                                  sluice_error *err)
 {
     pf_stat here, there;
     sluice_error local = {0};
-    sluice_status status = pf_stat_path(st_graph_volume(job->source), path, &here, err);
-    if (status != SLUICE_OK)
-        return status;
-    status = pf_stat_path(job->to, path, &there, &local);
-    if (status == SLUICE_OK && there.kind == PF_KIND_FILE && there.size == here.size) {
-        job->report->reused_files++;
-        job->report->reused_bytes += here.size;
-        return SLUICE_OK;
-    }
-    if (status == SLUICE_OK)
-        PF_TRY(pf_remove(job->to, path, err));
-    else if (status != SLUICE_NOT_FOUND)
-        return hand_on(&local, err);
+    PF_TRY(pf_stat_path(st_graph_volume(job->source), path, &here, err));
+    sluice_status status = pf_stat_path(job->to, path, &there, &local);
+    *ret_size = here.size;
+    *ret_missing = status != SLUICE_OK || there.kind != PF_KIND_FILE || there.size != here.size;
+    if (*ret_missing)
+        return status == SLUICE_OK          ? pf_remove(job->to, path, err)
+               : status == SLUICE_NOT_FOUND ? SLUICE_OK
+                                            : hand_on(&local, err);
+    job->report->reused_files++;
+    job->report->reused_bytes += here.size;
+    return SLUICE_OK;
+}
+
+static bool is_cancelled(const co_backup_job *job)
+{
+    return job->hooks.progress && !job->hooks.progress(job->hooks.context, job->report);
+}
+
+static sluice_status count_copied(co_backup_job *job, uint64_t files, uint64_t bytes, sluice_error *err)
+{
+    job->report->files += files;
+    job->report->bytes += bytes;
+    return is_cancelled(job) ? fail_cancelled(err) : SLUICE_OK;
+}
+
+static sluice_status copy_file(co_backup_job *job, const char *path, uint64_t size, sluice_error *err)
+{
+    char name[40];
+    bool there = false;
+    if (job->shares > 1) /* by a worker that died */
+        PF_TRY(pf_is_there(job->to, path, &there, err));
     st_bucket_renew_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
     if (st_is_bucket(job->to)) {                              /* an upload is atomic */
-        PF_TRY(write_copy(job, path, path, here.size, err));
-    } else {
-        PF_TRY(pf_remove_if_there(job->to, COPY_NAME, err));
-        PF_TRY(write_copy(job, path, COPY_NAME, here.size, err));
-        PF_TRY(pf_publish(job->to, COPY_NAME, path, err));
+        PF_TRY(write_copy(job, path, path, size, err));
+    } else if (!there) {
+        (void)snprintf(name, sizeof name, "trash/backup-copy-%u", job->share);
+        PF_TRY(pf_remove_if_there(job->to, name, err));
+        PF_TRY(write_copy(job, path, name, size, err));
+        PF_TRY(pf_publish(job->to, name, path, err));
     }
-    job->report->files++;
-    job->report->bytes += here.size;
-    if (job->progress && !job->progress(job->context, job->report))
-        return fail_cancelled(err);
-    return SLUICE_OK;
+    return count_copied(job, 1, size, err);
+}
+
+static sluice_status run_in_pool(co_backup_job *job, uint64_t bytes, bool *ret_ran, sluice_error *err)
+{
+    *ret_ran = false;
+    if (!job->hooks.pool || st_is_bucket(st_graph_volume(job->source)))
+        return SLUICE_OK;
+    PF_TRY(job->hooks.pool(job->hooks.context, job, bytes, job->report, ret_ran, err));
+    return *ret_ran ? pf_volume_check_identity(job->to, err) : SLUICE_OK; /* workers opened it by its path */
 }
 
 /* ---- schemas and audit ---- */
@@ -108,10 +136,14 @@ static sluice_status on_document(void *context, const char *name, pf_kind kind, 
     const folder_copy *walk = context;
     char path[320];
     size_t length = strlen(name);
+    uint64_t size = 0;
+    bool missing = false;
     if (kind != PF_KIND_FILE || length < 5 || strcmp(name + length - 5, ".json") != 0)
         return SLUICE_OK;
     int written = snprintf(path, sizeof path, "%s/%s", walk->folder, name);
-    return written > 0 && (size_t)written < sizeof path ? copy_file(walk->job, path, err) : SLUICE_OK;
+    if (written > 0 && (size_t)written < sizeof path)
+        PF_TRY(compare_file(walk->job, path, &size, &missing, err));
+    return missing ? copy_file(walk->job, path, size, err) : SLUICE_OK;
 }
 
 static sluice_status copy_documents(co_backup_job *job, const char *folder, sluice_error *err)
@@ -154,25 +186,80 @@ static sluice_status list_objects(co_backup_job *job, sluice_error *err)
     return status;
 }
 
-static sluice_status copy_objects(co_backup_job *job, sluice_error *err)
+/* The names of an adjacency file's checks begin with its path and a space. */
+static int by_path(const void *name, const void *item)
 {
-    char last[160] = "", folder[160];
+    const char *path = ((const co_object *)item)->path;
+    size_t length = strcspn(name, " ");
+    int order = strncmp(name, path, length);
+    return order ? order : -(path[length] != '\0');
+}
+
+static const co_object *find_object(const co_objects *objects, const char *name)
+{
+    return objects->count ? bsearch(name, objects->items, objects->count, sizeof *objects->items, by_path) : NULL;
+}
+
+static bool was_verified(const co_backup_job *job, const char *name)
+{
+    const co_object *old = find_object(&job->old, name);
+    return old && old->named;
+}
+
+static sluice_status find_missing(co_backup_job *job, uint64_t *ret_files, uint64_t *ret_bytes, sluice_error *err)
+{
     unsigned long long last_table = 0;
+    if (!(job->missing = calloc(job->objects.count + 1, sizeof *job->missing)))
+        return pf_fail_memory(err);
     for (size_t i = 0; i < job->objects.count; i++) {
-        const co_object *object = &job->objects.items[i];
-        if (!object->named)
+        const char *path = job->objects.items[i].path;
+        uint64_t size = 0;
+        bool missing = false;
+        if (!job->objects.items[i].named)
             continue;
-        unsigned long long table = strtoull(object->path + strlen("tables/"), NULL, 10);
+        unsigned long long table = strtoull(path + strlen("tables/"), NULL, 10);
         if (table != last_table)
             PF_TRY(st_table_make_folders(job->to, table, err));
         last_table = table;
-        (void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(object->path, '/') - object->path), object->path);
-        if (last[0] && strcmp(last, folder) != 0)
-            PF_TRY(pf_sync_dir(job->to, last, err));
-        memcpy(last, folder, sizeof last);
-        PF_TRY(copy_file(job, object->path, err));
+        PF_TRY(compare_file(job, path, &size, &missing, err));
+        job->missing[i] = missing ? 1 + size : 0;
+        job->unverified_bytes += was_verified(job, path) ? 0 : size;
+        *ret_files += missing;
+        *ret_bytes += missing ? size : 0;
     }
-    return last[0] ? pf_sync_dir(job->to, last, err) : SLUICE_OK;
+    return SLUICE_OK;
+}
+
+static sluice_status copy_share(co_backup_job *job, sluice_error *err)
+{
+    for (size_t i = job->share; i < job->objects.count; i += job->shares)
+        if (job->missing[i])
+            PF_TRY(copy_file(job, job->objects.items[i].path, job->missing[i] - 1, err));
+    return SLUICE_OK;
+}
+
+static sluice_status sync_folders(co_backup_job *job, sluice_error *err)
+{
+    char last[160] = "", folder[160];
+    for (size_t i = 0; i < job->objects.count; i++) {
+        const char *path = job->objects.items[i].path;
+        (void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+        if (!job->objects.items[i].named || strcmp(last, folder) == 0)
+            continue;
+        PF_TRY(pf_sync_dir(job->to, folder, err));
+        memcpy(last, folder, sizeof last);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status copy_objects(co_backup_job *job, sluice_error *err)
+{
+    uint64_t files = 0, bytes = 0;
+    bool ran = false;
+    PF_TRY(find_missing(job, &files, &bytes, err));
+    PF_TRY(run_in_pool(job, bytes, &ran, err));
+    PF_TRY(ran ? count_copied(job, files, bytes, err) : copy_share(job, err));
+    return sync_folders(job, err);
 }
 
 /* Tables of which nothing was ever written have folders too. */
@@ -214,22 +301,12 @@ static bool is_known(void *context, const char *path)
 {
     checking *check = context;
     const co_backup_job *job = check->job;
-    const co_objects *old = &job->old;
-    size_t low = 0, high = old->count;
-    check->cancelled = check->cancelled || (job->progress && !job->progress(job->context, job->report));
-    if (check->cancelled) /* skipping the rest ends the check */
+    check->cancelled = check->cancelled || is_cancelled(job);
+    if (check->cancelled || was_verified(job, path)) /* skipping the rest ends the check */
         return true;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = strcmp(old->items[middle].path, path);
-        if (order == 0)
-            return old->items[middle].named;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return false;
+    /* Every share reads the lists, which lead to its files. */
+    const co_object *object = strstr(path, "/lists/") ? NULL : find_object(&job->objects, path);
+    return object && (size_t)(object - job->objects.items) % job->shares != job->share;
 }
 
 static sluice_status on_problem(void *context, const char *object, const char *type, const char *problem,
@@ -245,12 +322,12 @@ static sluice_status on_problem(void *context, const char *object, const char *t
                                        : "no backup was made; `sluice verify GRAPH` shows all damage, sluice salvage "
                                          "rebuilds a table from its intact data");
     }
-    if (strncmp(object, "tables/", strlen("tables/")) == 0 && !strchr(object, ' '))
+    if (check->job->shares == 1 && strncmp(object, "tables/", strlen("tables/")) == 0 && !strchr(object, ' '))
         (void)pf_remove(check->job->to, object, NULL); /* the next backup copies it anew */
     return SLUICE_OK;
 }
 
-sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
+static sluice_status check_share(co_backup_job *job, sluice_error *err)
 {
     checking check = {.job = job};
     st_graph *copy = NULL;
@@ -261,4 +338,29 @@ sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
     if (check.cancelled)
         return fail_cancelled(err);
     return status == SLUICE_OK && check.problems ? hand_on(&check.first, err) : status;
+}
+
+sluice_status co_backup_check(co_backup_job *job, sluice_error *err)
+{
+    bool ran = false;
+    job->verifying = true;
+    sluice_status status = run_in_pool(job, job->unverified_bytes, &ran, err);
+    if (status != SLUICE_OK && status != SLUICE_CORRUPT)
+        return status;
+    pf_error_clear(err); /* one process reports the first damage, and removes all that is damaged */
+    return ran && status == SLUICE_OK ? SLUICE_OK : check_share(job, err);
+}
+
+sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_share *share, sluice_error *err)
+{
+    co_backup_job own = *job; /* its lists are inherited, its descriptors are not */
+    own.source = share->source;
+    own.share = share->index;
+    own.shares = share->count;
+    own.hooks = (co_backup_hooks){share->progress, NULL, share->context};
+    own.report = &(co_backup_report){0};
+    PF_TRY(pf_volume_open(job->destination, job->verifying ? PF_READ : PF_WRITE, &own.to, err));
+    sluice_status status = job->verifying ? check_share(&own, err) : copy_share(&own, err);
+    pf_volume_close(own.to);
+    return status;
 }

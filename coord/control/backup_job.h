@@ -10,7 +10,7 @@
 #include "locks/claim.h"
 #include "locks/oslock.h"
 
-typedef struct co_backup_job {
+struct co_backup_job {
     st_graph *source;
     st_cut cut;     /* what is copied */
     st_graph *view; /* the source as of it */
@@ -25,10 +25,14 @@ typedef struct co_backup_job {
     lk_claim *claim;    /* of the folder: no collection there */
     co_objects objects; /* of the source; `named` by what is copied */
     co_objects old;     /* of the folder; `named` by the state before: looked at when they were copied */
-    co_backup_progress_fn *progress;
-    void *context;
+    uint64_t *missing;  /* per object: 1 + its size if it is to be copied, else 0 */
+    uint64_t unverified_bytes;
+    bool verifying;          /* the current step */
+    uint32_t share, shares;  /* of the objects, that this process works on */
+    const char *destination; /* the path of `to`, for workers */
+    co_backup_hooks hooks;
     co_backup_report *report;
-} co_backup_job;
+};
 
 /* Copies schemas, audit and the objects below tables/ that the cut names; all synced. */
 sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err);

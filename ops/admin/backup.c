@@ -2,21 +2,24 @@
  * backup: a consistent, incremental copy of a live graph.
  */
 #include "ops/admin/backup.h"
-#include "ops/operation.h"
+#include "ops/pool.h"
 #include "platform/event.h"
+
+#define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
 
 static const op_field fields[] = {
     {"destination", 0, OP_TEXT, "DEST", "the directory, or s3://BUCKET/PREFIX, of the copy",
      OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
+    OP_READ_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };
 
-sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_progress_fn *progress,
-                        void *context, co_backup_report *ret_report, sluice_error *err)
+sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_hooks hooks,
+                        co_backup_report *ret_report, sluice_error *err)
 {
     pf_note event;
-    PF_TRY(co_backup(graph, path, destination, progress, context, ret_report, err));
+    PF_TRY(co_backup(graph, path, destination, hooks, ret_report, err));
     if (pf_note_wanted(SLUICE_LEVEL_INFO)) {
         pf_note_begin(&event, SLUICE_LEVEL_INFO, "backup", "the graph was copied");
         pf_note_id(&event, "graph", st_graph_id(graph));
@@ -28,13 +31,46 @@ sluice_status op_backup(st_graph *graph, const char *path, const char *destinati
     return SLUICE_OK;
 }
 
+static op_work work_of(const co_backup_report *so_far)
+{
+    return (op_work){"files", so_far->files + so_far->reused_files, so_far->all_files, so_far->bytes};
+}
+
 static bool show(void *context, const co_backup_report *so_far)
 {
-    const op_work now = {.unit = "files",
-                         .done = so_far->files + so_far->reused_files,
-                         .total = so_far->all_files,
-                         .bytes = so_far->bytes};
+    const op_work now = work_of(so_far);
     return op_progress(context, &now, NULL) == SLUICE_OK;
+}
+
+typedef struct share_watch {
+    op_call *call;
+    co_backup_report shown;
+} share_watch;
+
+static bool show_share(void *context, const co_backup_report *so_far)
+{
+    share_watch *watch = context;
+    watch->call->advance(watch->call->context, so_far->files - watch->shown.files, so_far->bytes - watch->shown.bytes);
+    watch->shown = *so_far;
+    return op_check_cancelled(watch->call, NULL) == SLUICE_OK;
+}
+
+static sluice_status run_share(const op_task *task, void *job, sluice_error *err)
+{
+    share_watch watch = {.call = task->call};
+    return co_backup_run_share(job, &(co_backup_share){task->index, task->count, task->call->graph, show_share, &watch},
+                               err);
+}
+
+static sluice_status run_pool(void *call, co_backup_job *job, uint64_t bytes, const co_backup_report *so_far,
+                              bool *ret_ran, sluice_error *err)
+{
+    char unused[OP_READ_WORKERS_MAX];
+    op_pool pool = {.run = run_share, .context = job, .results = unused, .result_size = 1, .work = work_of(so_far)};
+    PF_TRY(op_pool_workers(call, bytes, WORKER_BYTES, &pool.workers, err));
+    pool.tasks = pool.workers;
+    *ret_ran = pool.workers > 1;
+    return *ret_ran ? op_pool_run(call, &pool, err) : SLUICE_OK;
 }
 
 static void name_pair(st_json *json, const char *name, uint64_t files, uint64_t bytes)
@@ -59,7 +95,8 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
     co_backup_report report = {0};
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(open_source(call, err));
-    PF_TRY(op_backup(call->graph, call->path, op_text(call, "destination"), show, call, &report, err));
+    PF_TRY(op_backup(call->graph, call->path, op_text(call, "destination"), (co_backup_hooks){show, run_pool, call},
+                     &report, err));
     st_json *json = op_begin(call);
     op_put_id(json, "graph", st_graph_id(call->graph));
     op_put_bool(json, "first", report.first);

@@ -7,7 +7,7 @@
 #include "coord/control/backup.h"
 
 /* co_backup, with an event for the log. */
-sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_progress_fn *progress,
-                        void *context, co_backup_report *ret_report, sluice_error *err);
+sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_hooks hooks,
+                        co_backup_report *ret_report, sluice_error *err);
 
 #endif

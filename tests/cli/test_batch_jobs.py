@@ -82,6 +82,40 @@ class BatchJobs(ProgramTest):
             self.assertEqual((said[0].code, said[0].out), (said[1].code, said[1].out))
             path.write_bytes(whole)
 
+    def test_a_backup_is_the_same_with_workers_even_if_they_are_killed(self):
+        def backup(copy, workers, failpoint=""):
+            env = {**BULK, "SLUICE_FAILPOINT": failpoint, "SLUICE_PROGRESS_MS": "0",
+                   "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+            said = self.done("backup", "G", copy, "--json", "--workers", workers, env=env)
+            self.assertEqual(" kill" in self.read("trace"), bool(failpoint))
+            self.assertEqual("worker." in self.read("trace"), workers != "1")
+            progress = [(event["done"], event["bytes"]) for event in map(json.loads, said.err.splitlines())]
+            self.assertEqual(progress, sorted(progress))
+            self.assertEqual(progress[-1][0], said.document["copied"]["files"] + said.document["reused"]["files"])
+            root = pathlib.Path(self.path(copy))
+            files = {path.relative_to(root): path.read_bytes() for path in root.glob("t*/**/*") if path.is_file()}
+            return {**said.document, "seconds": 0}, files
+
+        self.fill()
+        deaths = "", "worker.before_done=kill@1", "volume.publish=kill@4"
+        for _ in "first", "incremental":
+            expected = backup("one", "1")
+            for number, failpoint in enumerate(deaths):
+                self.assertTrue(backup("copy%d" % number, "2", failpoint) == expected, failpoint)
+            self.done("optimize", "G")
+        self.clean("copy2")
+
+    def test_backup_workers_find_damage_in_every_file(self):
+        self.fill()
+        self.done("index", "G")
+        for path in some(sorted(pathlib.Path(self.path("G/tables")).glob("*/[fkid]*/*")), 3):
+            whole = path.read_bytes()
+            path.write_bytes(whole[:70] + bytes([whole[70] ^ 1]) + whole[71:])
+            self.assertIn(path.name, self.refused(6, "backup", "G", "copy", "--workers", "3", env=BULK).err)
+            path.write_bytes(whole)
+            self.assertEqual(list(pathlib.Path(self.path("copy")).glob("tables/*/*/" + path.name)), [])
+            shutil.rmtree(self.path("copy"))
+
     def test_workers_do_not_replace_files_unasked(self):
         self.fill()
         self.done("export", "G", "out", "--workers", "2", env=BULK)
@@ -93,7 +127,7 @@ class BatchJobs(ProgramTest):
     def test_an_interrupt_cancels_the_workers(self):
         self.fill()
         os.mkdir(self.path("out"))
-        for words in POOLED:
+        for words in (*POOLED, ("backup", "G", "copy")):
             env = {**BULK, "SLUICE_FAILPOINT": "worker.after_take=stop@1"}
             process = self.start(*words, "--workers", "2", env=env)
             stopped = self.stopped_worker(process)
