@@ -291,10 +291,10 @@ static sluice_status parse_node(op_call *call, const char *type, const char *key
     return st_key_parse(node->type, node->text, &node->key, err);
 }
 
-/* Not in a host's runner, which has its own and outlives the call. */
+/* A host gives every job one. */
 static bool has_limit(const op_call *call)
 {
-    return call->owns_process && !call->hosted && op_given(call, "memory");
+    return call->owns_process && op_given(call, "memory");
 }
 
 static sluice_status traverse(listing *list, const char *limit, uint32_t depth, sluice_error *err)
@@ -334,8 +334,10 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
 static sluice_status run_listing(listing list, const char *limit, uint32_t depth, sluice_error *err)
 {
     sluice_status status = traverse(&list, limit, depth, err);
-    if (has_limit(list.call))
+    if (has_limit(list.call)) {
+        pf_spill_allow(false); /* a host's runner outlives the call */
         (void)op_hint_at_memory(status, PF_SPILL_HINT, err);
+    }
     for (uint32_t i = 0; list.readers && i < list.schema->type_count; i++) {
         st_row_json_free(&list.readers[i].row);
         st_filter_free(list.readers[i].filter);

@@ -45,6 +45,9 @@ class HostedMemory(ServeTest):
         self.assertIn('"updated":%d' % ROWS, self.submit("diff", "main", "b", *little[1:])["stdout"])
         starved = self.submit("diff", "main", "b", "--memory", "1M")
         self.assertEqual((starved["exit"], starved["reason"]), (2, "--memory must be at least 8M"))
+        search = ("P", "0", "--direction", "in", "--depth", "30", "--where", "id = 99999", "--memory")
+        self.assertEqual(self.submit("neighbors", *search, "1M")["reason"], starved["reason"])
+        self.assertIn('"depth":17', self.submit("neighbors", *search, "8M")["stdout"])  # by spilling
         self.assertEqual(self.say(self.start("merge", "G", "b", *little)).document["updated"], ROWS)
         self.assertEqual(self.say(self.start("get", "G", "P", "7", "--json")).document["v"], "v" * 20)
         self.assertEqual(self.say(self.start("mutate", "G", "gone.jsonl", *little)).document["deleted"], 2 * ROWS - 2)
