@@ -10,6 +10,7 @@ static const op_field diff_fields[] = {
     OP_SNAPSHOT_FIELDS,
     {"to-branch", 0, OP_TEXT, "B", "the branch to compare with (default: main)", OP_BRANCH},
     {"to", 0, OP_TEXT, "PLACE", "a place on it (default: its head)", 0},
+    OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };
 
@@ -64,6 +65,7 @@ static sluice_status compare_types(comparison *state, const st_schema *schema, c
 static sluice_status run_diff(op_call *call, sluice_error *err)
 {
     comparison state = {.call = call};
+    PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(op_pin(call, err));
     PF_TRY(st_snapshot_open(call->graph, op_text(call, "to-branch"), op_text(call, "to"), &state.to, err));
     const st_schema *newer = st_snapshot_view(state.to)->schema;

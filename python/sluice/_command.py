@@ -44,12 +44,13 @@ def _spool(given: Input, file: IO[bytes]) -> None:
 
 
 @contextlib.contextmanager
-def _started(words: list[str], records: IO[bytes] | None, output: IO[bytes], descriptors: list[int],
-             environment: Mapping[str, str] | None) -> Iterator[subprocess.Popen[bytes]]:
+def started(words: list[str], records: IO[bytes] | None, output: IO[bytes], descriptors: list[int],
+            environment: Mapping[str, str] | None, cwd: str | None = None) -> Iterator[subprocess.Popen[bytes]]:
     """An exception in the block cancels the command and waits for it."""
     # In its own session, or the terminal's Ctrl-C and ours would make the two signals that kill without cleaning up.
     with subprocess.Popen(words, stdin=records, stdout=output, stderr=subprocess.PIPE, pass_fds=descriptors,
-                          start_new_session=True, env=environment and {**os.environ, **environment}) as process:
+                          start_new_session=True, env=environment and {**os.environ, **environment},
+                          cwd=cwd) as process:
         try:
             yield process
         except BaseException:
@@ -108,7 +109,7 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
                 words += [given.type, "arrow", str(file.fileno())]
         output = operation.sink or files.enter_context(tempfile.TemporaryFile())
         try:
-            with _started(words, records, output, descriptors, environment) as process:
+            with started(words, records, output, descriptors, environment) as process:
                 _follow(process, operation)
         except SluiceError as error:
             output.seek(0)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
 _SHORT_READS = ("branch_list", "checkpoint_list", "log")
-_LONG_READS = ("describe", "export", "scan", "status", "verify")
+_LONG_READS = ("describe", "export", "scan", "snapshot_diff", "status", "verify")
 _TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
@@ -74,7 +74,7 @@ class Local:
             # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
             return (sum(each.size for each in operation.inputs) >= POOL_BYTES and not request.get("op_id")
                     and self._writable and self._is_at_path() and _command.find() is not None)
-        if (operation.writes and not self._writable) or not self._is_at_path():
+        if ((operation.writes or operation.name == "backup") and not self._writable) or not self._is_at_path():
             raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
                                    "not moved since", "open the graph again")
         return True

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Iterator
 
 from ._call import Call, Handle, Lock, c_text
 from ._library import ffi, lib, string
-from ._values import Place, from_microseconds, place
+from ._values import Document, Place, from_microseconds, place
 from .errors import SluiceError
 from .results import Change
 
@@ -34,6 +34,11 @@ def change_from_c(change: Any) -> Change:
         return Change(*row)
     return Change(*row, string(change.commit), change.generation, change.index, from_microseconds(change.time_us),
                   string(change.operation) or None, string(change.commit_kind), string(change.cursor))
+
+
+def change_from_json(line: Document) -> Change:
+    name = {member: line[member] for member in ("key", "from", "to", "_row_id") if member in line}
+    return Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"))
 
 
 class Feed:

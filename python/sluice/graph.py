@@ -1,4 +1,4 @@
-"""Graphs. Rows are read through `snapshot`; other methods, but for `changes` and `backup`, are requests to `_run`."""
+"""Graphs. Rows are read through `snapshot`; other methods, but for `changes` and some backups, are requests to `_run`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
 from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
 from .errors import MergeConflict, SluiceError, refusal
-from .feed import Feed
+from .feed import Feed, change_from_json
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Hop, MergeReceipt, Neighbor,
                       Receipt, Reject)
 from .snapshot import Snapshot, joined, read_through_file
@@ -270,18 +270,21 @@ class Graph:
                        from_timestamp(each["time"]), each["kind"], each["actor"], each["message"], each["inserted"],
                        each["updated"], each["deleted"]) for each in self._run("log", branch=branch, limit=limit).lines]
 
-    def diff(self, a: Place, b: Place, *, branch: str | None = None) -> list[Change]:
+    def diff(self, a: Place, b: Place, *, branch: str | None = None, memory: int | str | None = None,
+             progress: Progress | None = None) -> list[Change]:
         """The changes between two places on a branch, or between the heads of two branches."""
-        with self._place_or_branch(branch, a) as older, self._place_or_branch(branch, b) as newer:
-            return older.diff(newer)
+        (older, at), (newer, to) = self._place_or_branch(branch, a), self._place_or_branch(branch, b)
+        done = self._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, memory=memory, progress=progress)
+        return list(map(change_from_json, done.lines))
 
-    def _place_or_branch(self, branch: str | None, name: Place) -> Snapshot:
+    def _place_or_branch(self, branch: str | None, name: Place) -> tuple[str | None, str | None]:
         try:
-            return self.snapshot(branch, name)
+            with self.snapshot(branch, name):
+                return branch, place(name)
         except SluiceError as error:
             if error.code != "USAGE" or all(found.name != name for found in self.branches()):
                 raise
-        return self.snapshot(str(name))
+        return str(name), None
 
     def changes(self, since: Place | None = None, *, branch: str | None = None) -> Feed:
         """The changes of a branch after a cursor, commit or other place (default: all of them)."""
@@ -376,6 +379,20 @@ class Graph:
         """Converts the graph to the newest format, which older versions of Sluice refuse."""
         return self._run("upgrade").document
 
-    def backup(self, destination: Path, *, progress: Callable[[Copied], Any] | None = None) -> Copied:
+    def backup(self, destination: Path, *, workers: int | None = None, memory: int | str | None = None,
+               progress: Callable[[Copied], Any] | None = None) -> Copied:
         """Copies the live graph to a directory; a later backup to the same directory copies only what is new."""
-        return copies.backup(self._local.writer, destination, progress)
+        if workers == 0 or (workers is None and memory is None):
+            return copies.backup(self._local.writer, destination, progress)
+        return self._backup_by_command(destination, workers, memory, progress)
+
+    def _backup_by_command(self, destination: Path, workers: int | None, memory: int | str | None,
+                           progress: Callable[[Copied], Any] | None) -> Copied:
+        def report(files: int, size: int) -> None:
+            if progress:
+                progress(Copied(False, 0, files, size, 0, 0, 0))
+
+        done = self._run("backup", destination=os.fspath(destination), workers=workers, memory=memory,
+                         progress=report).document
+        return Copied(done["first"], done["branches"], done["copied"]["files"], done["copied"]["bytes"],
+                      done["reused"]["files"], done["reused"]["bytes"], done["removed"]["files"])

@@ -7,7 +7,6 @@ import copy
 import dataclasses
 import json
 import os
-import subprocess
 import tempfile
 import time
 from typing import IO, TYPE_CHECKING, Any, Callable, Sequence
@@ -19,7 +18,7 @@ from ._operation import Operation, Progress
 from ._sources import Sources, resolve
 from ._values import Document, Path, Place, choice, from_timestamp, place
 from .errors import SluiceError, refusal
-from .feed import Feed
+from .feed import Feed, change_from_json
 from .graph import Graph
 from .results import Change, Copied, Neighbor, Reject
 from .snapshot import Snapshot, _key_text, joined, read_through_file
@@ -57,11 +56,6 @@ def connect(url: str, *, token: str | None = None, ca_file: Path | None = None, 
     return graph
 
 
-def _change(line: Document) -> Change:
-    name = {member: line[member] for member in ("key", "from", "to", "_row_id") if member in line}
-    return Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"))
-
-
 class RemoteGraph(Graph):
     """A graph on a host, made by `connect`. `path` is its URL."""
 
@@ -84,13 +78,13 @@ class RemoteGraph(Graph):
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
              rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
-        if name == "export":
-            return self._run_on_copy(name, fields.pop("directory"), fields)
         operation = Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink)
-        if not self._needs_command(operation):
-            return self._open_host().run(operation)
         if fields.get("workers") == 0:
             del fields["workers"]
+        if name in ("export", "backup"):
+            return self._run_on_copy(operation, fields.pop("directory" if name == "export" else "destination"))
+        if not self._needs_command(operation):
+            return self._open_host().run(operation)
         with rows_in_files(operation):
             _command.run(operation, self.path, self._environment())
         return operation
@@ -102,25 +96,31 @@ class RemoteGraph(Graph):
     def _environment(self) -> dict[str, str]:
         return self._open_host().environment
 
-    def _run_on_copy(self, name: str, destination: Path, fields: Document, cwd: str | None = None) -> Operation:
+    def _run_on_copy(self, operation: Operation, destination: str, cwd: str | None = None) -> Operation:
         """The command fetches a copy of the graph and works from that."""
-        command = _command.find()
+        command, name, said = _command.find(), operation.name, []
         if command is None:
             raise refusal("NOT_FOUND", f"{name} from a host needs the sluice command", "install the package with pip")
         flags = ["--" + field.replace("_", "-") + ("" if value is True else f"={value}")
-                 for field, value in fields.items() if value is not False]
-        done = subprocess.run([command, name, "--json", *flags, "--", self.path, destination], capture_output=True,
-                              env={**os.environ, **self._open_host().environment}, cwd=cwd)
-        if done.returncode == 0:
-            return Operation(name, fields, output=done.stdout)
-        error = json.loads(done.stdout)["error"] if done.stdout else {"code": "INTERNAL", "message": f"{name} failed"}
-        said = [line for line in done.stderr.decode(errors="replace").splitlines() if not line.startswith("{")]
+                 for field, value in operation.fields.items()]
+        words = [command, name, "--json", *flags, "--", self.path, destination]
+        with tempfile.TemporaryFile() as output:
+            with _command.started(words, None, output, [], self._open_host().environment, cwd) as process:
+                for line in process.stderr or ():
+                    if line.startswith(b'{"event":"progress"'):
+                        operation.on_event(json.loads(line))
+                    elif not line.startswith(b"{"):
+                        said.append(line.decode(errors="replace").rstrip())
+            output.seek(0)
+            operation.output = output.read()
+        if process.returncode == 0:
+            return operation
+        error = operation.document["error"] if operation.output else {"code": "INTERNAL", "message": f"{name} failed"}
         raise SluiceError({**error, "text": "; ".join(said), "hint": None})
 
-    def backup(self, destination: Path, *, progress: Callable[[Copied], Any] | None = None) -> Copied:
-        done = self._run_on_copy("backup", destination, {}).document
-        return Copied(done["first"], done["branches"], done["copied"]["files"], done["copied"]["bytes"],
-                      done["reused"]["files"], done["reused"]["bytes"], done["removed"]["files"])
+    def backup(self, destination: Path, *, workers: int | None = None, memory: int | str | None = None,
+               progress: Callable[[Copied], Any] | None = None) -> Copied:
+        return self._backup_by_command(destination, workers, memory, progress)
 
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
         return RemoteSnapshot(self._open_host(), branch, at).pin()
@@ -150,9 +150,9 @@ class SocketGraph(RemoteGraph):
         raise refusal("USAGE", "import_graph does not use a host's socket",
                       "run `sluice import` with SLUICE_SOCKET, or connect to the host's URL")
 
-    def _run_on_copy(self, name: str, destination: Path, fields: Document, cwd: str | None = None) -> Operation:
+    def _run_on_copy(self, operation: Operation, destination: str, cwd: str | None = None) -> Operation:
         with tempfile.TemporaryDirectory() as empty:
-            return super()._run_on_copy(name, os.path.abspath(destination), fields, empty)
+            return super()._run_on_copy(operation, os.path.abspath(destination), empty)
 
 
 class RemoteSnapshot(Snapshot):
@@ -214,7 +214,7 @@ class RemoteSnapshot(Snapshot):
         return self._read_arrow("scan", type=type, columns=joined(columns or ()), where=where, limit=limit)
 
     def diff(self, to: Snapshot) -> list[Change]:
-        return list(map(_change, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))
+        return list(map(change_from_json, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))
 
 
 class RemoteFeed(Feed):
@@ -248,7 +248,7 @@ class RemoteFeed(Feed):
                     for line in map(json.loads, whole):
                         lines.append(line)
                         if line["change"] == "commit":
-                            self._buffer += [_change(each)._replace(
+                            self._buffer += [change_from_json(each)._replace(
                                 commit=each["commit"], generation=each["generation"], index=each["index"],
                                 time=from_timestamp(each["time"]), operation=each["operation_id"], kind=line["kind"],
                                 cursor=each["cursor"]) for each in lines]

@@ -18,6 +18,7 @@ import threading
 import unittest
 import uuid
 import warnings
+from functools import partial
 from unittest import mock
 
 from test_python import SOURCE, duckdb, numpy, pandas, polars, pyarrow, sluice
@@ -111,7 +112,8 @@ class Threads(Case):
 
     def test_a_scan_does_not_wait_for_the_callback_of_another_threads_read(self):
         self.graph.load({"P": nodes(2), "E": {"from": [0], "to": [1]}})
-        for read in (lambda: self.graph.neighbors("P", 0), lambda: self.graph.diff(1, 2), self.graph.changes().read):
+        older, newer = self.graph.snapshot(at=1), self.graph.snapshot(at=2)
+        for read in (lambda: self.graph.neighbors("P", 0), lambda: older.diff(newer), self.graph.changes().read):
             readers = [self.graph.scan("P")]
             with concurrent.futures.ThreadPoolExecutor(1) as pool:
                 def in_callback(_text, readers=readers, pool=pool):
@@ -374,6 +376,18 @@ class Workers(Case):
         with mock.patch.dict(os.environ, SLUICE_PROGRESS_MS="0", SLUICE_TEST_BULK="1"):
             self.assertEqual(graph.mutate(update(n=1, s="b"), branch="b", **job("mutate")).updated, 5000)
             graph.mutate(update(n=2))
+            graph.create_checkpoint("mark", branch="b")
+            with graph.snapshot() as older, graph.snapshot("b") as newer:
+                self.assertTrue(graph.diff("main", "mark", **job("diff")) == older.diff(newer))
+            self.assertEqual(graph.backup(self.folder / "copy", **job("backup", workers=2)),
+                             graph.backup(self.folder / "same"))
+            for memory in None, "64M":
+                for call in (partial(graph.diff, "main", "b"), partial(graph.backup, self.folder / f"no{memory}"),
+                             partial(graph.export, self.folder / "no", force=True), partial(graph.sorted_scan, "P"),
+                             partial(graph.mutate, update(n=2)), graph.verify):
+                    with self.subTest(call=call, memory=memory), self.assertRaises(ZeroDivisionError):
+                        call(memory=memory, progress=lambda *_: 1 / 0)
+            self.assertRaisesRegex(sluice.SluiceError, "at least 8M", graph.diff, 1, 2, memory="1M")
             with self.assertRaises(sluice.MergeConflict) as caught:
                 graph.merge("b", **job("merge"))
             self.assertEqual(caught.exception.conflicts[0].values, {"base": None, "ours": 2, "theirs": 1})
@@ -386,7 +400,7 @@ class Workers(Case):
                 for workers in 0, 2:
                     found = reader.sorted_scan("P", columns=["id"], **job("scan", workers=workers)).read_all()
                     self.assertEqual(found["id"].to_pylist(), keys)
-        self.assertGreaterEqual(seen, {"mutate", "merge", "scan"})
+        self.assertEqual(seen, {"mutate", "merge", "scan", "diff", "backup", "verify", "export"})
 
     def test_a_library_call_sizes_its_buffers_by_memory(self):
         self.graph.load({"P": nodes(50000)})

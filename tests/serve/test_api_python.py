@@ -148,6 +148,8 @@ class Connect(ApiTest):
         remote.delete_checkpoint("c")
         self.assertEqual((len(remote.branches()), remote.checkpoints()), (1, []))
         self.assertEqual([remote.backup(self.path("copy")).first for _ in range(2)], [True, False])
+        with mock.patch.dict(os.environ, SLUICE_PROGRESS_MS="0"), self.assertRaises(ZeroDivisionError):
+            remote.backup(self.path("other"), workers=2, memory="256M", progress=lambda so_far: so_far.files / 0)
         self.assertEqual(remote.export(self.path("out"), format="jsonl", force=True)["rows"]["P"], 5)
         self.assertEqual(self.code(remote.export, self.path("out"), format="jsonl"), "ALREADY_EXISTS")
         remote.close()
