@@ -99,25 +99,43 @@ sluice_status mrg_row_commit(st_table_reader *reader, uint64_t place, pf_id *ret
     return SLUICE_OK;
 }
 
-/* As JSON, terminated; several members are an array. */
-static sluice_status name_row(st_table_reader *reader, uint64_t place, pf_buffer *text, sluice_error *err)
+/* As JSON; several members are an array. */
+static sluice_status name_row(st_table_reader *reader, st_run_use use, uint64_t place, pf_buffer *text,
+                              sluice_error *err)
 {
     st_join_value value;
-    PF_TRY(st_join_read(&(st_join_side){.reader = reader, .use = ST_RUN_KEY}, place, &value, err));
-    PF_TRY(st_key_to_json(value.key.columns, value.count, value.key.row, text, err));
-    return pf_buffer_append(text, "", 1, err);
+    PF_TRY(st_join_read(&(st_join_side){.reader = reader, .use = use}, place, &value, err));
+    return st_key_to_json(value.key.columns, value.count, value.key.row, text, err);
+}
+
+/* The row's key and then the conflict's text, each terminated. A row id says little, so it gets its endpoints. */
+static sluice_status describe(st_table_reader *reader, uint64_t place, const char *text, pf_buffer *out,
+                              sluice_error *err)
+{
+    PF_TRY(name_row(reader, ST_RUN_KEY, place, out, err));
+    PF_TRY(pf_buffer_append(out, "", 1, err));
+    PF_TRY(pf_buffer_append_text(out, text, err));
+    if (reader->type->edge && reader->type->identity == ST_EDGE_PARALLEL) {
+        PF_TRY(pf_buffer_append_text(out, " (the edge from ", err));
+        PF_TRY(name_row(reader, ST_RUN_FROM, place, out, err));
+        PF_TRY(pf_buffer_append_text(out, " to ", err));
+        PF_TRY(name_row(reader, ST_RUN_TO, place, out, err));
+        PF_TRY(pf_buffer_append_text(out, ")", err));
+    }
+    return pf_buffer_append(out, "", 1, err);
 }
 
 sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, st_table_reader *reader, uint64_t place,
                            const char *property, const pf_id *ours, const pf_id *theirs, const char *text,
                            sluice_error *err)
 {
-    pf_buffer key = {0};
+    pf_buffer words = {0};
     co_conflict *conflict = NULL;
-    sluice_status status = mrg_lists_conflicts(job) ? name_row(reader, place, &key, err) : SLUICE_OK;
+    sluice_status status = mrg_lists_conflicts(job) ? describe(reader, place, text, &words, err) : SLUICE_OK;
+    const char *key = (const char *)words.data;
     if (status == SLUICE_OK)
-        status = add(job, kind, reader->type->name, (const char *)key.data, property, text, &conflict, err);
-    pf_buffer_free(&key);
+        status = add(job, kind, reader->type->name, key, property, key ? key + strlen(key) + 1 : text, &conflict, err);
+    pf_buffer_free(&words);
     PF_TRY(status);
     if (conflict) {
         conflict->ours = *ours;
@@ -168,12 +186,14 @@ static sluice_status attach(co_merge_result *result, co_merge_side side, const p
     return *value ? SLUICE_OK : pf_fail_memory(err);
 }
 
-/* In the type of `spec`, which the column's may be narrower than. */
+/* In the type of `spec`, if the column's is narrower. A base's is wider if both sides have reverted a widening. */
 static sluice_status value_json(const st_column_spec *spec, const st_column *column, uint64_t row, pf_buffer *text,
                                 sluice_error *err)
 {
     st_column_builder *builder = NULL;
     st_column widened;
+    if (!st_type_widens(column->type, spec->type))
+        return st_value_json(column, row, text, err);
     PF_TRY(st_column_builder_new(spec, &builder, err));
     sluice_status status = st_append_from(builder, column, row, err);
     st_builder_view(builder, &widened);

@@ -67,6 +67,26 @@ static sluice_status base_schema(const mrg_job *job, mrg_operand operand, st_sch
     return SLUICE_OK;
 }
 
+static const st_property *find_property(const st_schema *schema, uint64_t table, uint64_t id)
+{
+    const st_type_def *type = st_schema_find_table(schema, table);
+    int at = type ? st_type_find_property_id(type, id) : -1;
+    return at < 0 ? NULL : &type->properties[at];
+}
+
+/* Only a revert narrows a property that has rows. The other side may still store wide values, so its type stays. */
+static void keep_wide(const mrg_job *job, const st_schema *side, const st_type_def *type, st_property *property)
+{
+    const st_property *kept = find_property(side, type->table, property->id);
+    for (uint32_t i = 0; kept && st_type_widens(property->type, kept->type) && i < job->base_count; i++) {
+        const st_table_entry *base = st_view_table(st_snapshot_view(job->bases[i].snapshot), type->table);
+        if (base && base->rows > 0) {
+            property->type = kept->type;
+            st_property_widen_constants(property);
+        }
+    }
+}
+
 static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
 {
     const st_schema *bases[MRG_BASES_MAX];
@@ -83,6 +103,13 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
             bases[i] = st_snapshot_view(job->bases[i].snapshot)->schema;
     }
     status = st_schema_merge(&sides, note_clash, job, &job->schema, err);
+    for (uint32_t i = 0; job->schema && i < job->schema->type_count; i++) {
+        const st_type_def *type = &job->schema->types[i];
+        for (uint32_t p = 0; p < type->property_count; p++) {
+            keep_wide(job, sides.ours, type, &type->properties[p]);
+            keep_wide(job, sides.theirs, type, &type->properties[p]);
+        }
+    }
 done:
     for (uint32_t i = 0; i < MRG_ANCESTORS_MAX; i++)
         st_schema_free(owned[i]);

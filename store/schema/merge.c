@@ -178,8 +178,7 @@ static void swap_part(part which, st_property *a, st_property *b)
     }
 }
 
-/* The constants of a property that was made wide on one side only. */
-static void widen_constants(st_property *property)
+void st_property_widen_constants(st_property *property)
 {
     st_value *single[] = {&property->default_value, &property->initial, &property->minimum, &property->maximum};
     for (size_t i = 0; i < sizeof single / sizeof *single; i++)
@@ -322,7 +321,7 @@ static sluice_status merge_parts(merging *m, const st_type_def *type, st_propert
             break;
         }
     }
-    widen_constants(ours);
+    st_property_widen_constants(ours);
     return SLUICE_OK;
 }
 

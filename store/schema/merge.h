@@ -32,5 +32,7 @@ typedef sluice_status st_schema_clash_fn(void *context, const char *type, const 
 /* Tells every clash; *ret_merged (owned by the caller) stays NULL when there was one. */
 sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *clash, void *context,
                               st_schema **ret_merged, sluice_error *err);
+/* Gives its constants the property's type, after that was widened. */
+void st_property_widen_constants(st_property *property);
 
 #endif

@@ -84,6 +84,48 @@ class Conflicts(ProgramTest):
         self.done("merge", "G", "c")
         self.clean()
 
+    def widen_and_revert(self, *branches):
+        """Branch c begins while P.n is wide, with a value that needs that."""
+        self.apply("main", v="string?", n={"type": "int32?", "default": 5})
+        self.update("main", n=1)
+        self.done("checkpoint", "create", "G", "narrow")
+        self.apply("main", v="string?", n={"type": "int64?", "default": 5})
+        self.update("main", n=2**32 + 1)
+        self.done("branch", "create", "G", "c")
+        for branch in branches:
+            self.done("revert", "G", "--to", "narrow", "--branch", branch)
+
+    def update(self, branch, **values):
+        self.write("m.jsonl", {"op": "update", "node": "P", "key": 1, "set": values})
+        self.done("mutate", "G", "m.jsonl", "--branch", branch)
+
+    def test_a_widening_that_one_side_reverted_stays_but_its_values_merge(self):
+        self.widen_and_revert("main")
+        self.update("c", v="new")
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "node": "P", "set": {"id": 2, "n": 2**40}}),
+                  "--branch", "c")
+        self.done("branch", "create", "G", "d")
+        for source, target in ("c", "d"), ("main", "c"):
+            self.done("merge", "G", source, "--into", target)
+            self.assertCountEqual(self.rows("P", "G", "--branch", target),
+                                  [{"id": 1, "v": "new", "n": 1}, {"id": 2, "v": None, "n": 2**40}])
+        self.clean()
+
+    def test_a_conflict_shows_a_base_value_that_is_wider_than_both_sides(self):
+        self.widen_and_revert("main", "c")
+        self.update("c", n=7)
+        (conflict,) = self.refused(3, "merge", "G", "c", "--json").lines[0]["conflicts"]
+        self.assertEqual(conflict["values"], {"base": 2**32 + 1, "ours": 1, "theirs": 7})
+
+    def test_an_edge_without_a_key_is_named_by_its_endpoints(self):
+        self.write("s.json", {**schema(v="string?"), "edges": {"E": {"from": "P", "to": "P"}}})
+        self.done("schema", "apply", "G", "s.json", "--branch", "b")
+        self.put("b", 2, None)
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "edge": "E", "from": 2, "to": 1}),
+                  "--branch", "b")
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "P", "key": 1}))
+        self.assertIn("there is no P 1 (the edge from 2 to 1)", self.refused(3, "merge", "G", "b").out)
+
     def test_a_revert_does_not_revive_later_rows_or_values_that_were_dropped(self):
         full = {**schema(v="string?"), "edges": {"E": {"from": "P", "to": "P"}}}
         self.done("schema", "apply", "G", self.write("s.json", full))
