@@ -1,4 +1,4 @@
-"""Graphs. Rows are read through `snapshot`; other methods, but for `changes` and some backups, are requests to `_run`."""
+"""Graphs. Rows are read through `snapshot`; other methods, but for `changes` and `backup`, are requests to `_run`."""
 
 from __future__ import annotations
 
