@@ -104,6 +104,9 @@ static sluice_status look_at(void *context, st_item *item, sluice_error *err)
     if (!out)
         return SLUICE_OK;
     out->found = true;
+    if (item->add.dead.present && out->out->applied.present &&
+        pf_sha256_equal(&item->add.dead.digest, &out->out->applied.digest))
+        return SLUICE_OK; /* nothing was deleted since, so neither set is read */
     PF_TRY(st_item_load_dead(sub->list, item, err));
     PF_TRY(st_row_set_new(&later, err));
     sluice_status status = later_positions(sub, item, &out->out->applied, later, err);
