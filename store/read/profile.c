@@ -46,7 +46,7 @@ sluice_status st_profile_begin(st_profile *profile, const st_column_spec *spec, 
 {
     *profile = (st_profile){.spec = spec, .hash_bound = UINT64_MAX, .distinct_exact = true};
     profile->hashes = calloc(HASHES_ROOM, sizeof *profile->hashes);
-    profile->counters = calloc(SLOTS, sizeof *profile->counters);
+    profile->counters = calloc(SLOTS + ST_PROFILE_COUNTERS, sizeof *profile->counters); /* the rest: lower_all */
     if (!profile->hashes || !profile->counters)
         return pf_fail_memory(err);
     PF_TRY(st_column_builder_new(spec, &profile->least, err));
@@ -145,37 +145,33 @@ static st_profile_counter *slot_of(st_profile_counter *counters, uint64_t hash)
     return &counters[at];
 }
 
-static sluice_status lower_all(st_profile *profile, sluice_error *err)
+static void lower_all(st_profile *profile)
 {
-    st_profile_counter *fresh = calloc(SLOTS, sizeof *fresh);
-    if (!fresh)
-        return pf_fail_memory(err);
+    st_profile_counter *counters = profile->counters, *kept = counters + SLOTS;
     profile->counter_count = 0;
     for (uint32_t i = 0; i < SLOTS; i++) {
-        const st_profile_counter *old = &profile->counters[i];
-        if (old->count < 2)
-            continue;
-        *slot_of(fresh, old->hash) = (st_profile_counter){old->hash, old->count - 1};
-        profile->counter_count++;
+        if (counters[i].count > 1)
+            kept[profile->counter_count++] = (st_profile_counter){counters[i].hash, counters[i].count - 1};
     }
-    free(profile->counters);
-    profile->counters = fresh;
+    memset(counters, 0, SLOTS * sizeof *counters);
+    for (uint32_t i = 0; i < profile->counter_count; i++)
+        *slot_of(counters, kept[i].hash) = kept[i];
     profile->recounts = true;
-    return SLUICE_OK;
 }
 
-static sluice_status add_count(st_profile *profile, uint64_t hash, sluice_error *err)
+static void add_count(st_profile *profile, uint64_t hash)
 {
     st_profile_counter *slot = slot_of(profile->counters, hash);
     if (slot->count == 0) { /* else the hash has been added with the counter */
         add_hash(profile, hash);
-        if (profile->counter_count == ST_PROFILE_COUNTERS)
-            return lower_all(profile, err);
+        if (profile->counter_count == ST_PROFILE_COUNTERS) {
+            lower_all(profile);
+            return;
+        }
         slot->hash = hash;
         profile->counter_count++;
     }
     slot->count++;
-    return SLUICE_OK;
 }
 
 bool st_profile_recounts(st_profile *profile)
@@ -235,8 +231,8 @@ static sluice_status add_value(st_profile *profile, const st_column *column, uin
     switch (profile->pass) {
     case ST_PROFILE_GATHER:
         profile->values++;
-        PF_TRY(add_extremes(profile, column, row, err));
-        return add_count(profile, hash, err);
+        add_count(profile, hash);
+        return add_extremes(profile, column, row, err);
     case ST_PROFILE_RECOUNT: {
         st_profile_counter *slot = slot_of(profile->counters, hash);
         if (profile->recounts && slot->count > 0)

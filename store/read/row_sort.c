@@ -150,6 +150,9 @@ static sluice_status get_value(const uint8_t **at, st_column_builder *builder, s
 static int compare_records(const uint8_t *a, const uint8_t *b)
 {
     uint32_t length_a = pf_get_u32(a + 4), length_b = pf_get_u32(b + 4);
+    uint64_t first_a = pf_get_u64(a + HEADER), first_b = pf_get_u64(b + HEADER); /* a key has at least the row id */
+    if (first_a != first_b)
+        return __builtin_bswap64(first_a) < __builtin_bswap64(first_b) ? -1 : 1;
     return memcmp(a + HEADER, b + HEADER, length_a < length_b ? length_a : length_b);
 }
 
@@ -194,8 +197,10 @@ static sluice_status sort_buffer(st_row_sort *sort, bool spill, sluice_error *er
             sorted.length = 0;
         }
     }
-    pf_buffer_free(&sort->records);
-    sort->records = sorted;
+    pf_buffer_free(spill ? &sorted : &sort->records); /* the next run reuses the pages of this one */
+    sort->records.length = 0;
+    if (!spill)
+        sort->records = sorted;
     sort->entries.length = spill ? 0 : count * sizeof *entries;
     if (status != SLUICE_OK || !spill)
         return status;
@@ -360,6 +365,8 @@ static sluice_status begin_merge(st_row_sort *sort, sluice_error *err)
     sort->reading = true;
     PF_TRY(sort_buffer(sort, false, err));
     pf_buffer_free(&sort->entries);
+    if (sort->records.length == 0)
+        pf_buffer_free(&sort->records);
     if (sort->file)
         PF_TRY(st_row_sort_adopt(sort, sort->file, pf_scratch_bytes(sort->file), err));
     PF_TRY(fill_blocks(sort, err));
