@@ -204,24 +204,31 @@ static bool hash_integers(const st_column *column, uint64_t rows, uint64_t *rest
     return false;
 }
 
-/* One text column without nulls, the commonest key that is no integer. */
+/* One text column without nulls, the commonest key that is no integer. A group is encoded before it is hashed, because
+ * reading across bytes that were just stored in pieces stalls. */
 static bool hash_texts(const leaf *only, uint64_t rows, uint64_t *restrict ret_hashes)
 {
+    enum { GROUP = 32, ROOM = 64 };
     const st_column *column = only->column;
-    uint8_t bytes[ST_KEY_BYTES_MAX];
+    uint8_t bytes[GROUP][ROOM];
 
     if ((column->type != ST_STRING && column->type != ST_BYTES) || column->validity)
         return false;
-    for (uint64_t i = 0; i < rows; i++) {
-        uint32_t length = (uint32_t)(column->offsets[i + 1] - column->offsets[i]);
-        if (length > sizeof bytes - 4) {
-            ret_hashes[i] = hash_long(only, 1, i);
-            continue;
+    for (uint64_t first = 0; first < rows; first += GROUP) {
+        const int32_t *offsets = column->offsets + first;
+        uint64_t count = rows - first < GROUP ? rows - first : GROUP;
+        for (uint64_t i = 0; i < count; i++) {
+            uint32_t length = (uint32_t)(offsets[i + 1] - offsets[i]);
+            pf_put_u32(bytes[i], length);
+            if (length <= 16 && column->offsets[rows] - offsets[i] >= 16) /* mixed lengths cost no branches */
+                memcpy(bytes[i] + 4, column->data + offsets[i], 16);
+            else if (length > 0 && length <= ROOM - 4)
+                copy_short(bytes[i] + 4, column->data + offsets[i], length);
         }
-        pf_put_u32(bytes, length);
-        if (length)
-            copy_short(bytes + 4, column->data + column->offsets[i], length);
-        ret_hashes[i] = XXH3_64bits(bytes, (size_t)length + 4);
+        for (uint64_t i = 0; i < count; i++) {
+            size_t size = (size_t)(offsets[i + 1] - offsets[i]) + 4;
+            ret_hashes[first + i] = size <= ROOM ? XXH3_64bits(bytes[i], size) : hash_leaves(only, 1, first + i);
+        }
     }
     return true;
 }

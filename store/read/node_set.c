@@ -1,22 +1,32 @@
 #include "store/read/node_set.h"
+#include "platform/bytes.h"
 #include "platform/memory.h"
 #include "store/fragment/key.h"
 #include <stdlib.h>
 
-#define BYTES_MAX (UINT64_C(1) << 30)
+#define BYTES_MAX (UINT64_C(1) << 30) /* so node numbers fit their slots */
 
-static bool holds(const st_node_set *set, uint32_t number, const st_node_key *key)
+/* Of 4 bytes or more. memcmp reads 32 at once, which reach into cache lines that were not prefetched. */
+static bool same_bytes(const uint8_t *a, const uint8_t *b, size_t length)
 {
-    if (key->count > 1 || !key->members[0]->offsets)
-        return st_key_equal(set->keys.columns, number, key->members, key->row, key->count);
-    st_datum a = st_column_datum(set->keys.views, number), b = st_column_datum(key->members[0], key->row);
-    return a.length == b.length && memcmp(a.bytes, b.bytes, a.length) == 0;
+    uint32_t differs = pf_get_u32(a + length - 4) ^ pf_get_u32(b + length - 4);
+    for (size_t at = 0; at + 4 < length; at += 4)
+        differs |= pf_get_u32(a + at) ^ pf_get_u32(b + at);
+    return differs == 0;
+}
+
+static bool holds(const st_node_set *set, const st_node_slot *slot, const st_node_key *key)
+{
+    if (!slot->length)
+        return st_key_equal(set->keys.columns, slot->after - 1u, key->members, key->row, key->count);
+    st_datum text = st_column_datum(key->members[0], key->row);
+    return text.length == slot->length && same_bytes(set->keys.views->data + slot->text, text.bytes, text.length);
 }
 
 uint32_t st_node_set_find(const st_node_set *set, const st_node_key *key, uint64_t hash)
 {
     for (uint64_t at = hash; set->room && set->slots[at &= set->room - 1].after; at++)
-        if (set->slots[at].hash == hash && (set->exact || holds(set, set->slots[at].after - 1, key)))
+        if (set->slots[at].hash == hash && (set->exact || holds(set, &set->slots[at], key)))
             return set->slots[at].after - 1;
     return ST_NO_NODE;
 }
@@ -31,7 +41,7 @@ void st_node_set_prefetch(const st_node_set *set, const uint64_t *hashes, uint32
         while (set->slots[at &= set->room - 1].after && set->slots[at].hash != hashes[i])
             at++;
         const st_node_slot *slot = &set->slots[at];
-        __builtin_prefetch(texts->offsets + slot->after);
+        __builtin_prefetch(texts->offsets + (slot->length ? 0 : slot->after));
         __builtin_prefetch(texts->data + slot->text);
     }
 }
@@ -87,7 +97,9 @@ sluice_status st_node_set_add(st_node_set *set, const st_node_key *key, st_reach
         st_builder_view(keys->builders[i], &keys->views[i]);
     }
     set->nodes[set->count++] = node;
-    put(set->slots, set->room, (st_node_slot){node.hash, set->count, text});
+    uint64_t length = keys->count == 1 && keys->views->offsets ? keys->builders[0]->data_length - text : 0;
+    put(set->slots, set->room,
+        (st_node_slot){node.hash, set->count & 0x3FFFFFFu, (length >= 4 && length < 64 ? length : 0) & 63u, text});
     return SLUICE_OK;
 }
 

@@ -18,8 +18,9 @@ typedef struct st_reached {
 
 typedef struct st_node_slot {
     uint64_t hash;
-    uint32_t after; /* the node's number + 1; 0: free */
-    uint32_t text;  /* where the text of its first member starts, to prefetch it */
+    uint32_t after : 26; /* the node's number + 1; 0: free */
+    uint32_t length : 6; /* of a key of one short text, which is then compared without its offsets; else 0 */
+    uint32_t text;       /* where the text of its first member starts */
 } st_node_slot;
 
 typedef struct st_node_set {

@@ -180,13 +180,16 @@ static sluice_status scan_block(search *search_, const edge_table *table, const 
     uint64_t all[2][BLOCK] = {0}, chosen[2][2 * BLOCK]; /* hashes of both ends: by row, and by candidate */
     uint32_t candidates[2 * BLOCK] = {0}, count = 0;    /* 2 * row + the end that may be in the frontier */
     int low = !table->leaves[0], high = table->leaves[1];
-    for (int side = low; side <= high; side++)
+    uint8_t passes[2][BLOCK] = {0};
+    for (int side = low; side <= high; side++) {
+        const uint64_t *bits = table->at[side]->bits, mask = table->at[side]->mask;
         hash_block(&ends[side], first, rows, all[side]);
+        for (uint32_t i = 0; i < rows; i++) /* by itself, so that no cache miss waits for another */
+            passes[side][i] = bits[(all[side][i] & mask) / 64] >> all[side][i] % 64 & 1;
+    }
     for (uint32_t i = low; i < 2 * rows; i += 1 + (low == high)) {
-        const reached *at = table->at[i % 2];
-        uint64_t hash = all[i % 2][i / 2];
         candidates[count] = i;
-        count += (uint32_t)(at->bits[(hash & at->mask) / 64] >> hash % 64 & 1);
+        count += passes[i % 2][i / 2];
     }
     for (int side = 0; side < 2; side++) {
         const st_column *end = &ends[side];
