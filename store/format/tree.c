@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define BLOCK_BYTES 16384u
+#define FEW_MEMBERS 16u  /* whose names are compared in pairs */
 #define FIRST_BYTES 960u /* a mutation record, in a size that allocators cache */
 
 typedef struct block {
@@ -120,7 +121,17 @@ static sluice_status check_names(const st_node *object, bool *ret_twice, uint64_
     *ret_twice = false;
     if (object->kind != ST_NODE_OBJECT || object->count < 2)
         return SLUICE_OK;
-    const st_node *few[16], **members = object->count <= 16 ? few : malloc(object->count * sizeof(*members));
+    for (const st_node *member = object->first->next; object->count <= FEW_MEMBERS; member = member->next) {
+        if (!member)
+            return SLUICE_OK;
+        for (const st_node *earlier = object->first; earlier != member; earlier = earlier->next)
+            if (earlier->name_length == member->name_length && compare_names(&earlier, &member) == 0) {
+                *ret_line = member->line;
+                *ret_twice = true;
+                return SLUICE_OK;
+            }
+    }
+    const st_node **members = malloc(object->count * sizeof(*members));
     if (!members)
         return pf_fail_memory(err);
     uint32_t count = 0;
@@ -135,8 +146,7 @@ static sluice_status check_names(const st_node *object, bool *ret_twice, uint64_
             *ret_line = line;
         *ret_twice = true;
     }
-    if (members != few)
-        free(members);
+    free(members);
     return SLUICE_OK;
 }
 
