@@ -10,6 +10,7 @@ typedef struct read_job { /* each worker has its own copy */
     st_reach place; /* of the owner's snapshot */
     wk_executor *executor;
     pf_shared_memory results;
+    uint64_t shown; /* in the owner: work done */
 } read_job;
 
 sluice_status op_pool_workers(const op_call *call, uint64_t amount, uint64_t each, unsigned *ret_workers,
@@ -52,7 +53,7 @@ static sluice_status join(const void *spec, wk_executor *executor, void **ret_co
                           .cancelled = executor->cancelled};
     memcpy(job->call.values, owner->values, sizeof owner->values);
     *ret_context = job;
-    PF_TRY(op_open(&job->call, PF_READ, err));
+    PF_TRY(op_open(&job->call, job->pool->writes ? PF_WRITE : PF_READ, err));
     if (!pf_id_equal(st_graph_id(job->call.graph), st_graph_id(owner->graph)))
         return pf_fail(err, SLUICE_NOT_FOUND, "the graph has moved since it was opened");
     return owner->snapshot ? st_snapshot_open_commit(job->call.graph, &job->place, &job->call.snapshot, err)
@@ -87,17 +88,18 @@ static sluice_status lead(void *context, wk_executor *executor, void *result, sl
 
 static void show_progress(void *context, const wk_progress *progress, int64_t elapsed_ms)
 {
-    const read_job *job = context;
+    read_job *job = context;
     op_work now = job->pool->work;
     (void)elapsed_ms;
-    now.done += progress->rows;
+    job->shown = now.done += progress->rows;
     now.bytes += progress->bytes;
     (void)op_progress(job->owner, &now, NULL); /* the pool itself watches for interrupts */
 }
 
-sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err)
+static sluice_status run_pool(op_call *call, const op_pool *pool, uint64_t memory, sluice_error *err)
 {
-    read_job job = {.pool = pool, .owner = call}, *spec = &job;
+    read_job job = {.pool = pool, .owner = call, .shown = pool->work.done}, *spec = &job;
+    bool interrupted = false;
     const wk_job tasks = {.spec = &spec,
                           .descriptors = pool->descriptors,
                           .descriptor_count = pool->descriptor_count,
@@ -105,18 +107,24 @@ sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err)
                           .close = leave,
                           .task = run_task,
                           .conduct = lead};
-    co_pool_options options = {
-        .stopped_seconds = call->stopped_seconds, .progress_context = &job, .progress = show_progress};
+    co_pool_options options = {.stopped_seconds = call->stopped_seconds,
+                               .interrupted = &interrupted,
+                               .progress_context = &job,
+                               .progress = show_progress};
     if (call->snapshot) {
         const st_view *view = st_snapshot_view(call->snapshot);
         job.place = (st_reach){view->incarnation, view->generation, view->index};
     }
-    PF_TRY(pf_shared_memory_make(pool->tasks * pool->result_size, &job.results, err));
-    sluice_status status =
-        co_memory_run(&tasks, op_number(call, "memory"), pool->workers, &options, pool->results, err);
-    if (status == SLUICE_OK)
-        memcpy(pool->results, job.results.address, pool->tasks * pool->result_size);
+    const size_t bytes = pool->tasks * pool->result_size;
+    PF_TRY(pf_shared_memory_make(bytes + 1, &job.results, err));
+    sluice_status status = co_memory_run(&tasks, memory, pool->workers, &options, &job, err);
+    if (status == SLUICE_OK && bytes > 0)
+        memcpy(pool->results, job.results.address, bytes);
     pf_shared_memory_free(&job.results);
+    if (pool->writes) {
+        call->rows_read = job.shown;
+        status = interrupted ? SLUICE_CANCELLED : status; /* also after the last task: the commit is still to come */
+    }
     if (status == SLUICE_CANCELLED) { /* the pool speaks of a write */
         pf_error_clear(err);
         return pf_fail(err, status, "the operation was cancelled");
@@ -124,4 +132,51 @@ sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err)
     if (status != SLUICE_OK && err)
         err->committed = err->acknowledged = SLUICE_FALSE;
     return status;
+}
+
+sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err)
+{
+    return run_pool(call, pool, op_number(call, "memory"), err);
+}
+
+/* ---- tasks of a write ---- */
+
+static sluice_status run_write_task(const op_task *task, void *fork, sluice_error *err)
+{
+    return ad_run_forked(fork, task->call->graph, task->index, task->watch, err);
+}
+
+/* The owner holds the write's plan. That counts against the limit, and again in each worker that inherits it. */
+static sluice_status count_write_workers(void *owner, uint64_t work, uint64_t worker_work, unsigned *ret_workers,
+                                         uint64_t *ret_memory, sluice_error *err)
+{
+    const op_call *call = owner;
+    const uint64_t limit = op_number(call, "memory");
+    PF_TRY(op_pool_workers(call, work, worker_work, ret_workers, err));
+    const uint64_t own = limit > 0 && *ret_workers > 1 ? pf_memory_of(pf_pid()) : 0;
+    for (*ret_memory = limit; own > 0 && *ret_workers > 1; --*ret_workers) {
+        const uint64_t inherited = own * (*ret_workers + 1);
+        *ret_memory = inherited < limit ? limit - inherited : 0;
+        if (co_memory_workers(*ret_memory) >= *ret_workers)
+            break;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status run_write_tasks(void *owner, unsigned workers, uint64_t memory, uint32_t count, ad_fork *fork,
+                                     sluice_error *err)
+{
+    op_call *call = owner;
+    const op_pool pool = {.run = run_write_task,
+                          .context = fork,
+                          .tasks = count,
+                          .workers = workers,
+                          .writes = true,
+                          .work = {.unit = "rows", .done = call->rows_read}};
+    return run_pool(call, &pool, memory, err);
+}
+
+ad_pool op_write_pool(op_call *call)
+{
+    return (ad_pool){count_write_workers, run_write_tasks, call};
 }

@@ -1,5 +1,5 @@
 /*
- * Reads that run as independent tasks in a pool of workers (coord/pool/pool.h).
+ * Reads, and steps of a write, that run as independent tasks in a pool of workers (coord/pool/pool.h).
  *
  * Workers inherit the caller's memory but not its handles, so each opens the graph and the call's snapshot again. The
  * task of a dead worker runs again, and must not depend on what an earlier try left behind.
@@ -7,6 +7,7 @@
 #ifndef OPS_POOL_H
 #define OPS_POOL_H
 
+#include "adapters/common/tasks.h"
 #include "ops/operation.h"
 
 #define OP_READ_WORKERS_MAX 16u
@@ -27,8 +28,9 @@ typedef struct op_pool {
     void *context;
     uint32_t tasks;
     unsigned workers;
-    void *results; /* gets those of all tasks */
-    size_t result_size;
+    bool writes;            /* workers open the graph for writing */
+    void *results;          /* gets those of all tasks */
+    size_t result_size;     /* may be 0 */
     op_work work;           /* the unit and total of what the watches count */
     const int *descriptors; /* that the tasks use */
     uint32_t descriptor_count;
@@ -38,5 +40,7 @@ typedef struct op_pool {
 sluice_status op_pool_workers(const op_call *call, uint64_t amount, uint64_t each, unsigned *ret_workers,
                               sluice_error *err);
 sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err);
+/* For the tasks of a mutation or merge, whose graph is call->graph. */
+ad_pool op_write_pool(op_call *call);
 
 #endif

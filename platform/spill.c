@@ -19,10 +19,17 @@ static struct spilled {
 } blocks[BLOCKS_MAX];
 unsigned pf_spilled_blocks;
 static bool spills;
+static size_t heap_block_max;
 
 void pf_spill_allow(bool allowed)
 {
     spills = allowed;
+    heap_block_max = SIZE_MAX;
+}
+
+void pf_spill_above(size_t bytes)
+{
+    heap_block_max = bytes;
 }
 
 /* Asks the kernel, which enforces the bound. */
@@ -33,6 +40,8 @@ static bool heap_has_room(size_t bytes)
     if (getenv("SLUICE_TEST_BULK"))
         return false;
 #endif
+    if (bytes > heap_block_max)
+        return false;
     void *probe = mmap(NULL, wanted, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     return probe != MAP_FAILED && munmap(probe, wanted) == 0;
 }

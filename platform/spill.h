@@ -4,7 +4,7 @@
  * random. Callers use malloc and free as always.
  *
  * Together they must fit into the process's disk allowance (allowance.h).
- * Only a process of one thread that does not fork may allow it.
+ * Only a process of one thread may allow it. A forked child shares the blocks that it inherits, and must not write to them.
  */
 #ifndef PLATFORM_SPILL_H
 #define PLATFORM_SPILL_H
@@ -17,6 +17,9 @@
 #define PF_SPILL_HINT "increase --memory, or make room for temporary files in TMPDIR (default /var/tmp)"
 
 void pf_spill_allow(bool allowed); /* blocks that have spilled stay valid in any case */
+/* Until the next pf_spill_allow, blocks above this size spill even if the heap has room. For a process that is going to
+ * fork: a block of the heap counts again in each child. */
+void pf_spill_above(size_t bytes);
 
 /* For allocation.c. */
 extern unsigned pf_spilled_blocks;

@@ -125,6 +125,7 @@ static sluice_status dismiss(co_supervisor *supervisor, sluice_error *err)
         if (event.kind == PF_EVENT_CHILD)
             PF_TRY(co_seats_reap(supervisor, event.tag, err));
     }
+    supervisor->interrupts += event.kind == PF_EVENT_INTERRUPT;
     return SLUICE_OK;
 }
 
@@ -241,6 +242,8 @@ sluice_status co_pool_run(const wk_job *job, const co_pool_options *options, voi
         doubt_outcome(supervisor, err);
     if (options->peak)
         *options->peak = supervisor->memory_peak;
+    if (options->interrupted)
+        *options->interrupted = supervisor->interrupts > 0;
 done:
     pf_death_pipe_close(&supervisor->pipe);
     pf_watch_close(supervisor->watch);

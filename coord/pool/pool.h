@@ -15,6 +15,7 @@ typedef struct co_pool_options {
     unsigned stopped_seconds; /* a worker that stands still (SIGSTOP) for longer is killed; 0: never */
     uint64_t *peak;           /* gets the most that all processes together were seen to have; NULL allowed */
     bool *check_log;          /* set if the outcome is unknown and all workers have exited; NULL allowed */
+    bool *interrupted;        /* set if a signal came, whatever the outcome; NULL allowed */
     void *progress_context;
     void (*progress)(void *context, const wk_progress *progress,
                      int64_t elapsed_ms); /* about 5 times a second; NULL: none */

@@ -65,8 +65,7 @@ static sluice_status run_share(const op_task *task, void *job, sluice_error *err
 static sluice_status run_pool(void *call, co_backup_job *job, uint64_t bytes, const co_backup_report *so_far,
                               bool *ret_ran, sluice_error *err)
 {
-    char unused[OP_READ_WORKERS_MAX];
-    op_pool pool = {.run = run_share, .context = job, .results = unused, .result_size = 1, .work = work_of(so_far)};
+    op_pool pool = {.run = run_share, .context = job, .work = work_of(so_far)};
     PF_TRY(op_pool_workers(call, bytes, WORKER_BYTES, &pool.workers, err));
     pool.tasks = pool.workers;
     *ret_ran = pool.workers > 1;
