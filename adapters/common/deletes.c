@@ -70,11 +70,21 @@ static int by_value(const void *a, const void *b)
     return (*left > *right) - (*left < *right);
 }
 
+void ad_sort_hashes(st_change *set)
+{
+    uint64_t distinct = 0;
+    if (set->hash_count > 1)
+        qsort(set->hashes, set->hash_count, sizeof *set->hashes, by_value);
+    for (uint64_t i = 0; i < set->hash_count; i++)
+        if (i == 0 || set->hashes[i] != set->hashes[distinct - 1])
+            set->hashes[distinct++] = set->hashes[i];
+    set->hash_count = distinct;
+}
+
 static sluice_status list_hashes(st_table_reader *reader, const st_row_set *places, st_run_use use, st_change *set,
                                  sluice_error *err)
 {
     uint32_t columns[ST_RUN_COLUMNS_MAX];
-    uint64_t distinct = 0;
     if (set->whole)
         return SLUICE_OK;
     if (!(set->hashes = malloc(st_row_set_count(places) * sizeof *set->hashes)))
@@ -92,11 +102,7 @@ static sluice_status list_hashes(st_table_reader *reader, const st_row_set *plac
         free(set->hashes);
         return status;
     }
-    qsort(set->hashes, set->hash_count, sizeof *set->hashes, by_value);
-    for (uint64_t i = 0; i < set->hash_count; i++)
-        if (i == 0 || set->hashes[i] != set->hashes[distinct - 1])
-            set->hashes[distinct++] = set->hashes[i];
-    set->hash_count = distinct;
+    ad_sort_hashes(set);
     return SLUICE_OK;
 }
 

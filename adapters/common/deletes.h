@@ -15,6 +15,8 @@ sluice_status ad_row_places(st_table_reader *reader, uint32_t first, const st_ro
 /* Makes the edit delete these ids. Many are staged as deletions/<name>, which is synced with its directory. */
 sluice_status ad_edit_delete(pf_volume *volume, const char *name, const st_row_set *ids, st_edit *edit,
                              sluice_error *err);
+/* Sorts the hashes of a set, and removes repeated ones. */
+void ad_sort_hashes(st_change *set);
 /* Adds `set` to the write's changes, with the hashes that these rows have under `use` unless it is whole. */
 sluice_status ad_declare_change(co_write *write, st_table_reader *reader, const st_row_set *places, st_run_use use,
                                 st_change set, sluice_error *err);

@@ -1,11 +1,10 @@
 /*
- * The job of a mutation: one process, one plan at a time (adapters/mutate/mutate.h).
+ * The job of a mutation: one plan at a time (adapters/mutate/mutate.h).
  */
+#include "adapters/mutate/mutate_bulk.h"
 #include "adapters/mutate/mutate_input.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
-#include "platform/user_file.h"
-#include "platform/watch.h"
 #include "store/format/json.h"
 #include <string.h>
 
@@ -42,40 +41,72 @@ static sluice_status judge(const mut_input *input, sluice_error *err)
     return mut_failed(job) ? wk_fault_fail(&job->fault, display_name(input->options), err) : SLUICE_OK;
 }
 
+static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err)
+{
+    mut_model_free(job);
+    job->write = write;
+    job->graph = write->graph;
+    job->schema = st_snapshot_view(write->base)->schema;
+    return mut_model_make(job, st_snapshot_view(write->base)->schema, err);
+}
+
+static sluice_status plan_in_one_model(mut_job *job, sluice_error *err)
+{
+    for (uint32_t record = 1; record <= job->text->count && !mut_failed(job) && !mut_is_outgrown(job); record++) {
+        PF_TRY(mut_apply(job, record, err));
+        if (record % ST_WATCH_ROWS == 0)
+            PF_TRY(st_watch_step(job->watch, ST_WATCH_ROWS, err));
+    }
+    if (!mut_failed(job) && !mut_is_outgrown(job))
+        PF_TRY(mut_check(job, err));
+    if (mut_failed(job) || mut_is_outgrown(job) || job->write->request->dry_run)
+        return SLUICE_OK;
+    PF_TRY(mut_add_edits(job, err));
+    return job->write->delta.edit_count > 0 ? mut_add_sets(job, err) : SLUICE_OK;
+}
+
 sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
 {
     mut_input *input = context;
     mut_job *job = &input->job;
     st_commit *commit = &write->delta.commit;
-    mut_model_free(job);
-    job->write = write;
-    job->graph = write->graph;
-    job->schema = st_snapshot_view(write->base)->schema;
-    PF_TRY(mut_model_make(job, st_snapshot_view(write->base)->schema, err));
-    PF_TRY(mut_apply(input, err));
+    job->text = &input->text;
+    if (!input->text.lines)
+        PF_TRY(mut_split(&input->text, err));
+    PF_TRY(begin_plan(job, write, err));
+    if (input->text.count > CO_MUTATE_RECORDS_MAX)
+        mut_fault(job, input->text.count, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations",
+                  CO_MUTATE_RECORDS_MAX);
     PF_TRY(judge(input, err));
-    PF_TRY(mut_check(job, err));
+    bool large = mut_is_large(&input->text);
+    if (!large)
+        PF_TRY(plan_in_one_model(job, err));
+    if (large || mut_is_outgrown(job)) {
+        PF_TRY(begin_plan(job, write, err));
+        PF_TRY(mut_plan_in_batches(job, &input->options->pool, err));
+    }
     PF_TRY(judge(input, err));
     commit->inserted = job->inserted;
     commit->updated = job->updated;
     commit->deleted = job->deleted;
-    if (write->request->dry_run) /* nothing is staged for it */
-        return SLUICE_OK;
-    PF_TRY(mut_add_edits(job, err));
-    if (write->delta.edit_count == 0)
-        return SLUICE_OK;
-    PF_TRY(mut_add_sets(job, err));
-    return mut_add_gates(job, err);
+    return write->delta.edit_count > 0 ? mut_add_gates(job, err) : SLUICE_OK;
+}
+
+void mut_input_free(mut_input *input)
+{
+    mut_model_free(&input->job);
+    free(input->text.lines);
 }
 
 sluice_status mut_plan_text(co_write *write, sluice_error *err)
 {
     const co_mutate_options options = {0};
-    mut_input input = {.options = &options, .text = write->request->text, .length = write->request->text_length};
+    mut_input input = {.options = &options,
+                       .text = {.bytes = write->request->text, .length = write->request->text_length}};
     sluice_status status = mut_plan(&input, write, err);
     if (status == SLUICE_OK && input.job.skipped > 0)
         status = pf_fail(err, SLUICE_USAGE, "a receipt cannot report skipped records");
-    mut_model_free(&input.job);
+    mut_input_free(&input);
     return status;
 }
 
@@ -98,8 +129,9 @@ sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, 
                              size_t length, co_mutate_result *ret_result, sluice_error *err)
 {
     observers all = {executor, options->watch};
-    mut_input input = {
-        .job = {.graph = graph, .watch = {observe, &all}}, .options = options, .text = text, .length = length};
+    mut_input input = {.job = {.graph = graph, .watch = {observe, &all}},
+                       .options = options,
+                       .text = {.bytes = text, .length = length}};
     co_request request = {.branch = options->branch ? options->branch : "main",
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),
@@ -123,51 +155,6 @@ sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, 
                                          .deleted = own ? input.job.deleted : receipt.deleted,
                                          .skipped = input.job.skipped};
     }
-    mut_model_free(&input.job);
-    return status;
-}
-
-/* ---- as a command ---- */
-
-static bool is_interrupted(void *context)
-{
-    bool *interrupted = ((void **)context)[1];
-    pf_event event = {0};
-    if (!*interrupted && pf_watch_next(((void **)context)[0], PF_AT_ONCE, &event, NULL) == SLUICE_OK)
-        *interrupted = event.kind == PF_EVENT_INTERRUPT;
-    return *interrupted;
-}
-
-static sluice_status run_here(const co_mutate_options *options, const char *text, size_t length,
-                              co_mutate_result *ret_result, sluice_error *err)
-{
-    st_graph *graph = NULL;
-    pf_watch *watch = NULL;
-    bool interrupted = false;
-    sluice_status status;
-    pf_hold_interrupts(); /* reading could be interrupted; from here on an interrupt is asked for between steps */
-    PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
-    PF_GOTO(status, done, pf_watch_open(&watch, err));
-    void *context[2] = {watch, &interrupted};
-    wk_executor executor = {.context = context, .workers = 1, .epoch = pf_id_new(), .cancelled = is_interrupted};
-    status = co_mutate_text(graph, options, &executor, text, length, ret_result, err);
-done:
-    pf_watch_close(watch);
-    st_graph_close(graph);
-    return status;
-}
-
-sluice_status co_mutate(const co_mutate_options *options, co_mutate_result *ret_result, sluice_error *err)
-{
-    pf_buffer read = {0};
-    sluice_status status;
-    if (!options->text)
-        PF_GOTO(status, done, pf_input_read_all(options->path, CO_MUTATE_BYTES_MAX, &read, err));
-    const char *text = options->text ? options->text : read.data ? (const char *)read.data : "";
-    size_t length = options->text ? options->length : read.length;
-    status = options->graph ? co_mutate_text(options->graph, options, options->executor, text, length, ret_result, err)
-                            : run_here(options, text, length, ret_result, err);
-done:
-    pf_buffer_free(&read);
+    mut_input_free(&input);
     return status;
 }

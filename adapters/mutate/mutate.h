@@ -8,26 +8,21 @@
 #ifndef ADAPTERS_MUTATE_MUTATE_H
 #define ADAPTERS_MUTATE_MUTATE_H
 
-#include "coord/write.h"
-#include "store/read/watch.h"
+#include "adapters/common/tasks.h"
 
 #define CO_MUTATE_BYTES_MAX   (UINT64_C(1) << 30)
 #define CO_MUTATE_RECORDS_MAX 1000000u
 
 typedef struct co_mutate_options {
-    const char *graph_path;
     const char *branch; /* NULL: main */
-    const char *path;   /* of the file; "-": standard input. For messages, too */
+    const char *path;   /* of the text, for messages; "-": standard input */
     bool dry_run;
     pf_id operation; /* nil: none given */
     pf_id if_head;
     const char *message;
     const char *actor; /* NULL: "cli" */
-    const char *text;  /* what is in the file, where it is at hand already; NULL: it is read */
-    size_t length;
-    st_graph *graph;       /* open for writing, and kept; NULL: opened by its path */
-    wk_executor *executor; /* with `graph`: whose process this is */
-    st_watch watch;        /* of the rows that it reads or names */
+    st_watch watch;    /* of the records and rows that it reads */
+    ad_pool pool;
 } co_mutate_options;
 
 typedef struct co_mutate_result {
@@ -36,9 +31,7 @@ typedef struct co_mutate_result {
     uint64_t skipped;                    /* records whose "if" did not hold */
 } co_mutate_result;
 
-/* Reads the file and runs it in this process. */
-sluice_status co_mutate(const co_mutate_options *options, co_mutate_result *ret_result, sluice_error *err);
-/* The same on an open graph, with the text at hand. */
+/* `graph` is open for writing. The text is borrowed. */
 sluice_status co_mutate_text(st_graph *graph, const co_mutate_options *options, wk_executor *executor, const char *text,
                              size_t length, co_mutate_result *ret_result, sluice_error *err);
 

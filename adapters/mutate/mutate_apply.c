@@ -5,15 +5,13 @@
  * assertion that does not hold) is the record's fault and ends the file. What is a matter of the net effect is left to
  * the checks behind.
  */
-#include "adapters/mutate/mutate_input.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
-
-#define KEY_ROOM 160
 
 static void missing(mut_job *job, const mut_object *object, bool deletes)
 {
-    char key[KEY_ROOM];
-    mut_key_text(object, key, sizeof key);
+    char key[MUT_KEY_ROOM];
+    mut_key_text(object, key);
     mut_fault(job, job->record, SLUICE_NOT_FOUND, "there is no %s %s", object->type->def->name, key);
     if (deletes)
         mut_hint(job, "there is nothing to delete: remove this line");
@@ -53,7 +51,7 @@ static sluice_status add_end(mut_job *job, mut_object *edge, uint32_t end, const
 static sluice_status insert(mut_job *job, const mut_record *record, sluice_error *err)
 {
     mut_object *object = NULL;
-    char key[KEY_ROOM];
+    char key[MUT_KEY_ROOM];
     if (record->type->key_count > 0) {
         PF_TRY(mut_find(job, record, &object, err));
     } else {
@@ -66,7 +64,7 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
     if (mut_failed(job))
         return SLUICE_OK;
     if (object->exists) {
-        mut_key_text(object, key, sizeof key);
+        mut_key_text(object, key);
         mut_fault(job, job->record, SLUICE_KEY_CONFLICT, "%s %s already exists", object->type->def->name, key);
         mut_hint(job, "\"op\": \"upsert\" updates an existing row");
         return SLUICE_OK;
@@ -148,7 +146,7 @@ static sluice_status assert_record(mut_job *job, const mut_record *record, sluic
 {
     mut_object *object = NULL;
     bool holds = true;
-    char key[KEY_ROOM];
+    char key[MUT_KEY_ROOM];
     PF_TRY(mut_find(job, record, &object, err));
     if (mut_failed(job))
         return SLUICE_OK;
@@ -160,7 +158,7 @@ static sluice_status assert_record(mut_job *job, const mut_record *record, sluic
         return SLUICE_OK;
     if (object->exists != record->absent && holds)
         return SLUICE_OK;
-    mut_key_text(object, key, sizeof key);
+    mut_key_text(object, key);
     mut_fault(job, job->record, SLUICE_WRITE_CONFLICT, "the assertion does not hold: %s %s %s", object->type->def->name,
               key,
               !object->exists  ? "does not exist"
@@ -186,19 +184,14 @@ static sluice_status apply(mut_job *job, const mut_record *record, sluice_error 
     return pf_fail(err, SLUICE_INTERNAL, "unknown op");
 }
 
-sluice_status mut_apply(mut_input *input, sluice_error *err)
+sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err)
 {
-    mut_job *job = &input->job;
-    size_t at = 0;
-    uint64_t line = 0;
-    for (bool any = true; any && !mut_failed(job);) {
-        st_tree *tree = NULL;
-        mut_record record;
-        sluice_status status = mut_record_next(input, &at, &line, &tree, &record, &any, err);
-        if (status == SLUICE_OK && any && !mut_failed(job))
-            status = apply(job, &record, err);
-        st_tree_free(tree);
-        PF_TRY(status);
-    }
-    return SLUICE_OK;
+    st_tree *tree = NULL;
+    mut_record parsed;
+    job->record = record;
+    sluice_status status = mut_record_read(job, &tree, &parsed, err);
+    if (status == SLUICE_OK && !mut_failed(job))
+        status = apply(job, &parsed, err);
+    st_tree_free(tree);
+    return status;
 }

@@ -66,26 +66,35 @@ typedef struct tuples {
     const tuple *asked;
 } tuples;
 
-static bool sets_tuple(const tuples *all, const mut_object *object)
+static bool sets_tuple(const mut_object *object, const st_unique *unique)
 {
     bool sets = object->exists && !object->existed;
-    for (uint32_t i = 0; i < all->unique->count && object->exists && object->existed; i++) {
-        uint32_t column = all->type->ends + all->unique->properties[i];
-        sets = sets || !mut_same(all->type, column, object->values[column], object->base[column]);
+    for (uint32_t i = 0; i < unique->count && object->exists && object->existed; i++) {
+        uint32_t column = object->type->ends + unique->properties[i];
+        sets = sets || !mut_same(object->type, column, object->values[column], object->base[column]);
     }
     return sets;
+}
+
+uint32_t mut_tuple_record(const mut_object *object, const st_unique *unique)
+{
+    uint32_t last = 0;
+    for (uint32_t i = 0; i < unique->count; i++) {
+        uint32_t record = object->records[object->type->ends + unique->properties[i]];
+        last = record > last ? record : last;
+    }
+    return sets_tuple(object, unique) ? last : 0;
 }
 
 /* `values`: as they are now, or in the base. */
 static sluice_status add_tuple(tuples *all, mut_object *object, const uint64_t *values, sluice_error *err)
 {
     tuple *item = &all->items[all->count];
-    *item = (tuple){.object = object, .row = all->count};
+    *item = (tuple){.object = object, .row = all->count, .record = mut_tuple_record(object, all->unique)};
     for (uint32_t i = 0; i < all->unique->count; i++) {
         uint32_t column = all->type->ends + all->unique->properties[i];
         if (mut_is_null(all->type, column, values[column])) /* never collides */
             return SLUICE_OK;
-        item->record = object->records[column] > item->record ? object->records[column] : item->record;
     }
     for (uint32_t i = 0; i < all->unique->count; i++) {
         uint32_t column = all->type->ends + all->unique->properties[i];
@@ -111,15 +120,14 @@ static int by_row(const void *a, const void *b)
     return (left->row_id > right->row_id) - (left->row_id < right->row_id);
 }
 
-static void collide(tuples *all, const tuple *item, const tuple *other)
+void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, uint32_t other)
 {
-    const char *name = all->type->def->properties[all->unique->properties[0]].name;
-    PF_ASSERT(item);
+    const char *name = type->def->properties[unique->properties[0]].name;
     if (other)
-        mut_fault(all->job, item->record, SLUICE_CONSTRAINT_UNIQUE, "column %s: line %llu has the same unique value",
-                  name, (unsigned long long)all->job->lines[other->record]);
+        mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "column %s: line %u has the same unique value", name,
+                  job->text->lines[other].number);
     else
-        mut_fault(all->job, item->record, SLUICE_CONSTRAINT_UNIQUE, "column %s: the unique value is taken", name);
+        mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "column %s: the unique value is taken", name);
 }
 
 /* A row of the base has the tuple: does it keep it? */
@@ -128,14 +136,12 @@ static sluice_status meet(void *context, uint32_t fragment, uint64_t position, b
     tuples *all = context;
     mut_object wanted = {0};
     const mut_object *sought = &wanted, **found = NULL;
-    if (mut_is_detached(all->type, fragment, position))
-        return SLUICE_OK;
     PF_TRY(st_reader_row_id(all->type->reader, fragment, position, &wanted.row_id, err));
     if (all->by_row_count > 0)
         found = bsearch(&sought, all->by_row, all->by_row_count, sizeof(*all->by_row), by_row);
-    if (found && (!(*found)->exists || sets_tuple(all, *found)))
+    if (found && (!(*found)->exists || sets_tuple(*found, all->unique)))
         return SLUICE_OK;
-    collide(all, all->asked, NULL);
+    mut_fault_unique(all->job, all->asked->record, all->type, all->unique, 0);
     *stop = true;
     return SLUICE_OK;
 }
@@ -168,11 +174,14 @@ static sluice_status judge(tuples *all, sluice_error *err)
     hash(all);
     for (uint32_t i = 0; i < all->count; i++)
         PF_TRY(check_length(all, &all->items[i], err));
+    if (all->job->detachments)
+        return SLUICE_OK;
+    qsort(all->by_row, all->by_row_count, sizeof(*all->by_row), by_row);
     qsort(all->items, all->count, sizeof(*all->items), by_hash);
     for (uint32_t i = 0; i < all->count; i++) {
         for (uint32_t k = i; k-- > 0 && all->items[k].hash == all->items[i].hash;)
             if (st_key_equal(all->columns, all->items[k].row, all->columns, all->items[i].row, all->unique->count)) {
-                collide(all, &all->items[i], &all->items[k]);
+                mut_fault_unique(all->job, all->items[i].record, all->type, all->unique, all->items[k].record);
                 break;
             }
         all->asked = &all->items[i];
@@ -212,13 +221,11 @@ static sluice_status check_unique(mut_job *job, mut_type *type, const st_unique 
         mut_object *object = type->objects[i];
         if (object->existed)
             all.by_row[all.by_row_count++] = object;
-        if (sets_tuple(&all, object))
+        if (sets_tuple(object, unique))
             PF_GOTO(status, done, add_tuple(&all, object, object->values, err));
     }
-    if (all.count > 0) {
-        qsort(all.by_row, all.by_row_count, sizeof(*all.by_row), by_row);
+    if (all.count > 0)
         status = judge(&all, err);
-    }
 done:
     end(&all);
     return status;
@@ -232,8 +239,8 @@ sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *un
     PF_GOTO(status, done, begin(&all, err));
     for (uint32_t i = 0; i < type->object_count; i++) {
         mut_object *object = type->objects[i];
-        bool gives_up = object->existed && (!object->exists || sets_tuple(&all, object));
-        if (freed ? gives_up : sets_tuple(&all, object))
+        bool gives_up = object->existed && (!object->exists || sets_tuple(object, unique));
+        if (freed ? gives_up : sets_tuple(object, unique))
             PF_GOTO(status, done, add_tuple(&all, object, freed ? object->base : object->values, err));
     }
     hash(&all);
@@ -252,7 +259,8 @@ done:
 
 sluice_status mut_check(mut_job *job, sluice_error *err)
 {
-    PF_TRY(mut_check_ends(job, err)); /* first: it may meet more objects */
+    if (!job->detachments)
+        PF_TRY(mut_check_ends(job, err)); /* first: it may meet more objects */
     for (uint32_t i = 0; i < job->type_count; i++) {
         mut_type *type = &job->types[i];
         for (uint32_t k = 0; k < type->object_count; k++)
@@ -260,5 +268,5 @@ sluice_status mut_check(mut_job *job, sluice_error *err)
         for (uint32_t u = 0; u < type->def->unique_count && type->object_count > 0; u++)
             PF_TRY(check_unique(job, type, &type->def->uniques[u], err));
     }
-    return mut_settle_detached(job, err);
+    return SLUICE_OK;
 }

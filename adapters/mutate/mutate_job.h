@@ -1,17 +1,20 @@
 /*
- * The inside of mutations: a model of the objects that a file names, in memory, on top of one pinned base.
+ * The inside of mutations: a model of the objects that records name, in memory, on top of one pinned base.
  *
- *   mutate_record.c  one line: what it asks for
+ *   mutate_record.c  the lines of the text, and what one asks for
  *   mutate_model.c   types, keys, objects: found in the base, or new
  *   mutate_value.c   values from JSON, conditions
- *   mutate_apply.c   the records, one after the other
+ *   mutate_apply.c   what a record does
  *   mutate_edges.c   ends, edges of deleted nodes, cardinality
  *   mutate_check.c   the rules, on the net effect
  *   mutate_reads.c   what the commit read and what it changed, for arbitration
  *   mutate_stage.c   its edits: attached to the record, or staged
  *   mutate.c         the plan as a whole, and the job
  *
- * A plan makes its model anew from the text, so nothing of an earlier base is left in it.
+ * A small mutation has one model. A large one has a model for each batch of its records (mutate_bulk.h), which then
+ * leaves every rule that involves a second row to joins on the staged rows.
+ *
+ * A plan makes its models anew from the text, so nothing of an earlier base is left in them.
  */
 #ifndef ADAPTERS_MUTATE_MUTATE_JOB_H
 #define ADAPTERS_MUTATE_MUTATE_JOB_H
@@ -19,14 +22,42 @@
 #include "coord/write.h"
 #include "store/format/tree.h"
 #include "store/fragment/key.h"
-#include "store/read/watch.h"
+#include "store/read/row_cursor.h"
 #include "store/state/layout.h"
 #include "worker/ingest/check.h"
+#include "worker/sink/spool.h"
 
 typedef enum mut_op { MUT_INSERT, MUT_UPSERT, MUT_UPDATE, MUT_DELETE, MUT_ASSERT } mut_op;
 
 typedef struct mut_type mut_type;
 typedef struct mut_object mut_object;
+
+#define MUT_NOT_JOINED (ST_NOWHERE - 1)
+
+typedef struct mut_line {
+    uint32_t offset, length, number;
+    /* Of a large mutation: */
+    uint32_t next;  /* the batch's next record; 0: none */
+    uint64_t place; /* of the only row of the base with the hash of its key; ST_NOWHERE; else MUT_NOT_JOINED */
+} mut_line;
+
+typedef struct mut_text {
+    const char *bytes;
+    size_t length;
+    mut_line *lines; /* of each record, from 1 */
+    uint32_t count;
+} mut_text;
+
+/* The records that detached nodes of one type, in a large mutation. */
+typedef struct mut_detachments {
+    pf_buffer keys;    /* a mut_detachment for each */
+    pf_buffer entries; /* st_run_entry, sorted: the key's hash; the record << 32 | the offset in `keys` */
+} mut_detachments;
+
+typedef struct mut_detachment { /* followed by the key's canonical bytes, so it is not aligned */
+    uint64_t hash;
+    uint32_t record, length;
+} mut_detachment;
 
 typedef struct mut_record { /* one line; nodes are of its tree */
     mut_op op;
@@ -43,8 +74,8 @@ struct mut_object {
     uint64_t hash;                              /* of the key, or of the row id */
     bool existed, exists;                       /* in the base; after the records so far */
     bool replaced;                              /* was deleted in between */
-    bool detached;                              /* deleted because a node of it was */
-    uint64_t row_id;                            /* in the base */
+    bool changed;                               /* net: existed, exists, and some value differs */
+    uint64_t row_id, place;                     /* in the base */
     uint64_t *base;                             /* per column: row of the type's pool; NULL when it did not exist */
     uint64_t *values;                           /* the same, as they are now; NULL: never had any */
     uint32_t *records;                          /* per column: the record that set it; 0: none */
@@ -52,12 +83,12 @@ struct mut_object {
     bool reads_absent, reads_row, reads_object; /* for the read set; `reads_property`: per column */
     bool reads_edges;                           /* of a node: all that hang on it were looked for */
     bool *reads_property;
-    mut_object *ends
-        [2]; /* of an edge that was inserted here; NULL if both are untouched nodes of the base, of a large mutation */
+    uint32_t seen; /* of an edge in a batch: detachments up to this record are applied */
+    /* Not in a batch: */
+    mut_object *ends[2];         /* of an edge that was inserted here */
     mut_object *edges, *next[2]; /* of a node: edges inserted here; of such an edge: the next one of each end */
     uint64_t count;              /* of a node: edges in one direction, while cardinality is checked */
     uint32_t stamp;              /* which check `count` belongs to */
-    bool changed;                /* net: existed, exists, and some value differs */
 };
 
 struct mut_type {
@@ -79,19 +110,13 @@ struct mut_type {
     mut_object **objects; /* all, in the order in which they were met */
     uint32_t object_count, object_room;
     st_table_reader *reader;
-    bool probed;         /* the base was asked about it */
-    pf_buffer detaching; /* of a node type: objects whose edges in the base are still to be deleted */
-    pf_buffer unjoined;  /* of an edge type: inserted objects whose ends are still to be found */
-    st_row_set *loaded;  /* of an edge type: places of the base that have objects */
-    /* Changes that have no objects: */
-    st_row_set *detached;    /* places of edges that were deleted with a node, unless `loaded`; NULL: none */
-    st_row_set *deleted_ids; /* NULL: none */
+    bool probed; /* the base was asked about it */
 };
 
 typedef struct mut_job {
     /* the same for all plans */
     st_graph *graph;
-    uint32_t records;
+    const mut_text *text;
     st_watch watch;
     /* of one plan */
     co_write *write;
@@ -100,25 +125,40 @@ typedef struct mut_job {
     mut_type *types;
     struct mut_chunk *chunks; /* hold the objects; the newest first */
     uint32_t type_count;
-    uint64_t *lines; /* of each record, from 1 */
-    uint32_t line_room;
-    uint32_t record; /* the newest */
+    uint32_t record; /* at hand */
     uint32_t stamp;
     wk_fault fault; /* the least so far */
+    bool fault_is_newest;
     uint64_t inserted, updated, deleted, skipped;
-    uint64_t detached; /* edges of the base that were met for that */
-    uint64_t joined;   /* edges that were inserted */
-    uint64_t staged;   /* numbers of staged names used */
-    bool stages;       /* nothing is attached, because edges were deleted without objects */
+    uint32_t met;    /* edges of the base that were found at deleted nodes */
+    uint64_t staged; /* numbers of staged names used */
+    /* Of a batch: */
+    const mut_detachments *detachments; /* per type; NULL: this is no batch */
+    pf_buffer detached;                 /* its own, as in mut_detachments.keys */
 } mut_job;
 
 /* Notes a fault of a record; the least by record is kept. */
 void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fmt, ...) PF_PRINTF(4, 5);
-void mut_hint(mut_job *job, const char *fmt, ...) PF_PRINTF(2, 3);
+void mut_hint(mut_job *job, const char *fmt, ...) PF_PRINTF(2, 3); /* of the fault noted last */
 static inline bool mut_failed(const mut_job *job)
 {
     return job->fault.present;
 }
+
+#define MUT_MET_MAX 4096u
+/* The model has stopped looking for edges, and the mutation must be planned in batches. */
+static inline bool mut_is_outgrown(const mut_job *job)
+{
+    return job->met > MUT_MET_MAX;
+}
+
+/* ---- mutate_record.c, mutate_apply.c ---- */
+
+/* Sets the text's lines, which the caller frees. It stops one record beyond the limit. */
+sluice_status mut_split(mut_text *text, sluice_error *err);
+/* Parses job->record. The tree is the caller's. What is wrong with the record is a fault. */
+sluice_status mut_record_read(mut_job *job, st_tree **ret_tree, mut_record *ret_record, sluice_error *err);
+sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err);
 
 /* ---- mutate_value.c ---- */
 
@@ -137,7 +177,9 @@ bool mut_same(const mut_type *type, uint32_t column, uint64_t a, uint64_t b); /*
 bool mut_differs(const mut_object *object, uint32_t column);
 bool mut_is_null(const mut_type *type, uint32_t column, uint64_t row);
 /* A key for messages: its values, as JSON. */
-void mut_key_text(const mut_object *object, char *ret_text, size_t room);
+#define MUT_KEY_ROOM 160
+void mut_format_key(const st_column *const *members, uint32_t count, uint64_t row, char ret_text[MUT_KEY_ROOM]);
+void mut_key_text(const mut_object *object, char ret_text[MUT_KEY_ROOM]);
 
 /* ---- mutate_model.c ---- */
 
@@ -154,6 +196,8 @@ static inline bool mut_builder_is_small(const st_column_builder *builder) /* eno
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err);
 mut_type *mut_type_find(mut_job *job, const char *name);
 sluice_status mut_reader(mut_job *job, mut_type *type, st_table_reader **ret_reader, sluice_error *err);
+/* The hash of the key that a record names, unless that is a fault. */
+sluice_status mut_hash_key(mut_job *job, const mut_record *record, uint64_t *ret_hash, sluice_error *err);
 /* The object that a record names; one that is nowhere is made, not existing. */
 sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_object, sluice_error *err);
 /* One without a key, to be inserted. */
@@ -164,27 +208,34 @@ sluice_status mut_of_row(mut_job *job, mut_type *type, uint32_t fragment, uint64
 /* The node that row `row` of an end's column names. */
 sluice_status mut_of_end(mut_job *job, mut_type *node, const st_column *column, uint64_t row, mut_object **ret_object,
                          sluice_error *err);
-/* Might an object have a key of this hash? */
-bool mut_may_know(const mut_type *type, uint64_t hash);
 /* The node's key as an end's column has it: row object->key of it. `members` is room for what it points to. */
 void mut_end_view(const mut_type *node, st_column *members, st_column *ret_column);
 void mut_key_views(const mut_type *type, st_column *storage, const st_column **ret_key);
 
 /* ---- mutate_edges.c, mutate_check.c ---- */
 
-/* An edge that is being inserted: finds its ends and joins them, now or when that is needed. */
+static inline mut_type *mut_end_type(const mut_job *job, const mut_type *edge, uint32_t end)
+{
+    return &job->types[end == 0 ? edge->def->from : edge->def->to];
+}
+/* An edge that is being inserted: finds its ends and joins them. */
 sluice_status mut_join_ends(mut_job *job, mut_object *edge, sluice_error *err);
-/* Deletes the edges of a node. */
+/* Deletes the edges of a node; a batch only notes that. */
 sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err);
-/* Completes the deletions that mut_detach has put off. Call it before an edge of the base is looked at. */
-sluice_status mut_detach_now(mut_job *job, sluice_error *err);
-/* Is it an edge of the base that was deleted without an object? */
-bool mut_is_detached(const mut_type *type, uint32_t fragment, uint64_t position);
-/* Counts those, and enters their row ids, once no more objects are made. */
-sluice_status mut_settle_detached(mut_job *job, sluice_error *err);
+/* In a batch: deletes the edge if one of its nodes was detached since it was last seen, and before `record`. */
+void mut_catch_up(mut_job *job, mut_object *edge, uint32_t record);
 sluice_status mut_check_ends(mut_job *job, sluice_error *err);
+/* Counts the net effect, and checks the rules; a batch, those of single rows. */
 sluice_status mut_check(mut_job *job, sluice_error *err);
 
+/* The faults of rules on several rows. `other`: the record with the same tuple; 0: a row of the base has it. */
+void mut_fault_endpoint(mut_job *job, uint32_t record, const mut_type *edge, uint32_t end, const char *key);
+void mut_fault_cardinality(mut_job *job, uint32_t record, const mut_type *edge, uint32_t end, const char *key);
+void mut_fault_attached(mut_job *job, uint32_t record, const mut_type *node, const char *key, const mut_type *edge);
+void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, uint32_t other);
+
+/* The last record that set a member of the tuple; 0 if the object keeps the tuple that it has in the base. */
+uint32_t mut_tuple_record(const mut_object *object, const st_unique *unique);
 /* The hashes of tuples without nulls that objects have come to hold, or (`freed`) have given up. Malloc'd. */
 sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *unique, bool freed, uint64_t **ret_hashes,
                                uint64_t *ret_count, sluice_error *err);
@@ -194,5 +245,12 @@ sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *un
 sluice_status mut_add_sets(mut_job *job, sluice_error *err);
 sluice_status mut_add_gates(mut_job *job, sluice_error *err);
 sluice_status mut_add_edits(mut_job *job, sluice_error *err);
+/* Stages the new and the changed rows of a batch as the adds of `edit`, and the files of mut_order_name. */
+sluice_status mut_stage_batch(mut_job *job, mut_type *type, st_edit *edit, sluice_error *err);
+/* The spool file that has a record for each row of a staged fragment: the one that set a unique tuple, or inserted the
+ * edge (`unique` NULL). */
+void mut_order_name(const st_edit_add *add, const st_unique *unique, char ret_name[WK_SPOOL_NAME]);
+/* Makes a staged edit delete these row ids, syncs the directories of its files, and moves it into the delta. */
+sluice_status mut_put_staged(mut_job *job, st_edit *edit, const st_row_set *gone, sluice_error *err);
 
 #endif

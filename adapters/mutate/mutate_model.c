@@ -8,7 +8,7 @@
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "store/fragment/fragment_format.h"
-#include "store/read/key_pass.h"
+#include "store/fragment/key_set.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -70,11 +70,6 @@ typedef struct mut_model {
 static void clear_objects(mut_type *type)
 {
     free(type->objects);
-    pf_buffer_free(&type->detaching);
-    pf_buffer_free(&type->unjoined);
-    st_row_set_free(type->loaded);
-    st_row_set_free(type->detached);
-    st_row_set_free(type->deleted_ids);
     free(type->slots);
     memset(&type->slots, 0, sizeof *type - offsetof(mut_type, slots));
 }
@@ -183,13 +178,12 @@ void mut_model_free(mut_job *job)
         release_model(job->model);
     for (mut_chunk *chunk; (chunk = job->chunks) != NULL; free(chunk))
         job->chunks = chunk->older;
-    free(job->lines);
+    pf_buffer_free(&job->detached);
     job->model = NULL;
     job->types = NULL;
-    job->lines = NULL;
-    job->line_room = job->record = 0;
+    job->record = job->met = 0;
     job->fault = (wk_fault){0};
-    job->inserted = job->updated = job->deleted = job->skipped = job->detached = job->joined = 0;
+    job->inserted = job->updated = job->deleted = job->skipped = 0;
 }
 
 mut_type *mut_type_find(mut_job *job, const char *name)
@@ -257,14 +251,6 @@ static mut_object *look_up(const mut_type *type, uint64_t hash, uint64_t key)
     return NULL;
 }
 
-bool mut_may_know(const mut_type *type, uint64_t hash)
-{
-    for (uint32_t at = (uint32_t)hash; type->slot_count > 0 && type->slots[at & (type->slot_count - 1)]; at++)
-        if (type->slots[at & (type->slot_count - 1)]->hash == hash)
-            return true;
-    return false;
-}
-
 static void put(mut_object **slots, uint32_t slot_count, mut_object *object)
 {
     uint32_t at = (uint32_t)object->hash & (slot_count - 1);
@@ -295,8 +281,6 @@ static sluice_status enter(mut_type *type, mut_object *object, sluice_error *err
 
 static sluice_status make_object(mut_job *job, mut_type *type, mut_object **ret_object, sluice_error *err)
 {
-    if ((type->object_count + 1) % ST_WATCH_ROWS == 0)
-        PF_TRY(st_watch_step(job->watch, ST_WATCH_ROWS, err));
     if (type->object_count == type->object_room) {
         uint32_t room = type->object_room ? type->object_room * 2 : 16;
         mut_object **objects = realloc(type->objects, room * sizeof(mut_object *));
@@ -333,25 +317,19 @@ static sluice_status load_row(mut_job *job, mut_object *object, uint32_t fragmen
     PF_TRY(
         st_table_row(job->write->base, type->def, type->reader, fragment, position, type->pool, &object->row_id, err));
     object->existed = object->exists = true;
-    if (!type->def->edge)
-        return SLUICE_OK;
-    if (mut_is_detached(type, fragment, position)) {
-        object->exists = false;
-        object->replaced = object->detached = object->reads_row = true;
-    }
-    if (!type->loaded)
-        PF_TRY(st_row_set_new(&type->loaded, err));
-    return st_row_set_add(type->loaded, ST_PLACE(fragment, position), err);
+    object->place = ST_PLACE(fragment, position);
+    return SLUICE_OK;
 }
 
-/* The object of the newest key, which stands in the last row of the keys: known, in the base, or nowhere. */
-static sluice_status find_key(mut_job *job, mut_type *type, mut_object **ret_object, sluice_error *err)
+/* The object of the newest key, which stands in the last row of the keys: known, in the base, or nowhere.
+ * `place`: of its row, ST_NOWHERE, or MUT_NOT_JOINED to look it up. */
+static sluice_status find_key(mut_job *job, mut_type *type, uint64_t place, mut_object **ret_object, sluice_error *err)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *columns[ST_RUN_COLUMNS_MAX];
-    uint64_t key = st_builder_length(type->keys[0]) - 1, position = 0;
-    uint32_t fragment = 0;
-    bool found = false;
+    uint64_t key = st_builder_length(type->keys[0]) - 1, position = (uint32_t)place;
+    uint32_t fragment = (uint32_t)(place >> 32);
+    bool found = place != ST_NOWHERE;
     st_table_reader *reader = NULL;
     mut_key_views(type, storage, columns);
     uint64_t hash = st_key_hash_row(columns, type->key_members, key);
@@ -366,7 +344,8 @@ static sluice_status find_key(mut_job *job, mut_type *type, mut_object **ret_obj
     object->hash = hash;
     PF_TRY(enter(type, object, err));
     PF_TRY(mut_reader(job, type, &reader, err));
-    PF_TRY(st_table_find_key(reader, columns, type->key_members, key, &found, &fragment, &position, err));
+    if (place == MUT_NOT_JOINED)
+        PF_TRY(st_table_find_key(reader, columns, type->key_members, key, &found, &fragment, &position, err));
     if (found)
         return load_row(job, object, fragment, position, err);
     for (uint32_t i = 0; i < type->key_count; i++) { /* its key is what it will have */
@@ -380,7 +359,9 @@ static sluice_status find_key(mut_job *job, mut_type *type, mut_object **ret_obj
 sluice_status mut_new(mut_job *job, mut_type *type, mut_object **ret_object, sluice_error *err)
 {
     PF_TRY(mut_type_need(job, type, err));
-    return make_object(job, type, ret_object, err);
+    PF_TRY(make_object(job, type, ret_object, err));
+    (*ret_object)->seen = job->record;
+    return SLUICE_OK;
 }
 
 /* ---- by name ---- */
@@ -424,18 +405,16 @@ static sluice_status add_properties(mut_job *job, const mut_record *record, slui
     return SLUICE_OK;
 }
 
-sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_object, sluice_error *err)
+/* Appends the record's key to the keys of its type, unless it is a fault. */
+static sluice_status add_key(mut_job *job, const mut_record *record, sluice_error *err)
 {
     mut_type *type = record->type;
-    if (type->def->edge)
-        PF_TRY(mut_detach_now(job, err));
     uint64_t before = st_builder_length(type->keys[0]);
     pf_buffer bytes = {0};
     sluice_error error; /* filled by whoever fails */
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *columns[ST_RUN_COLUMNS_MAX];
 
-    *ret_object = NULL;
     if (type->key_count == 0) {
         PF_TRY(add_member(job, type, 0, "_row_id", record->row_id ? record->row_id : record->key, err));
     } else {
@@ -450,18 +429,43 @@ sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_
     if (!mut_failed(job)) {
         uint32_t ends = type->key_count > 0 ? type->ends : 0; /* longer than a node's key they name none */
         mut_key_views(type, storage, columns);
-        sluice_status status = st_key_encode(columns + ends, type->key_members - ends, before, &bytes, &error);
-        pf_buffer_free(&bytes);
-        if (status == SLUICE_RESOURCE_LIMIT)
+        if (st_key_bytes(columns + ends, type->key_members - ends, before, NULL, 0) > ST_KEY_BYTES_MAX) {
+            sluice_status status = st_key_encode(columns + ends, type->key_members - ends, before, &bytes, &error);
+            pf_buffer_free(&bytes);
             mut_fault(job, record->number, status, "%s", error.text);
-        else if (status != SLUICE_OK)
-            return pf_fail_memory(err);
+        }
     }
-    if (mut_failed(job)) {
+    if (mut_failed(job))
         drop_key(type, before);
+    return SLUICE_OK;
+}
+
+sluice_status mut_hash_key(mut_job *job, const mut_record *record, uint64_t *ret_hash, sluice_error *err)
+{
+    st_column storage[ST_RUN_COLUMNS_MAX];
+    const st_column *columns[ST_RUN_COLUMNS_MAX];
+    uint64_t row = st_builder_length(record->type->keys[0]);
+    PF_TRY(add_key(job, record, err));
+    if (mut_failed(job))
         return SLUICE_OK;
-    }
-    return find_key(job, type, ret_object, err);
+    mut_key_views(record->type, storage, columns);
+    *ret_hash = st_key_hash_row(columns, record->type->key_members, row);
+    drop_key(record->type, row);
+    return SLUICE_OK;
+}
+
+sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_object, sluice_error *err)
+{
+    *ret_object = NULL;
+    PF_TRY(add_key(job, record, err));
+    if (mut_failed(job))
+        return SLUICE_OK;
+    /* A batch has read the row that the join has found. */
+    bool joined = job->detachments && job->text->lines[record->number].place != MUT_NOT_JOINED;
+    PF_TRY(find_key(job, record->type, joined ? ST_NOWHERE : MUT_NOT_JOINED, ret_object, err));
+    if (job->detachments && record->type->def->edge)
+        mut_catch_up(job, *ret_object, record->number);
+    return SLUICE_OK;
 }
 
 sluice_status mut_of_end(mut_job *job, mut_type *node, const st_column *column, uint64_t row, mut_object **ret_object,
@@ -470,7 +474,7 @@ sluice_status mut_of_end(mut_job *job, mut_type *node, const st_column *column, 
     PF_TRY(mut_type_need(job, node, err));
     for (uint32_t i = 0; i < node->key_members; i++)
         PF_TRY(st_append_from(node->keys[i], column->type == ST_STRUCT ? &column->children[i] : column, row, err));
-    return find_key(job, node, ret_object, err);
+    return find_key(job, node, MUT_NOT_JOINED, ret_object, err);
 }
 
 /* ---- by row ---- */
@@ -485,7 +489,7 @@ sluice_status mut_of_row(mut_job *job, mut_type *type, uint32_t fragment, uint64
     if (type->key_count == 0) {
         PF_TRY(st_reader_row_id(type->reader, fragment, position, &id, err));
         PF_TRY(st_append_u64(type->keys[0], id, err));
-        return find_key(job, type, ret_object, err);
+        return find_key(job, type, ST_PLACE(fragment, position), ret_object, err);
     }
     PF_TRY(st_table_reader_fragment(type->reader, fragment, &opened, err));
     st_fragment_locate(opened, position, &batch, &row);
@@ -494,5 +498,5 @@ sluice_status mut_of_row(mut_job *job, mut_type *type, uint32_t fragment, uint64
         PF_TRY(st_table_reader_column(type->reader, opened, batch, type->key_columns[i], &column, err));
         PF_TRY(st_append_from(type->keys[i], &column, row, err));
     }
-    return find_key(job, type, ret_object, err);
+    return find_key(job, type, ST_PLACE(fragment, position), ret_object, err);
 }

@@ -41,26 +41,18 @@ static sluice_status push(list *to, uint64_t hash, sluice_error *err)
     return SLUICE_OK;
 }
 
-static int by_value(const void *a, const void *b)
+/* Takes the list over. Those of batches are sorted when they have been put together. */
+static st_change make_set(const mut_job *job, list *from, uint64_t table, st_space space)
 {
-    const uint64_t *left = a, *right = b;
-    return (*left > *right) - (*left < *right);
-}
-
-/* Sorted, each once; takes the list over. */
-static st_change make_set(list *from, uint64_t table, st_space space)
-{
-    st_change set = {.table = table, .space = space};
-    if (from->count > AD_LISTED_MAX) {
-        set.whole = true;
+    st_change set = {.table = table, .space = space, .whole = from->count > AD_LISTED_MAX};
+    if (set.whole) {
         free(from->hashes);
     } else {
-        qsort(from->hashes, from->count, sizeof(*from->hashes), by_value);
-        for (uint64_t i = 0; i < from->count; i++)
-            if (i == 0 || from->hashes[i] != from->hashes[set.hash_count - 1])
-                from->hashes[set.hash_count++] = from->hashes[i];
         set.hashes = from->hashes;
+        set.hash_count = from->count;
     }
+    if (!job->detachments)
+        ad_sort_hashes(&set);
     *from = (list){0};
     return set;
 }
@@ -70,7 +62,7 @@ static sluice_status add_read(mut_job *job, list *from, co_read_kind kind, uint6
 {
     if (from->count == 0)
         return SLUICE_OK;
-    co_read read = {.kind = kind, .set = make_set(from, table, space)};
+    co_read read = {.kind = kind, .set = make_set(job, from, table, space)};
     read.set.property = property;
     read.set.unique = unique;
     sluice_status status = co_read_set_add(&job->write->reads, &read, err);
@@ -89,7 +81,7 @@ static sluice_status add_change(mut_job *job, list *from, uint64_t table, st_spa
     if (!items)
         return pf_fail_memory(err);
     changes->items = items;
-    items[changes->count] = make_set(from, table, space);
+    items[changes->count] = make_set(job, from, table, space);
     items[changes->count].property = property;
     items[changes->count++].unique = unique;
     return SLUICE_OK;
@@ -195,7 +187,7 @@ static sluice_status add_end(mut_job *job, mut_type *type, uint32_t end, sluice_
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < type->object_count && status == SLUICE_OK; i++) {
         const mut_object *edge = type->objects[i], *at = edge->ends[end];
-        if (!at && !is_new_edge(edge)) /* no edge that was inserted here, or was deleted here and came back */
+        if (!at && !is_new_edge(edge) && !(edge->exists && edge->replaced)) /* no record inserted it */
             continue;
         uint64_t hash = at ? at->hash : end_hash(edge, end);
         if (!at || at->existed)
@@ -266,12 +258,9 @@ sluice_status mut_add_sets(mut_job *job, sluice_error *err)
         for (uint32_t c = type->ends; c < type->count && type->object_count > 0; c++)
             PF_TRY(read_picked(job, type, ends_by_property, CO_READ_PROPERTY, ST_SPACE_ROW_UPDATED, c, err));
     }
-    for (mut_type *type = job->types; type < job->types + job->type_count; type++) {
+    for (mut_type *type = job->types; type < job->types + job->type_count; type++)
         if (type->object_count > 0)
             PF_TRY(add_type(job, type, err));
-        if (type->detached)
-            PF_TRY(ad_declare_deletes(job->write, type->reader, type->detached, AD_LISTED_MAX, err));
-    }
     return SLUICE_OK;
 }
 

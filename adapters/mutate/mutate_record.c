@@ -1,7 +1,8 @@
 /*
  * One line of a mutation file: a strict JSON object with the members that its "op" takes.
  */
-#include "adapters/mutate/mutate_input.h"
+#include "adapters/mutate/mutate.h"
+#include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
@@ -243,60 +244,48 @@ static bool understand(reading *r)
            take_flag(r, M_PRESENT, &record->present) && check_shape(r);
 }
 
-static sluice_status note_line(mut_job *job, uint64_t line, sluice_error *err)
+static bool is_blank(const char *text, size_t length)
 {
-    if (job->record + 1 >= job->line_room) {
-        uint32_t room = job->line_room ? job->line_room * 2 : 64;
-        uint64_t *lines = realloc(job->lines, room * sizeof(*lines));
-        if (!lines)
-            return pf_fail_memory(err);
-        job->lines = lines;
-        job->line_room = room;
+    while (length > 0 && (*text == ' ' || *text == '\t' || *text == '\r'))
+        text++, length--;
+    return length == 0;
+}
+
+sluice_status mut_split(mut_text *text, sluice_error *err)
+{
+    size_t room = 0;
+    uint32_t number = 0;
+    if (text->length > UINT32_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a mutation has at most 1 GiB");
+    for (size_t at = 0, length; at < text->length && text->count <= CO_MUTATE_RECORDS_MAX; at += length + 1) {
+        const char *line = text->bytes + at, *end = memchr(line, '\n', text->length - at);
+        length = end ? (size_t)(end - line) : text->length - at;
+        number++;
+        if (is_blank(line, length))
+            continue;
+        if (text->count + 1 >= room) {
+            room = room ? room * 2 : 16;
+            mut_line *lines = realloc(text->lines, room * sizeof *lines);
+            if (!lines)
+                return pf_fail_memory(err);
+            text->lines = lines;
+        }
+        text->lines[++text->count] = (mut_line){(uint32_t)at, (uint32_t)length, number, 0, MUT_NOT_JOINED};
     }
-    job->lines[++job->record] = line;
     return SLUICE_OK;
 }
 
-/* The next line that is not blank. */
-static bool next_line(const mut_input *input, size_t *at, uint64_t *line, const char **ret_text, size_t *ret_length)
+sluice_status mut_record_read(mut_job *job, st_tree **ret_tree, mut_record *ret_record, sluice_error *err)
 {
-    while (*at < input->length) {
-        const char *text = input->text + *at, *end = memchr(text, '\n', input->length - *at);
-        size_t length = end ? (size_t)(end - text) : input->length - *at, used = 0;
-        *at += length + (end != NULL);
-        ++*line;
-        while (used < length && strchr(" \t\r", text[used]) != NULL && text[used] != '\0')
-            used++;
-        if (used < length) {
-            *ret_text = text;
-            *ret_length = length;
-            return true;
-        }
-    }
-    return false;
-}
-
-sluice_status mut_record_next(mut_input *input, size_t *at, uint64_t *line, st_tree **ret_tree, mut_record *ret_record,
-                              bool *ret_any, sluice_error *err)
-{
-    mut_job *job = &input->job;
-    const char *text = NULL, *problem = NULL;
-    size_t length = 0;
+    const mut_line *line = &job->text->lines[job->record];
+    const char *problem = NULL;
     uint64_t within = 0;
     sluice_error parse_error; /* filled by whoever fails */
 
     *ret_tree = NULL;
-    *ret_record = (mut_record){0};
-    *ret_any = next_line(input, at, line, &text, &length);
-    if (!*ret_any)
-        return SLUICE_OK;
-    PF_TRY(note_line(job, *line, err));
-    ret_record->number = job->record;
-    if (job->record > CO_MUTATE_RECORDS_MAX) {
-        mut_fault(job, job->record, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations", CO_MUTATE_RECORDS_MAX);
-        return SLUICE_OK;
-    }
-    sluice_status status = st_tree_parse(text, length, NODES_MAX, ret_tree, &problem, &within, &parse_error);
+    *ret_record = (mut_record){.number = job->record};
+    sluice_status status = st_tree_parse(job->text->bytes + line->offset, line->length, NODES_MAX, ret_tree, &problem,
+                                         &within, &parse_error);
     if (status == SLUICE_INPUT_SYNTAX || status == SLUICE_RESOURCE_LIMIT) {
         mut_fault(job, job->record, status, "%s", problem ? problem : parse_error.text);
         return SLUICE_OK;

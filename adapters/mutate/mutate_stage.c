@@ -7,6 +7,7 @@
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
+#include "adapters/common/tasks.h"
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -25,7 +26,7 @@ typedef struct table_edit {
     mut_type *type;
     mut_object **inserted, **changed; /* by record; by row id */
     uint32_t inserted_count, changed_count;
-    uint64_t *gone; /* row ids, ascending */
+    uint64_t *gone; /* row ids */
     uint32_t gone_count;
     st_edit edit;
 } table_edit;
@@ -52,6 +53,16 @@ static int by_row_id(const void *a, const void *b)
     return (left->row_id > right->row_id) - (left->row_id < right->row_id);
 }
 
+/* Objects are met in order, as a rule. */
+static void sort_objects(mut_object **objects, uint32_t count, int (*compare)(const void *, const void *))
+{
+    uint32_t sorted = 1;
+    while (sorted < count && compare(&objects[sorted - 1], &objects[sorted]) < 0)
+        sorted++;
+    if (sorted < count)
+        qsort(objects, count, sizeof(mut_object *), compare);
+}
+
 static int by_value(const void *a, const void *b)
 {
     const uint64_t *left = a, *right = b;
@@ -76,9 +87,8 @@ static sluice_status gather(table_edit *table, sluice_error *err)
         if (object->changed || (object->existed && !object->exists))
             table->gone[table->gone_count++] = object->row_id;
     }
-    qsort(table->inserted, table->inserted_count, sizeof(mut_object *), by_record);
-    qsort(table->changed, table->changed_count, sizeof(mut_object *), by_row_id);
-    qsort(table->gone, table->gone_count, sizeof(*table->gone), by_value);
+    sort_objects(table->inserted, table->inserted_count, by_record);
+    sort_objects(table->changed, table->changed_count, by_row_id);
     table->edit.table = type->def->table;
     return SLUICE_OK;
 }
@@ -211,24 +221,25 @@ static sluice_status list_gone(table_edit *table, sluice_error *err)
     if (!table->edit.delete_rows)
         return pf_fail_memory(err);
     memcpy(table->edit.delete_rows, table->gone, table->gone_count * sizeof(*table->gone));
+    qsort(table->edit.delete_rows, table->gone_count, sizeof(*table->gone), by_value);
     table->edit.delete_count = table->gone_count;
     return SLUICE_OK;
 }
 
 /* ---- staged ---- */
 
-static void stem_of(const table_edit *table, char ret_stem[64])
+static void stem_of(const mut_job *job, char ret_stem[64])
 {
     char id[PF_ID_TEXT];
-    pf_id_text(&table->job->write->attempt->id, id);
-    (void)snprintf(ret_stem, 64, "%s-m%u", id, (unsigned)table->job->write->plan_number);
+    pf_id_text(&job->write->attempt->id, id);
+    (void)snprintf(ret_stem, 64, "%s-m%u", id, (unsigned)job->write->plan_number);
 }
 
-static sluice_status sync_folder(const table_edit *table, const char *folder, sluice_error *err)
+static sluice_status sync_folder(const mut_job *job, uint64_t table, const char *folder, sluice_error *err)
 {
     char path[64];
-    (void)snprintf(path, sizeof(path), "tables/%" PRIu64 "/%s", table->type->def->table, folder);
-    return pf_sync_dir(st_graph_volume(table->job->graph), path, err);
+    (void)snprintf(path, sizeof(path), "tables/%" PRIu64 "/%s", table, folder);
+    return pf_sync_dir(st_graph_volume(job->graph), path, err);
 }
 
 static sluice_status write_rows(table_edit *table, mut_object *const *objects, uint32_t count, row_columns *columns,
@@ -269,63 +280,111 @@ done:
     return status;
 }
 
-static sluice_status stage_gone(table_edit *table, sluice_error *err)
-{
-    mut_type *type = table->type;
-    char stem[64], name[72];
-    stem_of(table, stem);
-    (void)snprintf(name, sizeof(name), "%s.dead", stem);
-    if (!type->deleted_ids)
-        PF_TRY(st_row_set_new(&type->deleted_ids, err));
-    PF_TRY(st_row_set_add_many(type->deleted_ids, table->gone, table->gone_count, err));
-    return ad_edit_delete(st_graph_volume(table->job->graph), name, type->deleted_ids, &table->edit, err);
-}
-
-static sluice_status stage_all(table_edit *table, sluice_error *err)
+static sluice_status stage_rows(table_edit *table, sluice_error *err)
 {
     st_edit_free(&table->edit);
     table->edit = (st_edit){.table = table->type->def->table, .adds = calloc(2, sizeof(st_edit_add))};
     if (!table->edit.adds)
         return pf_fail_memory(err);
     PF_TRY(stage(table, table->inserted, table->inserted_count, false, err));
-    PF_TRY(stage(table, table->changed, table->changed_count, true, err));
-    if (table->inserted_count + table->changed_count > 0) {
-        PF_TRY(sync_folder(table, "fragments", err));
-        PF_TRY(sync_folder(table, "keys", err));
+    return stage(table, table->changed, table->changed_count, true, err);
+}
+
+sluice_status mut_put_staged(mut_job *job, st_edit *edit, const st_row_set *gone, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(job->graph);
+    char stem[64], name[72];
+    job->write->arms = true;
+    if (edit->add_count > 0) {
+        PF_TRY(sync_folder(job, edit->table, "fragments", err));
+        PF_TRY(sync_folder(job, edit->table, "keys", err));
     }
-    return stage_gone(table, err);
+    stem_of(job, stem);
+    (void)snprintf(name, sizeof(name), "%s.dead", stem);
+    PF_TRY(ad_edit_delete(volume, name, gone, edit, err));
+    return st_delta_add_edit(volume, &job->write->delta, edit, stem, err);
+}
+
+static sluice_status stage_all(table_edit *table, sluice_error *err)
+{
+    st_row_set *gone = NULL;
+    sluice_status status;
+    PF_TRY(stage_rows(table, err));
+    PF_TRY(st_row_set_new(&gone, err));
+    PF_GOTO(status, done, st_row_set_add_many(gone, table->gone, table->gone_count, err));
+    status = mut_put_staged(table->job, &table->edit, gone, err);
+done:
+    st_row_set_free(gone);
+    return status;
+}
+
+/* ---- a batch ---- */
+
+void mut_order_name(const st_edit_add *add, const st_unique *unique, char ret_name[WK_SPOOL_NAME])
+{
+    (void)snprintf(ret_name, WK_SPOOL_NAME, "order-%u-%.32s", unique ? unique->id + 1 : 0,
+                   add->fragment.name + PF_ID_TEXT);
+}
+
+static sluice_status write_orders(const table_edit *table, const st_edit_add *add, sluice_error *err)
+{
+    const st_type_def *def = table->type->def;
+    const wk_spool spool = ad_spool(table->job->write);
+    mut_object *const *objects = add->fragment.explicit_ids ? table->changed : table->inserted;
+    sluice_status status = SLUICE_OK;
+    uint32_t *records = malloc(add->fragment.rows * sizeof *records);
+    if (!records)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < def->unique_count + def->edge && status == SLUICE_OK; i++) {
+        const st_unique *unique = i < def->unique_count ? &def->uniques[i] : NULL;
+        char name[WK_SPOOL_NAME];
+        for (uint64_t row = 0; row < add->fragment.rows; row++)
+            records[row] = unique ? mut_tuple_record(objects[row], unique) : objects[row]->record;
+        mut_order_name(add, unique, name);
+        status = wk_spool_put(&spool, name, records, add->fragment.rows * sizeof *records, NULL, err);
+    }
+    free(records);
+    return status;
+}
+
+sluice_status mut_stage_batch(mut_job *job, mut_type *type, st_edit *edit, sluice_error *err)
+{
+    table_edit table = {.job = job, .type = type};
+    sluice_status status = gather(&table, err);
+    if (status == SLUICE_OK)
+        status = stage_rows(&table, err);
+    for (uint32_t i = 0; i < table.edit.add_count && status == SLUICE_OK; i++)
+        status = write_orders(&table, &table.edit.adds[i], err);
+    *edit = table.edit;
+    table.edit = (st_edit){0};
+    free_table_edit(&table);
+    return status;
 }
 
 /* ---- all tables ---- */
 
-static sluice_status hand_over(table_edit *table, sluice_error *err)
+static sluice_status put_attached(table_edit *table, sluice_error *err)
 {
     char stem[64] = "";
+    PF_TRY(list_gone(table, err));
     if (table->job->write->attempt)
-        stem_of(table, stem);
+        stem_of(table->job, stem);
     return st_delta_add_edit(st_graph_volume(table->job->graph), &table->job->write->delta, &table->edit, stem, err);
 }
 
 static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count, sluice_error *err)
 {
-    bool fits = !job->stages;
+    bool fits = true;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(gather(&tables[i], err));
     for (uint32_t i = 0; i < count && fits; i++)
         PF_TRY(attach_all(&tables[i], &bytes, &fits, err));
     job->write->delta.in_rows = fits && job->write->row_records;
-    if (!fits) {
+    if (!fits)
         PF_TRY(co_write_need_attempt(job->write, err));
-        job->write->arms = true;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        if (fits)
-            PF_TRY(list_gone(&tables[i], err));
-        else
-            PF_TRY(stage_all(&tables[i], err));
-        PF_TRY(hand_over(&tables[i], err));
-    }
+    for (uint32_t i = 0; i < count; i++)
+        PF_TRY(fits ? put_attached(&tables[i], err) : stage_all(&tables[i], err));
     return SLUICE_OK;
 }
 
@@ -334,7 +393,7 @@ static bool has_effect(const mut_type *type)
     for (uint32_t i = 0; i < type->object_count; i++)
         if (type->objects[i]->exists != type->objects[i]->existed || type->objects[i]->changed)
             return true;
-    return st_row_set_count(type->deleted_ids) > 0;
+    return false;
 }
 
 sluice_status mut_add_edits(mut_job *job, sluice_error *err)

@@ -24,13 +24,16 @@ void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fm
     va_end(arguments);
     wk_fault_set(&fault, code, "%s", text);
     fault.record = record;
-    fault.line = job->lines[record];
+    fault.line = job->text->lines[record].number;
+    job->fault_is_newest = wk_fault_before(&fault, &job->fault);
     wk_fault_least(&job->fault, &fault);
 }
 
 void mut_hint(mut_job *job, const char *fmt, ...)
 {
     va_list arguments;
+    if (!job->fault_is_newest)
+        return;
     va_start(arguments, fmt);
     int length = vsnprintf(job->fault.hint, sizeof job->fault.hint, fmt, arguments);
     va_end(arguments);
@@ -148,6 +151,8 @@ bool mut_same(const mut_type *type, uint32_t column, uint64_t a, uint64_t b)
 {
     st_column view;
     const st_column *columns[1] = {&view};
+    if (a == b)
+        return true;
     st_builder_view(type->pool[column], &view);
     return st_key_equal(columns, a, columns, b, 1);
 }
@@ -155,6 +160,8 @@ bool mut_same(const mut_type *type, uint32_t column, uint64_t a, uint64_t b)
 bool mut_differs(const mut_object *object, uint32_t column)
 {
     st_column view;
+    if (object->values[column] == object->base[column])
+        return false;
     st_builder_view(object->type->pool[column], &view);
     return !st_value_same(&view, object->values[column], &view, object->base[column]);
 }
@@ -242,23 +249,27 @@ sluice_status mut_fill(mut_job *job, mut_object *object, sluice_error *err)
 
 /* ---- for messages ---- */
 
-void mut_key_text(const mut_object *object, char *ret_text, size_t room)
+void mut_format_key(const st_column *const *members, uint32_t count, uint64_t row, char ret_text[MUT_KEY_ROOM])
 {
-    const mut_type *type = object->type;
     pf_buffer text = {0};
     sluice_status status = SLUICE_OK;
-    if (!object->named) {
-        (void)snprintf(ret_text, room, "%s", "without a key");
-        return;
-    }
-    for (uint32_t i = 0; i < type->key_members && status == SLUICE_OK; i++) {
-        st_column view;
-        st_builder_view(type->keys[i], &view);
+    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         status = i > 0 ? pf_buffer_append(&text, ",", 1, NULL) : SLUICE_OK;
         if (status == SLUICE_OK)
-            status = st_value_json(&view, object->key, &text, NULL);
+            status = st_value_json(members[i], row, &text, NULL);
     }
-    (void)snprintf(ret_text, room, "%.*s", status == SLUICE_OK ? (int)text.length : 0,
+    (void)snprintf(ret_text, MUT_KEY_ROOM, "%.*s", status == SLUICE_OK ? (int)text.length : 0,
                    text.data ? (const char *)text.data : "");
     pf_buffer_free(&text);
+}
+
+void mut_key_text(const mut_object *object, char ret_text[MUT_KEY_ROOM])
+{
+    st_column storage[ST_RUN_COLUMNS_MAX];
+    const st_column *members[ST_RUN_COLUMNS_MAX];
+    mut_key_views(object->type, storage, members);
+    if (object->named)
+        mut_format_key(members, object->type->key_members, object->key, ret_text);
+    else
+        (void)snprintf(ret_text, MUT_KEY_ROOM, "%s", "without a key");
 }

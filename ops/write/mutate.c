@@ -3,14 +3,18 @@
  */
 #include "ops/write/mutate.h"
 #include "adapters/mutate/mutate_input.h"
-#include "ops/operation.h"
+#include "ops/pool.h"
 #include "platform/spill.h"
+#include "platform/watch.h"
+
+#define HEAP_BLOCK_PART 16u
 
 static const op_field fields[] = {
     {"file", 0, OP_TEXT, "FILE", "the records, as JSON Lines", OP_OPERAND | OP_INPUT},
     {"text", 0, OP_CONTENT, "TEXT", "the records themselves, instead of a file", 0},
     OP_WRITE_BRANCH_FIELD,
     OP_DRY_RUN_FIELD,
+    OP_READ_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     OP_COMMIT_FIELDS,
     {0},
@@ -40,37 +44,42 @@ sluice_status op_mutate_report(op_call *call, sluice_error *err)
     return op_end(call, err);
 }
 
+static sluice_status commit_text(op_call *call, co_mutate_result *ret_result, sluice_error *err)
+{
+    const op_value *text = op_arg(call, "text");
+    if (call->owns_process && !call->hosted) /* only now: reading a terminal or a pipe must stay interruptible */
+        pf_hold_interrupts();
+    wk_executor executor = op_executor(call);
+    PF_TRY(op_open(call, PF_WRITE, err));
+    const co_mutate_options options = {.watch = op_watch_rows(call),
+                                       .pool = op_write_pool(call),
+                                       .actor = call->actor,
+                                       .path = op_given(call, "file") ? op_text(call, "file") : "batch",
+                                       .branch = op_text(call, "branch"),
+                                       .dry_run = op_given(call, "dry-run"),
+                                       .operation = op_arg(call, "op-id")->id,
+                                       .if_head = op_arg(call, "if-head")->id,
+                                       .message = op_text(call, "message")};
+    return co_mutate_text(call->graph, &options, &executor, text->text, text->number, ret_result, err);
+}
+
 static sluice_status run_mutate(op_call *call, sluice_error *err)
 {
     const op_value *text = op_arg(call, "text");
-    const char *file = op_text(call, "file");
-    wk_executor executor = op_executor(call);
     co_mutate_result result = {0};
-    if (!file && !text->given)
-        return pf_fail(err, SLUICE_USAGE, "mutate needs \"file\" or \"text\"");
+    pf_buffer read = {0};
     /* A host gives every job a limit, which a small mutation need not attend to. */
-    bool spills = call->owns_process &&
-                  (call->hosted ? !text->given || text->number >= PF_SPILL_LEAST : op_given(call, "memory"));
+    bool spills = call->owns_process && (!call->hosted || !text->given || text->number >= PF_SPILL_LEAST);
     if (spills) {
-        PF_TRY(op_limit_memory(call, err));
+        PF_TRY(op_limit_memory_if_given(call, err));
         pf_spill_allow(true);
     }
-    if (!call->owns_process) /* co_mutate handles signals when it opens the graph itself */
-        PF_TRY(op_open(call, PF_WRITE, err));
-    co_mutate_options options = {.graph_path = call->path,
-                                 .graph = call->graph,
-                                 .executor = &executor,
-                                 .watch = op_watch_rows(call),
-                                 .actor = call->actor,
-                                 .path = file ? file : "batch",
-                                 .text = text->text,
-                                 .length = text->number,
-                                 .branch = op_text(call, "branch"),
-                                 .dry_run = op_given(call, "dry-run"),
-                                 .operation = op_arg(call, "op-id")->id,
-                                 .if_head = op_arg(call, "if-head")->id,
-                                 .message = op_text(call, "message")};
-    sluice_status status = co_mutate(&options, &result, err);
+    if (spills && !call->hosted && op_given(call, "memory")) /* the text and its index, so that workers fit too */
+        pf_spill_above(op_number(call, "memory") / HEAP_BLOCK_PART);
+    sluice_status status = op_read_content(call, op_text(call, "file"), CO_MUTATE_BYTES_MAX, &read, err);
+    if (status == SLUICE_OK)
+        status = commit_text(call, &result, err);
+    pf_buffer_free(&read);
     if (spills) /* a host's runner outlives the call */
         pf_spill_allow(false);
     PF_TRY(op_hint_at_memory(status, PF_SPILL_HINT, err));

@@ -187,12 +187,71 @@ class BatchJobs(ProgramTest):
             after = self.content(verb)
             for failpoint in "load.before_fragment", "arm.after":
                 words = (verb, "G", operand, "--memory", "256M")
-                said = self.run_program(*words, env={**BULK, "SLUICE_FAILPOINT": failpoint + "=kill"})
+                env = {**BULK, "SLUICE_WORKERS": "1", "SLUICE_FAILPOINT": failpoint + "=kill"}
+                said = self.run_program(*words, env=env)
                 self.assertEqual(said.code, -signal.SIGKILL)
                 self.done("recover", "G")
                 self.assertIn(self.content(), (before, after))
             self.done(*words, env=BULK)
             self.assertTrue(self.content() == after)
+        self.clean()
+
+    def changes(self, rows, value):
+        """A mutation of both types: it updates and inserts nodes and edges, and detaches a node in between."""
+        records = [{"op": "upsert", "node": "N", "key": "k%d" % i, "set": value(i)} for i in range(4, rows)]
+        edge = {"op": "insert", "edge": "E", "to": "k6"}
+        records += [{**edge, "from": "k%d" % i, "set": {"w": i}} for i in range(9, rows)]
+        records.insert(rows + 99, {"op": "delete", "node": "N", "key": "k6", "detach": True})
+        records.append({"op": "insert", "node": "N", "set": {"id": "k6"}})
+        return self.write("m.jsonl", "".join(json.dumps(record) + "\n" for record in records))
+
+    def written(self, words, workers, failpoint=""):
+        """The counts of a write to a copy of G, the rows and files that it leaves, and the failpoints passed."""
+        shutil.rmtree(self.path("W"), ignore_errors=True)
+        shutil.copytree(self.path("G"), self.path("W"))
+        env = {**BULK, "SLUICE_FAILPOINT": failpoint, "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+        said = self.done(words[0], "W", *words[1:], "--json", "--workers", str(workers), env=env).document
+        counts = [said[name] for name in ("inserted", "updated", "deleted")]
+        files = len(list(pathlib.Path(self.path("W")).glob("[ta]*/*/[fk]*/*")))
+        self.assertEqual(os.listdir(self.path("W/attempts")), [])
+        self.clean("W")
+        return (counts, [self.done("scan", "W", name).out for name in "NE"], files), self.read("trace")
+
+    def check_killed_workers(self, *words):
+        expected, trace = self.written(words, 1)
+        self.assertNotIn("worker.", trace)
+        deaths = "worker.after_take=kill@2", "worker.before_done=kill@2", "load.before_fragment=kill@1"
+        for failpoint in (*some(deaths, 2), "load.after_fragment_sync=kill@1"):
+            with self.subTest(failpoint=failpoint):
+                found, trace = self.written(words, 2, failpoint)
+                self.assertIn(" kill", trace)
+                self.assertTrue(found == expected)
+
+    def test_a_mutation_is_the_same_with_workers_even_if_they_are_killed(self):
+        self.fill(600)
+        self.check_killed_workers("mutate", self.changes(900, lambda i: {"u": -i}))
+
+    def test_an_interrupt_cancels_the_workers_of_a_mutation(self):
+        self.fill(600)
+        files = sorted(pathlib.Path(self.path("G/tables")).glob("*/*/*"))
+        words = ("mutate", "G", self.changes(900, lambda i: {"u": -i}), "--workers", "2", "--json")
+        process = self.start(*words, env={**BULK, "SLUICE_FAILPOINT": "load.after_fragment_sync=stop@1"})
+        stopped = self.stopped_worker(process)
+        self.interrupt(process)
+        os.kill(stopped, signal.SIGCONT)
+        said = self.finish(process)
+        self.assertEqual((said.error["code"], said.error["committed"]), ("CANCELLED", False))
+        self.assertEqual(sorted(pathlib.Path(self.path("G/tables")).glob("*/*/*")), files)
+
+    def test_one_record_that_meets_many_edges_is_planned_in_batches(self):
+        self.fill(6000)
+        delete = {"op": "delete", "node": "N", "key": "k0"}
+        before = int(self.done("count", "G", "E").out)
+        said = self.refused(4, "mutate", "G", self.write("m.jsonl", delete))
+        self.assertIn('m.jsonl:1: N "k0" still has edges of type E', said.err)
+        said = self.done("mutate", "G", self.write("m.jsonl", {**delete, "detach": True}), "--json")
+        self.assertEqual((said.document["deleted"], self.done("count", "G", "E").out), (before + 1, "0\n"))
+        self.assertGreater(before, 4096)
         self.clean()
 
     def test_an_interrupted_merge_says_so_and_leaves_nothing(self):

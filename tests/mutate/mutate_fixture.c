@@ -59,8 +59,9 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
 void mutate_run(st_graph *graph, mutate_try *try_)
 {
     co_mutate_options options = {.path = "m.jsonl"};
-    hooked hook = {.input = {.job.graph = graph, .options = &options, .text = try_->text, .length = strlen(try_->text)},
-                   .try_ = try_};
+    hooked hook = {
+        .input = {.job.graph = graph, .options = &options, .text = {.bytes = try_->text, .length = strlen(try_->text)}},
+        .try_ = try_};
     wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
     const co_adapter adapter = test_adapter(&ad_mutate, NULL, plan);
     co_request request = {.branch = "main", .operation = try_->operation};
@@ -82,7 +83,7 @@ void mutate_run(st_graph *graph, mutate_try *try_)
                                       .updated = hook.input.job.updated,
                                       .deleted = hook.input.job.deleted,
                                       .skipped = hook.input.job.skipped};
-    mut_model_free(&hook.input.job);
+    mut_input_free(&hook.input);
 }
 
 co_mutate_result mutate_text(st_graph *graph, const char *text)

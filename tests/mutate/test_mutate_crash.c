@@ -212,6 +212,15 @@ static void so_is_the_detaching_of_a_node(void **state)
     run_scene(&scenes[4]);
 }
 
+static void so_is_one_in_batches(void **state)
+{
+    (void)state;
+    assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1), 0);
+    run_scene(&scenes[0]);
+    run_scene(&scenes[3]);
+    assert_int_equal(unsetenv("SLUICE_TEST_BULK"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +228,7 @@ int main(void)
         cmocka_unit_test(so_is_one_that_folds),
         cmocka_unit_test(so_is_one_that_is_staged_and_armed),
         cmocka_unit_test(so_is_the_detaching_of_a_node),
+        cmocka_unit_test(so_is_one_in_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

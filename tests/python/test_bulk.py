@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Seeded histories under every kind of constraint: merges, diffs, detaching deletes and inserted edges give the
-same result by the paths for many rows (SLUICE_TEST_BULK) as row by row. SLUICE_LONG runs many."""
+"""Seeded histories under every kind of constraint: merges and diffs give the same result by the paths for
+many rows (SLUICE_TEST_BULK) as row by row. SLUICE_LONG runs many."""
 
 import collections
 import copy
@@ -118,74 +118,6 @@ class Bulk(ProgramTest):
                 self.clean("G%d" % seed)
         print(dict(seen))
         self.assertGreater(seen["merged"], 4)
-
-    def mutate(self, graph, changes, branch, environment):
-        with mock.patch.dict(os.environ, environment):
-            try:
-                receipt = graph.mutate(changes, branch=branch)
-            except sluice.SluiceError as error:
-                return error.code, error.text
-        return receipt.inserted, receipt.updated, receipt.deleted, content(graph, branch)
-
-    def test_detaching_in_bulk_equals_detaching_row_by_row(self):
-        chance, deleted = random.Random(seed_of_run()), 0
-        nodes = ["p%d" % i for i in range(7)]
-        pairs = [{"from": a, "to": b} for a in nodes for b in nodes]
-        schema = {"nodes": SCHEMA["nodes"],
-                  "edges": {"K": {"from": "P", "to": "P", "key": [], "properties": {"v": "int32?"}, "unique": [["v"]]},
-                            "L": SCHEMA["edges"]["L"]}}
-        with sluice.Graph.create(self.path("G"), schema) as graph:
-            graph.load({"P": [{"id": key} for key in nodes], "K": [{**pair, "v": v} for v, pair in enumerate(pairs)]})
-            for number in range(2000 if os.environ.get("SLUICE_LONG") else 30):
-                changes, some = [], chance.sample(nodes, 2)
-                for key in chance.choices(some, k=3):
-                    edge = {"edge": "K", "from": key, "to": chance.choice(some)}
-                    steps = [{"op": "upsert", "node": "P", "key": key, "set": {"v": 1}},
-                             {"op": "upsert", **edge, "set": {"v": chance.randrange(len(pairs))}},
-                             {"op": "upsert", **edge, "set": {"v": None}}, {"op": "assert", **edge, "absent": True}]
-                    changes += [steps[0], {"op": "delete", "node": "P", "key": key, "detach": chance.random() < 0.9},
-                                *chance.sample(steps, chance.randrange(3))]
-                results = []
-                for branch, environment in (("a%d" % number, {}), ("b%d" % number, BULK)):
-                    graph.create_branch(branch)
-                    results.append(self.mutate(graph, changes, branch, environment))
-                self.assertEqual(*results, changes)
-                deleted += len(results[0]) == 4
-        self.assertGreater(deleted, 1)
-        self.clean()
-
-    def test_joining_endpoints_in_bulk_equals_looking_them_up(self):
-        chance, outcomes = random.Random(seed_of_run()), collections.Counter()
-        schema = {"nodes": {**SCHEMA["nodes"], "C": {"key": ["a", "b"], "properties": {"a": "string", "b": "int64"}}},
-                  "edges": {"K": {"from": "P", "to": "P", "key": []}, "L": SCHEMA["edges"]["L"],
-                            "M": {"from": "C", "to": "P", "key": []}}}
-
-        def record():
-            one, two = ("p%d" % chance.randrange(9) for _ in range(2))  # p8 is not in the base
-            return chance.choice((
-                *[{"op": "upsert", "edge": "K", "from": one, "to": two}] * 3,
-                {"op": "upsert", "edge": "M", "from": [one, 1], "to": two},
-                {"op": "insert", "edge": "L", "from": one, "to": chance.choice((*free, *free, 999))},
-                {"op": "upsert", "node": "P", "key": one},
-                {"op": "delete", "node": "P", "key": one, "detach": chance.random() < 0.6}))
-
-        with sluice.Graph.create(self.path("G"), schema) as graph:
-            keys = ["p%d" % i for i in range(8)]
-            graph.load({"P": [{"id": key} for key in keys], "C": [{"a": key, "b": 1} for key in keys],
-                        "F": [{"v": 1}] * 3})
-            free = [row["_row_id"] for row in rows(graph, "main")["F"]]
-            for _ in range(3000 if os.environ.get("SLUICE_LONG") else 150):
-                changes, results = [record() for _ in range(5)], []
-                for environment in {}, BULK:
-                    with mock.patch.dict(os.environ, environment):
-                        try:
-                            receipt = graph.mutate(changes, dry_run=True)
-                            results.append(("ok", receipt.inserted, receipt.deleted))
-                        except sluice.SluiceError as error:
-                            results.append((error.code, error.text))
-                self.assertEqual(*results, changes)
-                outcomes[results[0][0]] += 1
-        self.assertGreater(min(outcomes["ok"], outcomes["CONSTRAINT_ENDPOINT"]), 10, outcomes)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,371 @@
+/*
+ * The batches of a large mutation, and its commit (mutate_bulk.h).
+ *
+ * The fault that is reported is the one of a single model: a record's own fault, which ends the text, comes before any
+ * on the net effect, and the least record first. One exception: invalid values cannot be staged, so they come before
+ * the violations that the joins would find.
+ */
+#include "adapters/common/deletes.h"
+#include "adapters/common/record_limits.h"
+#include "adapters/mutate/mutate_bulk.h"
+#include "platform/check.h"
+#include "platform/memory.h"
+#include <stdlib.h>
+
+#define UNPACKED_PART 8u /* of the process's memory, for decompressed columns */
+
+typedef struct phase {
+    mut_bulk *bulk;
+    uint32_t *batches; /* indexes: those of nodes, or of edges */
+    uint32_t end;      /* the first record that a fault has made irrelevant */
+    wk_fault invalid;  /* the least on the net effect */
+} phase;
+
+typedef struct outcome {
+    uint64_t inserted, updated, skipped;
+    bool applied, staged; /* else the fault is a record's own; is on the net effect */
+} outcome;
+
+static const mut_batch *batch_of(const phase *now, uint32_t task)
+{
+    return (const mut_batch *)(const void *)now->bulk->batches.data + now->batches[task];
+}
+
+sluice_status mut_begin_task(const mut_bulk *bulk, const ad_task *task, mut_job *ret_job, sluice_error *err)
+{
+    *ret_job = (mut_job){.graph = task->write->graph,
+                         .text = bulk->job->text,
+                         .watch = task->watch,
+                         .write = task->write,
+                         .schema = st_snapshot_view(task->write->base)->schema,
+                         .detachments = bulk->detachments};
+    return mut_model_make(ret_job, NULL, err);
+}
+
+void mut_take_fault(ad_result *result, wk_fault *least)
+{
+    wk_fault_least(least, (const void *)ad_take(result).data);
+}
+
+/* ---- one batch ---- */
+
+static sluice_status put_places(ad_task *task, const mut_type *type, sluice_error *err)
+{
+    st_row_set *sets[MUT_SETS] = {0};
+    pf_buffer deletions = {0};
+    sluice_status status = SLUICE_OK;
+    for (unsigned k = 0; k < MUT_SETS; k++)
+        PF_GOTO(status, done, st_row_set_new(&sets[k], err));
+    for (uint32_t i = 0; i < type->object_count; i++) {
+        const mut_object *object = type->objects[i];
+        const bool in[MUT_SETS] = {[MUT_UPDATED] = object->changed,
+                                   [MUT_DELETED] = !object->exists,
+                                   [MUT_DETACHED] = object->reads_edges,
+                                   [MUT_RETURNED] = object->exists && object->replaced};
+        for (unsigned k = 0; k < MUT_SETS && object->existed; k++)
+            if (in[k])
+                PF_GOTO(status, done, st_row_set_add(sets[k], object->place, err));
+        if (object->existed && !object->exists && !type->def->edge)
+            PF_GOTO(status, done,
+                    pf_buffer_append(&deletions, &(st_run_entry){object->place, object->record}, sizeof(st_run_entry),
+                                     err));
+    }
+    for (unsigned k = 0; k < MUT_SETS; k++)
+        PF_GOTO(status, done, ad_put_rows(task, sets[k], err));
+    status = ad_put(task, deletions.data, deletions.length, err);
+done:
+    for (unsigned k = 0; k < MUT_SETS; k++)
+        st_row_set_free(sets[k]);
+    pf_buffer_free(&deletions);
+    return status;
+}
+
+/* Each as a co_read and its hashes; a change has the kind CO_READ_KIND_COUNT. */
+static sluice_status put_sets(ad_task *task, sluice_error *err)
+{
+    const co_read_set *reads = &task->write->reads;
+    const st_changes *changes = &task->write->delta.changes;
+    for (uint32_t i = 0; i < reads->count + changes->count; i++) {
+        const co_read set =
+            i < reads->count ? reads->reads[i] : (co_read){CO_READ_KIND_COUNT, changes->items[i - reads->count]};
+        PF_TRY(ad_put(task, &set, sizeof set, err));
+        PF_TRY(ad_put(task, set.set.hashes, set.set.hash_count * sizeof *set.set.hashes, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status put_effect(mut_job *job, mut_type *type, ad_task *task, sluice_error *err)
+{
+    st_edit edit = {0};
+    sluice_status status = mut_stage_batch(job, type, &edit, err);
+    if (status == SLUICE_OK)
+        status = ad_put_adds(task, &edit, err);
+    st_edit_free(&edit);
+    PF_TRY(status);
+    PF_TRY(put_places(task, type, err));
+    PF_TRY(mut_add_sets(job, err));
+    return put_sets(task, err);
+}
+
+/* In the order of their places, which reads each column from front to back. */
+static sluice_status read_joined_rows(mut_job *job, const mut_batch *batch, sluice_error *err)
+{
+    const uint64_t unpacked_max = pf_memory_part(UNPACKED_PART, 0, UINT64_MAX);
+    const mut_line *lines = job->text->lines;
+    mut_type *type = &job->types[batch->type];
+    st_table_reader *reader = NULL;
+    st_row_set *places = NULL;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(mut_reader(job, type, &reader, err));
+    PF_TRY(st_row_set_new(&places, err));
+    for (uint32_t record = batch->first; record > 0; record = lines[record].next)
+        if (lines[record].place < MUT_NOT_JOINED)
+            PF_GOTO(status, done, st_row_set_add(places, lines[record].place, err));
+    st_row_iterator rows = {.set = places};
+    for (uint64_t place, previous = 0; st_row_next(&rows, &place); previous = place >> 32) {
+        mut_object *object = NULL;
+        if (place >> 32 != previous && st_table_reader_unpacked(reader, (uint32_t)previous) > unpacked_max)
+            st_reader_drop_unpacked(reader);
+        PF_GOTO(status, done, mut_of_row(job, type, (uint32_t)(place >> 32), (uint32_t)place, &object, err));
+    }
+done:
+    st_row_set_free(places);
+    return status;
+}
+
+static sluice_status apply_batch(const phase *now, mut_job *job, ad_task *task, sluice_error *err)
+{
+    const mut_batch *batch = batch_of(now, task->index);
+    mut_type *type = &job->types[batch->type];
+    uint32_t record = batch->first, done = 0;
+    PF_TRY(read_joined_rows(job, batch, err));
+    for (; record > 0 && record < now->end && !mut_failed(job); record = job->text->lines[record].next) {
+        PF_TRY(mut_apply(job, record, err));
+        if (++done % ST_WATCH_ROWS == 0)
+            PF_TRY(st_watch_step(task->watch, ST_WATCH_ROWS, err));
+    }
+    PF_TRY(st_watch_step(task->watch, done % ST_WATCH_ROWS, err));
+    outcome result = {.applied = !mut_failed(job)};
+    if (result.applied && now->end == UINT32_MAX) {
+        for (uint32_t i = 0; type->def->edge && i < type->object_count; i++)
+            mut_catch_up(job, type->objects[i], UINT32_MAX);
+        PF_TRY(mut_check(job, err));
+        result = (outcome){job->inserted, job->updated, job->skipped, true, !mut_failed(job)};
+    }
+    PF_TRY(ad_put(task, &result, sizeof result, err));
+    PF_TRY(ad_put(task, &job->fault, sizeof job->fault, err));
+    PF_TRY(ad_put(task, job->detached.data, job->detached.length, err));
+    job->staged = 2 * (uint64_t)now->batches[task->index];
+    return result.staged ? put_effect(job, type, task, err) : SLUICE_OK;
+}
+
+static sluice_status run_batch(const void *context, ad_task *task, sluice_error *err)
+{
+    const phase *now = context;
+    mut_job job;
+    sluice_status status = mut_begin_task(now->bulk, task, &job, err);
+    if (status == SLUICE_OK)
+        status = apply_batch(now, &job, task, err);
+    mut_model_free(&job);
+    return status;
+}
+
+/* ---- collecting ---- */
+
+/* Leaves the hashes unsorted. */
+static sluice_status extend(st_change *set, const st_change *more, const void *hashes, sluice_error *err)
+{
+    const uint64_t count = set->hash_count + more->hash_count;
+    set->whole = set->whole || more->whole || count > AD_LISTED_MAX;
+    if (set->whole) {
+        free(set->hashes);
+        set->hashes = NULL;
+        set->hash_count = 0;
+        return SLUICE_OK;
+    }
+    uint64_t *all = reallocarray(set->hashes, count, sizeof *all);
+    if (!all)
+        return pf_fail_memory(err);
+    memcpy(all + set->hash_count, hashes, more->hash_count * sizeof *all);
+    set->hashes = all;
+    set->hash_count = count;
+    return SLUICE_OK;
+}
+
+static bool is_same_set(const st_change *a, const st_change *b)
+{
+    return a->table == b->table && a->space == b->space && a->unique == b->unique && a->property == b->property;
+}
+
+/* The write's own set of that kind, which is added if it is new. */
+static sluice_status find_set(co_write *write, co_read like, st_change **ret_set, sluice_error *err)
+{
+    st_changes *changes = &write->delta.changes;
+    uint32_t at = 0;
+    like.set.hashes = NULL;
+    like.set.hash_count = 0;
+    if (like.kind != CO_READ_KIND_COUNT) {
+        while (at < write->reads.count &&
+               (write->reads.reads[at].kind != like.kind || !is_same_set(&write->reads.reads[at].set, &like.set)))
+            at++;
+        if (at == write->reads.count)
+            PF_TRY(co_read_set_add(&write->reads, &like, err));
+        *ret_set = &write->reads.reads[at].set;
+        return SLUICE_OK;
+    }
+    while (at < changes->count && !is_same_set(&changes->items[at], &like.set))
+        at++;
+    if (at == changes->count) {
+        st_change *items = reallocarray(changes->items, (size_t)at + 1, sizeof *items);
+        if (!items)
+            return pf_fail_memory(err);
+        changes->items = items;
+        items[changes->count++] = like.set;
+    }
+    *ret_set = &changes->items[at];
+    return SLUICE_OK;
+}
+
+static sluice_status take_effect(co_write *write, mut_table *table, ad_result *result, sluice_error *err)
+{
+    PF_TRY(ad_take_adds(result, &table->edit, err));
+    for (unsigned k = 0; k < MUT_SETS; k++)
+        PF_TRY(ad_take_rows(result, table->places[k], err));
+    const ad_result deletions = ad_take(result);
+    PF_TRY(pf_buffer_append(&table->deletions, deletions.data, deletions.length, err));
+    while (result->length > 0) {
+        const co_read *more = (const void *)ad_take(result).data;
+        st_change *set = NULL;
+        PF_TRY(find_set(write, *more, &set, err));
+        PF_TRY(extend(set, &more->set, ad_take(result).data, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status collect_batch(void *context, uint32_t index, ad_result *result, sluice_error *err)
+{
+    phase *now = context;
+    mut_job *job = now->bulk->job;
+    const uint32_t type = batch_of(now, index)->type;
+    const outcome *done = (const void *)ad_take(result).data;
+    mut_take_fault(result, done->applied ? &now->invalid : &job->fault);
+    const ad_result detached = ad_take(result);
+    PF_TRY(pf_buffer_append(&now->bulk->detachments[type].keys, detached.data, detached.length, err));
+    job->inserted += done->inserted;
+    job->updated += done->updated;
+    job->skipped += done->skipped;
+    return done->staged ? take_effect(job->write, &now->bulk->tables[type], result, err) : SLUICE_OK;
+}
+
+static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
+{
+    mut_job *job = now->bulk->job;
+    const mut_batch *batches = (const void *)now->bulk->batches.data;
+    ad_tasks tasks = {.worker_work = MUT_WORKER_RECORDS, .run = run_batch, .collect = collect_batch, .context = now};
+    now->end = mut_failed(job) ? (uint32_t)job->fault.record : UINT32_MAX;
+    for (uint32_t i = 0; i < now->bulk->batches.length / sizeof *batches; i++) {
+        if (job->types[batches[i].type].def->edge != edges || batches[i].first == 0)
+            continue;
+        now->batches[tasks.count++] = i;
+        for (uint32_t record = batches[i].first; record > 0; record = job->text->lines[record].next)
+            tasks.work++;
+    }
+    return ad_run_tasks(job->write, now->bulk->pool, job->watch, &tasks, err);
+}
+
+static sluice_status index_detachments(mut_detachments *all, sluice_error *err)
+{
+    mut_detachment note;
+    for (size_t at = 0; at < all->keys.length; at += sizeof note + note.length) {
+        memcpy(&note, all->keys.data + at, sizeof note);
+        const st_run_entry entry = {note.hash, (uint64_t)note.record << 32 | at};
+        PF_TRY(pf_buffer_append(&all->entries, &entry, sizeof entry, err));
+    }
+    return st_run_sort((void *)all->entries.data, all->entries.length / sizeof(st_run_entry), err);
+}
+
+static sluice_status run_batches(mut_bulk *bulk, sluice_error *err)
+{
+    phase now = {.bulk = bulk, .batches = malloc((bulk->batches.length / sizeof(mut_batch) + 1) * sizeof *now.batches)};
+    sluice_status status = now.batches ? run_phase(&now, false, err) : pf_fail_memory(err);
+    for (uint32_t i = 0; i < bulk->job->type_count && status == SLUICE_OK; i++)
+        status = index_detachments(&bulk->detachments[i], err);
+    if (status == SLUICE_OK)
+        status = run_phase(&now, true, err);
+    if (!mut_failed(bulk->job))
+        bulk->job->fault = now.invalid;
+    free(now.batches);
+    return status;
+}
+
+/* ---- the commit ---- */
+
+/* As in mutate_reads.c, what ends the write comes first. */
+static int ends_first(const void *a, const void *b)
+{
+    return co_read_kind_ends(((const co_read *)b)->kind) - co_read_kind_ends(((const co_read *)a)->kind);
+}
+
+static sluice_status put_edit(mut_job *job, mut_type *type, mut_table *table, sluice_error *err)
+{
+    st_row_set *gone = table->deleted_ids;
+    st_table_reader *reader = NULL;
+    if (table->edit.add_count == 0 && st_row_set_count(gone) == 0)
+        return SLUICE_OK;
+    table->edit.table = type->def->table;
+    PF_TRY(mut_reader(job, type, &reader, err));
+    PF_TRY(ad_row_ids(reader, table->places[MUT_UPDATED], gone, err));
+    return mut_put_staged(job, &table->edit, gone, err);
+}
+
+static sluice_status plan(mut_bulk *bulk, sluice_error *err)
+{
+    mut_job *job = bulk->job;
+    co_read_set *reads = &job->write->reads;
+    for (mut_table *table = bulk->tables; table < bulk->tables + job->type_count; table++) {
+        PF_TRY(st_row_set_new(&table->deleted_ids, err));
+        for (unsigned k = 0; k < MUT_SETS; k++)
+            PF_TRY(st_row_set_new(&table->places[k], err));
+    }
+    PF_TRY(mut_deal(bulk, err));
+    PF_TRY(run_batches(bulk, err));
+    if (mut_failed(job))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < reads->count; i++)
+        ad_sort_hashes(&reads->reads[i].set);
+    for (uint32_t i = 0; i < job->write->delta.changes.count; i++)
+        ad_sort_hashes(&job->write->delta.changes.items[i]);
+    PF_TRY(mut_cascade(bulk, err));
+    PF_TRY(mut_probe(bulk, err));
+    if (reads->count > 0)
+        qsort(reads->reads, reads->count, sizeof *reads->reads, ends_first);
+    for (uint32_t i = 0; i < job->type_count && !mut_failed(job); i++) {
+        job->deleted += st_row_set_count(bulk->tables[i].deleted_ids);
+        if (!job->write->request->dry_run)
+            PF_TRY(put_edit(job, &job->types[i], &bulk->tables[i], err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mut_plan_in_batches(mut_job *job, const ad_pool *pool, sluice_error *err)
+{
+    mut_bulk bulk = {.job = job,
+                     .pool = pool,
+                     .tables = calloc((size_t)job->type_count + 1, sizeof *bulk.tables),
+                     .detachments = calloc((size_t)job->type_count + 1, sizeof *bulk.detachments)};
+    const bool allocated = bulk.tables && bulk.detachments;
+    sluice_status status = allocated ? plan(&bulk, err) : pf_fail_memory(err);
+    for (uint32_t i = 0; allocated && i < job->type_count; i++) {
+        st_edit_free(&bulk.tables[i].edit);
+        for (unsigned k = 0; k < MUT_SETS; k++)
+            st_row_set_free(bulk.tables[i].places[k]);
+        st_row_set_free(bulk.tables[i].deleted_ids);
+        pf_buffer_free(&bulk.tables[i].deletions);
+        pf_buffer_free(&bulk.detachments[i].keys);
+        pf_buffer_free(&bulk.detachments[i].entries);
+    }
+    pf_buffer_free(&bulk.batches);
+    free(bulk.tables);
+    free(bulk.detachments);
+    return status;
+}

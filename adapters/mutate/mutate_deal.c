@@ -1,0 +1,219 @@
+/*
+ * Dealing the records of a large mutation into batches (mutate_bulk.h).
+ *
+ * A batch has consecutive records of one type, except that all records with the same key hash go into the batch of the
+ * first. New rows therefore keep the order of the text. The pass over the sorted hashes also finds each key in the runs
+ * of the base, so that a batch need not search for it.
+ */
+#include "adapters/mutate/mutate_bulk.h"
+#include "platform/check.h"
+#include "store/fragment/sorter.h"
+#include "worker/load/stream.h"
+#include <stdlib.h>
+
+#define SMALL_RECORDS 16384u /* the most that one model plans */
+#define BATCH_RECORDS 65536u
+#define BATCH_BYTES   (UINT32_C(16) << 20)
+
+/* SLUICE_TEST_BULK=1 in builds with failpoints: every mutation is large, and has several batches. */
+static uint32_t batch_records(const mut_text *text)
+{
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_BULK"))
+        return text->count / 4 + 1;
+#endif
+    (void)text;
+    return BATCH_RECORDS;
+}
+
+bool mut_is_large(const mut_text *text)
+{
+    return text->count > (batch_records(text) == BATCH_RECORDS ? SMALL_RECORDS : 0);
+}
+
+typedef struct record_key {
+    uint64_t hash;
+    uint32_t type;
+    uint32_t present; /* 0: the record inserts a row without a key */
+} record_key;
+
+typedef struct open_batch {
+    uint32_t index, records, bytes;
+} open_batch;
+
+typedef struct dealer {
+    mut_bulk *bulk;
+    mut_line *lines; /* until the batches are linked, `next` is the index of the record's batch */
+    uint32_t each, dealt;
+    st_sorter *sorter; /* a run per type */
+    open_batch *open;  /* per type */
+    mut_type *type;    /* whose run is being read */
+} dealer;
+
+/* ---- hashing ---- */
+
+static sluice_status hash_record(mut_job *job, record_key *ret_key, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    mut_record record;
+    sluice_status status = mut_record_read(job, &tree, &record, err);
+    if (status == SLUICE_OK && !mut_failed(job)) {
+        *ret_key = (record_key){.type = (uint32_t)(record.type - job->types),
+                                .present = record.op != MUT_INSERT || record.type->key_count > 0};
+        if (ret_key->present)
+            status = mut_hash_key(job, &record, &ret_key->hash, err);
+    }
+    st_tree_free(tree);
+    return status;
+}
+
+static sluice_status hash_records(const void *context, ad_task *task, sluice_error *err)
+{
+    const dealer *deal = context;
+    mut_job job;
+    uint32_t count = 0;
+    record_key *keys = malloc(deal->each * sizeof *keys);
+    if (!keys)
+        return pf_fail_memory(err);
+    sluice_status status = mut_begin_task(deal->bulk, task, &job, err);
+    job.record = task->index * deal->each + 1;
+    for (; status == SLUICE_OK && count < deal->each && job.record <= job.text->count; count++, job.record++) {
+        PF_GOTO(status, done, hash_record(&job, &keys[count], err));
+        if (mut_failed(&job))
+            break;
+        if (count % ST_WATCH_ROWS == 0)
+            status = st_watch_step(task->watch, 0, err); /* records count as progress when they are applied */
+    }
+    if (status == SLUICE_OK)
+        status = ad_put(task, keys, count * sizeof *keys, err);
+    if (status == SLUICE_OK)
+        status = ad_put(task, &job.fault, sizeof job.fault, err);
+done:
+    mut_model_free(&job);
+    free(keys);
+    return status;
+}
+
+static sluice_status deal_record(dealer *deal, const record_key *key, sluice_error *err)
+{
+    pf_buffer *batches = &deal->bulk->batches;
+    mut_line *line = &deal->lines[++deal->dealt];
+    open_batch *batch = &deal->open[key->type];
+    if (batch->records == 0 || batch->records == deal->each || batch->bytes >= BATCH_BYTES) {
+        *batch = (open_batch){.index = (uint32_t)(batches->length / sizeof(mut_batch))};
+        PF_TRY(pf_buffer_append(batches, &(mut_batch){.type = key->type}, sizeof(mut_batch), err));
+    }
+    batch->records++;
+    batch->bytes += line->length;
+    line->next = batch->index;
+    line->place = MUT_NOT_JOINED;
+    return key->present ? st_sorter_add(deal->sorter, key->type, &key->hash, 1, deal->dealt, err) : SLUICE_OK;
+}
+
+static sluice_status collect_keys(void *context, uint32_t index, ad_result *result, sluice_error *err)
+{
+    dealer *deal = context;
+    const ad_result item = ad_take(result);
+    const record_key *keys = (const void *)item.data;
+    (void)index;
+    for (size_t i = 0; i < item.length / sizeof *keys && !mut_failed(deal->bulk->job); i++)
+        PF_TRY(deal_record(deal, &keys[i], err));
+    mut_take_fault(result, &deal->bulk->job->fault);
+    return SLUICE_OK;
+}
+
+/* ---- joining ---- */
+
+/* Several rows with one hash, and positions of a damaged run, are left to the batch's own lookup. */
+static sluice_status find_place(const mut_type *type, wk_lookup *lookup, uint64_t hash, wk_places *found,
+                                uint64_t *ret_place, sluice_error *err)
+{
+    found->count = 0;
+    PF_TRY(wk_lookup_find(lookup, hash, false, found, err));
+    const wk_place *only = found->count == 1 ? found->items : NULL;
+    if (found->count == 0)
+        *ret_place = ST_NOWHERE;
+    else if (only && only->position < type->reader->list.fragments[only->fragment].fragment.rows)
+        *ret_place = ST_PLACE(only->fragment, only->position);
+    return SLUICE_OK;
+}
+
+static sluice_status join_keys(void *context, const st_run_source *source, uint64_t total, sluice_error *err)
+{
+    const dealer *deal = context;
+    const mut_job *job = deal->bulk->job;
+    const st_run_entry *entries = NULL;
+    const mut_line *first = NULL; /* with the hash at hand */
+    uint64_t hash = 0;
+    wk_side *base = NULL;
+    wk_lookup *lookup = NULL;
+    wk_places found = {0};
+    sluice_status status = SLUICE_OK;
+    if (deal->type->key_count > 0) {
+        PF_TRY(wk_side_of_base(job->write->base, deal->type->def, &base, err));
+        PF_GOTO(status, done, wk_lookup_open(base, ST_RUN_KEY, 0, (wk_range){0, UINT64_MAX}, total, &lookup, err));
+    }
+    for (uint64_t count = 1; count > 0;) {
+        PF_GOTO(status, done, source->next(source->context, &entries, &count, err));
+        for (uint64_t i = 0; i < count; i++) {
+            mut_line *line = &deal->lines[entries[i].position];
+            if (i % ST_WATCH_ROWS == 0)
+                PF_GOTO(status, done, st_watch_step(job->watch, 0, err));
+            if (first && entries[i].hash == hash) {
+                line->next = first->next;
+                line->place = first->place;
+                continue;
+            }
+            first = line;
+            hash = entries[i].hash;
+            if (lookup)
+                PF_GOTO(status, done, find_place(deal->type, lookup, hash, &found, &line->place, err));
+        }
+    }
+done:
+    wk_places_free(&found);
+    wk_lookup_close(lookup);
+    wk_side_close(base);
+    return status;
+}
+
+static sluice_status deal_all(dealer *deal, sluice_error *err)
+{
+    mut_job *job = deal->bulk->job;
+    const ad_tasks tasks = {(job->text->count - 1) / deal->each + 1,
+                            job->text->count,
+                            MUT_WORKER_RECORDS,
+                            hash_records,
+                            collect_keys,
+                            deal};
+    PF_TRY(ad_run_tasks(job->write, deal->bulk->pool, job->watch, &tasks, err));
+    for (uint32_t i = 0; i < job->type_count; i++) {
+        st_table_reader *reader = NULL;
+        if (deal->open[i].records == 0)
+            continue;
+        deal->type = &job->types[i];
+        PF_TRY(mut_reader(job, deal->type, &reader, err));
+        PF_TRY(st_sorter_read(deal->sorter, i, join_keys, deal, err));
+    }
+    mut_batch *batches = (void *)deal->bulk->batches.data;
+    for (uint32_t record = deal->dealt; record > 0; record--) {
+        mut_batch *batch = &batches[deal->lines[record].next];
+        deal->lines[record].next = batch->first;
+        batch->first = record;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mut_deal(mut_bulk *bulk, sluice_error *err)
+{
+    mut_job *job = bulk->job;
+    dealer deal = {.bulk = bulk, .lines = job->text->lines, .each = batch_records(job->text)};
+    PF_TRY(co_write_need_attempt(job->write, err));
+    PF_TRY(st_sorter_open(st_graph_volume(job->graph), job->write->attempt->folder, job->type_count, 0, &deal.sorter,
+                          err));
+    deal.open = calloc((size_t)job->type_count + 1, sizeof *deal.open);
+    sluice_status status = deal.open ? deal_all(&deal, err) : pf_fail_memory(err);
+    st_sorter_close(deal.sorter);
+    free(deal.open);
+    return status;
+}
