@@ -4,7 +4,7 @@
  */
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
-#include "store/read/key_pass.h"
+#include "store/read/semi_join.h"
 #include "worker/ingest/check.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -132,35 +132,36 @@ static sluice_status check_values(const schema_check *check)
 
 typedef struct group_check {
     const schema_check *check;
-    const st_key_pass *pass;
+    st_join_side side;
     uint64_t most;
 } group_check;
 
 /* The row at a place, by its key and row id. */
-static sluice_status take_place(const group_check *group, const st_key_row *row, st_row_key *key, uint32_t *ret_count,
+static sluice_status take_place(const group_check *group, uint64_t place, st_row_key *key, uint32_t *ret_count,
                                 uint64_t *ret_row_id)
 {
     const schema_check *check = group->check;
     uint32_t columns[ST_RUN_COLUMNS_MAX];
     *ret_count = name_columns(check->type, columns);
-    PF_TRY(st_row_key_read(group->pass->reader, columns, *ret_count, row->fragment, row->position, key, check->err));
-    return st_reader_row_id(group->pass->reader, row->fragment, row->position, ret_row_id, check->err);
+    PF_TRY(st_row_key_read(group->side.reader, columns, *ret_count, (uint32_t)(place >> 32), (uint32_t)place, key,
+                           check->err));
+    return st_place_row_id(group->side.reader, place, ret_row_id, check->err);
 }
 
-static sluice_status refuse_place(const group_check *group, const st_key_row *row, sluice_status code, const char *safe,
+static sluice_status refuse_place(const group_check *group, uint64_t place, sluice_status code, const char *safe,
                                   const char *text)
 {
     const schema_check *check = group->check;
     st_row_key key;
     co_schema_breach breach = {.type = check->type, .step = check->step, .code = code, .text = text};
-    PF_TRY(take_place(group, row, &key, &breach.column_count, &breach.row_id));
+    PF_TRY(take_place(group, place, &key, &breach.column_count, &breach.row_id));
     breach.columns = key.columns;
     breach.row = key.row;
     return refuse(check, &breach, safe);
 }
 
 /* Of a group those rows that are not judged elsewhere; *ret_left is malloc'd. */
-static sluice_status leave_out(const group_check *group, const st_key_row *rows, uint64_t count, st_key_row **ret_left,
+static sluice_status leave_out(const group_check *group, const uint64_t *rows, uint64_t count, uint64_t **ret_left,
                                uint64_t *ret_count, sluice_error *err)
 {
     *ret_count = 0;
@@ -170,14 +171,14 @@ static sluice_status leave_out(const group_check *group, const st_key_row *rows,
     for (uint64_t i = 0; i < count; i++) {
         uint64_t row_id = 0;
         if (group->check->watch)
-            PF_TRY(st_reader_row_id(group->pass->reader, rows[i].fragment, rows[i].position, &row_id, err));
+            PF_TRY(st_place_row_id(group->side.reader, rows[i], &row_id, err));
         if (!is_elsewhere(group->check, row_id))
             (*ret_left)[(*ret_count)++] = rows[i];
     }
     return SLUICE_OK;
 }
 
-static sluice_status tell_twins(const group_check *group, const st_key_row *rows, uint64_t count, sluice_error *err)
+static sluice_status tell_twins(const group_check *group, const uint64_t *rows, uint64_t count, sluice_error *err)
 {
     st_row_key key;
     uint32_t columns = 0;
@@ -185,12 +186,12 @@ static sluice_status tell_twins(const group_check *group, const st_key_row *rows
     pf_buffer text = {0};
     sluice_status status;
     PF_GOTO(status, done, pf_buffer_append_text(&text, "it has the unique value of ", err));
-    PF_GOTO(status, done, take_place(group, &rows[0], &key, &columns, &row_id));
+    PF_GOTO(status, done, take_place(group, rows[0], &key, &columns, &row_id));
     PF_GOTO(status, done, name_row(group->check, key.columns, columns, key.row, row_id, &text));
     PF_GOTO(status, done, pf_buffer_append(&text, "", 1, err));
     for (uint64_t i = 1; i < count; i++)
         PF_GOTO(status, done,
-                refuse_place(group, &rows[i], SLUICE_CONSTRAINT_UNIQUE, "two rows violate a new unique constraint",
+                refuse_place(group, rows[i], SLUICE_CONSTRAINT_UNIQUE, "two rows violate a new unique constraint",
                              (const char *)text.data));
     status = SLUICE_OK;
 done:
@@ -198,9 +199,9 @@ done:
     return status;
 }
 
-static sluice_status find_twins(void *context, const st_key_row *rows, uint64_t count, sluice_error *err)
+static sluice_status find_twins(void *context, const uint64_t *rows, uint64_t count, sluice_error *err)
 {
-    st_key_row *left = NULL;
+    uint64_t *left = NULL;
     uint64_t left_count = 0;
     sluice_status status = leave_out(context, rows, count, &left, &left_count, err);
     if (status == SLUICE_OK && left_count > 1)
@@ -209,59 +210,32 @@ static sluice_status find_twins(void *context, const st_key_row *rows, uint64_t 
     return status;
 }
 
-static sluice_status find_crowds(void *context, const st_key_row *rows, uint64_t count, sluice_error *err)
+static sluice_status find_crowds(void *context, const uint64_t *rows, uint64_t count, sluice_error *err)
 {
     const group_check *group = context;
     char text[160];
-    st_key_row *left = NULL;
+    uint64_t *left = NULL;
     uint64_t left_count = 0;
-    if (count <= group->most)
-        return SLUICE_OK;
     sluice_status status = leave_out(group, rows, count, &left, &left_count, err);
     (void)snprintf(text, sizeof text, "its %s has %llu of these edges; the limit is %llu",
-                   group->pass->columns[0] == 0 ? "from" : "to", (unsigned long long)left_count,
+                   group->side.use == ST_RUN_FROM ? "from" : "to", (unsigned long long)left_count,
                    (unsigned long long)group->most);
     if (status == SLUICE_OK && left_count > group->most)
         status =
-            refuse_place(group, &left[group->most], SLUICE_CONSTRAINT_CARDINALITY, "a node has too many edges", text);
+            refuse_place(group, left[group->most], SLUICE_CONSTRAINT_CARDINALITY, "a node has too many edges", text);
     free(left);
     return status;
 }
 
-static sluice_status check_groups(const schema_check *check, st_key_pass *pass, st_key_group_fn *each, uint64_t most)
+static sluice_status check_groups(const schema_check *check, st_run_use use, st_key_group_fn *each, uint64_t most)
 {
-    group_check group = {.check = check, .pass = pass, .most = most};
-    uint64_t rows = 0;
-    sluice_status status;
-    PF_GOTO(status, done, st_snapshot_count(check->rows, check->type, &rows, check->err));
-    PF_GOTO(status, done, st_table_reader_get(check->rows, check->type->table, &pass->reader, check->err));
-    pass->watch = check->watch ? check->watch->progress : (st_watch){0};
-    pass->parts = st_key_parts(rows);
-    for (pass->part = 0; pass->part < pass->parts && status == SLUICE_OK; pass->part++) {
-        PF_GOTO(status, done, st_key_pass_fill(pass, check->err));
-        status = st_key_pass_groups(pass, each, &group, check->err);
-    }
-done:
-    st_key_pass_free(pass);
-    return status;
-}
-
-static sluice_status check_unique(const schema_check *check)
-{
-    st_key_pass pass = {.skips_nulls = true};
-    pass.column_count = st_run_columns(check->type, ST_RUN_UNIQUE, check->step->unique->id, pass.columns);
-    return check_groups(check, &pass, find_twins, 1);
-}
-
-static sluice_status check_cardinality(const schema_check *check)
-{
-    const uint64_t most[2] = {check->type->max_out, check->type->max_in};
-    for (uint32_t end = 0; end < 2; end++) {
-        st_key_pass pass = {.columns = {end}, .column_count = 1};
-        if (most[end] != ST_NO_LIMIT)
-            PF_TRY(check_groups(check, &pass, find_crowds, most[end]));
-    }
-    return SLUICE_OK;
+    group_check group = {check, {.use = use, .unique = use == ST_RUN_UNIQUE ? check->step->unique->id : 0}, most};
+    const st_watch watch = check->watch ? check->watch->progress : (st_watch){0};
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    if (most == ST_NO_LIMIT)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(check->rows, check->type->table, &group.side.reader, check->err));
+    return st_key_groups(st_join_walk(&group.side, watch, columns), most, each, &group, check->err);
 }
 
 static sluice_status check_step(const schema_check *check)
@@ -272,9 +246,10 @@ static sluice_status check_step(const schema_check *check)
     case ST_STEP_TIGHTEN_CHECKS:
         return check_values(check);
     case ST_STEP_ADD_UNIQUE:
-        return check_unique(check);
+        return check_groups(check, ST_RUN_UNIQUE, find_twins, 1);
     case ST_STEP_TIGHTEN_CARDINALITY:
-        return check_cardinality(check);
+        PF_TRY(check_groups(check, ST_RUN_FROM, find_crowds, check->type->max_out));
+        return check_groups(check, ST_RUN_TO, find_crowds, check->type->max_in);
     case ST_STEP_ADD_TYPE:
     case ST_STEP_DROP_TYPE:
     case ST_STEP_RENAME_TYPE:

@@ -184,14 +184,13 @@ typedef struct limit {
     st_row_set *excess; /* of `changed`: the last ones of each group that is too large */
 } limit;
 
-static sluice_status judge_group(void *context, const st_key_row *rows, uint64_t count, sluice_error *err)
+static sluice_status judge_group(void *context, const uint64_t *places, uint64_t count, sluice_error *err)
 {
     const limit *rule = context;
     for (uint64_t i = count; i-- > 0 && count > rule->most;) {
-        uint64_t place = ST_PLACE(rows[i].fragment, rows[i].position);
-        if (!st_row_set_contains(rule->changed.rows, place))
+        if (!st_row_set_contains(rule->changed.rows, places[i]))
             continue;
-        PF_TRY(st_row_set_add(rule->excess, place, err));
+        PF_TRY(st_row_set_add(rule->excess, places[i], err));
         count--;
     }
     return SLUICE_OK;
@@ -199,9 +198,9 @@ static sluice_status judge_group(void *context, const st_key_row *rows, uint64_t
 
 static sluice_status add_to_group(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
 {
-    const st_key_row row = {.fragment = fragment, .position = (uint32_t)position};
+    const uint64_t place = ST_PLACE(fragment, position);
     (void)stop;
-    return pf_buffer_append(context, &row, sizeof row, err);
+    return pf_buffer_append(context, &place, sizeof place, err);
 }
 
 static sluice_status look_up_groups(mrg_job *job, limit *rule, const st_row_set *suspects, const st_join_side *all,
@@ -217,10 +216,10 @@ static sluice_status look_up_groups(mrg_job *job, limit *rule, const st_row_set 
             continue;
         group.length = 0;
         PF_GOTO(status, done, st_join_row(all, place, all, add_to_group, &group, err));
-        const st_key_row *members = (const void *)group.data;
+        const uint64_t *members = (const void *)group.data;
         uint64_t count = group.length / sizeof *members;
         for (uint64_t i = 0; count > 1 && i < count; i++)
-            PF_GOTO(status, done, st_row_set_add(judged, ST_PLACE(members[i].fragment, members[i].position), err));
+            PF_GOTO(status, done, st_row_set_add(judged, members[i], err));
         PF_GOTO(status, done, judge_group(rule, members, count, err));
         PF_GOTO(status, done, mrg_step(job, done, err));
     }
@@ -233,19 +232,10 @@ done:
 static sluice_status judge_groups(mrg_job *job, limit *rule, const st_row_set *suspects, sluice_error *err)
 {
     const st_join_side all = {rule->changed.reader, NULL, rule->changed.use, rule->changed.unique};
-    st_key_pass pass = {.reader = all.reader, .skips_nulls = all.use == ST_RUN_UNIQUE, .watch = job->options->watch};
-    sluice_status status = SLUICE_OK;
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
     if (st_row_set_count(suspects) == 0 || st_join_looks_up(st_row_set_count(suspects), &all))
         return look_up_groups(job, rule, suspects, &all, err);
-    pass.column_count = st_run_columns(all.reader->type, all.use, all.unique, pass.columns);
-    pass.parts = st_key_parts(st_join_rows(&all));
-    for (; pass.part < pass.parts && status == SLUICE_OK; pass.part++) {
-        status = st_key_pass_fill(&pass, err);
-        if (status == SLUICE_OK)
-            status = st_key_pass_groups(&pass, judge_group, rule, err);
-    }
-    st_key_pass_free(&pass);
-    return status;
+    return st_key_groups(st_join_walk(&all, job->options->watch, columns), rule->most, judge_group, rule, err);
 }
 
 static sluice_status check_limit(mrg_job *job, mrg_table *table, st_join_side changed, uint64_t most,

@@ -3,7 +3,7 @@
  * target's rows with the same keys are found, merge_decide.c compares them, and merge_apply.c applies the outcome.
  *
  * A few rows are looked up in the target. For many rows and a single base, the fragment lists first show which rows the
- * target may have changed. Only those are joined with the block; every other change of the source is taken unread.
+ * target may have changed. Only those are joined with the blocks; every other change of the source is taken unread.
  */
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_job.h"
@@ -14,8 +14,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_PART     8u /* of the process's memory */
-#define MOSTLY_INSERTS 4u /* new rows per old one */
+#define BLOCK_PART     16u                 /* of the process's memory */
+#define BLOCK_MOST     (UINT64_C(4) << 20) /* changes */
+#define MOSTLY_INSERTS 4u                  /* new rows per old one */
 
 /* SLUICE_TEST_BULK=1 in builds with failpoints: every merge counts as large. */
 uint64_t mrg_many_rows(void)
@@ -113,34 +114,49 @@ static sluice_status take_uncontested(mrg_block *block, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status join_targets(mrg_job *job, mrg_block *block, uint32_t undecided, sluice_error *err)
+typedef struct comparison {
+    mrg_job *job;
+    mrg_block block;
+    st_key_set targets; /* the keys of table->ours.to, once a block of this kind (deletions or not) has needed them */
+    mrg_change *next;   /* of the block: where the join is */
+    st_row_set *seen_source, *seen_target; /* with several bases: places that an earlier one has decided */
+} comparison;
+
+static sluice_status set_target(void *context, uint64_t key, uint64_t target, sluice_error *err)
 {
-    const mrg_table *table = block->table;
-    st_row_set *keys = NULL;
+    comparison *with = context;
+    (void)err;
+    while (mrg_key_place(with->next) != key)
+        with->next++;
+    with->next->target = target;
+    return SLUICE_OK;
+}
+
+static sluice_status join_targets(comparison *with, st_join_side target, sluice_error *err)
+{
+    const mrg_block *block = &with->block;
+    const st_watch watch = with->job->options->watch;
+    st_join_side keys = mrg_key_side(block);
+    st_row_set *undecided = NULL;
     sluice_status status;
-    uint64_t *places = calloc((size_t)undecided + 1, sizeof *places), *next = places;
-    if (!places)
-        return pf_fail_memory(err);
+    keys.rows = block->deletes ? block->table->theirs.from : block->table->theirs.to;
+    if (!with->targets.slots)
+        PF_TRY(st_join_build(keys, target, watch, &with->targets, err));
+    PF_TRY(st_row_set_new(&undecided, err));
     for (uint32_t i = 0; i < block->count; i++)
         if (block->changes[i].action == MRG_UNDECIDED)
-            *next++ = mrg_key_place(&block->changes[i]);
-    PF_GOTO(status, done, st_row_set_new(&keys, err));
-    PF_GOTO(status, done, st_row_set_add_many(keys, places, undecided, err));
-    const st_diff_options options = {.from_rows = table->ours.to, .to_rows = keys, .watch = job->options->watch};
-    st_snapshot *keyed = mrg_rows(block->deletes ? &job->bases[block->from] : &job->source);
-    PF_GOTO(status, done, st_diff_match(mrg_target(job), keyed, table->type->table, &options, places, err));
-    next = places;
-    for (uint32_t i = 0; i < block->count; i++)
-        if (block->changes[i].action == MRG_UNDECIDED)
-            block->changes[i].target = *next++;
+            PF_GOTO(status, done, st_row_set_add(undecided, mrg_key_place(&block->changes[i]), err));
+    keys.rows = undecided;
+    with->next = block->changes;
+    status = st_join_probe(keys, &with->targets, watch, set_target, with, err);
 done:
-    st_row_set_free(keys);
-    free(places);
+    st_row_set_free(undecided);
     return status;
 }
 
-static sluice_status find_targets(mrg_job *job, mrg_block *block, sluice_error *err)
+static sluice_status find_targets(comparison *with, sluice_error *err)
 {
+    mrg_block *block = &with->block;
     const mrg_table *table = block->table;
     const st_join_side keys = mrg_key_side(block), target = {table->target, table->ours.to, ST_RUN_KEY, 0};
     uint32_t undecided = 0;
@@ -148,24 +164,32 @@ static sluice_status find_targets(mrg_job *job, mrg_block *block, sluice_error *
         PF_TRY(take_uncontested(block, err));
     for (uint32_t i = 0; i < block->count; i++)
         undecided += block->changes[i].action == MRG_UNDECIDED;
+    if (table->ours.to && (undecided == 0 || st_row_set_count(table->ours.to) == 0))
+        return SLUICE_OK;
     if (table->ours.to && !st_join_looks_up(undecided, &target))
-        return join_targets(job, block, undecided, err);
+        return join_targets(with, target, err);
     for (uint32_t i = 0; i < block->count; i++) {
         mrg_change *change = &block->changes[i];
         if (change->action == MRG_UNDECIDED)
             PF_TRY(st_join_first(&keys, mrg_key_place(change), &target, &change->target, err));
-        PF_TRY(mrg_step(job, i, err));
+        PF_TRY(mrg_step(with->job, i, err));
     }
     return SLUICE_OK;
 }
 
 /* ---- blocks ---- */
 
-typedef struct comparison {
-    mrg_job *job;
-    mrg_block block;
-    st_row_set *seen_source, *seen_target; /* with several bases: places that an earlier one has decided */
-} comparison;
+/* SLUICE_TEST_RANGE=CHANGES in builds with failpoints makes blocks small. */
+static uint64_t block_most(void)
+{
+#if SLUICE_FAILPOINTS
+    const char *value = getenv("SLUICE_TEST_RANGE");
+    unsigned long changes = value ? strtoul(value, NULL, 10) : 0;
+    if (changes > 0 && changes < BLOCK_MOST)
+        return changes;
+#endif
+    return BLOCK_MOST;
+}
 
 static sluice_status skip_seen(comparison *with, sluice_error *err)
 {
@@ -186,7 +210,7 @@ static sluice_status finish_block(comparison *with, sluice_error *err)
     mrg_job *job = with->job;
     if (with->block.count == 0)
         return SLUICE_OK;
-    PF_TRY(find_targets(job, &with->block, err));
+    PF_TRY(find_targets(with, err));
     if (job->base_count > 1)
         PF_TRY(skip_seen(with, err));
     PF_TRY(mrg_decide(job, &with->block, err));
@@ -203,6 +227,8 @@ static sluice_status add_change(void *context, const st_row_change *row, sluice_
     bool deletes = row->kind == ST_DELETED;
     if (block->count == block->room || deletes != block->deletes)
         PF_TRY(finish_block(with, err));
+    if (deletes != block->deletes)
+        st_key_set_free(&with->targets);
     block->deletes = deletes;
     mrg_change *change = &block->changes[block->count];
     *change =
@@ -224,7 +250,7 @@ static sluice_status compare(comparison *with, const st_diff_rows *theirs, sluic
     uint64_t rows = st_row_set_count(theirs->from) + st_row_set_count(theirs->to);
     block->stride = block->table->type->property_count / 8 + 1;
     size_t each = sizeof *block->changes + block->stride;
-    uint64_t room = pf_memory_part(BLOCK_PART, each, st_diff_block_rows() * each) / each;
+    uint64_t room = pf_memory_part(BLOCK_PART, each, block_most() * each) / each;
     block->room = (uint32_t)(rows < room ? rows + 1 : room);
     block->changes = malloc(block->room * each);
     if (!block->changes)
@@ -234,6 +260,7 @@ static sluice_status compare(comparison *with, const st_diff_rows *theirs, sluic
                                               block->table->type->table, &options, add_change, with, err);
     if (status == SLUICE_OK)
         status = finish_block(with, err);
+    st_key_set_free(&with->targets);
     free(block->changes);
     return status;
 }

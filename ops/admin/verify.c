@@ -4,6 +4,7 @@
 #include "store/read/verify.h"
 #include "coord/objects.h"
 #include "ops/admin/verify_pool.h"
+#include "platform/spill.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -95,11 +96,13 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
                                : count_objects(&state, graph, err);
     if (status == SLUICE_OK && !op_given(call, "quick"))
         status = op_verify_in_pool(call, state.count, &intact, &checked, err);
+    pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */
     if (status == SLUICE_OK && !intact)
         status =
             st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);
+    pf_spill_allow(false);
     st_graph_close(graph);
-    PF_TRY(status);
+    PF_TRY(op_hint_at_memory(status, PF_SPILL_HINT, err));
     st_json *json = op_list_end(call);
     op_put_bool(json, "ok", state.problems == 0);
     op_put_number(json, "checked", checked);

@@ -11,7 +11,6 @@
 typedef struct finding {
     bool damaged;
     uint64_t checked; /* objects, including those that are other shares' */
-    uint64_t layout;  /* st_verify_share */
 } finding;
 
 typedef struct share_check {
@@ -76,12 +75,11 @@ static sluice_status check_branch(void *context, const char *name, uint64_t inca
                         .each = note_damage,
                         .watch = poll_cancelled,
                         .context = check,
-                        .share = &check->share};
+                        .share = check->share};
     if (!name || check->found->damaged) /* the other task reports an unreadable ref */
         return SLUICE_OK;
     sluice_status status = st_verify_rows(&verify, name, incarnation, err);
     st_path_set_free(&verify.reported);
-    check->found->layout = check->share.layout;
     return status;
 }
 
@@ -126,7 +124,7 @@ sluice_status op_verify_in_pool(op_call *call, op_work objects, bool *ret_intact
     pf_error_clear(err); /* one process meets the same failure, or has the memory that a worker lacked */
     *ret_intact = status == SLUICE_OK;
     for (uint32_t i = 0; i < pool.tasks && *ret_intact; i++)
-        *ret_intact = !found[i].damaged && (i >= pool.workers || found[i].layout == found[0].layout);
+        *ret_intact = !found[i].damaged;
     *ret_checked = *ret_intact ? found[pool.workers].checked : 0;
     return SLUICE_OK;
 }

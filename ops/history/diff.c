@@ -2,6 +2,7 @@
  * diff: the changes between two places, one document per type or per row.
  */
 #include "ops/pool.h"
+#include "platform/spill.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
 #include <stdio.h>
@@ -200,12 +201,14 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "to"), &call->snapshot, err));
     if (!state.keys)
         PF_GOTO(status, done, count_in_pool(&state, from, err));
+    pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */
     status = compare_types(&state, from, call->snapshot, err);
+    pf_spill_allow(false);
 done:
     pf_buffer_free(&state.name);
     st_snapshot_close(from);
     free(state.counted);
-    return status;
+    return op_hint_at_memory(status, PF_SPILL_HINT, err);
 }
 
 const op_def op_diff_def = {.name = "diff", .fields = fields, .run = run_diff};

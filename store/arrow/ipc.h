@@ -58,6 +58,9 @@ typedef struct st_ipc_owned {
     uint32_t count, capacity;
     st_codec codec;
     uint64_t unpacked; /* bytes */
+    bool spills;       /* blocks are cut from mapped temporary files, within the disk allowance */
+    uint8_t *unused;   /* of the last file */
+    size_t room;
 } st_ipc_owned;
 void st_ipc_owned_free(st_ipc_owned *owned); /* safe on a zeroed one */
 

@@ -6,12 +6,15 @@
  * be, then what a reader relies on is checked: null counts are those of the bits, offsets ascend and end within the
  * data.
  */
+#include "platform/allowance.h"
+#include "platform/user_tree.h"
 #include "store/arrow/bits.h"
 #include "store/arrow/ipc.h"
 
 #include <stdlib.h>
 
 #define CONTINUATION 0xFFFFFFFFu
+#define FILE_LEAST   ((size_t)1 << 20)
 
 sluice_status st_ipc_parse_prefix(const uint8_t bytes[ST_IPC_PREFIX], uint32_t *ret_length, sluice_error *err)
 {
@@ -27,11 +30,40 @@ sluice_status st_ipc_parse_prefix(const uint8_t bytes[ST_IPC_PREFIX], uint32_t *
 
 void st_ipc_owned_free(st_ipc_owned *owned)
 {
-    for (uint32_t i = 0; i < owned->count; i++)
-        free(owned->blocks[i]);
+    for (uint32_t i = 0; i < owned->count; i++) {
+        if (owned->spills) {
+            size_t bytes = *(size_t *)owned->blocks[i];
+            pf_spill_unmap(owned->blocks[i], bytes);
+            pf_allowance_release(bytes);
+        } else {
+            free(owned->blocks[i]);
+        }
+    }
     free(owned->blocks);
     st_codec_free(&owned->codec);
     *owned = (st_ipc_owned){0};
+}
+
+/* The files double in size, so that there are few mappings. Each begins with its size, and is one of `blocks`. */
+static void *own_spilled(st_ipc_owned *owned, size_t size)
+{
+    if (size > owned->room) {
+        size_t bytes = ST_COLUMN_ALIGNMENT + size + (owned->unpacked > FILE_LEAST ? owned->unpacked : FILE_LEAST);
+        void *file = NULL;
+        if (!pf_allowance_reserve(bytes))
+            return NULL;
+        if (pf_spill_map(bytes, &file, NULL) != SLUICE_OK) {
+            pf_allowance_release(bytes);
+            return NULL;
+        }
+        *(size_t *)file = bytes;
+        owned->blocks[owned->count++] = file;
+        owned->unused = (uint8_t *)file + ST_COLUMN_ALIGNMENT;
+        owned->room = bytes - ST_COLUMN_ALIGNMENT;
+    }
+    owned->room -= size;
+    owned->unused += size;
+    return owned->unused - size;
 }
 
 /* A new aligned block of at least one byte; NULL when there is no memory. */
@@ -45,8 +77,10 @@ static void *own(st_ipc_owned *owned, uint64_t size)
         owned->blocks = blocks;
         owned->capacity = capacity;
     }
-    void *block =
-        aligned_alloc(ST_COLUMN_ALIGNMENT, (size + ST_COLUMN_ALIGNMENT) & ~(uint64_t)(ST_COLUMN_ALIGNMENT - 1));
+    size = (size + ST_COLUMN_ALIGNMENT) & ~(uint64_t)(ST_COLUMN_ALIGNMENT - 1);
+    if (owned->spills)
+        return own_spilled(owned, size);
+    void *block = aligned_alloc(ST_COLUMN_ALIGNMENT, size);
     if (block)
         owned->blocks[owned->count++] = block;
     return block;

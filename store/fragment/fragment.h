@@ -76,6 +76,9 @@ void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume);
 uint64_t st_fragment_unpacked(const st_fragment *fragment);
 /* Frees those, unless somebody else holds it too: no column that was read is valid any more. */
 void st_fragment_drop_unpacked(st_fragment *fragment);
+/* The same for a reader that may come back to the columns. One that it decompresses a fourth time goes to a mapped
+ * temporary file, if there can be one, and stays until the fragment is closed. */
+void st_fragment_evict_unpacked(st_fragment *fragment);
 /* About how much memory it takes while it is open, beside what it unpacked. */
 uint64_t st_fragment_memory(const st_fragment *fragment);
 uint32_t st_fragment_batches(const st_fragment *fragment);

@@ -20,6 +20,13 @@
 
 #define TAIL (4u + ST_IPC_MAGIC_LENGTH) /* behind the footer: its length and the magic */
 
+#define EVICTIONS_MAX 3u
+
+typedef struct column_state {
+    bool ready;
+    uint8_t evictions; /* EVICTIONS_MAX: it is read into `spilled` */
+} column_state;
+
 typedef struct stored_batch {
     st_arrow_block block;
     uint64_t first_row, rows;
@@ -41,9 +48,9 @@ struct st_fragment {
     uint32_t batch_count;
     pf_xxh128 *messages;  /* of the schema, then of each batch */
     pf_xxh128 *checksums; /* of each buffer of each batch */
-    st_column *cache;     /* of each column of each batch, where `ready` */
-    bool *ready;
-    st_ipc_owned owned;
+    st_column *cache;     /* of each column of each batch, where it is ready */
+    column_state *states;
+    st_ipc_owned owned, spilled;
     char path[ST_PATH_MAX];
 };
 
@@ -284,8 +291,8 @@ static sluice_status finish_opening(st_fragment *fragment, const st_fragment_inf
     if (!pf_mul_size(fragment->batch_count, fragment->columns, &columns))
         return pf_fail_memory(err);
     fragment->cache = calloc(columns + 1, sizeof *fragment->cache);
-    fragment->ready = calloc(columns + 1, sizeof *fragment->ready);
-    return fragment->cache && fragment->ready ? SLUICE_OK : pf_fail_memory(err);
+    fragment->states = calloc(columns + 1, sizeof *fragment->states);
+    return fragment->cache && fragment->states ? SLUICE_OK : pf_fail_memory(err);
 }
 
 /* The bytes of an attached fragment, copied to where buffers are aligned. */
@@ -371,16 +378,31 @@ void st_fragment_hold(st_fragment *fragment)
 
 uint64_t st_fragment_unpacked(const st_fragment *fragment)
 {
-    enum { CODEC_BYTES = 160 << 10 }; /* of zstd's context */
-    return fragment->owned.unpacked > 0 ? fragment->owned.unpacked + CODEC_BYTES : 0;
+    enum { CODEC_BYTES = 160 << 10 };                               /* of zstd's context */
+    uint64_t spilled = fragment->spilled.capacity * sizeof(void *); /* little, but its files are not to be kept */
+    return spilled + (fragment->owned.unpacked > 0 ? fragment->owned.unpacked + CODEC_BYTES : 0);
 }
 
-void st_fragment_drop_unpacked(st_fragment *fragment)
+static void drop_unpacked(st_fragment *fragment, bool evicts)
 {
     if (fragment->owned.unpacked == 0 || __atomic_load_n(&fragment->holds, __ATOMIC_ACQUIRE) > 0)
         return;
     st_ipc_owned_free(&fragment->owned);
-    memset(fragment->ready, 0, (size_t)fragment->batch_count * fragment->columns * sizeof *fragment->ready);
+    for (size_t i = 0; i < (size_t)fragment->batch_count * fragment->columns; i++) {
+        column_state *state = &fragment->states[i];
+        if (state->ready && state->evictions < EVICTIONS_MAX)
+            *state = (column_state){.evictions = (uint8_t)(state->evictions + evicts)};
+    }
+}
+
+void st_fragment_drop_unpacked(st_fragment *fragment)
+{
+    drop_unpacked(fragment, false);
+}
+
+void st_fragment_evict_unpacked(st_fragment *fragment)
+{
+    drop_unpacked(fragment, true);
 }
 
 void st_fragment_drop_content(st_fragment_info *info)
@@ -408,8 +430,9 @@ void st_fragment_close(st_fragment *fragment)
     free(fragment->messages);
     free(fragment->checksums);
     free(fragment->cache);
-    free(fragment->ready);
+    free(fragment->states);
     st_ipc_owned_free(&fragment->owned);
+    st_ipc_owned_free(&fragment->spilled);
     if (fragment->copy)
         free(fragment->copy);
     else
@@ -560,7 +583,8 @@ sluice_status st_fragment_is_compressed(st_fragment *fragment, bool *ret_compres
 
 uint64_t st_fragment_memory(const st_fragment *fragment)
 {
-    uint64_t column = sizeof(st_column) + sizeof(bool), buffer = sizeof(pf_xxh128) + 2 * sizeof(st_arrow_buffer);
+    uint64_t column = sizeof(st_column) + sizeof(column_state),
+             buffer = sizeof(pf_xxh128) + 2 * sizeof(st_arrow_buffer);
     uint64_t batch = sizeof(stored_batch) + fragment->columns * column + fragment->buffers_per_batch * buffer;
 
     return sizeof *fragment + fragment->columns * (sizeof(st_column_spec) + 64) + fragment->batch_count * batch;
@@ -608,9 +632,18 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
     if (batch >= fragment->batch_count)
         return pf_fail(err, SLUICE_CORRUPT, "a run or a deletion names a row that %s does not have", fragment->path);
     size_t at = (size_t)batch * fragment->columns + column;
-    if (!fragment->ready[at]) {
+    column_state *state = &fragment->states[at];
+    if (!state->ready && state->evictions == EVICTIONS_MAX) {
+        fragment->spilled.spills = true;
+        state->ready =
+            read_column(fragment, batch, column, &fragment->spilled, &fragment->cache[at], NULL) == SLUICE_OK;
+        st_codec_free(&fragment->spilled.codec);
+        if (!state->ready) /* memory is used instead, and damage is met again there */
+            state->evictions = 0;
+    }
+    if (!state->ready) {
         PF_TRY(read_column(fragment, batch, column, &fragment->owned, &fragment->cache[at], err));
-        fragment->ready[at] = true;
+        state->ready = true;
     }
     *ret_column = fragment->cache[at];
     return SLUICE_OK;

@@ -1,184 +1,257 @@
 /*
- * Key sets (key_set.h): linear probing, at most three quarters full.
+ * Key sets (key_set.h): a run with gaps.
  *
- * A lookup misses the cache twice, on the slot and on the key, so both are prefetched for a block of rows.
+ * A slot is a run entry. Its home grows with its hash, and it lies there or right after the entry before it. So the
+ * table is written from front to back as the sorter delivers, in memory or to a file alike, and a probe goes on from
+ * the home while hashes are smaller. A gap has the greatest hash and the position ST_NOWHERE; one ends the table.
+ *
+ * A slot's position is the place if hashes are exact, else the offset of a record: u64 place, u32 length, the key.
+ * A probe misses the cache on both, so both are prefetched for a block of rows.
  */
 #include "store/fragment/key_set.h"
 #include "platform/check.h"
 #include "platform/memory.h"
 #include "store/fragment/same_bytes.h"
+#include "store/fragment/sorter.h"
 #include <stdlib.h>
 
-#define BLOCK 64u
-
-typedef struct st_key_slot {
-    uint64_t hash;
-    uint32_t offset, size; /* in `keys`; size: the length + 1, or 0 if the slot is free */
-} slot;
+#define BLOCK  64u
+#define HEADER 12u /* of a record */
+#define PART   12u /* of the process's memory, for the slots and again for the records */
+#define MOST   (UINT64_C(128) << 20)
 
 void st_key_set_free(st_key_set *set)
 {
-    free(set->slots);
-    pf_buffer_free(&set->keys);
-    pf_buffer_free(&set->sought);
+    st_sorter_close(set->sorter);
+    pf_spill_buffer_free(&set->slot_bytes);
+    pf_spill_buffer_free(&set->record_bytes);
+    pf_buffer_free(&set->encoded);
     *set = (st_key_set){0};
 }
 
-/* Keys that their hash proves are stored without bytes. */
-static bool is_exact(const st_key_batch *batch)
+static inline uint64_t home(const st_key_set *set, uint64_t hash)
 {
-    return st_key_hash_is_exact(batch->columns, batch->column_count);
+    __extension__ typedef unsigned __int128 product;
+    return (uint64_t)((product)hash * set->homes >> 64);
 }
 
-void st_key_set_measure(const st_key_batch *batch, st_key_set_size *size)
+/* Up to BLOCK of the selected rows, from the i-th on. */
+static st_key_batch block_at(const st_key_batch *batch, uint32_t i)
 {
-    uint8_t none;
-    size->keys += batch->count;
-    for (uint32_t i = is_exact(batch) ? batch->count : 0; i < batch->count; i++)
-        size->bytes += st_key_bytes(batch->columns, batch->column_count, batch->rows[i], &none, 0);
+    st_key_batch block = *batch;
+    block.rows += i;
+    block.count = batch->count - i < BLOCK ? batch->count - i : BLOCK;
+    return block;
 }
 
-static uint64_t slots_for(uint64_t keys)
+/* Puts the records of a block into set->encoded. */
+static sluice_status encode(st_key_set *set, const st_key_batch *block, uint64_t first, size_t ret_starts[BLOCK],
+                            sluice_error *err)
 {
-    return (keys + BLOCK) / 2 * 3 + 2;
-}
-
-uint64_t st_key_set_cost(st_key_set_size size)
-{
-    return slots_for(size.keys) * sizeof(slot) + size.bytes;
-}
-
-/* By the low half of the hash: callers choose their ranges by the high half. */
-static inline slot *home(const st_key_set *set, uint64_t hash)
-{
-    return &set->slots[(uint32_t)hash * set->capacity >> 32];
-}
-
-static inline slot *after(const st_key_set *set, slot *at)
-{
-    return at + 1 < set->slots + set->capacity ? at + 1 : set->slots;
-}
-
-static sluice_status resize(st_key_set *set, uint64_t capacity, sluice_error *err)
-{
-    st_key_set larger = {.slots = capacity <= UINT32_MAX ? calloc(capacity, sizeof(slot)) : NULL, .capacity = capacity};
-    if (!larger.slots)
-        return pf_fail_memory(err);
-    pf_memory_to_fill(larger.slots, capacity * sizeof(slot));
-    for (uint64_t i = 0; i < set->capacity; i++) {
-        slot *at = home(&larger, set->slots[i].hash);
-        if (!set->slots[i].size)
+    pf_buffer *to = &set->encoded;
+    to->length = 0;
+    for (uint32_t i = 0; i < block->count;) {
+        size_t room = to->capacity - to->length, length = 0;
+        if (room >= HEADER)
+            length = st_key_bytes(block->columns, block->column_count, block->rows[i], to->data + to->length + HEADER,
+                                  room - HEADER);
+        if (length > UINT32_MAX)
+            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a key exceeds 4 GiB");
+        if (HEADER + length > room) {
+            PF_TRY(pf_buffer_reserve(to, HEADER + length, err));
             continue;
-        while (at->size)
-            at = after(&larger, at);
-        *at = set->slots[i];
-    }
-    free(set->slots);
-    set->slots = larger.slots;
-    set->capacity = capacity;
-    PF_TRY(pf_buffer_reserve(&set->sought, 1, err));
-    return pf_buffer_reserve(&set->keys, 1, err);
-}
-
-sluice_status st_key_set_reserve(st_key_set *set, st_key_set_size size, sluice_error *err)
-{
-    PF_ASSERT(!set->slots);
-    set->keys = (pf_buffer){.data = malloc(size.bytes + 1)}; /* exactly: a buffer would round up */
-    if (!set->keys.data)
-        return pf_fail_memory(err);
-    set->keys.capacity = size.bytes + 1;
-    pf_memory_to_fill(set->keys.data, size.bytes);
-    return resize(set, slots_for(size.keys), err);
-}
-
-/* The first slot from `at` on that is free or has this hash. */
-static inline slot *candidate(const st_key_set *set, uint64_t hash, slot *at)
-{
-    while (at->size && at->hash != hash)
-        at = after(set, at);
-    return at;
-}
-
-/* Encodes up to BLOCK selected keys from the `first` on, while their slots and the keys there are being fetched. */
-static sluice_status encode_block(st_key_set *set, const st_key_batch *batch, uint32_t first, uint32_t count,
-                                  size_t ret_starts[BLOCK + 1], sluice_error *err)
-{
-    pf_buffer *sought = &set->sought;
-    sought->length = ret_starts[0] = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        const slot *at = home(set, batch->hashes[batch->rows[first + i]]);
-        __builtin_prefetch(at);
-        __builtin_prefetch(at + 3); /* a probe often runs into the next cache line */
-    }
-    if (is_exact(batch)) {
-        memset(ret_starts, 0, (count + 1) * sizeof *ret_starts);
-        return SLUICE_OK;
-    }
-    for (uint32_t i = 0; i < count;) {
-        size_t room = sought->capacity - sought->length;
-        size_t length = st_key_bytes(batch->columns, batch->column_count, batch->rows[first + i],
-                                     sought->data + sought->length, room);
-        if (length > room)
-            PF_TRY(pf_buffer_reserve(sought, length, err));
-        else
-            ret_starts[++i] = sought->length += length;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t hash = batch->hashes[batch->rows[first + i]];
-        const slot *found = candidate(set, hash, home(set, hash));
-        __builtin_prefetch(set->keys.data + found->offset);
-        __builtin_prefetch(set->keys.data + found->offset + found->size - (found->size > 0));
+        }
+        pf_put_u64(to->data + to->length, first + block->rows[i]);
+        pf_put_u32(to->data + to->length + 8, (uint32_t)length);
+        ret_starts[i++] = to->length;
+        to->length += HEADER + length;
     }
     return SLUICE_OK;
 }
 
-/* The slot of the key that begins at starts[0] in `sought`, or the free one for it. */
-static inline slot *find(const st_key_set *set, uint64_t hash, const size_t *starts)
+static inline bool same_key(const uint8_t *a, const uint8_t *b)
 {
-    size_t length = starts[1] - starts[0];
-    slot *at = candidate(set, hash, home(set, hash));
-    while (at->size && (at->size != length + 1 ||
-                        !st_same_bytes(set->keys.data + at->offset, set->sought.data + starts[0], length)))
-        at = candidate(set, hash, after(set, at));
-    return at;
+    return pf_get_u32(a + 8) == pf_get_u32(b + 8) && st_same_bytes(a + HEADER, b + HEADER, pf_get_u32(a + 8));
 }
 
-sluice_status st_key_set_add(st_key_set *set, const st_key_batch *batch, sluice_error *err)
+/* ---- filling ---- */
+
+static size_t memory_limit(void)
 {
-    size_t starts[BLOCK + 1];
-    for (uint32_t first = 0; first < batch->count; first += BLOCK) {
-        uint32_t count = batch->count - first < BLOCK ? batch->count - first : BLOCK;
-        if (set->count + count > set->capacity / 4 * 3)
-            PF_TRY(resize(set, 2 * set->capacity + slots_for(BLOCK), err));
-        PF_TRY(encode_block(set, batch, first, count, starts, err));
-        if (set->keys.length + starts[count] >= UINT32_MAX)
-            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a set of keys exceeds 4 GiB");
-        for (uint32_t i = 0; i < count; i++) {
-            uint64_t hash = batch->hashes[batch->rows[first + i]];
-            slot *at = find(set, hash, starts + i);
-            slot added = {hash, (uint32_t)set->keys.length, (uint32_t)(starts[i + 1] - starts[i]) + 1};
-            if (at->size)
-                continue;
-            PF_TRY(pf_buffer_append(&set->keys, set->sought.data + starts[i], added.size - 1, err));
-            *at = added;
-            set->count++;
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_SPILL"))
+        return 0;
+#endif
+    return pf_memory_part(PART, 0, MOST);
+}
+
+static sluice_status add_block(st_key_set *set, const st_key_batch *block, uint64_t first, sluice_error *err)
+{
+    st_run_entry entries[BLOCK];
+    size_t starts[BLOCK];
+    uint64_t offset = pf_spill_buffer_length(&set->record_bytes);
+    if (!set->exact) {
+        PF_TRY(encode(set, block, first, starts, err));
+        if (offset == 0) /* with room for longer keys */
+            pf_spill_buffer_expect(&set->record_bytes, set->expected * (set->encoded.length / block->count + 4));
+        PF_TRY(pf_spill_buffer_append(&set->record_bytes, set->encoded.data, set->encoded.length, err));
+    }
+    for (uint32_t i = 0; i < block->count; i++)
+        entries[i] =
+            (st_run_entry){block->hashes[block->rows[i]], set->exact ? first + block->rows[i] : offset + starts[i]};
+    set->count += block->count;
+    return st_sorter_add_entries(set->sorter, 0, entries, block->count, err);
+}
+
+sluice_status st_key_set_add(st_key_set *set, const st_key_batch *batch, uint64_t first, sluice_error *err)
+{
+    PF_ALWAYS(!set->slots);
+    if (!set->sorter) {
+        set->exact = st_key_hash_is_exact(batch->columns, batch->column_count);
+        set->record_bytes.limit = memory_limit();
+        PF_TRY(st_sorter_open(NULL, NULL, 1, set->expected, &set->sorter, err));
+    }
+    for (uint32_t i = 0; i < batch->count; i += BLOCK) {
+        const st_key_batch block = block_at(batch, i);
+        PF_TRY(add_block(set, &block, first, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- sealing ---- */
+
+typedef struct table_writer {
+    st_key_set *set;
+    st_run_entry held[8 * BLOCK];
+    uint64_t count, hash; /* slots so far; the hash of the last one */
+    pf_buffer same_hash;  /* the positions of the slots that have it */
+} table_writer;
+
+static const st_run_entry gap = {UINT64_MAX, ST_NOWHERE};
+
+static inline sluice_status put_slot(table_writer *table, st_run_entry slot, sluice_error *err)
+{
+    const size_t room = sizeof table->held / sizeof slot;
+    table->held[table->count++ % room] = slot;
+    return table->count % room ? SLUICE_OK
+                               : pf_spill_buffer_append(&table->set->slot_bytes, table->held, sizeof table->held, err);
+}
+
+static sluice_status put_entry(table_writer *table, st_run_entry entry, sluice_error *err)
+{
+    st_key_set *set = table->set;
+    pf_buffer *same = &table->same_hash;
+    if (entry.hash != table->hash)
+        same->length = 0;
+    for (size_t at = 0; at < same->length; at += 8) {
+        if (set->exact || same_key(set->records + pf_get_u64(same->data + at), set->records + entry.position)) {
+            set->duplicates++;
+            return SLUICE_OK;
         }
+    }
+    if (same->length == same->capacity)
+        PF_TRY(pf_buffer_reserve(same, 8, err));
+    pf_put_u64(same->data + same->length, entry.position);
+    same->length += 8;
+    table->hash = entry.hash;
+    for (uint64_t at = home(set, entry.hash); table->count < at;)
+        PF_TRY(put_slot(table, gap, err));
+    return put_slot(table, entry, err);
+}
+
+static sluice_status put_entries(void *context, const st_run_source *source, uint64_t count, sluice_error *err)
+{
+    const st_run_entry *entries;
+    do {
+        PF_TRY(source->next(source->context, &entries, &count, err));
+        for (uint64_t i = 0; i < count; i++)
+            PF_TRY(put_entry(context, entries[i], err));
+    } while (count > 0);
+    return SLUICE_OK;
+}
+
+sluice_status st_key_set_seal(st_key_set *set, sluice_error *err)
+{
+    const uint8_t *slots = NULL;
+    sluice_status status;
+    if (set->count == 0)
+        set->slots = &gap;
+    if (set->slots)
+        return SLUICE_OK;
+    table_writer table = {.set = set};
+    set->homes = set->count + set->count / 2;
+    set->slot_bytes.limit = memory_limit();
+    pf_spill_buffer_expect(&set->slot_bytes, set->homes * sizeof gap + 2 * sizeof table.held);
+    PF_GOTO(status, done, pf_spill_buffer_read(&set->record_bytes, &set->records, err));
+    PF_GOTO(status, done, st_sorter_read(set->sorter, 0, put_entries, &table, err));
+    do
+        PF_GOTO(status, done, put_slot(&table, gap, err));
+    while (pf_spill_buffer_length(&set->slot_bytes) < set->homes * sizeof gap ||
+           pf_spill_buffer_length(&set->slot_bytes) < table.count * sizeof gap);
+    PF_GOTO(status, done, pf_spill_buffer_read(&set->slot_bytes, &slots, err));
+    set->slots = (const void *)slots;
+done:
+    pf_buffer_free(&table.same_hash);
+    st_sorter_close(set->sorter);
+    set->sorter = NULL;
+    return status;
+}
+
+/* ---- probing ---- */
+
+static sluice_status find_block(st_key_set *set, const st_key_batch *block, uint64_t *ret_places, sluice_error *err)
+{
+    const st_run_entry *slots[BLOCK];
+    size_t starts[BLOCK];
+    const bool exact = st_key_hash_is_exact(block->columns, block->column_count);
+    for (uint32_t i = 0; i < block->count; i++) {
+        slots[i] = set->slots + home(set, block->hashes[block->rows[i]]);
+        __builtin_prefetch(slots[i]);
+        __builtin_prefetch(slots[i] + 3); /* a probe often runs into the next cache line */
+    }
+    if (!exact)
+        PF_TRY(encode(set, block, 0, starts, err));
+    for (uint32_t i = 0; i < block->count; i++) {
+        const uint64_t hash = block->hashes[block->rows[i]];
+        while (slots[i]->hash < hash)
+            slots[i]++;
+        ret_places[i] = slots[i]->hash == hash && exact == set->exact ? slots[i]->position : ST_NOWHERE;
+        if (!exact && ret_places[i] != ST_NOWHERE) {
+            __builtin_prefetch(set->records + ret_places[i]);
+            __builtin_prefetch(set->records + ret_places[i] + HEADER + pf_get_u32(set->encoded.data + starts[i] + 8) -
+                               1);
+        }
+    }
+    for (uint32_t i = 0; !exact && i < block->count; i++) {
+        const st_run_entry *slot = slots[i];
+        uint64_t offset = ret_places[i];
+        while (offset != ST_NOWHERE && !same_key(set->records + offset, set->encoded.data + starts[i]))
+            offset = (++slot)->hash == slots[i]->hash ? slot->position : ST_NOWHERE;
+        ret_places[i] = offset == ST_NOWHERE ? ST_NOWHERE : pf_get_u64(set->records + offset);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_key_set_find(st_key_set *set, const st_key_batch *batch, uint64_t *ret_places, sluice_error *err)
+{
+    PF_TRY(st_key_set_seal(set, err));
+    for (uint32_t i = 0; i < batch->count; i += BLOCK) {
+        const st_key_batch block = block_at(batch, i);
+        PF_TRY(find_block(set, &block, ret_places + i, err));
     }
     return SLUICE_OK;
 }
 
 sluice_status st_key_set_filter(st_key_set *set, st_key_batch *batch, bool present, sluice_error *err)
 {
-    size_t starts[BLOCK + 1];
+    uint64_t places[BLOCK];
     uint32_t kept = 0;
-    if (!set->slots)
-        PF_TRY(resize(set, slots_for(0), err));
-    for (uint32_t first = 0; first < batch->count; first += BLOCK) {
-        uint32_t count = batch->count - first < BLOCK ? batch->count - first : BLOCK;
-        PF_TRY(encode_block(set, batch, first, count, starts, err));
-        for (uint32_t i = 0; i < count; i++)
-            if ((find(set, batch->hashes[batch->rows[first + i]], starts + i)->size > 0) == present)
-                batch->rows[kept++] = batch->rows[first + i];
+    for (uint32_t i = 0; i < batch->count; i += BLOCK) {
+        const st_key_batch block = block_at(batch, i);
+        PF_TRY(st_key_set_find(set, &block, places, err));
+        for (uint32_t k = 0; k < block.count; k++)
+            if ((places[k] != ST_NOWHERE) == present)
+                batch->rows[kept++] = block.rows[k];
     }
     batch->count = kept;
     return SLUICE_OK;

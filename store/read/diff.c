@@ -3,27 +3,16 @@
  *
  * A candidate is a live row that the other side may lack or have differently: all live rows of a fragment that only one
  * side lists, or those of them that a commit in between touched; of a fragment that both list, the rows that only one
- * side has deleted. As many candidates of `to` as fit
- * into a block are kept by the hash of their key, all of `from` pass by and meet theirs, and the block is told; then
- * the next block. Which of `from` has met one is kept in a bit each: the others are told at the end. So memory is
- * bounded whatever the sides hold, the order is theirs, and nothing is written. Equal hashes are confirmed on the key
- * itself.
+ * side has deleted. The keys of the candidates of `from` go into a key set, which those of `to` probe in their order.
+ * The candidates of `from` that no probe has found are reported last.
  */
 #include "store/read/diff.h"
 #include "platform/check.h"
-#include "platform/memory.h"
-#include "store/read/row_cursor.h"
+#include "store/read/semi_join.h"
 #include "store/read/touched.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* A block's part of the memory, and its rows in any case. */
-#define BLOCK_PART      4u
-#define BLOCK_LEAST     UINT64_C(4096)
-#define BLOCK_MOST      (UINT64_C(4) << 20)
-#define INDEX_BITS      23u /* of an entry of the table; the others are of the hash, which saves a cache miss */
-#define AHEAD           64u /* rows whose cache misses overlap */
-#define UNPACKED_PART   8u
 #define GENERATION_ROWS 512u /* comparing so many costs about as much as reading a generation */
 
 typedef struct side {
@@ -35,7 +24,7 @@ typedef struct side {
     uint32_t columns[ST_RUN_COLUMNS_MAX], column_count; /* of the key; 0: row ids */
     const st_row_set *rows;                             /* places of its candidates */
     st_row_set *own_rows;
-    uint64_t row_bytes; /* decompressed for the first row since all was freed */
+    uint64_t row_bytes; /* st_reader_limit_unpacked */
 } side;
 
 #define NO_FRAGMENT UINT32_MAX
@@ -44,37 +33,17 @@ typedef struct pair { /* rows of one key: fragment NO_FRAGMENT where a side has 
     st_row_place from, to;
 } pair;
 
-/* The candidates of one side, in its order. */
-typedef struct walk {
-    side *here;
-    st_row_iterator places;
-    uint64_t *hashes;
-    uint64_t room, first, end; /* the places of the batch at hand */
-    bool dense;                /* `hashes` has all of them */
-} walk;
-
-typedef struct candidate {
-    uint64_t hash;
-    pair rows; /* as far as they are known */
-} candidate;
-
 typedef struct diff {
     side from, to;
-    walk old_rows, new_rows;
-    candidate *block; /* some of new_rows, in their order */
-    uint64_t count, most;
-    uint32_t *table; /* by hash: places in the block, from 1 on, under a tag; 0: empty */
-    uint64_t mask;
-    uint8_t *met;               /* a bit for each of old_rows, by their order */
+    st_row_set *matched;        /* places in `from` */
     int *older;                 /* per property of `to`'s type: its index in `from`'s type, or -1 */
     st_column_builder **absent; /* per property of `to`'s type: what older rows have, as a column */
     uint32_t absent_count;
     uint32_t *changed;
     st_watch watch;
-    uint64_t steps, unpacked_max;
+    uint64_t steps;
     st_row_change_fn *each;
     void *context;
-    uint64_t *matches; /* instead of `each`: where the next one goes (st_diff_match) */
 } diff;
 
 /* ---- the two lists ---- */
@@ -191,248 +160,6 @@ static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *
     return status;
 }
 
-static void begin_walk(walk *walk_, side *here)
-{
-    walk_->here = here;
-    walk_->places = (st_row_iterator){.set = here->rows};
-    walk_->first = walk_->end = 0;
-}
-
-/* Frees decompressed columns beyond the budget, which is on top of what a single row needs. */
-static void limit_unpacked(side *side_, uint32_t fragment, uint64_t budget)
-{
-    st_table_reader *reader = side_->reader;
-    uint64_t bytes = fragment == NO_FRAGMENT ? 0 : st_table_reader_unpacked(reader, fragment);
-    if (side_->row_bytes == 0)
-        side_->row_bytes = bytes;
-    if (bytes <= budget + side_->row_bytes)
-        return;
-    side_->row_bytes = 0;
-    st_reader_drop_unpacked(reader);
-}
-
-/* After reading rows of these fragments. No column may be held across it. */
-static sluice_status step(diff *diff_, uint32_t from, uint32_t to, sluice_error *err)
-{
-    limit_unpacked(&diff_->from, from, diff_->unpacked_max);
-    limit_unpacked(&diff_->to, to, diff_->unpacked_max);
-    return ++diff_->steps % ST_WATCH_ROWS == 0 ? st_watch_step(diff_->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
-}
-
-static sluice_status key_at(side *side_, uint32_t fragment, uint64_t position, st_column *storage,
-                            const st_column **ret_key, uint64_t *ret_row, sluice_error *err)
-{
-    st_fragment *opened = NULL;
-    uint32_t batch = 0;
-    PF_TRY(st_table_reader_fragment(side_->reader, fragment, &opened, err));
-    st_fragment_locate(opened, position, &batch, ret_row);
-    return st_run_key(side_->reader, opened, batch, side_->columns, side_->column_count, storage, ret_key, err);
-}
-
-/* Moves to the batch that a row lies in, and hashes all of it if many are candidates. */
-static sluice_status enter_batch(walk *walk_, const st_row_place *place, sluice_error *err)
-{
-    st_column storage[ST_RUN_COLUMNS_MAX];
-    const st_column *key[ST_RUN_COLUMNS_MAX];
-    const side *here = walk_->here;
-    st_fragment *opened = NULL;
-    uint32_t batch = 0;
-    uint64_t row = 0;
-    PF_TRY(st_table_reader_fragment(here->reader, place->fragment, &opened, err));
-    st_fragment_locate(opened, place->position, &batch, &row);
-    PF_TRY(st_run_key(here->reader, opened, batch, here->columns, here->column_count, storage, key, err));
-    uint64_t rows = st_fragment_batch_rows(opened, batch);
-    walk_->first = ST_PLACE(place->fragment, place->position - row);
-    walk_->end = walk_->first + rows;
-    walk_->dense = st_row_set_count_range(here->rows, walk_->first, rows) > rows / 8;
-    if (!walk_->dense)
-        return SLUICE_OK;
-    if (rows > walk_->room) {
-        uint64_t *grown = realloc(walk_->hashes, rows * sizeof *grown);
-        if (!grown)
-            return pf_fail_memory(err);
-        walk_->hashes = grown;
-        walk_->room = rows;
-    }
-    st_key_hash_rows(key, here->column_count, rows, walk_->hashes);
-    return SLUICE_OK;
-}
-
-static sluice_status hash_of(walk *walk_, const st_row_place *place, uint64_t *ret_hash, sluice_error *err)
-{
-    st_column storage[ST_RUN_COLUMNS_MAX];
-    const st_column *key[ST_RUN_COLUMNS_MAX];
-    side *here = walk_->here;
-    uint64_t row = 0, at = ST_PLACE(place->fragment, place->position);
-    if (here->column_count == 0)
-        return st_reader_row_id(here->reader, place->fragment, place->position, ret_hash, err);
-    if (at >= walk_->end)
-        PF_TRY(enter_batch(walk_, place, err));
-    if (walk_->dense) {
-        *ret_hash = walk_->hashes[at - walk_->first];
-        return SLUICE_OK;
-    }
-    PF_TRY(key_at(here, place->fragment, place->position, storage, key, &row, err));
-    *ret_hash = st_key_hash_row(key, here->column_count, row);
-    return SLUICE_OK;
-}
-
-static bool next_candidate(walk *walk_, st_row_place *ret_place)
-{
-    uint64_t place;
-    if (!st_row_next(&walk_->places, &place))
-        return false;
-    *ret_place = (st_row_place){(uint32_t)(place >> 32), (uint32_t)place};
-    return true;
-}
-
-/* ---- joining ---- */
-
-uint64_t st_diff_block_rows(void)
-{
-#if SLUICE_FAILPOINTS
-    const char *value = getenv("SLUICE_TEST_RANGE");
-    unsigned long entries = value ? strtoul(value, NULL, 10) : 0;
-    if (entries > 0 && entries < BLOCK_MOST)
-        return entries;
-#endif
-    const uint64_t each =
-        sizeof(candidate) + 4 * sizeof(uint32_t); /* the table has two places a row, and up to twice that */
-    return pf_memory_part(BLOCK_PART, BLOCK_LEAST * each, BLOCK_MOST * each) / each;
-}
-
-static sluice_status make_block(diff *diff_, sluice_error *err)
-{
-    uint64_t from = st_row_set_count(diff_->from.rows), to = st_row_set_count(diff_->to.rows);
-    uint64_t most = from > 0 ? st_diff_block_rows() : BLOCK_LEAST, places = 2;
-    diff_->most = to < most ? to : most;
-    while (places < diff_->most * 2)
-        places *= 2;
-    diff_->mask = places - 1;
-    diff_->block = malloc((diff_->most + 1) * sizeof *diff_->block);
-    diff_->table = malloc(places * sizeof *diff_->table);
-    diff_->met = calloc(from / 8 + 1, 1);
-    return diff_->block && diff_->table && diff_->met ? SLUICE_OK : pf_fail_memory(err);
-}
-
-/* Row ids are no hashes; their neighbours are spread. */
-static uint64_t spread(uint64_t hash)
-{
-    return hash * UINT64_C(0x9E3779B97F4A7C15) >> 32;
-}
-
-static uint64_t place_of(const diff *diff_, uint64_t hash)
-{
-    return spread(hash) & diff_->mask;
-}
-
-static uint32_t tag_of(uint64_t hash)
-{
-    return (uint32_t)(spread(hash) >> INDEX_BITS << INDEX_BITS);
-}
-
-static sluice_status fill_block(diff *diff_, sluice_error *err)
-{
-    bool joins = st_row_set_count(diff_->from.rows) > 0;
-    memset(diff_->table, 0, (diff_->mask + 1) * sizeof *diff_->table);
-    diff_->count = 0;
-    while (diff_->count < diff_->most) {
-        candidate *one = &diff_->block[diff_->count];
-        *one = (candidate){.rows.from.fragment = NO_FRAGMENT};
-        if (!next_candidate(&diff_->new_rows, &one->rows.to))
-            break;
-        diff_->count++;
-        if (!joins)
-            continue;
-        PF_TRY(hash_of(&diff_->new_rows, &one->rows.to, &one->hash, err));
-        PF_TRY(step(diff_, NO_FRAGMENT, one->rows.to.fragment, err));
-    }
-    for (uint32_t i = 0; joins && i < diff_->count; i++) {
-        uint64_t place = place_of(diff_, diff_->block[i].hash);
-        if (i + AHEAD < diff_->count)
-            __builtin_prefetch(&diff_->table[place_of(diff_, diff_->block[i + AHEAD].hash)]);
-        while (diff_->table[place] != 0)
-            place = (place + 1) & diff_->mask;
-        diff_->table[place] = tag_of(diff_->block[i].hash) | (i + 1);
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status same_key(diff *diff_, const st_row_place *from, const st_row_place *to, bool *ret_same,
-                              sluice_error *err)
-{
-    st_column storage[2][ST_RUN_COLUMNS_MAX];
-    const st_column *key[2][ST_RUN_COLUMNS_MAX];
-    uint64_t rows[2];
-    *ret_same = diff_->to.column_count == 0; /* the hash is the row id */
-    if (*ret_same)
-        return SLUICE_OK;
-    PF_TRY(key_at(&diff_->from, from->fragment, from->position, storage[0], key[0], &rows[0], err));
-    PF_TRY(key_at(&diff_->to, to->fragment, to->position, storage[1], key[1], &rows[1], err));
-    *ret_same = st_key_equal(key[0], rows[0], key[1], rows[1], diff_->to.column_count);
-    return SLUICE_OK;
-}
-
-/* A key is live once on each side: whoever has met its row meets no other. */
-static sluice_status meet(diff *diff_, const st_row_place *from, uint64_t hash, const candidate **ret_met,
-                          sluice_error *err)
-{
-    bool same = false;
-    for (uint64_t place = place_of(diff_, hash); diff_->table[place] != 0 && !same; place = (place + 1) & diff_->mask) {
-        uint32_t index = diff_->table[place] ^ tag_of(hash);
-        if (index >> INDEX_BITS)
-            continue;
-        candidate *one = &diff_->block[index - 1];
-        if (one->hash != hash || one->rows.from.fragment != NO_FRAGMENT)
-            continue;
-        PF_TRY(same_key(diff_, from, &one->rows.to, &same, err));
-        if (same) {
-            one->rows.from = *from;
-            *ret_met = one;
-        }
-    }
-    return SLUICE_OK;
-}
-
-typedef struct passer {
-    st_row_place place;
-    uint64_t hash, number; /* in the order of `from` */
-} passer;
-
-static sluice_status meet_all(diff *diff_, const passer *passers, uint32_t count, sluice_error *err)
-{
-    for (const passer *one = passers; one < passers + count; one++) {
-        const candidate *met = NULL;
-        PF_TRY(meet(diff_, &one->place, one->hash, &met, err));
-        if (!met)
-            continue;
-        PF_TRY(step(diff_, one->place.fragment, met->rows.to.fragment, err));
-        diff_->met[one->number / 8] |= (uint8_t)(1u << one->number % 8);
-    }
-    return SLUICE_OK;
-}
-
-/* All of `from` that has met nobody yet passes by the block. */
-static sluice_status join_block(diff *diff_, sluice_error *err)
-{
-    passer passers[AHEAD];
-    uint32_t count = 0;
-    begin_walk(&diff_->old_rows, &diff_->from);
-    for (uint64_t i = 0; next_candidate(&diff_->old_rows, &passers[count].place); i++) {
-        passer *one = &passers[count];
-        if (diff_->met[i / 8] >> i % 8 & 1)
-            continue;
-        one->number = i;
-        PF_TRY(hash_of(&diff_->old_rows, &one->place, &one->hash, err));
-        __builtin_prefetch(&diff_->table[place_of(diff_, one->hash)]);
-        PF_TRY(step(diff_, one->place.fragment, NO_FRAGMENT, err));
-        count = (count + 1) % AHEAD;
-        if (count == 0)
-            PF_TRY(meet_all(diff_, passers, AHEAD, err));
-    }
-    return meet_all(diff_, passers, count, err);
-}
-
 /* ---- comparing values ---- */
 
 static sluice_status prepare_properties(diff *diff_, sluice_error *err)
@@ -481,6 +208,9 @@ static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_c
 {
     *ret_count = 0;
     for (uint32_t i = 0; i < diff_->to.type->property_count; i++) {
+        const st_type type = diff_->to.type->properties[i].type;
+        if (type != ST_FLOAT32 && type != ST_FLOAT64 && st_type_key_has(diff_->to.type, i))
+            continue; /* the join has compared it, though not the sign of a zero */
         st_column before, after;
         uint64_t row_before = 0, row_after = 0;
         PF_TRY(value_at(diff_, &diff_->from, &rows->from, i, &before, &row_before, err));
@@ -529,36 +259,56 @@ static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *er
     return diff_->each(diff_->context, &change, err);
 }
 
-static sluice_status tell(diff *diff_, const pair *rows, sluice_error *err)
+/* ---- joining ---- */
+
+static st_row_place row_at(uint64_t place)
 {
-    if (diff_->matches) {
-        *diff_->matches++ =
-            rows->from.fragment == NO_FRAGMENT ? ST_NOWHERE : ST_PLACE(rows->from.fragment, rows->from.position);
-        return SLUICE_OK;
-    }
-    PF_TRY(tell_change(diff_, rows, err));
-    return step(diff_, rows->from.fragment, rows->to.fragment, err);
+    return place == ST_NOWHERE ? (st_row_place){NO_FRAGMENT, 0}
+                               : (st_row_place){(uint32_t)(place >> 32), (uint32_t)place};
+}
+
+static sluice_status tell(void *context, uint64_t to, uint64_t from, sluice_error *err)
+{
+    diff *diff_ = context;
+    const pair rows = {row_at(from), row_at(to)};
+    if (from != ST_NOWHERE && to != ST_NOWHERE)
+        PF_TRY(st_row_set_add(diff_->matched, from, err));
+    PF_TRY(tell_change(diff_, &rows, err));
+    if (from != ST_NOWHERE)
+        st_reader_limit_unpacked(diff_->from.reader, rows.from.fragment, &diff_->from.row_bytes);
+    if (to != ST_NOWHERE)
+        st_reader_limit_unpacked(diff_->to.reader, rows.to.fragment, &diff_->to.row_bytes);
+    return ++diff_->steps % ST_WATCH_ROWS == 0 ? st_watch_step(diff_->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
+}
+
+static sluice_status join(diff *diff_, sluice_error *err)
+{
+    const st_join_side from = {diff_->from.reader, diff_->from.rows, ST_RUN_KEY, 0};
+    const st_join_side to = {diff_->to.reader, diff_->to.rows, ST_RUN_KEY, 0};
+    st_key_set keys = {0};
+    PF_TRY(prepare_properties(diff_, err));
+    PF_TRY(st_row_set_new(&diff_->matched, err));
+    sluice_status status = st_join_build(to, from, diff_->watch, &keys, err);
+    if (status == SLUICE_OK)
+        status = st_join_probe(to, &keys, diff_->watch, tell, diff_, err);
+    st_key_set_free(&keys);
+    return status;
 }
 
 static sluice_status compare_candidates(diff *diff_, sluice_error *err)
 {
-    pair rows = {.to.fragment = NO_FRAGMENT};
-    if (diff_->from.type && diff_->to.type)
-        PF_TRY(prepare_properties(diff_, err));
-    PF_TRY(make_block(diff_, err));
-    diff_->unpacked_max = pf_memory_part(UNPACKED_PART, 0, UINT64_MAX / 2);
-    begin_walk(&diff_->new_rows, &diff_->to);
-    do {
-        PF_TRY(fill_block(diff_, err));
-        if (diff_->count > 0)
-            PF_TRY(join_block(diff_, err));
-        for (uint64_t i = 0; i < diff_->count; i++)
-            PF_TRY(tell(diff_, &diff_->block[i].rows, err));
-    } while (diff_->count == diff_->most && diff_->most > 0);
-    begin_walk(&diff_->old_rows, &diff_->from);
-    for (uint64_t i = 0; diff_->each && next_candidate(&diff_->old_rows, &rows.from); i++)
-        if (!(diff_->met[i / 8] >> i % 8 & 1))
-            PF_TRY(tell(diff_, &rows, err));
+    st_row_iterator rows = {.set = diff_->to.rows};
+    uint64_t place;
+    if (st_row_set_count(diff_->from.rows) > 0 && st_row_set_count(diff_->to.rows) > 0)
+        PF_TRY(join(diff_, err));
+    else
+        while (st_row_next(&rows, &place))
+            PF_TRY(tell(diff_, place, ST_NOWHERE, err));
+    if (st_row_set_count(diff_->matched) == st_row_set_count(diff_->from.rows))
+        return SLUICE_OK;
+    for (rows = (st_row_iterator){.set = diff_->from.rows}; st_row_next(&rows, &place);)
+        if (!st_row_set_contains(diff_->matched, place))
+            PF_TRY(tell(diff_, ST_NOWHERE, place, err));
     return SLUICE_OK;
 }
 
@@ -588,11 +338,7 @@ static sluice_status run(diff *diff_, st_snapshot *from, st_snapshot *to, uint64
     free(diff_->absent);
     free(diff_->older);
     free(diff_->changed);
-    free(diff_->block);
-    free(diff_->table);
-    free(diff_->met);
-    free(diff_->old_rows.hashes);
-    free(diff_->new_rows.hashes);
+    st_row_set_free(diff_->matched);
     free_side(&diff_->from);
     free_side(&diff_->to);
     return status;
@@ -613,14 +359,6 @@ sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, 
                             sluice_error *err)
 {
     return st_diff_table_with(from, to, table, &(st_diff_options){0}, each, context, err);
-}
-
-sluice_status st_diff_match(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
-                            uint64_t *ret_places, sluice_error *err)
-{
-    diff diff_ = {.from.rows = options->from_rows, .to.rows = options->to_rows, .watch = options->watch};
-    diff_.matches = ret_places;
-    return run(&diff_, from, to, table, err);
 }
 
 sluice_status st_diff_candidates(st_snapshot *from, st_snapshot *to, uint64_t table, st_diff_rows *ret_rows,

@@ -7,9 +7,8 @@
  *
  * Cost: fragments that both sides list, with the same deletions, are not opened. Where fragments were rewritten, the log
  * tells which of their rows to compare (touched.h). Of these only keys are read, and the values of rows that both have.
- * Memory: about 56 bytes for each such row of `to`, up to a quarter of the process's share (platform/memory.h) and
- * 224 MiB; where that is not enough for all, the keys of `from` are read once for each part of `to` that is; a few bits
- * for each row of either side; and decompressed columns up to an eighth of the share on each side.
+ * Memory: a key set (store/fragment/key_set.h) of such rows of `from`, which spills; a few bits for each row of either
+ * side; and decompressed columns up to an eighth of the process's share (platform/memory.h) on each side.
  */
 #ifndef STORE_READ_DIFF_H
 #define STORE_READ_DIFF_H
@@ -50,12 +49,6 @@ typedef struct st_diff_options {
 } st_diff_options;
 sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
                                  st_row_change_fn *each, void *context, sluice_error *err);
-
-/* Sets ret_places[i] to the place in `from` of the key of the i-th of options->to_rows, or to ST_NOWHERE. Only
- * options->from_rows are searched, and no values are compared. */
-sluice_status st_diff_match(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
-                            uint64_t *ret_places, sluice_error *err);
-uint64_t st_diff_block_rows(void); /* `from` is read once for so many rows of `to` */
 
 typedef struct st_diff_rows {
     st_row_set *from, *to; /* places */

@@ -1,7 +1,10 @@
 /* See row_cursor.h. */
 #include "store/read/row_cursor.h"
 #include "platform/check.h"
+#include "platform/memory.h"
 #include <stdlib.h>
+
+#define UNPACKED_PART 8u /* of the process's memory */
 
 sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_error *err)
 {
@@ -32,7 +35,18 @@ void st_reader_drop_unpacked(st_table_reader *reader)
 {
     for (uint32_t i = 0; i < reader->list.count; i++)
         if (reader->opened[i].fragment) {
-            st_fragment_drop_unpacked(reader->opened[i].fragment);
+            st_fragment_evict_unpacked(reader->opened[i].fragment);
             (void)st_table_reader_unpacked(reader, i);
         }
+}
+
+void st_reader_limit_unpacked(st_table_reader *reader, uint32_t fragment, uint64_t *row_bytes)
+{
+    uint64_t bytes = st_table_reader_unpacked(reader, fragment);
+    if (*row_bytes == 0)
+        *row_bytes = bytes;
+    if (bytes <= *row_bytes || bytes - *row_bytes <= pf_memory_part(UNPACKED_PART, 0, UINT64_MAX))
+        return;
+    *row_bytes = 0;
+    st_reader_drop_unpacked(reader);
 }

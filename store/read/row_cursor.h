@@ -6,8 +6,6 @@
 
 #include "store/read/key_pass.h"
 
-#define ST_NOWHERE UINT64_MAX /* a place of no row */
-
 typedef struct st_row_iterator { /* zeroed, except for `set`, which must not change */
     const st_row_set *set;
     uint64_t window[ST_ROW_WINDOW], next;
@@ -48,8 +46,11 @@ static inline sluice_status st_row_cursor_move(st_row_cursor *cursor, uint64_t p
 /* Also calls st_reader_drop_unpacked. Safe on a zeroed one. */
 void st_row_cursor_close(st_row_cursor *cursor);
 
-/* Frees the decompressed columns of all fragments. No column that was read stays valid. */
+/* Evicts the decompressed columns of all fragments (st_fragment_evict_unpacked). No column that was read stays valid. */
 void st_reader_drop_unpacked(st_table_reader *reader);
+/* The same once they exceed an eighth of the process's share, on top of what a single row needs. Call it after reading
+ * a row of this fragment; *row_bytes is 0 at first. */
+void st_reader_limit_unpacked(st_table_reader *reader, uint32_t fragment, uint64_t *row_bytes);
 static inline sluice_status st_place_row_id(st_table_reader *reader, uint64_t place, uint64_t *ret_id,
                                             sluice_error *err)
 {

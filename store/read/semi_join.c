@@ -1,82 +1,18 @@
 /* See semi_join.h. In builds with failpoints, SLUICE_TEST_BULK makes every join a hash join. */
 #include "store/read/semi_join.h"
 #include "platform/check.h"
-#include "platform/memory.h"
 #include <stdlib.h>
 
-#define SET_PART    2u /* of the process's memory */
-#define SET_LEAST   (UINT64_C(2) << 20)
-#define SET_MOST    (UINT64_C(256) << 20)
 #define LOPSIDED    4u
 #define LOOKUP_ROWS 16u /* a pass over so many costs about as much as a lookup in one fragment */
 #define FEW_VALUES  64u
 
-static sluice_status measure_keys(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
-                                  sluice_error *err)
+uint64_t st_join_rows(const st_join_side *side)
 {
-    (void)fragment, (void)first, (void)err;
-    st_key_set_measure(batch, context);
-    return SLUICE_OK;
+    return st_hash_walk_rows(&(st_hash_walk){.reader = side->reader, .only = side->rows});
 }
 
-static sluice_status add_keys(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
-{
-    (void)fragment, (void)first;
-    return st_key_set_add(context, batch, err);
-}
-
-/* The other side is read once per range, so a set is sized in advance: growing would leave room for fewer keys. */
-sluice_status st_key_ranges(st_hash_walk build, st_key_range_fn *each, void *context, sluice_error *err)
-{
-    st_key_set_size size = {0};
-    st_key_set keys = {0};
-    build.part = 0;
-    build.parts = 1;
-    build.batch = measure_keys;
-    build.context = &size;
-    sluice_status status = st_hash_rows(&build, err);
-    build.parts += (uint32_t)(st_key_set_cost(size) / pf_memory_part(SET_PART, SET_LEAST, SET_MOST));
-    build.batch = add_keys;
-    build.context = &keys;
-    size = (st_key_set_size){size.keys / build.parts, size.bytes / build.parts};
-    size.bytes += build.parts > 1 ? size.bytes / 16 : 0; /* ranges differ a little; slots have that slack already */
-    for (; build.part < build.parts && status == SLUICE_OK; build.part++) {
-        status = st_key_set_reserve(&keys, size, err);
-        if (status == SLUICE_OK)
-            status = st_hash_rows(&build, err);
-        if (status == SLUICE_OK)
-            status = each(context, &keys, build.part, build.parts, err);
-        st_key_set_free(&keys);
-    }
-    return status;
-}
-
-typedef struct prober {
-    st_hash_walk walk;
-    st_key_set *keys;
-    st_row_set *matches;
-} prober;
-
-static sluice_status probe_batch(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
-                                 sluice_error *err)
-{
-    const prober *probe = context;
-    PF_TRY(st_key_set_filter(probe->keys, batch, true, err));
-    return st_row_set_add_selected(probe->matches, NULL, ST_PLACE(fragment, first), batch, err);
-}
-
-static sluice_status probe_range(void *context, st_key_set *keys, uint32_t part, uint32_t parts, sluice_error *err)
-{
-    prober *probe = context;
-    probe->keys = keys;
-    probe->walk.part = part;
-    probe->walk.parts = parts;
-    probe->walk.batch = probe_batch;
-    probe->walk.context = probe;
-    return keys->count > 0 ? st_hash_rows(&probe->walk, err) : SLUICE_OK;
-}
-
-static st_hash_walk walk_of(const st_join_side *side, st_watch watch, uint32_t columns[ST_RUN_COLUMNS_MAX])
+st_hash_walk st_join_walk(const st_join_side *side, st_watch watch, uint32_t columns[ST_RUN_COLUMNS_MAX])
 {
     return (st_hash_walk){.reader = side->reader,
                           .only = side->rows,
@@ -86,26 +22,66 @@ static st_hash_walk walk_of(const st_join_side *side, st_watch watch, uint32_t c
                           .watch = watch};
 }
 
-static sluice_status join(const st_join_side *probe, const st_join_side *build, st_watch watch, st_row_set *matches,
-                          sluice_error *err)
+typedef struct prober {
+    st_key_set *keys;
+    st_row_set *matches; /* or else: */
+    st_pair_fn *each;
+    void *context;
+    pf_buffer places;
+} prober;
+
+static sluice_status probe_batch(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch,
+                                 sluice_error *err)
 {
-    uint32_t columns[2][ST_RUN_COLUMNS_MAX];
-    prober state = {.walk = walk_of(probe, watch, columns[0]), .matches = matches};
-    if (st_join_rows(probe) == 0 || st_join_rows(build) == 0)
-        return SLUICE_OK;
-    return st_key_ranges(walk_of(build, watch, columns[1]), probe_range, &state, err);
+    prober *probe = context;
+    if (probe->matches) {
+        PF_TRY(st_key_set_filter(probe->keys, batch, true, err));
+        return st_row_set_add_selected(probe->matches, NULL, ST_PLACE(fragment, first), batch, err);
+    }
+    PF_TRY(pf_buffer_reserve(&probe->places, batch->count * sizeof(uint64_t), err));
+    uint64_t *places = (void *)probe->places.data;
+    PF_TRY(st_key_set_find(probe->keys, batch, places, err)); /* all of them: `each` may free the columns */
+    for (uint32_t i = 0; i < batch->count; i++)
+        PF_TRY(probe->each(probe->context, ST_PLACE(fragment, first + batch->rows[i]), places[i], err));
+    return SLUICE_OK;
+}
+
+static sluice_status probe_all(const st_join_side *side, st_watch watch, prober probe, sluice_error *err)
+{
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    st_hash_walk walk = st_join_walk(side, watch, columns);
+    walk.batch = probe_batch;
+    walk.context = &probe;
+    sluice_status status = probe.matches && probe.keys->count == 0 ? SLUICE_OK : st_hash_rows(&walk, err);
+    pf_buffer_free(&probe.places);
+    return status;
+}
+
+sluice_status st_join_probe(st_join_side probe, st_key_set *keys, st_watch watch, st_pair_fn *each, void *context,
+                            sluice_error *err)
+{
+    return probe_all(&probe, watch, (prober){.keys = keys, .each = each, .context = context}, err);
+}
+
+sluice_status st_join_build(st_join_side probe, st_join_side build, st_watch watch, st_key_set *keys, sluice_error *err)
+{
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    st_row_set *reduced = NULL;
+    sluice_status status;
+    if (st_join_rows(&build) > LOPSIDED * st_join_rows(&probe)) { /* the smaller side selects the keys worth holding */
+        PF_TRY(st_row_set_new(&reduced, err));
+        PF_GOTO(status, done, st_key_set_of(st_join_walk(&probe, watch, columns), keys, err));
+        PF_GOTO(status, done, probe_all(&build, watch, (prober){.keys = keys, .matches = reduced}, err));
+        st_key_set_free(keys);
+        build.rows = reduced;
+    }
+    status = st_key_set_of(st_join_walk(&build, watch, columns), keys, err);
+done:
+    st_row_set_free(reduced);
+    return status;
 }
 
 /* ---- lookups ---- */
-
-uint64_t st_join_rows(const st_join_side *side)
-{
-    const st_table_list *list = &side->reader->list;
-    uint64_t rows = st_row_set_count(side->rows);
-    for (uint32_t i = 0; !side->rows && i < list->count; i++)
-        rows += list->fragments[i].fragment.rows - list->dead_count[i];
-    return rows;
-}
 
 bool st_join_looks_up(uint64_t values, const st_join_side *side)
 {
@@ -223,16 +199,14 @@ static sluice_status look_up_all(const st_join_side *probe, const st_join_side *
 sluice_status st_semi_join(st_join_side probe, st_join_side build, st_watch watch, st_row_set *matches,
                            sluice_error *err)
 {
-    st_row_set *reduced = NULL;
-    if (probe.rows && st_join_rows(&build) > 0 && st_join_looks_up(st_join_rows(&probe), &build))
+    st_key_set keys = {0};
+    if (st_join_rows(&probe) == 0 || st_join_rows(&build) == 0)
+        return SLUICE_OK;
+    if (probe.rows && st_join_looks_up(st_join_rows(&probe), &build))
         return look_up_all(&probe, &build, watch, matches, err);
-    if (st_join_rows(&build) <= LOPSIDED * st_join_rows(&probe))
-        return join(&probe, &build, watch, matches, err);
-    PF_TRY(st_row_set_new(&reduced, err)); /* the smaller side first selects the keys that are worth holding */
-    sluice_status status = join(&build, &probe, watch, reduced, err);
-    build.rows = reduced;
+    sluice_status status = st_join_build(probe, build, watch, &keys, err);
     if (status == SLUICE_OK)
-        status = join(&probe, &build, watch, matches, err);
-    st_row_set_free(reduced);
+        status = probe_all(&probe, watch, (prober){.keys = &keys, .matches = matches}, err);
+    st_key_set_free(&keys);
     return status;
 }

@@ -1,16 +1,11 @@
 /*
- * Hash semi-joins between tables, in bounded memory: the keys of the build side are held one hash range at a time, and
- * the other side is read once per range. A few rows are looked up in the other side's runs instead.
+ * Joins between tables, in bounded memory: the keys of the build side go into a key set (store/fragment/key_set.h), and
+ * the other side probes it in the order of its rows. A few rows are looked up in the other side's runs instead.
  */
 #ifndef STORE_READ_SEMI_JOIN_H
 #define STORE_READ_SEMI_JOIN_H
 
 #include "store/read/row_cursor.h"
-
-/* Calls `each` with the keys of `build` (whose parts and callbacks are ignored), for each range in turn. */
-typedef sluice_status st_key_range_fn(void *context, st_key_set *keys, uint32_t part, uint32_t parts,
-                                      sluice_error *err);
-sluice_status st_key_ranges(st_hash_walk build, st_key_range_fn *each, void *context, sluice_error *err);
 
 typedef struct st_join_side {
     st_table_reader *reader;
@@ -19,6 +14,17 @@ typedef struct st_join_side {
     uint32_t unique;
 } st_join_side;
 uint64_t st_join_rows(const st_join_side *side);
+/* A walk over the side's values, without callbacks. It refers to `columns`. */
+st_hash_walk st_join_walk(const st_join_side *side, st_watch watch, uint32_t columns[ST_RUN_COLUMNS_MAX]);
+/* Fills an empty set with the values of `build`, at least those that occur in `probe`. The caller frees it in any case.
+ */
+sluice_status st_join_build(st_join_side probe, st_join_side build, st_watch watch, st_key_set *keys,
+                            sluice_error *err);
+/* Calls `each` for the rows of `probe` in order, with the first place of their value in `keys`, or ST_NOWHERE. It may
+ * use the reader. Tuples with a null are skipped. */
+typedef sluice_status st_pair_fn(void *context, uint64_t probe, uint64_t build, sluice_error *err);
+sluice_status st_join_probe(st_join_side probe, st_key_set *keys, st_watch watch, st_pair_fn *each, void *context,
+                            sluice_error *err);
 /* Adds to `matches` the places of `probe` whose value occurs in `build`. Tuples with a null match nothing. */
 sluice_status st_semi_join(st_join_side probe, st_join_side build, st_watch watch, st_row_set *matches,
                            sluice_error *err);

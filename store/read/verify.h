@@ -21,10 +21,9 @@ typedef struct st_index_sums { /* of the adjacency file that was looked at last,
 /* A failure, such as CANCELLED, ends the check. */
 typedef sluice_status st_verify_watch_fn(void *context, uint64_t objects, sluice_error *err);
 
-/* One of several processes' shares of st_verify_rows. Together they cover every row if their `layout`s end up equal. */
+/* One of several processes' shares of st_verify_rows: a part of the key hashes. Equal keys fall into the same one. */
 typedef struct st_verify_share {
     uint32_t index, count;
-    uint64_t layout; /* a digest of the fragments that were dealt out, which a concurrent write may change */
 } st_verify_share;
 
 typedef struct st_verify {
@@ -40,7 +39,7 @@ typedef struct st_verify {
     st_schema *schema;                              /* of the record at hand */
     pf_sha256 schema_identity;
     st_index_sums index_sums[2]; /* by direction */
-    st_verify_share *share;      /* NULL: all rows */
+    st_verify_share share;       /* zeroed: all rows */
 } st_verify;
 
 /* Reports a problem of an object. */

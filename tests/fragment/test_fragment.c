@@ -4,6 +4,7 @@
  *
  * "test_fragment --write-sample DIR" writes the files that tests/interop opens with other programs.
  */
+#include "platform/allowance.h"
 #include "sample.h"
 #include "store/arrow/metadata.h"
 #include "table_dir.h"
@@ -64,6 +65,39 @@ static void every_type_comes_back_at_every_size(void **state)
             }
         }
     }
+    table_dir_remove(&dir);
+}
+
+/* Reads and checks the first batch; the bytes that this holds decompressed in memory. */
+static uint64_t read_and_evict(st_fragment *fragment)
+{
+    sluice_error err = {0};
+    st_column columns[SAMPLE_COLUMNS];
+    for (uint32_t c = 0; c < SAMPLE_COLUMNS; c++)
+        ASSERT_OK(st_fragment_column(fragment, 0, c, &columns[c], &err));
+    for (uint64_t i = 0; i < st_fragment_batch_rows(fragment, 0); i++)
+        assert_true(sample_row_is(columns, NULL, SAMPLE_COLUMNS, i, i));
+    uint64_t unpacked = st_fragment_unpacked(fragment);
+    st_fragment_evict_unpacked(fragment);
+    return unpacked;
+}
+
+static void columns_that_are_evicted_again_and_again_move_to_a_file(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    table_dir dir = table_dir_make();
+    st_fragment_info info = sample_write(dir.volume, TABLE, NAME, 0, 20000, 20000, true);
+    st_fragment *fragment;
+    uint64_t used = 0;
+    ASSERT_OK(st_fragment_open(dir.volume, TABLE, &info, &fragment, &err));
+    pf_allowance_set(&(pf_allowance){.used = &used, .limit = 1, .quota = 1}); /* no room for a file */
+    for (int round = 1; round <= 6; round++)
+        assert_true(read_and_evict(fragment) > 500000);
+    pf_allowance_set(NULL);
+    for (int round = 1; round <= 3; round++)
+        assert_true(read_and_evict(fragment) < 1000);
+    st_fragment_close(fragment);
     table_dir_remove(&dir);
 }
 
@@ -442,6 +476,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_type_comes_back_at_every_size),
         cmocka_unit_test(its_structure_is_known_once_it_is_open),
+        cmocka_unit_test(columns_that_are_evicted_again_and_again_move_to_a_file),
         cmocka_unit_test(equal_rows_give_equal_bytes),
         cmocka_unit_test(one_flipped_byte_anywhere_is_found),
         cmocka_unit_test(damage_in_one_column_leaves_the_others_readable),

@@ -1,6 +1,8 @@
 /* The growable buffer and the checked arithmetic under it. */
+#include "platform/allowance.h"
 #include "platform/buffer.h"
 #include "platform/check.h"
+#include "platform/spill_buffer.h"
 #include "tests/support/test.h"
 #include <string.h>
 
@@ -86,6 +88,32 @@ static void sums_and_products_report_overflow(void **state)
     assert_false(pf_align_u64(UINT64_MAX - 2, 4096, &wide));
 }
 
+static void a_spill_buffer_keeps_its_bytes_within_the_allowance(void **state)
+{
+    (void)state;
+    static uint8_t bytes[1 << 20];
+    sluice_error err = {0};
+    uint64_t used = 0;
+    for (size_t i = 0; i < sizeof bytes; i++)
+        bytes[i] = (uint8_t)(i % 251);
+    pf_allowance_set(&(pf_allowance){.used = &used, .limit = sizeof bytes, .quota = sizeof bytes});
+    for (size_t limit = 0; limit <= 2 * sizeof bytes; limit += sizeof bytes / 2) {
+        pf_spill_buffer buffer = {.limit = limit}, other = {0};
+        const uint8_t *read = NULL;
+        for (size_t at = 0; at < sizeof bytes; at += at + !at) {
+            ASSERT_OK(pf_spill_buffer_append(&buffer, bytes + at, at + !at, &err));
+            ASSERT_OK(pf_spill_buffer_read(&buffer, &read, &err));
+            assert_memory_equal(read, bytes, 2 * at + !at);
+        }
+        assert_int_equal(buffer.spilled, limit < 2 * sizeof bytes ? sizeof bytes : 0);
+        assert_int_equal(pf_spill_buffer_append(&other, bytes, sizeof bytes, NULL),
+                         buffer.spilled ? SLUICE_RESOURCE_LIMIT : SLUICE_OK);
+        pf_spill_buffer_free(&other);
+        pf_spill_buffer_free(&buffer);
+    }
+    pf_allowance_set(NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +121,7 @@ int main(void)
         cmocka_unit_test(text_and_formats_are_appended_without_their_zero),
         cmocka_unit_test(alignment_pads_with_zeros),
         cmocka_unit_test(an_impossible_size_leaves_the_buffer_as_it_was),
+        cmocka_unit_test(a_spill_buffer_keeps_its_bytes_within_the_allowance),
         cmocka_unit_test(sums_and_products_report_overflow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

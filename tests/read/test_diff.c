@@ -60,14 +60,14 @@ static sluice_status list(void *context, const st_row_change *change, sluice_err
     return SLUICE_OK;
 }
 
-/* Compared in blocks of one row, of three, and at once: the same changes in the same order. */
+/* Spilled after one key, after three, and in memory: the same changes in the same order. */
 static void diff_in_any_memory(st_snapshot *from, st_snapshot *to, uint64_t table, listing *ret_told)
 {
     sluice_error err = {0};
-    static const char *const ranges[] = {"1", "3", "0"};
+    static const char *const spills[] = {"1", "3", NULL};
     for (unsigned i = 0; i < 3; i++) {
         listing told = {.length = 0};
-        setenv("SLUICE_TEST_RANGE", ranges[i], 1);
+        assert_int_equal(spills[i] ? setenv("SLUICE_TEST_SPILL", spills[i], 1) : unsetenv("SLUICE_TEST_SPILL"), 0);
         ASSERT_OK(st_diff_table(from, to, table, list, &told, &err));
         if (i > 0)
             assert_string_equal(told.text, ret_told->text);

@@ -283,13 +283,11 @@ static void rows_that_break_rules_are_found(void **state)
     assert_string_equal(all.text, ""); /* quick looks at no rows */
 }
 
-static uint64_t verify_share(st_graph *graph, uint32_t index, uint32_t count, problems *all)
+static void verify_share(st_graph *graph, uint32_t index, uint32_t count, problems *all)
 {
     sluice_error err = {0};
-    st_verify_share share = {.index = index, .count = count};
-    st_verify check = {.graph = graph, .each = note_problem, .context = all, .share = &share};
+    st_verify check = {.graph = graph, .each = note_problem, .context = all, .share = {index, count}};
     ASSERT_OK(st_verify_rows(&check, "main", ST_MAIN_INCARNATION, &err));
-    return share.layout;
 }
 
 static void shares_find_each_broken_row_once(void **state)
@@ -297,7 +295,6 @@ static void shares_find_each_broken_row_once(void **state)
     enum { ROWS = 600 };
     graph_fixture *fixture = *state;
     int64_t from[ROWS], to[ROWS];
-    uint64_t before = 0;
     add_rows(fixture, PERSON, rows_persons(fixture, 1, ROWS, 100, true));
     add_rows(fixture, PERSON, rows_persons(fixture, 1, 4, 9, true)); /* four keys again */
     for (uint32_t fragments = 1; fragments <= 4; fragments++) {
@@ -307,13 +304,12 @@ static void shares_find_each_broken_row_once(void **state)
         }
         add_rows(fixture, KNOWS, rows_knows(fixture, from, to, fragments < 4 ? ROWS : 1));
         problems all = {0};
-        uint64_t layout = verify_share(fixture->graph, 0, 3, &all);
-        assert_true(fragments == 1 || all.count < 4 + fragments);
-        for (uint32_t index = 1; index < 3; index++)
-            assert_int_equal(verify_share(fixture->graph, index, 3, &all), layout);
+        for (uint32_t index = 0; index < 3; index++) {
+            uint32_t before = all.count;
+            verify_share(fixture->graph, index, 3, &all);
+            assert_true(all.count - before < 4 + fragments || getenv("SLUICE_TEST_EQUAL_HASHES"));
+        }
         assert_int_equal(all.count, 4 + fragments);
-        assert_int_equal(layout == before, fragments == 4); /* only large fragments are dealt out */
-        before = layout;
     }
 }
 
