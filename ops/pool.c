@@ -27,7 +27,7 @@ sluice_status op_pool_workers(const op_call *call, uint64_t amount, uint64_t eac
         return SLUICE_OK;
     PF_TRY(co_pool_workers((unsigned)op_number(call, "workers"), &allowed, &asked, err));
     allowed = allowed < co_memory_workers(memory) ? allowed : co_memory_workers(memory);
-    allowed = allowed < OP_READ_WORKERS_MAX ? allowed : OP_READ_WORKERS_MAX;
+    allowed = allowed < OP_POOL_WORKERS_MAX ? allowed : OP_POOL_WORKERS_MAX;
     *ret_workers = allowed < amount / each ? allowed : (unsigned)(amount / each);
     return SLUICE_OK;
 }

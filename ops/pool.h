@@ -10,9 +10,9 @@
 #include "adapters/common/tasks.h"
 #include "ops/operation.h"
 
-#define OP_READ_WORKERS_MAX 16u
+#define OP_POOL_WORKERS_MAX 16u
 /* clang-format off */
-#define OP_READ_WORKERS_FIELD \
+#define OP_POOL_WORKERS_FIELD \
     {"workers", 0, OP_NUMBER, "N", "the most worker processes for a large graph (default: as for load)", OP_POSITIVE}
 /* clang-format on */
 

@@ -1,5 +1,5 @@
 /*
- * The job of a merge (adapters/merge/merge.h): one process, one plan at a time.
+ * The job of a merge (adapters/merge/merge.h): one plan at a time.
  *
  * Where the histories met (store/state/ancestry.h) tells what it is: the source's head is in the target's history, then
  * there is nothing to do; the target's head is in the source's, a fast-forward; else both went on. The last two publish

@@ -7,6 +7,7 @@
  *   merge_adopt.c     tables that a fast-forward takes over as they are
  *   merge_restored.c  a type or property that one side restored by a revert
  *   merge_schema.c    schemas that went apart
+ *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
  *   merge_decide.c    what comes of a row that both sides may have changed
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
@@ -153,13 +154,18 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
+/* merge_tables.c: only this adopts fragments. */
+sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err);
+
 /* merge_rows.c */
 uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */
 sluice_status mrg_open_tables(mrg_job *job, sluice_error *err);
 void mrg_drop_tables(mrg_job *job);
-/* Lists the table's conflicts; while the merge has none, also applies its changes to job->merged. */
-sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err);
-sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err); /* all; only this adopts fragments */
+sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err); /* one that the source has changed */
+sluice_status mrg_find_theirs(mrg_job *job, mrg_table *table, uint32_t base, sluice_error *err);
+/* Lists the table's conflicts; while the merge has none, also fills its sets and copies its rows. */
+sluice_status mrg_compare_table(mrg_job *job, mrg_table *table, sluice_error *err);
+sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err); /* that, and mrg_apply_table */
 /* Sets table->ours, once. Only with a single base. */
 sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
 

@@ -64,7 +64,7 @@ void mrg_drop_tables(mrg_job *job)
     job->merged = NULL;
 }
 
-static sluice_status open_table(mrg_job *job, mrg_table *table, sluice_error *err)
+sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
     const st_type_def *type = table->type;
@@ -303,7 +303,7 @@ static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluic
     if (old_rows + new_rows == 0)
         return SLUICE_OK;
     if (!table->source)
-        PF_TRY(open_table(job, table, err));
+        PF_TRY(mrg_open_table(job, table, err));
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[block->from]), table->type->table, &block->base, err));
     if (job->large && job->base_count == 1) {
         PF_TRY(mrg_find_ours(job, table, err));
@@ -313,14 +313,14 @@ static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluic
     return compare(with, theirs, err);
 }
 
-static sluice_status find_theirs(mrg_job *job, mrg_table *table, uint32_t base, sluice_error *err)
+sluice_status mrg_find_theirs(mrg_job *job, mrg_table *table, uint32_t base, sluice_error *err)
 {
     st_diff_rows_free(&table->theirs);
     return st_diff_candidates(mrg_rows(&job->bases[base]), mrg_rows(&job->source), table->type->table, &table->theirs,
                               err);
 }
 
-sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err)
+sluice_status mrg_compare_table(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     comparison with = {.job = job, .block.table = table};
     sluice_status status;
@@ -328,27 +328,17 @@ sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err)
     PF_GOTO(status, done, st_row_set_new(&with.seen_target, err));
     for (; with.block.from < job->base_count; with.block.from++) {
         if (with.block.from > 0 || !table->theirs.to)
-            PF_GOTO(status, done, find_theirs(job, table, with.block.from, err));
+            PF_GOTO(status, done, mrg_find_theirs(job, table, with.block.from, err));
         PF_GOTO(status, done, merge_changes(&with, &table->theirs, err));
     }
-    if (table->source && job->result->conflicts_found == 0)
-        status = mrg_apply_table(job, table, err);
 done:
     st_row_set_free(with.seen_source);
     st_row_set_free(with.seen_target);
     return status;
 }
 
-sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
+sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err)
 {
-    uint64_t rows = 0;
-    for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        PF_TRY(find_theirs(job, table, 0, err));
-        uint64_t old_rows = st_row_set_count(table->theirs.from), new_rows = st_row_set_count(table->theirs.to);
-        rows += old_rows > new_rows ? old_rows : new_rows;
-    }
-    job->large = rows > mrg_many_rows();
-    for (uint32_t i = 0; i < job->table_count; i++)
-        PF_TRY(mrg_merge_table(job, &job->tables[i], err));
-    return SLUICE_OK;
+    PF_TRY(mrg_compare_table(job, table, err));
+    return table->source && job->result->conflicts_found == 0 ? mrg_apply_table(job, table, err) : SLUICE_OK;
 }

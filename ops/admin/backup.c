@@ -10,7 +10,7 @@
 static const op_field fields[] = {
     {"destination", 0, OP_TEXT, "DEST", "the directory, or s3://BUCKET/PREFIX, of the copy",
      OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
-    OP_READ_WORKERS_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };

@@ -10,7 +10,7 @@
 
 static const op_field fields[] = {
     {"quick", 0, OP_FLAG, NULL, "check the structure and header checksums only, not every byte", 0},
-    OP_READ_WORKERS_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };

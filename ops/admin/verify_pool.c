@@ -108,7 +108,7 @@ static uint64_t stored_bytes(st_graph *graph)
 sluice_status op_verify_in_pool(op_call *call, op_work objects, bool *ret_intact, uint64_t *ret_checked,
                                 sluice_error *err)
 {
-    finding found[2 * OP_READ_WORKERS_MAX];
+    finding found[2 * OP_POOL_WORKERS_MAX];
     op_pool pool = {.run = check_share, .results = found, .result_size = sizeof *found, .work = objects};
     *ret_intact = false;
     if (!call->owns_process)

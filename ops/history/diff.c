@@ -16,7 +16,7 @@ static const op_field fields[] = {
     {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
     {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
     {"branch", 0, OP_TEXT, "B", "the branch that the places are on (default: main)", OP_BRANCH},
-    OP_READ_WORKERS_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     {0},
 };

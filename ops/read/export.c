@@ -16,7 +16,7 @@ static const op_field fields[] = {
     {"format", 0, OP_CHOICE, "csv|jsonl|arrow|parquet|graphml", "the file format (default: csv)", 0},
     {"force", 0, OP_FLAG, NULL, "replace existing files", 0},
     OP_SPREADSHEET_FIELD,
-    OP_READ_WORKERS_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},

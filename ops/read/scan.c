@@ -22,7 +22,7 @@ static const op_field fields[] = {
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
      "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
     OP_SPREADSHEET_FIELD,
-    OP_READ_WORKERS_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
     {0},
@@ -242,7 +242,7 @@ static sluice_status print_each(void *context, scan_plan *scan, uint64_t row, ui
 typedef struct sorted_scan {
     scan_plan *scan;
     st_row_sort *sort;
-    pf_scratch *files[OP_READ_WORKERS_MAX]; /* of the tasks */
+    pf_scratch *files[OP_POOL_WORKERS_MAX]; /* of the tasks */
     uint32_t key[ST_KEY_MEMBERS_MAX + 2], key_count;
     st_column_builder **builders; /* one row of each printed column */
     st_column *views;
@@ -282,8 +282,8 @@ static sluice_status sort_task(const op_task *task, void *context, sluice_error 
 static sluice_status sort_rows(op_call *call, sorted_scan *sorted, sluice_error *err)
 {
     scan_plan *scan = sorted->scan;
-    uint64_t bytes[OP_READ_WORKERS_MAX];
-    int descriptors[OP_READ_WORKERS_MAX];
+    uint64_t bytes[OP_POOL_WORKERS_MAX];
+    int descriptors[OP_POOL_WORKERS_MAX];
     st_filter_key key;
     op_pool pool = {.run = sort_task,
                     .context = sorted,
@@ -351,7 +351,7 @@ done:
     free(sorted.builders);
     free(sorted.views);
     st_row_sort_close(sorted.sort);
-    for (uint32_t i = 0; i < OP_READ_WORKERS_MAX; i++)
+    for (uint32_t i = 0; i < OP_POOL_WORKERS_MAX; i++)
         pf_scratch_close(sorted.files[i]);
     return status;
 }

@@ -2,7 +2,7 @@
  * merge: one branch into another, as one commit. With MERGE_CONFLICT the result lists the conflicts.
  */
 #include "adapters/merge/merge.h"
-#include "ops/operation.h"
+#include "ops/pool.h"
 #include "platform/spill.h"
 #include "platform/watch.h"
 #include <string.h>
@@ -14,6 +14,7 @@ static const op_field fields[] = {
      "if both sides changed an object: list it and fail, or keep the target's or the source's version", 0},
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
     OP_DRY_RUN_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_COMMIT_FIELDS,
     {0},
@@ -88,6 +89,7 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
                                 .if_head = op_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),
                                 .watch = op_watch_rows(call),
+                                .pool = op_write_pool(call),
                                 .dry_run = op_given(call, "dry-run")};
     co_merge_result result = {0};
     PF_TRY(op_limit_memory(call, err));

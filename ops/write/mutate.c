@@ -14,7 +14,7 @@ static const op_field fields[] = {
     {"text", 0, OP_CONTENT, "TEXT", "the records themselves, instead of a file", 0},
     OP_WRITE_BRANCH_FIELD,
     OP_DRY_RUN_FIELD,
-    OP_READ_WORKERS_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
     OP_COMMIT_FIELDS,
     {0},

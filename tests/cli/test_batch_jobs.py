@@ -218,10 +218,12 @@ class BatchJobs(ProgramTest):
         return (counts, [self.done("scan", "W", name).out for name in "NE"], files), self.read("trace")
 
     def check_killed_workers(self, *words):
-        expected, trace = self.written(words, 1)
+        alone, trace = self.written(words, 1)
         self.assertNotIn("worker.", trace)
+        expected = self.written(words, 2)[0]
+        self.assertTrue(expected[:2] == alone[:2])  # one process writes no runs for a few copied rows
         deaths = "worker.after_take=kill@2", "worker.before_done=kill@2", "load.before_fragment=kill@1"
-        for failpoint in (*some(deaths, 2), "load.after_fragment_sync=kill@1"):
+        for failpoint in (*some(deaths, 3), "load.after_fragment_sync=kill@1"):
             with self.subTest(failpoint=failpoint):
                 found, trace = self.written(words, 2, failpoint)
                 self.assertIn(" kill", trace)
@@ -230,6 +232,19 @@ class BatchJobs(ProgramTest):
     def test_a_mutation_is_the_same_with_workers_even_if_they_are_killed(self):
         self.fill(600)
         self.check_killed_workers("mutate", self.changes(900, lambda i: {"u": -i}))
+
+    def test_a_merge_is_the_same_with_workers_even_if_they_are_killed(self):
+        self.fill(600)
+        self.done("branch", "create", "G", "b")
+        self.done("mutate", "G", self.changes(900, lambda i: {"v": str(i)}), "--branch", "b")
+        self.done("mutate", "G", self.updates(6, u=lambda i: -1 - i))
+        wider = {**SCHEMA, "edges": {"E": {**SCHEMA["edges"]["E"], "properties": {"w": "int64"}}}}
+        self.done("schema", "apply", "G", self.write("wider.json", wider), "--branch", "b")
+        self.check_killed_workers("merge", "b")
+        self.done("mutate", "G", self.updates(6, v=lambda i: "ours"))
+        said = [self.run_program("merge", "G", "b", "--workers", workers, env=BULK) for workers in "12"]
+        self.assertEqual((said[0].code, said[0].out), (said[1].code, said[1].out))
+        self.assertEqual(said[1].out.count("conflict divergent-update"), 2)
 
     def test_an_interrupt_cancels_the_workers_of_a_mutation(self):
         self.fill(600)

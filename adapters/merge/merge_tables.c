@@ -1,0 +1,148 @@
+/*
+ * Merging all tables: in this process, or, where several have many changes, each as a task for a worker.
+ *
+ * A worker opens the sides again and merges its table as this process would. It returns the table's sets and staged
+ * fragments, which this process applies. It lists no conflicts: this process merges such a table again, so that the list
+ * has one order.
+ */
+#include "adapters/merge/merge_job.h"
+#include "platform/check.h"
+#include <stdlib.h>
+
+#define WORKER_ROWS (UINT64_C(1) << 19) /* changed rows that are worth a worker */
+
+typedef struct outcome {
+    uint64_t conflicts, inserted, updated, deleted;
+    bool combines;
+} outcome;
+
+typedef struct changed_tables {
+    mrg_job *job;
+    uint32_t *indexes; /* per task */
+} changed_tables;
+
+static uint64_t count_changes(const mrg_table *table)
+{
+    uint64_t old_rows = st_row_set_count(table->theirs.from), new_rows = st_row_set_count(table->theirs.to);
+    return old_rows > new_rows ? old_rows : new_rows;
+}
+
+/* The sets that merge_apply.c fills, from 0; NULL after the last. */
+static st_row_set *set_of(const mrg_table *table, uint32_t number)
+{
+    st_row_set *const fixed[] = {table->inserted, table->deleted, table->gone, table->adopted};
+    const uint32_t count = sizeof fixed / sizeof(st_row_set *);
+    return number < count ? fixed[number] : table->updated[number - count];
+}
+
+/* ---- a task ---- */
+
+static sluice_status reopen_side(const mrg_job *job, const mrg_side *like, mrg_side *side, sluice_error *err)
+{
+    const st_view *view = st_snapshot_view(like->snapshot);
+    const st_reach commit = {view->incarnation, view->generation, view->index};
+    PF_TRY(st_snapshot_open_commit(job->graph, &commit, &side->snapshot, err));
+    return like->cast ? st_snapshot_recast(side->snapshot, st_snapshot_view(mrg_target(job))->schema, &side->cast, err)
+                      : SLUICE_OK;
+}
+
+static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t index, ad_task *task, sluice_error *err)
+{
+    if (owner->cast)
+        PF_TRY(st_snapshot_recast(job->write->base, owner->schema, &job->cast, err));
+    PF_TRY(reopen_side(job, &owner->source, &job->source, err));
+    PF_TRY(reopen_side(job, &owner->bases[0], &job->bases[0], err));
+    PF_TRY(mrg_open_tables(job, err));
+    mrg_table *table = &job->tables[index];
+    PF_TRY(mrg_compare_table(job, table, err));
+    const co_merge_result *counts = job->result;
+    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated, counts->deleted, table->combines};
+    PF_TRY(ad_put(task, &done, sizeof done, err));
+    for (uint32_t i = 0; set_of(table, i); i++)
+        PF_TRY(ad_put_rows(task, set_of(table, i), err));
+    return ad_put_adds(task, &table->written, err);
+}
+
+static sluice_status run_task(const void *context, ad_task *task, sluice_error *err)
+{
+    const changed_tables *changed = context;
+    co_merge_options options = *changed->job->options;
+    co_merge_result result = {0};
+    mrg_job job = {.graph = task->write->graph,
+                   .options = &options,
+                   .result = &result,
+                   .base_count = 1,
+                   .ancestor_count = 1,
+                   .write = task->write,
+                   .large = true,
+                   .stages = true,
+                   .fragments = (uint64_t)(task->index + 1) << 32}; /* apart from the names of all others */
+    options.watch = task->watch;
+    sluice_status status = merge_alone(changed->job, &job, changed->indexes[task->index], task, err);
+    mrg_drop_tables(&job);
+    mrg_drop_schema(&job);
+    st_snapshot_close(job.source.snapshot);
+    st_snapshot_close(job.bases[0].snapshot);
+    mrg_conflicts_drop(&result);
+    return status;
+}
+
+static sluice_status collect_table(void *context, uint32_t task, ad_result *result, sluice_error *err)
+{
+    const changed_tables *changed = context;
+    mrg_job *job = changed->job;
+    mrg_table *table = &job->tables[changed->indexes[task]];
+    const outcome *done = (const void *)ad_take(result).data;
+    if (done->conflicts > 0)
+        return mrg_merge_table(job, table, err);
+    if (job->result->conflicts_found > 0)
+        return SLUICE_OK;
+    PF_TRY(mrg_open_table(job, table, err));
+    job->result->inserted += done->inserted;
+    job->result->updated += done->updated;
+    job->result->deleted += done->deleted;
+    table->combines = done->combines;
+    for (uint32_t i = 0; set_of(table, i); i++)
+        PF_TRY(ad_take_rows(result, set_of(table, i), err));
+    PF_TRY(ad_take_adds(result, &table->written, err));
+    if (table->written.add_count > 0)
+        PF_TRY(mrg_begin_staging(job, err));
+    return mrg_apply_table(job, table, err);
+}
+
+/* ---- all tables ---- */
+
+static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *err)
+{
+    changed_tables changed = {job, calloc(job->table_count, sizeof *changed.indexes)};
+    ad_tasks tasks = {0, work, WORKER_ROWS, run_task, collect_table, &changed};
+    if (!changed.indexes)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (count_changes(&job->tables[i]) > 0)
+            changed.indexes[tasks.count++] = i;
+    sluice_status status = ad_run_tasks(job->write, &job->options->pool, job->options->watch, &tasks, err);
+    free(changed.indexes);
+    return status;
+}
+
+sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
+{
+    const ad_pool *pool = &job->options->pool;
+    uint64_t rows = 0, largest = 0, memory = 0;
+    unsigned workers = 1;
+    for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        PF_TRY(mrg_find_theirs(job, table, 0, err));
+        rows += count_changes(table);
+        largest = count_changes(table) > largest ? count_changes(table) : largest;
+    }
+    job->large = rows > mrg_many_rows();
+    const uint64_t work = 2 * (rows - largest); /* the largest table takes one worker in any case */
+    if (pool->workers && job->large && job->base_count == 1)
+        PF_TRY(pool->workers(pool->owner, work, WORKER_ROWS, &workers, &memory, err));
+    if (workers > 1)
+        return merge_in_pool(job, work, err);
+    for (uint32_t i = 0; i < job->table_count; i++)
+        PF_TRY(mrg_merge_table(job, &job->tables[i], err));
+    return SLUICE_OK;
+}
