@@ -215,8 +215,8 @@ class Graph:
 
     def mutate(self, changes: str | bytes | Iterable[Mapping[str, Any]], *, branch: str | None = None,
                message: str | None = None, actor: str | None = None, operation: str | None = None,
-               if_head: str | None = None, dry_run: bool = False, memory: int | str | None = None,
-               progress: Progress | None = None) -> Receipt:
+               if_head: str | None = None, dry_run: bool = False, workers: int | None = None,
+               memory: int | str | None = None, progress: Progress | None = None) -> Receipt:
         """Commits changes atomically: dicts or JSON Lines, as `sluice mutate` takes them."""
         if isinstance(changes, bytes):
             changes = _decoded(changes, "batch")
@@ -225,7 +225,8 @@ class Graph:
         if changes and not changes.endswith("\n"):
             changes += "\n"  # as a C batch does, so that a retry has the same digest
         return self._run("mutate", text=changes, branch=branch, message=message, actor=actor, op_id=operation,
-                         if_head=if_head, dry_run=bool(dry_run), memory=memory, progress=progress).receipt
+                         if_head=if_head, dry_run=bool(dry_run), workers=workers, memory=memory,
+                         progress=progress).receipt
 
     def load(self, data: Sources, *, mode: str = "insert", branch: str | None = None, message: str | None = None,
              actor: str | None = None, operation: str | None = None, if_head: str | None = None, dry_run: bool = False,
@@ -312,12 +313,13 @@ class Graph:
 
     def merge(self, source: str, *, into: str | None = None, on_conflict: str = "fail", delete_source: bool = False,
               message: str | None = None, operation: str | None = None, if_head: str | None = None,
-              memory: int | str | None = None, progress: Progress | None = None) -> MergeReceipt:
+              workers: int | None = None, memory: int | str | None = None,
+              progress: Progress | None = None) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict."""
         try:
             done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
                              on_conflict=choice(on_conflict, ("fail", "ours", "theirs")),
-                             delete_source=bool(delete_source), memory=memory, progress=progress)
+                             delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
         except MergeConflict as error:
             error.conflicts = []
             for each in error.report.get("conflicts", ()):

@@ -374,8 +374,8 @@ class Workers(Case):
         graph.load({"P": {"id": keys[::-1]}})
         graph.create_branch("b")
         with mock.patch.dict(os.environ, SLUICE_PROGRESS_MS="0", SLUICE_TEST_BULK="1"):
-            self.assertEqual(graph.mutate(update(n=1, s="b"), branch="b", **job("mutate")).updated, 5000)
-            graph.mutate(update(n=2))
+            self.assertEqual(graph.mutate(update(n=1, s="b"), branch="b", **job("mutate", workers=2)).updated, 5000)
+            graph.mutate(update(n=2), workers=0)
             graph.create_checkpoint("mark", branch="b")
             with graph.snapshot() as older, graph.snapshot("b") as newer:
                 self.assertTrue(graph.diff("main", "mark", **job("diff")) == older.diff(newer))
@@ -393,7 +393,7 @@ class Workers(Case):
             self.assertEqual(caught.exception.conflicts[0].values, {"base": None, "ours": 2, "theirs": 1})
             with self.assertRaises(ZeroDivisionError):
                 graph.merge("b", on_conflict="theirs", progress=lambda *_: 1 / 0)
-            self.assertEqual(graph.merge("b", on_conflict="theirs", memory="64M").receipt.updated, 5000)
+            self.assertEqual(graph.merge("b", on_conflict="theirs", workers=2).receipt.updated, 5000)
             with sluice.Graph.open(graph.path, write=False) as reader:
                 self.assertTrue(reader.verify(**job("verify", workers=2))["ok"])
                 self.assertEqual(reader.export(self.folder / "out", **job("export", workers=2))["rows"]["P"], 5000)
