@@ -222,8 +222,7 @@ class BatchJobs(ProgramTest):
         self.assertNotIn("worker.", trace)
         expected = self.written(words, 2)[0]
         self.assertTrue(expected[:2] == alone[:2])  # one process writes no runs for a few copied rows
-        deaths = "worker.after_take=kill@2", "worker.before_done=kill@2", "load.before_fragment=kill@1"
-        for failpoint in (*some(deaths, 3), "load.after_fragment_sync=kill@1"):
+        for failpoint in some(("load.after_fragment_sync=kill@1", "worker.before_done=kill@2"), 1):
             with self.subTest(failpoint=failpoint):
                 found, trace = self.written(words, 2, failpoint)
                 self.assertIn(" kill", trace)

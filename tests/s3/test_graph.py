@@ -288,6 +288,21 @@ class Cache(GraphTest):
             self.assertIn("is damaged", self.refused(6, "scan", self.graph, "P", env=machine).err)
             self.assertEqual([request.key for request in proxy.requests].count(key), times)
 
+    def test_the_files_of_a_mutations_and_a_merges_workers_are_uploaded(self):
+        self.load(self.people(0, 50), self.links(0, 40), graph=self.graph)
+        self.done("branch", "create", self.graph, "side")
+        edges = [{"op": "insert", "edge": "E", "from": 900 + i, "to": 1} for i in range(8)]
+        change = self.records(*map(insert, range(900, 908)), *edges)
+        self.done("mutate", self.graph, self.records(insert(800)))
+        for verb, *words in ("mutate", change, "--branch", "side"), ("merge", "side"):
+            trace = self.path(self.write("trace", ""))
+            env = {"SLUICE_TEST_BULK": "1", "SLUICE_FAILPOINT": "worker.before_done=kill@1"}
+            self.done(verb, self.graph, *words, "--workers", "2", env={**env, "SLUICE_FAILPOINT_TRACE": trace})
+            self.assertIn(" kill", self.read("trace"))
+        counts = [self.done("count", self.graph, name, env=self.elsewhere()).out for name in "PE"]
+        self.assertEqual(counts, ["59\n", "48\n"])
+        self.done("verify", self.graph, env=self.elsewhere())
+
     def test_verify_checks_the_store_and_not_the_cache(self):
         self.load(self.people(0, 3000), graph=self.graph)
         key = next(key for key in self.objects() if key.endswith(".arrow"))
