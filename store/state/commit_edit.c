@@ -459,8 +459,11 @@ static sluice_status changes_of(st_graph *graph, const st_record *record, const 
                                 sluice_error *err)
 {
     commit_edits from = {graph, record, attachments, &generation->commits[commit], NULL, NULL};
+    PF_ERROR(cause);
     sluice_status status =
-        attachments->packed ? read_row_changes(&from, ret_changes, NULL) : read_changes(&from, ret_changes, NULL);
+        attachments->packed ? read_row_changes(&from, ret_changes, &cause) : read_changes(&from, ret_changes, &cause);
+    if (status == SLUICE_RESOURCE_LIMIT && strstr(cause.message, PF_NO_MEMORY)) /* which says nothing of the record */
+        return pf_fail_memory(err);
     return status == SLUICE_OK ? SLUICE_OK : everything(ret_changes, err);
 }
 

@@ -6,6 +6,7 @@
 #include "lib_fixture.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
+#include <sluice/call.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -214,18 +215,16 @@ static void an_allocator_is_given_before_all_else_and_once(void **state)
 
 /* Each allocation in turn is refused: what was called fails with RESOURCE_LIMIT or does without, nothing is lost of
  * memory or of the graph. */
-static void a_read_survives_the_refusal_of_any_allocation(void **state)
+static void refuse_each_allocation(lib_fixture *fixture, sluice_status (*read)(const char *path, sluice_error *err))
 {
-    lib_fixture *fixture = *state;
     sluice_error err = {0};
-    fill(fixture);
     uint64_t live = atomic_load(&heap.live), from = atomic_load(&heap.calls), refusals = 0;
-    ASSERT_OK(read_all(fixture->path, &err));
+    ASSERT_OK(read(fixture->path, &err));
     uint64_t needed = atomic_load(&heap.calls) - from;
     for (uint64_t i = 1; i <= needed; i++) {
         sluice_error found = {0};
         atomic_store(&heap.refuse, atomic_load(&heap.calls) + i);
-        sluice_status status = read_all(fixture->path, &found);
+        sluice_status status = read(fixture->path, &found);
         if (status != SLUICE_OK && status != SLUICE_RESOURCE_LIMIT)
             fail_msg("allocation %llu of a read: %s %s", (unsigned long long)i, sluice_status_name(status), found.text);
         refusals += status != SLUICE_OK;
@@ -237,6 +236,28 @@ static void a_read_survives_the_refusal_of_any_allocation(void **state)
     assert_true(refusals > needed / 2);
     print_message("%llu allocations of a read, %llu of them needed\n", (unsigned long long)needed,
                   (unsigned long long)refusals);
+}
+
+static void a_read_survives_the_refusal_of_any_allocation(void **state)
+{
+    fill(*state);
+    refuse_each_allocation(*state, read_all);
+}
+
+static sluice_status verify(const char *path, sluice_error *err)
+{
+    const sluice_call_options options = {.size = sizeof options, .path = path};
+    return sluice_call(NULL, "verify", "{}", &options, NULL, NULL, err);
+}
+
+static void verify_never_takes_a_refused_allocation_for_damage(void **state)
+{
+    fill(*state);
+    assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1), 0); /* a staged commit, with a change set in JSON */
+    (void)lib_commit(((lib_fixture *)*state)->graph,
+                     "{\"op\":\"update\",\"node\":\"Person\",\"key\":2,\"set\":{\"age\":1}}\n");
+    assert_int_equal(unsetenv("SLUICE_TEST_BULK"), 0);
+    refuse_each_allocation(*state, verify);
 }
 
 static void a_commit_survives_the_refusal_of_any_allocation(void **state)
@@ -272,6 +293,13 @@ static void a_commit_survives_the_refusal_of_any_allocation(void **state)
     }
     print_message("%llu allocations of a commit; %llu of the tries stand\n", (unsigned long long)needed,
                   (unsigned long long)committed);
+}
+
+static void so_does_one_in_batches(void **state)
+{
+    assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1), 0);
+    a_commit_survives_the_refusal_of_any_allocation(state);
+    assert_int_equal(unsetenv("SLUICE_TEST_BULK"), 0);
 }
 
 /* ---- events ---- */
@@ -390,7 +418,9 @@ int main(void)
         IN_GRAPH(all_memory_comes_from_the_programs_allocator_and_goes_back_to_it),
         cmocka_unit_test(an_allocator_is_given_before_all_else_and_once),
         IN_GRAPH(a_read_survives_the_refusal_of_any_allocation),
+        IN_GRAPH(verify_never_takes_a_refused_allocation_for_damage),
         IN_GRAPH(a_commit_survives_the_refusal_of_any_allocation),
+        IN_GRAPH(so_does_one_in_batches),
         IN_GRAPH(everything_that_happens_is_heard_without_names_and_values),
         IN_GRAPH(a_handle_that_a_forked_child_uses_is_heard_of),
     };
