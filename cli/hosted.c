@@ -11,6 +11,7 @@
 #include "ops/table.h"
 #include "platform/local_socket.h"
 #include "platform/s3.h"
+#include "platform/spill.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -134,15 +135,20 @@ static void close_handover(cli_handover *handover)
     pf_descriptor_close(&handover->job.folder);
 }
 
-#define SMALL_MUTATION 65536u /* bytes of one that is answered in a single message, without progress */
+#define HELD_MUTATION  (2u << 20) /* bytes of one that is kept in memory: more than a request holds */
+#define SMALL_MUTATION 65536u     /* bytes of one that is answered in a single message, without progress */
 
 static sluice_status add_mutation(cli_run *run, cli_handover *handover, sluice_error *err)
 {
     const char *path = op_text(&run->call, "file");
-    PF_TRY(pf_input_read_all(path, OP_CONTENT_MAX, &run->text, err));
+    pf_spill_allow(true); /* a client only passes the text on, so it need not be in memory */
+    pf_spill_above(HELD_MUTATION);
+    sluice_status status = pf_input_read_all(path, OP_CONTENT_MAX, &run->text, err);
+    pf_spill_allow(false);
+    PF_TRY(status);
     op_set_content(&run->call, (const char *)run->text.data, run->text.length);
     handover->job.streams = run->text.length > SMALL_MUTATION;
-    if (co_call_fits(&handover->job))
+    if (run->text.length <= HELD_MUTATION && co_call_fits(&handover->job))
         return SLUICE_OK;
     *op_set(&run->call, "text") = (op_value){0};
     PF_TRY(pf_scratch_open(&handover->scratch, err));

@@ -4,6 +4,7 @@
 #include "adapters/registry.h"
 #include "ops/operation.h"
 #include "ops/remote/remote.h"
+#include "platform/allowance.h"
 #include "platform/check.h"
 #include "platform/interruption.h"
 #include "platform/memory.h"
@@ -103,11 +104,13 @@ sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_
 /* ---- errors ---- */
 
 #define NAME_MAX_BYTES 255u
+#define SPILL_QUOTA_HINT                                                                                               \
+    "a hosted job spills only within the graph's quota: give the graph more \"memory\" or a larger \"quota\""
 
 sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_error *err)
 {
     if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
-        pf_hint(err, "%s", hint);
+        pf_hint(err, "%s", pf_allowance_quota() > 0 ? SPILL_QUOTA_HINT : hint);
     return status;
 }
 
