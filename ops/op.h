@@ -88,7 +88,7 @@ struct op_call {
     pf_buffer document;
     st_json json;
     int64_t began_ns, next_progress_ns;
-    uint64_t rows_read;
+    uint64_t rows_read, rows_expected;
 };
 
 /* Validates the request and runs it. An error after the commit point says so in `committed`. */

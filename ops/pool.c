@@ -172,7 +172,7 @@ static sluice_status run_write_tasks(void *owner, unsigned workers, uint64_t mem
                           .tasks = count,
                           .workers = workers,
                           .writes = true,
-                          .work = {.unit = "rows", .done = call->rows_read}};
+                          .work = {.unit = "rows", .done = call->rows_read, .total = call->rows_expected}};
     return run_pool(call, &pool, memory, err);
 }
 

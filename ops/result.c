@@ -245,7 +245,7 @@ static sluice_status on_rows(void *context, uint64_t rows, sluice_error *err)
 {
     op_call *call = context;
     call->rows_read += rows;
-    return op_progress(call, &(op_work){.unit = "rows", .done = call->rows_read}, err);
+    return op_progress(call, &(op_work){.unit = "rows", .done = call->rows_read, .total = call->rows_expected}, err);
 }
 
 st_watch op_watch_rows(op_call *call)

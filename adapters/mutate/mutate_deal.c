@@ -81,8 +81,8 @@ static sluice_status hash_records(const void *context, ad_task *task, sluice_err
         PF_GOTO(status, done, hash_record(&job, &keys[count], err));
         if (mut_failed(&job))
             break;
-        if (count % ST_WATCH_ROWS == 0)
-            status = st_watch_step(task->watch, 0, err); /* records count as progress when they are applied */
+        if ((count + 1) % ST_WATCH_ROWS == 0)
+            status = st_watch_step(task->watch, ST_WATCH_ROWS / 2, err);
     }
     if (status == SLUICE_OK)
         status = ad_put(task, keys, count * sizeof *keys, err);

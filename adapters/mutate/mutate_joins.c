@@ -37,6 +37,13 @@ static sluice_status open_sides(const mut_job *job, st_snapshot *base, const edg
     return st_table_reader_get(base, job->types[end->edge].def->table, &ret_edges->reader, err);
 }
 
+/* The rows of a join are no progress in records. */
+static sluice_status poll_only(void *context, uint64_t rows, sluice_error *err)
+{
+    (void)rows;
+    return st_watch_step(*(const st_watch *)context, 0, err);
+}
+
 typedef struct edge_finder {
     st_row_set *edges;
     st_watch watch;
@@ -53,7 +60,7 @@ static sluice_status add_edge(void *context, uint32_t fragment, uint64_t positio
 
 static sluice_status put_edges(ad_task *task, st_join_side nodes, st_join_side edges, sluice_error *err)
 {
-    edge_finder finder = {.watch = task->watch};
+    edge_finder finder = {.watch = {poll_only, &task->watch}};
     st_row_iterator rows = {.set = nodes.rows};
     sluice_status status = SLUICE_OK;
     PF_TRY(st_row_set_new(&finder.edges, err));
@@ -61,7 +68,7 @@ static sluice_status put_edges(ad_task *task, st_join_side nodes, st_join_side e
         for (uint64_t place; status == SLUICE_OK && st_row_next(&rows, &place);)
             status = st_join_row(&nodes, place, &edges, add_edge, &finder, err);
     else
-        status = st_semi_join(edges, nodes, task->watch, finder.edges, err);
+        status = st_semi_join(edges, nodes, finder.watch, finder.edges, err);
     if (status == SLUICE_OK)
         status = ad_put_rows(task, finder.edges, err);
     st_row_set_free(finder.edges);
@@ -132,7 +139,7 @@ static sluice_status refuse_attached(const mut_bulk *bulk, const edge_end *end, 
     nodes.rows = table->places[MUT_DELETED];
     edges.rows = end->attached;
     PF_TRY(st_row_set_new(&refused, err));
-    sluice_status status = st_semi_join(nodes, edges, job->watch, refused, err);
+    sluice_status status = st_semi_join(nodes, edges, (st_watch){poll_only, &job->watch}, refused, err);
     for (size_t i = 0; i < table->deletions.length / sizeof *deletions; i++)
         if (st_row_set_contains(refused, deletions[i].hash) && (!first || deletions[i].position < first->position))
             first = &deletions[i];

@@ -44,12 +44,22 @@ sluice_status op_mutate_report(op_call *call, sluice_error *err)
     return op_end(call, err);
 }
 
+static uint64_t count_lines(const char *text, size_t length)
+{
+    uint64_t lines = 0;
+    for (const char *at = text; (at = memchr(at, '\n', length - (size_t)(at - text))) != NULL; at++)
+        lines++;
+    return lines;
+}
+
 static sluice_status commit_text(op_call *call, co_mutate_result *ret_result, sluice_error *err)
 {
     const op_value *text = op_arg(call, "text");
     if (call->owns_process && !call->hosted) /* only now: reading a terminal or a pipe must stay interruptible */
         pf_hold_interrupts();
     wk_executor executor = op_executor(call);
+    executor.own_epoch &= !call->owns_process; /* a command reads the control state, and so refuses a tampered one */
+    call->rows_expected = call->progress ? count_lines(text->text, text->number) : 0;
     PF_TRY(op_open(call, PF_WRITE, err));
     const co_mutate_options options = {.watch = op_watch_rows(call),
                                        .pool = op_write_pool(call),

@@ -245,6 +245,14 @@ class BatchJobs(ProgramTest):
         self.assertEqual((said[0].code, said[0].out), (said[1].code, said[1].out))
         self.assertEqual(said[1].out.count("conflict divergent-update"), 2)
 
+    def test_the_progress_of_a_mutation_counts_its_records(self):
+        self.fill(600)
+        words = ("mutate", "G", self.changes(9000, lambda i: {"u": -i}), "--json")
+        said = self.done(*words, "--workers", "1", env={**BULK, "SLUICE_PROGRESS_MS": "0"})
+        last, records = json.loads(said.err.splitlines()[-1]), self.read("m.jsonl").count("\n")
+        self.assertEqual(last["total"], records)
+        self.assertGreater(last["done"], 0.9 * records)
+
     def test_an_interrupt_cancels_the_workers_of_a_mutation(self):
         self.fill(600)
         files = sorted(pathlib.Path(self.path("G/tables")).glob("*/*/*"))
