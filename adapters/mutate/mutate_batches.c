@@ -6,7 +6,6 @@
  * the violations that the joins would find.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
 #include "platform/memory.h"
@@ -80,20 +79,6 @@ done:
     return status;
 }
 
-/* Each as a co_read and its hashes; a change has the kind CO_READ_KIND_COUNT. */
-static sluice_status put_sets(ad_task *task, sluice_error *err)
-{
-    const co_read_set *reads = &task->write->reads;
-    const st_changes *changes = &task->write->delta.changes;
-    for (uint32_t i = 0; i < reads->count + changes->count; i++) {
-        const co_read set =
-            i < reads->count ? reads->reads[i] : (co_read){CO_READ_KIND_COUNT, changes->items[i - reads->count]};
-        PF_TRY(ad_put(task, &set, sizeof set, err));
-        PF_TRY(ad_put(task, set.set.hashes, set.set.hash_count * sizeof *set.set.hashes, err));
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status put_effect(mut_job *job, mut_type *type, ad_task *task, sluice_error *err)
 {
     st_edit edit = {0};
@@ -104,7 +89,7 @@ static sluice_status put_effect(mut_job *job, mut_type *type, ad_task *task, slu
     PF_TRY(status);
     PF_TRY(put_places(task, type, err));
     PF_TRY(mut_add_sets(job, err));
-    return put_sets(task, err);
+    return mut_put_sets(task, err);
 }
 
 /* In the order of their places, which reads each column from front to back. */
@@ -142,9 +127,9 @@ static sluice_status apply_batch(const phase *now, mut_job *job, ad_task *task, 
     for (; record > 0 && record < now->end && !mut_failed(job); record = job->text->lines[record].next) {
         PF_TRY(mut_apply(job, record, err));
         if (++done % ST_WATCH_ROWS == 0)
-            PF_TRY(st_watch_step(task->watch, ST_WATCH_ROWS, err));
+            PF_TRY(st_watch_step(task->watch, ST_WATCH_ROWS / 2, err));
     }
-    PF_TRY(st_watch_step(task->watch, done % ST_WATCH_ROWS, err));
+    PF_TRY(st_watch_step(task->watch, (done % ST_WATCH_ROWS + 1) / 2, err));
     outcome result = {.applied = !mut_failed(job)};
     if (result.applied && now->end == UINT32_MAX) {
         for (uint32_t i = 0; type->def->edge && i < type->object_count; i++)
@@ -172,74 +157,14 @@ static sluice_status run_batch(const void *context, ad_task *task, sluice_error 
 
 /* ---- collecting ---- */
 
-/* Leaves the hashes unsorted. */
-static sluice_status extend(st_change *set, const st_change *more, const void *hashes, sluice_error *err)
-{
-    const uint64_t count = set->hash_count + more->hash_count;
-    set->whole = set->whole || more->whole || count > AD_LISTED_MAX;
-    if (set->whole) {
-        free(set->hashes);
-        set->hashes = NULL;
-        set->hash_count = 0;
-        return SLUICE_OK;
-    }
-    uint64_t *all = reallocarray(set->hashes, count, sizeof *all);
-    if (!all)
-        return pf_fail_memory(err);
-    memcpy(all + set->hash_count, hashes, more->hash_count * sizeof *all);
-    set->hashes = all;
-    set->hash_count = count;
-    return SLUICE_OK;
-}
-
-static bool is_same_set(const st_change *a, const st_change *b)
-{
-    return a->table == b->table && a->space == b->space && a->unique == b->unique && a->property == b->property;
-}
-
-/* The write's own set of that kind, which is added if it is new. */
-static sluice_status find_set(co_write *write, co_read like, st_change **ret_set, sluice_error *err)
-{
-    st_changes *changes = &write->delta.changes;
-    uint32_t at = 0;
-    like.set.hashes = NULL;
-    like.set.hash_count = 0;
-    if (like.kind != CO_READ_KIND_COUNT) {
-        while (at < write->reads.count &&
-               (write->reads.reads[at].kind != like.kind || !is_same_set(&write->reads.reads[at].set, &like.set)))
-            at++;
-        if (at == write->reads.count)
-            PF_TRY(co_read_set_add(&write->reads, &like, err));
-        *ret_set = &write->reads.reads[at].set;
-        return SLUICE_OK;
-    }
-    while (at < changes->count && !is_same_set(&changes->items[at], &like.set))
-        at++;
-    if (at == changes->count) {
-        st_change *items = reallocarray(changes->items, (size_t)at + 1, sizeof *items);
-        if (!items)
-            return pf_fail_memory(err);
-        changes->items = items;
-        items[changes->count++] = like.set;
-    }
-    *ret_set = &changes->items[at];
-    return SLUICE_OK;
-}
-
-static sluice_status take_effect(co_write *write, mut_table *table, ad_result *result, sluice_error *err)
+static sluice_status take_effect(mut_job *job, mut_table *table, ad_result *result, sluice_error *err)
 {
     PF_TRY(ad_take_adds(result, &table->edit, err));
     for (unsigned k = 0; k < MUT_SETS; k++)
         PF_TRY(ad_take_rows(result, table->places[k], err));
     const ad_result deletions = ad_take(result);
     PF_TRY(pf_buffer_append(&table->deletions, deletions.data, deletions.length, err));
-    while (result->length > 0) {
-        const co_read *more = (const void *)ad_take(result).data;
-        st_change *set = NULL;
-        PF_TRY(find_set(write, *more, &set, err));
-        PF_TRY(extend(set, &more->set, ad_take(result).data, err));
-    }
-    return SLUICE_OK;
+    return mut_take_sets(job, result, err);
 }
 
 static sluice_status collect_batch(void *context, uint32_t index, ad_result *result, sluice_error *err)
@@ -254,7 +179,7 @@ static sluice_status collect_batch(void *context, uint32_t index, ad_result *res
     job->inserted += done->inserted;
     job->updated += done->updated;
     job->skipped += done->skipped;
-    return done->staged ? take_effect(job->write, &now->bulk->tables[type], result, err) : SLUICE_OK;
+    return done->staged ? take_effect(job, &now->bulk->tables[type], result, err) : SLUICE_OK;
 }
 
 static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
@@ -300,12 +225,6 @@ static sluice_status run_batches(mut_bulk *bulk, sluice_error *err)
 
 /* ---- the commit ---- */
 
-/* As in mutate_reads.c, what ends the write comes first. */
-static int ends_first(const void *a, const void *b)
-{
-    return co_read_kind_ends(((const co_read *)b)->kind) - co_read_kind_ends(((const co_read *)a)->kind);
-}
-
 static sluice_status put_edit(mut_job *job, mut_type *type, mut_table *table, sluice_error *err)
 {
     st_row_set *gone = table->deleted_ids;
@@ -321,7 +240,6 @@ static sluice_status put_edit(mut_job *job, mut_type *type, mut_table *table, sl
 static sluice_status plan(mut_bulk *bulk, sluice_error *err)
 {
     mut_job *job = bulk->job;
-    co_read_set *reads = &job->write->reads;
     for (mut_table *table = bulk->tables; table < bulk->tables + job->type_count; table++) {
         PF_TRY(st_row_set_new(&table->deleted_ids, err));
         for (unsigned k = 0; k < MUT_SETS; k++)
@@ -331,14 +249,9 @@ static sluice_status plan(mut_bulk *bulk, sluice_error *err)
     PF_TRY(run_batches(bulk, err));
     if (mut_failed(job))
         return SLUICE_OK;
-    for (uint32_t i = 0; i < reads->count; i++)
-        ad_sort_hashes(&reads->reads[i].set);
-    for (uint32_t i = 0; i < job->write->delta.changes.count; i++)
-        ad_sort_hashes(&job->write->delta.changes.items[i]);
+    PF_TRY(mut_finish_sets(bulk, err));
     PF_TRY(mut_cascade(bulk, err));
     PF_TRY(mut_probe(bulk, err));
-    if (reads->count > 0)
-        qsort(reads->reads, reads->count, sizeof *reads->reads, ends_first);
     for (uint32_t i = 0; i < job->type_count && !mut_failed(job); i++) {
         job->deleted += st_row_set_count(bulk->tables[i].deleted_ids);
         if (!job->write->request->dry_run)

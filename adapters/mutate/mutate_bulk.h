@@ -4,9 +4,11 @@
  *
  *   mutate_deal.c     hashes the keys, sorts them, joins them with the runs of the base, and forms the batches
  *   mutate_batches.c  applies and stages the batches of nodes, then those of edges, and assembles the commit
+ *   mutate_sets.c     puts their reads and change sets together
  *   mutate_joins.c    finds the edges of deleted nodes, and checks the staged rows with the load's probes
  *
  * The batches depend on the text alone, so the result is the same for any number of workers and any memory limit.
+ * Progress counts records: half of each when it is dealt, and half when it is applied.
  */
 #ifndef ADAPTERS_MUTATE_MUTATE_BULK_H
 #define ADAPTERS_MUTATE_MUTATE_BULK_H
@@ -53,6 +55,11 @@ sluice_status mut_deal(mut_bulk *bulk, sluice_error *err);
 /* Adds the edges of detached nodes to the deleted rows, declares them, and sets every deleted_ids. */
 sluice_status mut_cascade(mut_bulk *bulk, sluice_error *err);
 sluice_status mut_probe(mut_bulk *bulk, sluice_error *err);
+
+/* The last items of a batch's result. */
+sluice_status mut_put_sets(ad_task *task, sluice_error *err);
+sluice_status mut_take_sets(mut_job *job, ad_result *result, sluice_error *err);
+sluice_status mut_finish_sets(const mut_bulk *bulk, sluice_error *err); /* after the last batch */
 
 /* A job with an empty model on the task's base. Call mut_model_free even if it fails. */
 sluice_status mut_begin_task(const mut_bulk *bulk, const ad_task *task, mut_job *ret_job, sluice_error *err);

@@ -201,7 +201,8 @@ static sluice_status confirm(join_state *join, const hash_hit *hit, uint32_t run
                              sluice_error *err)
 {
     *ret_equal = true;
-    if (hit->run == NO_RUN || run == NO_RUN)
+    if (hit->run == NO_RUN || run == NO_RUN || join->small->runs[hit->run].fragment.rows == 0 ||
+        join->large->runs[run].fragment.rows == 0)
         return SLUICE_OK;
     const st_run_ref *small = &join->small->runs[hit->run].run, *large = &join->large->runs[run].run;
     bool ends = (small->use == ST_RUN_FROM || small->use == ST_RUN_TO) &&

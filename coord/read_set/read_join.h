@@ -3,7 +3,7 @@
  *
  * Either side is a sorted list of hashes, or runs (sorted files of hash and row position, with the fragment they
  * index). Equal hashes of two runs are confirmed on the keys in the fragments, so that a collision is not a conflict; a
- * list has nothing to confirm with, so there equal hashes count. The smaller side is held in memory, one slice of the
+ * list, or a run whose fragment has 0 rows, has nothing to confirm with, so there equal hashes count. The smaller side is held in memory, one slice of the
  * hash space at a time, so that memory is bounded however large both are.
  */
 #ifndef COORD_READ_SET_READ_JOIN_H

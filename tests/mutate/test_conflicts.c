@@ -149,10 +149,12 @@ static void end(scene *made)
     pf_sim_world_remove();
 }
 
-static void run_matrix(void)
+static void run_cells(bool deletes_are_listed)
 {
     for (size_t i = 0; i < sizeof cells / sizeof cells[0]; i++) {
         const cell *want = &cells[i];
+        if (!deletes_are_listed && want->status == SLUICE_OK && strstr(want->rival, "\"delete\""))
+            continue;
         scene made = begin();
         rivalry other = {made.theirs, want->rival, 1};
         mutate_try try_ = {.text = want->mine, .after_plan = commit_rival, .context = &other};
@@ -173,6 +175,20 @@ static void run_matrix(void)
         end(&made);
     }
     print_message("%zu cells\n", sizeof cells / sizeof cells[0]);
+}
+
+static void run_matrix(void)
+{
+    run_cells(true);
+}
+
+/* As in mutations of very many rows, whose deletions count as the entire table. */
+static void so_it_does_with_all_sets_in_runs(void **state)
+{
+    (void)state;
+    assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1) | setenv("SLUICE_TEST_RANGE", "0", 1), 0);
+    run_cells(false);
+    assert_int_equal(unsetenv("SLUICE_TEST_BULK") | unsetenv("SLUICE_TEST_RANGE"), 0);
 }
 
 /* Which members of read sets the matrix meets, beside those that every read set has: each kind that a mutation reads.
@@ -368,6 +384,7 @@ int main(void)
         cmocka_unit_test(write_skew_is_possible_and_shown),
         cmocka_unit_test(an_assertion_cures_write_skew),
         cmocka_unit_test(parallel_edges_conflict_by_row_id),
+        cmocka_unit_test(so_it_does_with_all_sets_in_runs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -217,8 +217,9 @@ static void so_is_one_in_batches(void **state)
     (void)state;
     assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1), 0);
     run_scene(&scenes[0]);
+    assert_int_equal(setenv("SLUICE_TEST_RANGE", "0", 1), 0); /* its reads are staged too */
     run_scene(&scenes[3]);
-    assert_int_equal(unsetenv("SLUICE_TEST_BULK"), 0);
+    assert_int_equal(unsetenv("SLUICE_TEST_BULK") | unsetenv("SLUICE_TEST_RANGE"), 0);
 }
 
 int main(void)
