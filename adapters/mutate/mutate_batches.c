@@ -22,7 +22,8 @@ typedef struct phase {
 
 typedef struct outcome {
     uint64_t inserted, updated, skipped;
-    bool applied, staged; /* else the fault is a record's own; is on the net effect */
+    bool applied; /* else the fault is a record's own, not one on the net effect */
+    bool staged;  /* the items of put_effect follow */
 } outcome;
 
 static const mut_batch *batch_of(const phase *now, uint32_t task)
