@@ -13,20 +13,13 @@ struct ad_fork {
     uint64_t number; /* in the names of the results */
 };
 
-wk_spool ad_spool(const co_write *write)
-{
-    wk_spool spool = {.volume = st_graph_volume(write->graph), .attempt = write->attempt->id};
-    (void)snprintf(spool.folder, sizeof spool.folder, "%s", write->attempt->folder);
-    return spool;
-}
-
 /* `own` has the graph, the base and the attempt. */
 static sluice_status run_task(const ad_fork *fork, co_write own, ad_task *task, sluice_error *err)
 {
     own.plan_number = fork->write->plan_number;
     own.delta.commit.id = fork->write->delta.commit.id;
     task->write = &own;
-    task->spool = ad_spool(&own);
+    task->spool = co_attempt_spool(own.graph, own.attempt);
     sluice_status status = fork->tasks->run(fork->tasks->context, task, err);
     task->write = NULL;
     st_delta_free(&own.delta);
@@ -62,7 +55,7 @@ done:
 
 static sluice_status read_result(const ad_fork *fork, ad_task *task, sluice_error *err)
 {
-    const wk_spool spool = ad_spool(fork->write);
+    const wk_spool spool = co_attempt_spool(fork->write->graph, fork->write->attempt);
     char name[WK_SPOOL_NAME];
     bool found = false;
     name_result(fork, task->index, name);

@@ -10,9 +10,8 @@
 #ifndef ADAPTERS_COMMON_TASKS_H
 #define ADAPTERS_COMMON_TASKS_H
 
-#include "coord/write.h"
+#include "coord/pool/job.h"
 #include "store/read/watch.h"
-#include "worker/sink/spool.h"
 
 typedef struct ad_task {
     /* A copy of the plan's write, with this process's graph, base and attempt. The delta has only its commit id, and
@@ -54,7 +53,6 @@ sluice_status ad_run_forked(const ad_fork *fork, st_graph *graph, uint32_t index
 /* Gives the write an attempt if it has none. `watch` observes the tasks that run in this process. */
 sluice_status ad_run_tasks(co_write *write, const ad_pool *pool, st_watch watch, const ad_tasks *tasks,
                            sluice_error *err);
-wk_spool ad_spool(const co_write *write); /* of its attempt */
 
 /* A result is a sequence of items, taken in the order in which they were put. Items are aligned to 8 bytes. */
 sluice_status ad_put(ad_task *task, const void *bytes, size_t length, sluice_error *err);

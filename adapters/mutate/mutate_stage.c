@@ -7,8 +7,8 @@
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
-#include "adapters/common/tasks.h"
 #include "adapters/mutate/mutate_job.h"
+#include "coord/pool/job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
@@ -329,7 +329,7 @@ void mut_order_name(const st_edit_add *add, const st_unique *unique, char ret_na
 static sluice_status write_orders(const table_edit *table, const st_edit_add *add, sluice_error *err)
 {
     const st_type_def *def = table->type->def;
-    const wk_spool spool = ad_spool(table->job->write);
+    const wk_spool spool = co_attempt_spool(table->job->graph, table->job->write->attempt);
     mut_object *const *objects = add->fragment.explicit_ids ? table->changed : table->inserted;
     sluice_status status = SLUICE_OK;
     uint32_t *records = malloc(add->fragment.rows * sizeof *records);

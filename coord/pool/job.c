@@ -17,7 +17,7 @@ co_request co_job_request(const char *branch, const pf_id *operation)
         .branch = branch ? branch : "main", .operation = given ? *operation : pf_id_new(), .operation_given = given};
 }
 
-static wk_spool spool_of(st_graph *graph, const co_attempt *attempt)
+wk_spool co_attempt_spool(st_graph *graph, const co_attempt *attempt)
 {
     wk_spool spool = {.volume = st_graph_volume(graph), .attempt = attempt->id};
     (void)snprintf(spool.folder, sizeof spool.folder, "%s", attempt->folder);
@@ -96,7 +96,7 @@ sluice_status co_job_run(co_job *job, const wk_job *tasks, co_job_answer *answer
     job->started_ns = pf_monotonic_ns();
     PF_TRY(job->borrowed ? co_attempt_join(job->graph, job->borrowed, &job->attempt, err)
                          : co_attempt_make(job->graph, &job->attempt, err));
-    job->spool = spool_of(job->graph, &job->attempt);
+    job->spool = co_attempt_spool(job->graph, &job->attempt);
     PF_TRY(job->graph_path ? run_pool(job, tasks, answer, err) : run_inline(job, tasks, answer, err));
     job->answered = true;
     job->seconds = (double)(pf_monotonic_ns() - job->started_ns) / 1e9;
@@ -139,7 +139,7 @@ sluice_status co_job_join(const co_job *job, st_graph **ret_graph, co_attempt *r
     else
         *ret_graph = job->graph;
     PF_TRY(co_attempt_join(*ret_graph, &job->attempt.id, ret_attempt, err));
-    *ret_spool = spool_of(*ret_graph, ret_attempt);
+    *ret_spool = co_attempt_spool(*ret_graph, ret_attempt);
     return SLUICE_OK;
 }
 
@@ -153,7 +153,7 @@ void co_job_leave(const co_job *job, st_graph *graph, co_attempt *attempt)
 sluice_status co_job_write(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
                            const co_adapter *adapter, void *context, co_job_answer *ret_answer, sluice_error *err)
 {
-    const wk_spool spool = spool_of(graph, attempt);
+    const wk_spool spool = co_attempt_spool(graph, attempt);
     co_receipt receipt;
     bool first = false;
 

@@ -42,6 +42,9 @@ typedef struct co_job_answer {
     uint64_t incarnation, since;
 } co_job_answer;
 
+/* Where the tasks of an attempt leave their results. */
+wk_spool co_attempt_spool(st_graph *graph, const co_attempt *attempt);
+
 /* A request on `branch` (NULL: main) under `operation` (nil: a new id). */
 co_request co_job_request(const char *branch, const pf_id *operation);
 
