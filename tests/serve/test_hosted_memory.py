@@ -4,6 +4,7 @@ They report progress and can be cancelled."""
 
 import json
 import os
+import resource
 import signal
 
 from serve.serving import ServeTest, insert
@@ -54,6 +55,22 @@ class HostedMemory(ServeTest):
         self.assertEqual({"diff", "merge", "mutate"} - {job["command"] for job in self.jobs()}, set())
         self.end()
         self.clean()
+
+    def test_a_client_holds_no_large_mutation_in_memory(self):
+        if self.sanitized():
+            self.skipTest("the sanitizers' own memory is far beyond any bound")
+        self.init(SCHEMA)
+        self.configure("G")
+        self.serve()
+        self.write("m.jsonl", insert(1) + (" " * 1000 + "\n") * 40_000)
+
+        def limit():
+            resource.setrlimit(resource.RLIMIT_DATA, (24 << 20, 24 << 20))
+
+        said = self.say(self.start("mutate", "G", "m.jsonl", "--json", preexec_fn=limit))
+        self.assertEqual(said.document["inserted"], 1)
+        self.assertEqual([job["command"] for job in self.jobs()], ["mutate"])
+        self.end()
 
     def test_killed_workers_and_runners_lose_nothing(self):
         self.fill(2000)
