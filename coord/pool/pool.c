@@ -103,7 +103,9 @@ static sluice_status supervise(co_supervisor *supervisor, bool *ret_in_child, wk
         if (wake_ns > supervisor->next_tick_ns)
             wake_ns = supervisor->next_tick_ns;
         PF_TRY(pf_watch_next(supervisor->watch, (pf_deadline){wake_ns}, &event, err));
-        supervisor->lost_worker |= event.kind == PF_EVENT_CHILD;
+        /* Idle workers leave once the job is over, which may be before its leader has rung the bell. */
+        supervisor->lost_worker |=
+            event.kind == PF_EVENT_CHILD && !shm_job_is_over(&supervisor->region, &outcome, &cell);
         if (event.kind == PF_EVENT_CHILD)
             PF_TRY(co_seats_reap(supervisor, event.tag, err));
         else if (event.kind == PF_EVENT_INTERRUPT)

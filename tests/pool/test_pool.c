@@ -101,6 +101,22 @@ static void the_conductors_error_is_the_jobs(void **state)
     toy_free(&toy);
 }
 
+/* An idle worker can exit before the leader has rung the bell, which is a matter of scheduling. */
+static void workers_that_leave_a_finished_job_put_no_doubt_on_its_outcome(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 100; i++) {
+        sluice_error err;
+        toy_spec toy;
+        toy_result result;
+        toy_make(&toy, 1, 2);
+        toy.at_conduct = fail_conducting;
+        ASSERT_FAILS(SLUICE_WRITE_CONFLICT, toy_run(&toy, 8, &result, &err));
+        assert_int_equal(err.committed, SLUICE_FALSE);
+        toy_free(&toy);
+    }
+}
+
 static sluice_status refuse_to_open(toy_spec *toy, sluice_error *err)
 {
     (void)toy;
@@ -492,6 +508,7 @@ int main(void)
         cmocka_unit_test(a_number_of_workers_out_of_range_is_refused),
         cmocka_unit_test(the_error_of_the_lowest_task_crosses_the_region_whole),
         cmocka_unit_test(the_conductors_error_is_the_jobs),
+        cmocka_unit_test(workers_that_leave_a_finished_job_put_no_doubt_on_its_outcome),
         cmocka_unit_test(a_job_that_cannot_be_opened_fails_at_once_with_its_error),
         cmocka_unit_test(a_crash_loop_is_stopped_with_its_cause),
         cmocka_unit_test(workers_that_cannot_start_do_not_stop_one_that_works),
