@@ -52,13 +52,23 @@ typedef uint32_t qy_kinds;
 #define QY_TEMPORALS  (QY_INSTANTS | QY_IS(QY_DURATION))
 #define QY_CONTAINERS (QY_IS(QY_LIST) | QY_IS(QY_MAP) | QY_IS(QY_PATH))
 
+/* A node or relationship, valid for one qy_graph. It is identified by `table` and `id`; `hint` is the graph's cache. */
+typedef struct qy_ref {
+    uint64_t id;
+    uint32_t hint;
+    uint16_t table;
+} qy_ref;
+
 typedef struct qy_value {
-    uint8_t kind;   /* qy_kind */
-    uint8_t depth;  /* of a list, map or path: 1 + that of its deepest item; otherwise 0 */
-    int16_t offset; /* private to temporal values */
+    uint8_t kind;  /* qy_kind */
+    uint8_t depth; /* of a list, map or path: 1 + that of its deepest item; otherwise 0 */
+    union {
+        uint16_t table; /* node, relationship */
+        int16_t offset; /* private to temporal values */
+    };
     union {
         uint32_t length; /* bytes of a string or byte array, items of a list or path, entries of a map */
-        uint32_t table;  /* node, relationship: equal exactly if `table` and `row` are; graph.h defines both */
+        uint32_t hint;   /* node, relationship */
     };
     union {
         bool boolean;
@@ -67,7 +77,7 @@ typedef struct qy_value {
         const char *text;             /* string, byte array; never NULL */
         const struct qy_value *items; /* list; path: node, relationship, node, ... */
         const struct qy_entry *entries;
-        uint64_t row;
+        uint64_t id;       /* node, relationship */
         const void *boxed; /* private to temporal values */
     };
 } qy_value;
@@ -124,14 +134,19 @@ static inline qy_value qy_cstring(const char *text)
     return qy_string(text, strlen(text));
 }
 
-static inline qy_value qy_node(uint32_t table, uint64_t row)
+static inline qy_value qy_node(qy_ref ref)
 {
-    return (qy_value){.kind = QY_NODE, .table = table, .row = row};
+    return (qy_value){.kind = QY_NODE, .table = ref.table, .hint = ref.hint, .id = ref.id};
 }
 
-static inline qy_value qy_relationship(uint32_t table, uint64_t row)
+static inline qy_value qy_relationship(qy_ref ref)
 {
-    return (qy_value){.kind = QY_RELATIONSHIP, .table = table, .row = row};
+    return (qy_value){.kind = QY_RELATIONSHIP, .table = ref.table, .hint = ref.hint, .id = ref.id};
+}
+
+static inline qy_ref qy_ref_of(qy_value entity)
+{
+    return (qy_ref){.id = entity.id, .hint = entity.hint, .table = entity.table};
 }
 
 /* Borrows `count` items: 2n + 1 for n relationships. */
