@@ -1,0 +1,80 @@
+/*
+ * Running statements on a graph: reads, writes that commit by themselves, and transactions.
+ *
+ * The graph's handle keeps compiled statements, and what the last read has opened for as long as the head is the same.
+ * It pins nothing between statements. One thread uses a handle, its results and its transactions at a time; they must be
+ * closed before it is.
+ */
+#ifndef ADAPTERS_QUERY_QUERY_H
+#define ADAPTERS_QUERY_QUERY_H
+
+#include "adapters/common/tasks.h"
+#include "query/query.h"
+
+typedef struct co_query_result co_query_result;
+typedef struct co_transaction co_transaction;
+
+/* Appends one row in the front end's format. It depends on nothing but its arguments, since it may run again. */
+typedef sluice_status co_row_fn(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer);
+
+typedef struct co_commit_options {
+    const char *branch; /* NULL: main */
+    pf_id operation;    /* nil: none given */
+    pf_id if_head;
+    bool dry_run;
+    const char *message;
+    const char *actor;     /* NULL: the default */
+    wk_executor *executor; /* NULL: this process, which cannot be cancelled */
+    ad_pool pool;
+} co_commit_options;
+
+typedef struct co_query_options {
+    const char *parameters; /* a tagged JSON object (query/convert.h); NULL: none */
+    size_t parameters_length;
+    co_row_fn *encode; /* NULL: a tagged JSON array and a newline */
+    uint64_t memory;   /* bytes; 0: no limit */
+    int64_t timeout_ms; /* from the start, for all attempts; 0: none */
+    st_watch watch;     /* may cancel; must outlive the result */
+    bool read_only;     /* a statement that writes is refused with PERMISSION */
+    /* At most one of these; without any, the head of commit.branch. The first two cannot be written to. */
+    const char *at;
+    st_snapshot *snapshot; /* must outlive the result */
+    co_transaction *transaction;
+    co_commit_options commit;
+} co_query_options;
+
+typedef struct co_query_summary {
+    const char *const *columns;
+    size_t column_count;
+    const char *const *warnings; /* complete after the last row */
+    size_t warning_count;
+    bool writes;
+    qy_changes changes;
+    /* Of a write outside a transaction; for a dry run, with the counts that it would have. A repeated operation has no
+     * rows and no `changes`. */
+    co_receipt receipt;
+} co_query_summary;
+
+/* Starts one statement; the text and options are not needed afterwards. A read streams its rows. A write, which needs a
+ * handle that is open for writing, is committed and acknowledged when this returns. */
+sluice_status co_query_start(st_graph *graph, const char *text, size_t length, const co_query_options *options,
+                             co_query_result **ret_result, sluice_error *err);
+/* Appends whole rows until `buffer` has at least `bytes`, or there are no more: then *ret_done is true. After an error
+ * only co_query_close may follow. */
+sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err);
+const co_query_summary *co_query_summary_of(const co_query_result *result); /* lives as long as the result */
+void co_query_close(co_query_result *result);                               /* at any time; NULL allowed */
+
+/* A transaction reads the head as it is now, overlaid with its own writes. It holds no gate. After a statement has
+ * failed while running, it can only be closed. `operation`: nil, or the id to commit under. */
+sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
+                                   co_transaction **ret_transaction, sluice_error *err);
+/* Commits all its writes as one commit; `branch` and `operation` of the options are ignored. If the head has moved, the
+ * statements run again there: WRITE_CONFLICT if one of them fails or gives another result. Afterwards it can only be
+ * closed. */
+sluice_status co_transaction_commit(co_transaction *transaction, const co_commit_options *options,
+                                    co_receipt *ret_receipt, sluice_error *err);
+/* Discards what is not committed. Its results stay valid. NULL allowed. */
+void co_transaction_close(co_transaction *transaction);
+
+#endif
