@@ -7,7 +7,7 @@
 #define DRY_RUN   "dry run: nothing was changed\n"
 
 const cli_command cli_init = {.name = "init",
-                              .operands = "GRAPH --schema FILE | GRAPH --infer TYPE=FILE...",
+                              .operands = "GRAPH --schema FILE | GRAPH --infer TYPE=FILE... | GRAPH --open",
                               .summary = "Create a graph at GRAPH: a directory, or s3://BUCKET/PREFIX.",
                               .least = 1,
                               .most = UINT32_MAX,

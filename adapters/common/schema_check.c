@@ -266,6 +266,8 @@ static sluice_status check_step(const schema_check *check)
     case ST_STEP_KEY:
     case ST_STEP_ENDS:
     case ST_STEP_ORDER:
+    case ST_STEP_LABELS:
+    case ST_STEP_OPEN:
     case ST_STEP_KIND_COUNT:
         break;
     }

@@ -95,7 +95,7 @@ static sluice_status assign_ids(co_write *write, st_schema *schema, sluice_error
     PF_TRY(st_control_take_ids(write->graph, tables, properties, deadline, &table, &property, err));
     st_schema_assign_missing_ids(schema, table, property);
     for (uint32_t i = 0; i < schema->type_count && tables > 0; i++)
-        if (schema->types[i].table >= table)
+        if (schema->types[i].table >= table && schema->types[i].table < table + tables)
             PF_TRY(st_table_make_folders(st_graph_volume(write->graph), schema->types[i].table, err));
     return SLUICE_OK;
 }
@@ -132,6 +132,8 @@ static bool depends_on_rows(const st_step *step)
     case ST_STEP_DROP_UNIQUE:
     case ST_STEP_LOOSEN_CARDINALITY:
     case ST_STEP_ORDER:
+    case ST_STEP_LABELS:
+    case ST_STEP_OPEN:
     case ST_STEP_KIND_COUNT:
         break;
     }

@@ -1,14 +1,18 @@
 /*
- * init: creates a graph from a schema, given or inferred.
+ * init: creates a graph from a schema, given, inferred or open.
  */
 #include "store/state/init.h"
 #include "ops/import/import.h"
 #include "ops/write/inputs.h"
+#include <string.h>
+
+#define OPEN_SCHEMA "{\"open\": true}"
 
 static const op_field fields[] = {
     {"schema", 0, OP_TEXT, "FILE", "the schema (JSON; - is standard input)", OP_INPUT},
     {"text", 0, OP_CONTENT, "TEXT", "the schema itself, instead of a file", 0},
     {"infer", 0, OP_FLAG, NULL, "infer the types from the files TYPE=FILE...", 0},
+    {"open", 0, OP_FLAG, NULL, "let statements add labels and properties; needs no schema", 0},
     {"mode", 0, OP_CHOICE, "optimistic|single|queued",
      "concurrent writers: retry on conflict (default), one at a time, or in a queue", 0},
     OP_INPUT_FIELDS,
@@ -20,9 +24,11 @@ static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **r
 {
     const char *file = op_text(call, "schema");
     bool infer = op_given(call, "infer");
-    if (infer == (file || op_given(call, "text"))) {
+    bool declared = file || op_given(call, "text");
+    if (infer ? declared : !declared && !op_given(call, "open")) {
         pf_fail(err, SLUICE_USAGE, infer ? "--schema and --infer cannot be combined" : "init requires a schema");
-        pf_hint(err, "usage: sluice init GRAPH --schema FILE, or: sluice init GRAPH --infer TYPE=FILE...");
+        pf_hint(err, "usage: sluice init GRAPH --schema FILE, or: sluice init GRAPH --infer TYPE=FILE..., or: sluice "
+                     "init GRAPH --open");
         return SLUICE_USAGE;
     }
     if (infer) {
@@ -35,6 +41,8 @@ static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **r
     for (int i = op_field_index(call->op, "inputs"); fields[i].name; i++)
         if (call->values[i].given || call->input_count > 0)
             return pf_fail(err, SLUICE_USAGE, "inputs and input flags require --infer");
+    if (!declared)
+        return st_schema_parse(OPEN_SCHEMA, strlen(OPEN_SCHEMA), "schema", ret_schema, err);
     PF_TRY(op_read_content(call, file, ST_SCHEMA_FILE_MAX, storage, err));
     return st_schema_parse(op_text(call, "text"), op_number(call, "text"), file ? file : "schema", ret_schema, err);
 }
@@ -61,8 +69,10 @@ static sluice_status run_init(op_call *call, sluice_error *err)
     pf_buffer storage = {0};
     pf_id id;
     sluice_status status = get_schema(call, &storage, &schema, err);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK) {
+        schema->open |= op_given(call, "open");
         status = st_graph_init(call->path, schema, modes[op_number(call, "mode")], &id, err);
+    }
     st_schema_free(schema);
     pf_buffer_free(&storage);
     PF_TRY(status);

@@ -85,9 +85,12 @@ class Graph:
         self.path = path
 
     @classmethod
-    def create(cls, path: Path, schema: Schema, *, mode: str = "optimistic") -> Graph:
-        """Creates a graph in the new directory `path` and opens it for writing."""
-        text = schema_text(schema)
+    def create(cls, path: Path, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
+        """Creates a graph in the new directory `path` and opens it for writing.
+
+        Without a schema the graph is open: statements add labels and properties as they need them.
+        """
+        text = schema_text({"open": True} if schema is None else schema)
         created = Handle("graph").open(lib.sluice_create, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
         return cls(Local(path, True, created), os.fspath(path))
 

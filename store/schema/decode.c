@@ -5,7 +5,7 @@
 #include "platform/check.h"
 #include "store/format/json.h"
 #include "store/schema/constant.h"
-#include "store/schema/schema.h"
+#include "store/schema/grow.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -91,7 +91,7 @@ static sluice_status read_property(const cJSON *object, bool edge, st_property *
     const char *text;
     PF_TRY(st_json_get_u64(object, "id", &property->id, err));
     PF_TRY(st_json_get_text(object, "name", &text, err));
-    if (property->id == 0 || !st_name_is_valid(text, strlen(text), edge))
+    if (property->id == 0 || !(st_name_is_valid(text, strlen(text), edge) || st_hidden_find(text)))
         return corrupt(err, "a property without a proper id or name");
     PF_TRY(copy_text(text, &property->name, err));
     PF_TRY(st_json_get_text(object, "type", &text, err));
@@ -232,6 +232,23 @@ static sluice_status read_end(const cJSON *object, const char *name, const st_sc
     return corrupt(err, "an edge type without its node type");
 }
 
+/* A set out of order or with repeats fails the comparison of bytes. */
+static sluice_status read_labels(const cJSON *object, const char *name, st_labels *labels, sluice_error *err)
+{
+    const cJSON *items, *item;
+    if (!st_json_field(object, name))
+        return SLUICE_OK;
+    PF_TRY(st_json_get_array(object, name, &items, err));
+    cJSON_ArrayForEach(item, items)
+    {
+        if (!cJSON_IsString(item) || !st_label_is_valid(item->valuestring, strlen(item->valuestring)) ||
+            labels->count == ST_LABELS_MAX)
+            return corrupt(err, "an invalid label, or too many");
+        PF_TRY(st_labels_add(labels, item->valuestring, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status read_type(const cJSON *object, st_schema *schema, sluice_error *err)
 {
     const char *name, *kind;
@@ -253,7 +270,12 @@ static sluice_status read_type(const cJSON *object, st_schema *schema, sluice_er
     }
     PF_TRY(read_properties(object, type, err));
     PF_TRY(read_key(object, type, err));
-    return read_uniques(object, type, err);
+    type->labeled = st_json_field(object, "labels") != NULL;
+    PF_TRY(read_labels(object, "labels", &type->labels, err));
+    PF_TRY(read_labels(object, "other_labels", &type->other_labels, err));
+    st_type_normalize_labels(type);
+    const char *problem = st_type_check_labels(type);
+    return problem ? corrupt(err, problem) : read_uniques(object, type, err);
 }
 
 /* ---- the whole: no id and no name twice ---- */
@@ -317,12 +339,34 @@ done:
     return status;
 }
 
+static sluice_status read_growth(const cJSON *document, st_schema *schema, sluice_error *err)
+{
+    const cJSON *items, *item;
+    void *array = NULL;
+    uint64_t last = ST_DERIVED_ID_FIRST - 1, id = 0;
+    schema->open = st_json_field(document, "open") != NULL;
+    if (!st_json_field(document, "retired"))
+        return SLUICE_OK;
+    PF_TRY(st_json_get_array(document, "retired", &items, err));
+    PF_TRY(make_array(items, ST_SCHEMA_VALUES_MAX, sizeof id, &array, err));
+    schema->retired = array;
+    cJSON_ArrayForEach(item, items)
+    {
+        if (!cJSON_IsString(item) || !st_json_text_is_u64(item->valuestring, &id) || id <= last)
+            return corrupt(err, "the retired ids");
+        last = schema->retired[schema->retired_count++] = id;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status read_schema(const cJSON *document, st_schema *schema, sluice_error *err)
 {
     const cJSON *items, *item;
     void *array = NULL;
-    if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK)
-        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_2, err));
+    if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
+        st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_3, err));
+    PF_TRY(read_growth(document, schema, err));
     PF_TRY(st_json_get_array(document, "types", &items, err));
     PF_TRY(make_array(items, ST_SCHEMA_TYPES_MAX, sizeof(st_type_def), &array, err));
     schema->types = array;
@@ -351,5 +395,15 @@ done:
     st_schema_free(schema);
     st_json_free(document);
     pf_buffer_free(&again);
+    return status;
+}
+
+sluice_status st_schema_copy(const st_schema *schema, st_schema **ret_copy, sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    sluice_status status = st_schema_encode(schema, &bytes, err);
+    if (status == SLUICE_OK)
+        status = st_schema_decode(bytes.data, bytes.length, ret_copy, err);
+    pf_buffer_free(&bytes);
     return status;
 }

@@ -7,7 +7,7 @@
 #include "platform/check.h"
 #include "store/format/json.h"
 #include "store/schema/constant.h"
-#include "store/schema/schema.h"
+#include "store/schema/labels.h"
 #include <string.h>
 
 static void write_constant(st_json *json, const char *name, const st_value *value, pf_buffer *scratch)
@@ -120,6 +120,15 @@ static void write_limit(st_json *json, const char *name, uint64_t limit)
     st_json_u64(json, limit);
 }
 
+void st_labels_write(st_json *json, const char *name, const st_labels *labels)
+{
+    st_json_name(json, name);
+    st_json_array(json);
+    for (uint32_t i = 0; i < labels->count; i++)
+        st_json_text(json, labels->names[i]);
+    st_json_array_end(json);
+}
+
 static void write_type(st_json *json, const st_schema *schema, const st_type_def *type, bool ids, pf_buffer *scratch)
 {
     st_json_object(json);
@@ -131,6 +140,10 @@ static void write_type(st_json *json, const st_schema *schema, const st_type_def
     st_json_text(json, type->name);
     st_json_name(json, "kind");
     st_json_text(json, type->edge ? "edge" : "node");
+    if (type->labeled)
+        st_labels_write(json, "labels", &type->labels);
+    if (type->other_labels.count > 0)
+        st_labels_write(json, "other_labels", &type->other_labels);
     if (type->edge) {
         write_end(json, "from", &schema->types[type->from], ids);
         write_end(json, "to", &schema->types[type->to], ids);
@@ -159,13 +172,35 @@ static bool belongs(const st_schema *schema, const st_type_def *only, uint32_t i
     return !only || type == only || (only->edge && (i == only->from || i == only->to));
 }
 
-static const char *format_of(const st_schema *schema, const st_type_def *only)
+static const char *format_of(const st_schema *schema, const st_type_def *only, bool ids)
 {
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        for (uint32_t p = 0; belongs(schema, only, i) && p < schema->types[i].property_count; p++)
-            if (st_type_is_extended(schema->types[i].properties[p].type))
-                return ST_SCHEMA_FORMAT_2;
-    return ST_SCHEMA_FORMAT_1;
+    bool extended = false, labels = !only && (schema->open || (ids && schema->retired_count > 0));
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        const st_type_def *type = &schema->types[i];
+        if (!belongs(schema, only, i))
+            continue;
+        labels |= type->labeled;
+        for (uint32_t p = 0; p < type->property_count; p++) {
+            extended |= st_type_is_extended(type->properties[p].type);
+            labels |= st_property_is_hidden(&type->properties[p]);
+        }
+    }
+    return labels ? ST_SCHEMA_FORMAT_3 : extended ? ST_SCHEMA_FORMAT_2 : ST_SCHEMA_FORMAT_1;
+}
+
+static void write_growth(st_json *json, const st_schema *schema, bool ids)
+{
+    if (schema->open) {
+        st_json_name(json, "open");
+        st_json_bool(json, true);
+    }
+    if (!ids || schema->retired_count == 0)
+        return;
+    st_json_name(json, "retired");
+    st_json_array(json);
+    for (uint32_t i = 0; i < schema->retired_count; i++)
+        st_json_u64(json, schema->retired[i]);
+    st_json_array_end(json);
 }
 
 static sluice_status encode(const st_schema *schema, const st_type_def *only, bool ids, pf_buffer *buffer,
@@ -176,7 +211,9 @@ static sluice_status encode(const st_schema *schema, const st_type_def *only, bo
     st_json_begin(&json, buffer);
     st_json_object(&json);
     st_json_name(&json, "format");
-    st_json_text(&json, format_of(schema, only));
+    st_json_text(&json, format_of(schema, only, ids));
+    if (!only)
+        write_growth(&json, schema, ids);
     st_json_name(&json, "types");
     st_json_array(&json);
     for (uint32_t i = 0; i < schema->type_count; i++)

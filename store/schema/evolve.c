@@ -5,6 +5,7 @@
 #include "store/schema/evolve.h"
 #include "platform/check.h"
 #include "store/schema/constant.h"
+#include "store/schema/grow.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +32,8 @@ static const char *const names[] = {
     [ST_STEP_KEY] = "change-key",
     [ST_STEP_ENDS] = "change-ends",
     [ST_STEP_ORDER] = "change-order",
+    [ST_STEP_LABELS] = "change-labels",
+    [ST_STEP_OPEN] = "change-open",
 };
 
 const char *st_step_name(st_step_kind kind)
@@ -411,6 +414,10 @@ static sluice_status compare_type(comparison *c, const st_type_def *older, const
         step.kind = ST_STEP_KEY;
         PF_TRY(add_step(c, step, "%s has a different key", type->name));
     }
+    if (!st_type_same_labels(older, type) || older->other_labels.count != type->other_labels.count) {
+        step.kind = ST_STEP_LABELS;
+        PF_TRY(add_step(c, step, "%s has different labels", type->name));
+    }
     if (type->edge)
         PF_TRY(compare_edge(c, older, type, step));
     PF_TRY(compare_properties(c, older, type));
@@ -419,6 +426,9 @@ static sluice_status compare_type(comparison *c, const st_type_def *older, const
 
 static sluice_status compare_types(comparison *c)
 {
+    if (c->older->open != c->newer->open)
+        PF_TRY(add_step(c, (st_step){.kind = ST_STEP_OPEN, .property_before = -1, .property_after = -1},
+                        "the schema becomes %s", c->newer->open ? "open" : "closed"));
     for (uint32_t i = 0; i < c->newer->type_count; i++) {
         const st_type_def *type = &c->newer->types[i];
         st_step step = {.kind = ST_STEP_ADD_TYPE, .after = type, .property_before = -1, .property_after = -1};
@@ -464,7 +474,9 @@ sluice_status st_schema_evolve(const st_schema *older, st_schema *newer, st_evol
         if (type->table)
             PF_GOTO(status, failed, pair_properties(&c, before, type));
         pair_uniques(before, type);
+        PF_GOTO(status, failed, st_type_inherit_labels(type, before, err));
     }
+    PF_GOTO(status, failed, st_schema_inherit_retired(newer, older, err));
     PF_GOTO(status, failed, compare_types(&c));
     PF_GOTO(status, failed, compare_order(&c));
     return SLUICE_OK;

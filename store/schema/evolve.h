@@ -7,6 +7,7 @@
  * | step                                | cost                                                             |
  * |-------------------------------------|------------------------------------------------------------------|
  * | add, rename a type                  | metadata                                                         |
+ * | other labels; open or closed        | metadata; labels that `_labels` may hold are never forgotten     |
  * | drop a type                         | metadata; loses data when it has rows                            |
  * | add a property                      | metadata; refused when rows would be null that may not           |
  * | rename a property; order            | metadata                                                         |
@@ -50,6 +51,8 @@ typedef enum st_step_kind {
     ST_STEP_KEY,
     ST_STEP_ENDS,
     ST_STEP_ORDER,
+    ST_STEP_LABELS,
+    ST_STEP_OPEN,
     ST_STEP_KIND_COUNT
 } st_step_kind;
 const char *st_step_name(st_step_kind kind); /* "add-type", ...; static storage */

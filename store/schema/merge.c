@@ -6,6 +6,7 @@
 #include "store/schema/merge.h"
 #include "platform/check.h"
 #include "store/schema/constant.h"
+#include "store/schema/grow.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -203,12 +204,19 @@ static const st_property *base_property(const merging *m, uint32_t base, uint64_
     return at < 0 ? NULL : &type->properties[at];
 }
 
+/* Since the bases, one side added what has this derived id and dropped it again. Its files may still hold the values. */
+static bool came_and_went(const merging *m, uint64_t id)
+{
+    return (st_schema_is_retired(m->ours, id) || st_schema_is_retired(m->theirs, id)) &&
+           !st_schema_is_retired(m->sides->bases[0], id);
+}
+
 static bool had_type(const merging *m, uint64_t table)
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++)
         if (base_type(m, i, table))
             return true;
-    return false;
+    return came_and_went(m, table);
 }
 
 static bool had_property(const merging *m, uint64_t table, uint64_t id)
@@ -216,7 +224,7 @@ static bool had_property(const merging *m, uint64_t table, uint64_t id)
     for (uint32_t i = 0; i < m->sides->base_count; i++)
         if (base_property(m, i, table, id))
             return true;
-    return false;
+    return came_and_went(m, id);
 }
 
 static bool part_as_base(const merging *m, uint64_t table, part which, const st_property *property)
@@ -416,6 +424,16 @@ static bool name_as_base(const merging *m, const st_type_def *type)
     return true;
 }
 
+static bool labels_as_base(const merging *m, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < m->sides->base_count; i++) {
+        const st_type_def *base = base_type(m, i, type->table);
+        if (!base || !st_type_same_labels(base, type))
+            return false;
+    }
+    return true;
+}
+
 static bool key_as_base(const merging *m, const st_type_def *type)
 {
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
@@ -462,8 +480,8 @@ static bool uniques_as_base(const merging *m, const st_type_def *type)
 /* Of a type that the other side dropped. */
 static bool type_as_base(const merging *m, const st_schema *schema, const st_type_def *type)
 {
-    bool same = name_as_base(m, type) && key_as_base(m, type) && ends_as_base(m, schema, type) &&
-                uniques_as_base(m, type) &&
+    bool same = name_as_base(m, type) && labels_as_base(m, type) && key_as_base(m, type) &&
+                ends_as_base(m, schema, type) && uniques_as_base(m, type) &&
                 (!type->edge || (limit_as_base(m, type, true) && limit_as_base(m, type, false)));
     for (uint32_t i = 0; same && i < type->property_count; i++)
         same = property_as_base(m, type->table, &type->properties[i]);
@@ -483,6 +501,7 @@ static sluice_status begin_type(merging *m, const st_schema *schema, const st_ty
     into->def.properties = NULL;
     into->def.key = NULL;
     into->def.uniques = NULL;
+    into->def.other_labels = (st_labels){0};
     if (type->edge) {
         into->ends[0] = schema->types[type->from].table;
         into->ends[1] = schema->types[type->to].table;
@@ -526,6 +545,27 @@ static sluice_status merge_edge(merging *m, const st_type_def *ours, const st_ty
     return merge_limit(m, ours, theirs, false, &into->def.max_in);
 }
 
+/* After the name and the properties are settled. */
+static sluice_status merge_labels(merging *m, const st_type_def *ours, const st_type_def *theirs, st_type_def *into)
+{
+    switch (choose(st_type_same_labels(ours, theirs), labels_as_base(m, ours), labels_as_base(m, theirs))) {
+    case OURS:
+        break;
+    case THEIRS:
+        into->labeled = theirs->labeled;
+        into->labels = theirs->labels;
+        break;
+    case CLASH:
+        return both_changed(m, ours->name, NULL, "labels");
+    }
+    if (into->labels.count == 1 && strcmp(into->labels.names[0], into->name) == 0) {
+        into->labeled = false;
+        into->labels = (st_labels){0};
+    }
+    PF_TRY(st_type_inherit_labels(into, ours, m->err));
+    return st_type_inherit_labels(into, theirs, m->err);
+}
+
 static sluice_status merge_type(merging *m, st_type_def *ours, st_type_def *theirs)
 {
     merged_type *into = &m->types[m->count++];
@@ -554,7 +594,8 @@ static sluice_status merge_type(merging *m, st_type_def *ours, st_type_def *thei
     }
     PF_TRY(merge_edge(m, ours, theirs, into));
     PF_TRY(merge_uniques(m, ours, theirs, into));
-    return merge_properties(m, ours, theirs, &into->def);
+    PF_TRY(merge_properties(m, ours, theirs, &into->def));
+    return merge_labels(m, ours, theirs, &into->def);
 }
 
 /* Of one side only: added there, or dropped on the other. */
@@ -570,7 +611,8 @@ static sluice_status take_type(merging *m, const st_schema *schema, st_type_def 
     PF_TRY(begin_type(m, schema, type, into));
     none.table = type->table;
     PF_TRY(merge_uniques(m, type, &none, into));
-    return merge_properties(m, type, &none, &into->def);
+    PF_TRY(merge_properties(m, type, &none, &into->def));
+    return st_type_inherit_labels(&into->def, type, m->err);
 }
 
 static sluice_status merge_types(merging *m, bool edges)
@@ -636,17 +678,6 @@ static sluice_status place_type(merging *m, merged_type *type)
     return SLUICE_OK;
 }
 
-/* A copy by way of its canonical form, which also says whether it is a schema at all. */
-static sluice_status copy_schema(const st_schema *schema, st_schema **ret_copy, sluice_error *err)
-{
-    pf_buffer bytes = {0};
-    sluice_status status = st_schema_encode(schema, &bytes, err);
-    if (status == SLUICE_OK)
-        status = st_schema_decode(bytes.data, bytes.length, ret_copy, err);
-    pf_buffer_free(&bytes);
-    return status;
-}
-
 static sluice_status make_schema(merging *m, st_schema **ret_merged)
 {
     sluice_error error = {0};
@@ -656,8 +687,14 @@ static sluice_status make_schema(merging *m, st_schema **ret_merged)
         return pf_fail_memory(m->err);
     for (uint32_t i = 0; i < m->count; i++)
         types[i] = m->types[i].def;
-    const st_schema merged = {.types = types, .type_count = m->count};
-    status = copy_schema(&merged, ret_merged, &error);
+    st_schema merged = {.types = types, .type_count = m->count};
+    merged.open = m->ours->open == m->sides->bases[0]->open ? m->theirs->open : m->ours->open;
+    status = st_schema_inherit_retired(&merged, m->ours, &error);
+    if (status == SLUICE_OK)
+        status = st_schema_inherit_retired(&merged, m->theirs, &error);
+    if (status == SLUICE_OK)
+        status = st_schema_copy(&merged, ret_merged, &error);
+    free(merged.retired);
     free(types);
     if (status == SLUICE_OK || strcmp(error.message, PF_NO_MEMORY) == 0) {
         if (status != SLUICE_OK && m->err)
@@ -680,6 +717,7 @@ static void free_types(merging *m)
         free(type->def.properties);
         free(type->def.key);
         free(type->key.items);
+        st_labels_free(&type->def.other_labels);
     }
     free(m->types);
 }
@@ -690,8 +728,8 @@ sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *
     merging m = {.sides = sides, .clash = clash_fn, .context = context, .err = err};
     sluice_status status;
     *ret_merged = NULL;
-    PF_GOTO(status, done, copy_schema(sides->ours, &m.ours, err));
-    PF_GOTO(status, done, copy_schema(sides->theirs, &m.theirs, err));
+    PF_GOTO(status, done, st_schema_copy(sides->ours, &m.ours, err));
+    PF_GOTO(status, done, st_schema_copy(sides->theirs, &m.theirs, err));
     m.types = calloc((size_t)m.ours->type_count + m.theirs->type_count + 1, sizeof *m.types);
     if (!m.types) {
         status = pf_fail_memory(err);

@@ -6,6 +6,7 @@
  */
 #include "store/schema/parse.h"
 #include "platform/check.h"
+#include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include "store/schema/scalar.h"
 #include <stdarg.h>
@@ -136,7 +137,8 @@ static sluice_status parse_property(const st_schema_parser *parser, const st_nod
                                     st_property *ret_property)
 {
     static const char *const members[] = {"type", "default", "renamed_from", NULL};
-    PF_TRY(check_name(parser, node, node->name, node->name_length, edge));
+    if (!st_hidden_find(node->name) || strlen(node->name) != node->name_length)
+        PF_TRY(check_name(parser, node, node->name, node->name_length, edge));
     PF_TRY(copy_text(parser, node->name, &ret_property->name));
     if (node->kind == ST_NODE_STRING)
         return parse_type(parser, node, ret_property);
@@ -366,6 +368,40 @@ static sluice_status parse_cardinality(const st_schema_parser *parser, const st_
     return in ? parse_range(parser, in, &type->max_in) : SLUICE_OK;
 }
 
+/* ---- labels ---- */
+
+static sluice_status parse_label(const st_schema_parser *parser, const st_node *node, st_labels *labels)
+{
+    PF_TRY(st_schema_expect(parser, node, ST_NODE_STRING));
+    if (!st_label_is_valid(node->text, node->length))
+        return st_schema_fault(parser, node, SLUICE_INVALID_NAME,
+                               "a label must be 1 to 255 bytes of UTF-8 without control characters");
+    if (labels->count == ST_LABELS_MAX)
+        return st_schema_fault(parser, node, SLUICE_RESOURCE_LIMIT, "more than %u labels", ST_LABELS_MAX);
+    return st_labels_add(labels, node->text, parser->err);
+}
+
+static sluice_status parse_label_list(const st_schema_parser *parser, const st_node *list, st_labels *labels)
+{
+    if (!list)
+        return SLUICE_OK;
+    PF_TRY(st_schema_expect(parser, list, ST_NODE_ARRAY));
+    for (const st_node *node = list->first; node; node = node->next)
+        PF_TRY(parse_label(parser, node, labels));
+    return SLUICE_OK;
+}
+
+static sluice_status parse_labels(const st_schema_parser *parser, const st_node *object, st_type_def *type)
+{
+    const st_node *one = st_node_member(object, "label"), *list = st_node_member(object, "labels");
+    type->labeled = one || list;
+    PF_TRY(one ? parse_label(parser, one, &type->labels) : parse_label_list(parser, list, &type->labels));
+    PF_TRY(parse_label_list(parser, st_node_member(object, "other_labels"), &type->other_labels));
+    st_type_normalize_labels(type);
+    const char *problem = st_type_check_labels(type);
+    return problem ? st_schema_fault(parser, object, SLUICE_INPUT_SYNTAX, "%s", problem) : SLUICE_OK;
+}
+
 /* ---- types ---- */
 
 static sluice_status check_type_name(const st_schema_parser *parser, const st_node *node, const st_schema *schema,
@@ -381,9 +417,10 @@ static sluice_status check_type_name(const st_schema_parser *parser, const st_no
 
 static sluice_status parse_type_def(const st_schema_parser *parser, const st_node *node, st_schema *schema, bool edge)
 {
-    static const char *const node_members[] = {"key", "properties", "unique", "checks", "renamed_from", NULL};
+    static const char *const node_members[] = {"key",          "properties", "unique",       "checks",
+                                               "renamed_from", "labels",     "other_labels", NULL};
     static const char *const edge_members[] = {"from",   "to",     "key",          "properties", "cardinality",
-                                               "unique", "checks", "renamed_from", NULL};
+                                               "unique", "checks", "renamed_from", "label",      NULL};
     st_type_def *type = &schema->types[schema->type_count];
     type->edge = edge;
     PF_TRY(check_type_name(parser, node, schema, type));
@@ -401,27 +438,34 @@ static sluice_status parse_type_def(const st_schema_parser *parser, const st_nod
     if (edge)
         PF_TRY(parse_cardinality(parser, node, type));
     const st_node *checks = st_node_member(node, "checks");
-    return checks ? st_schema_checks(parser, checks, type) : SLUICE_OK;
+    if (checks)
+        PF_TRY(st_schema_checks(parser, checks, type));
+    return parse_labels(parser, node, type);
 }
 
 static sluice_status parse_root(const st_schema_parser *parser, const st_node *root, st_schema *schema)
 {
-    static const char *const members[] = {"nodes", "edges", NULL};
+    static const char *const members[] = {"nodes", "edges", "open", NULL};
     void *array = NULL;
     PF_TRY(st_schema_expect_members(parser, root, members));
     const st_node *nodes = st_node_member(root, "nodes"), *edges = st_node_member(root, "edges");
-    if (!nodes)
+    const st_node *open = st_node_member(root, "open");
+    if (open)
+        PF_TRY(st_schema_expect(parser, open, ST_NODE_BOOL));
+    schema->open = open && open->boolean;
+    if (!nodes && !schema->open)
         return st_schema_fault(parser, root, SLUICE_INPUT_SYNTAX, "\"nodes\" is missing");
-    PF_TRY(st_schema_expect(parser, nodes, ST_NODE_OBJECT));
+    if (nodes)
+        PF_TRY(st_schema_expect(parser, nodes, ST_NODE_OBJECT));
     if (edges)
         PF_TRY(st_schema_expect(parser, edges, ST_NODE_OBJECT));
-    size_t count = (size_t)nodes->count + (edges ? edges->count : 0);
+    size_t count = (size_t)(nodes ? nodes->count : 0) + (edges ? edges->count : 0);
     if (count > ST_SCHEMA_TYPES_MAX)
         return st_schema_fault(parser, root, SLUICE_RESOURCE_LIMIT, "more than %u types",
                                (unsigned)ST_SCHEMA_TYPES_MAX);
     PF_TRY(make_array(parser, count, sizeof(st_type_def), &array));
     schema->types = array;
-    for (const st_node *node = nodes->first; node; node = node->next)
+    for (const st_node *node = nodes ? nodes->first : NULL; node; node = node->next)
         PF_TRY(parse_type_def(parser, node, schema, false));
     for (const st_node *node = edges ? edges->first : NULL; node; node = node->next)
         PF_TRY(parse_type_def(parser, node, schema, true));

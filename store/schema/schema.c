@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/schema/constant.h"
+#include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -67,7 +68,10 @@ void st_schema_free(st_schema *schema)
         free(type->properties);
         free(type->key);
         free(type->uniques);
+        st_labels_free(&type->labels);
+        st_labels_free(&type->other_labels);
     }
+    free(schema->retired);
     free(schema->types);
     free(schema);
 }

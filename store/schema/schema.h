@@ -3,7 +3,8 @@
  *
  * Two forms. The *schema file* of a user (INTERFACE: names only). The *accepted schema*, which has ids: canonical JSON
  * at schema/<sha256>.json; its SHA-256 is the schema identity (a read-set member); the *shape* digest leaves ids out.
- * Ids of types (table ids, from 64 on) and of properties come from control/ and never come back.
+ * Ids of types (table ids, from 64 on) and of properties come from control/, or are derived from names when a statement
+ * adds them (grow.h). They never come back.
  */
 #ifndef STORE_SCHEMA_SCHEMA_H
 #define STORE_SCHEMA_SCHEMA_H
@@ -61,6 +62,11 @@ typedef struct st_unique {
 #define ST_NO_LIMIT UINT64_MAX
 typedef enum st_edge_identity { ST_EDGE_PARALLEL, ST_EDGE_KEYED } st_edge_identity;
 
+typedef struct st_labels { /* a set, sorted by strcmp; read it through labels.h */
+    char **names;
+    uint32_t count;
+} st_labels;
+
 typedef struct st_type_def {
     uint64_t table; /* table id; 0 before acceptance */
     char *name;
@@ -75,12 +81,17 @@ typedef struct st_type_def {
     uint32_t unique_count, next_unique; /* the id of the next unique tuple */
     uint32_t from, to;                  /* edges: indexes into the schema's types */
     uint64_t max_out, max_in;           /* edges; ST_NO_LIMIT for "*" */
+    bool labeled;                       /* `labels` applies; otherwise the only label is the name */
+    st_labels labels, other_labels;     /* the latter may also occur in the property _labels */
 } st_type_def;
 
 typedef struct st_schema {
     st_type_def *types; /* nodes first, then edges, each in the order of the file */
     uint32_t type_count;
-    uint32_t shares; /* owners beyond the first one; all in one thread */
+    uint32_t shares;   /* owners beyond the first one; all in one thread */
+    bool open;         /* statements may add types, properties and labels */
+    uint64_t *retired; /* derived ids that were dropped, ascending */
+    uint32_t retired_count;
 } st_schema;
 
 /* Parses a user's schema file. CONSTRAINT-like faults of the file are INPUT_SYNTAX (exit 4) with the JSON path and line
@@ -93,15 +104,18 @@ void st_schema_free(st_schema *schema); /* NULL allowed; the last owner's frees 
 st_schema *st_schema_share(st_schema *schema);
 /* Hands out ids: types get *next_table++, properties *next_property++ (in order). */
 void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *next_property);
-/* Version 2 is written only for a schema that has an extended type, which a reader of version 1 then refuses. */
+/* The lowest version that fits is written: 2 has extended types; 3 has `open`, labels and hidden properties. */
 #define ST_SCHEMA_FORMAT_1 "sluice-schema/1"
 #define ST_SCHEMA_FORMAT_2 "sluice-schema/2"
+#define ST_SCHEMA_FORMAT_3 "sluice-schema/3"
 /* Canonical JSON of the accepted schema (with ids), and back; decoding re-encodes and compares bytes (else CORRUPT). */
 sluice_status st_schema_encode(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
 /* Of one type alone, an edge's with those of its ends: a schema by itself. */
 sluice_status st_schema_encode_type(const st_schema *schema, const st_type_def *type, pf_buffer *buffer,
                                     sluice_error *err);
 sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret_schema, sluice_error *err);
+/* A deep copy of an accepted schema, made by encoding and decoding it. The caller frees it. */
+sluice_status st_schema_copy(const st_schema *schema, st_schema **ret_copy, sluice_error *err);
 /* The user's form again, pretty-printed JSON (schema show). */
 sluice_status st_schema_format(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
 /* One member of "nodes" or "edges" of that form, compact. */

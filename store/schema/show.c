@@ -3,7 +3,7 @@
  */
 #include "store/format/json.h"
 #include "store/schema/constant.h"
-#include "store/schema/schema.h"
+#include "store/schema/labels.h"
 #include <string.h>
 
 static void show_text(st_json *json, const char *name, const char *text)
@@ -135,6 +135,12 @@ void st_schema_show_type(st_json *json, const st_schema *schema, const st_type_d
         show_text(json, "from", schema->types[type->from].name);
         show_text(json, "to", schema->types[type->to].name);
     }
+    if (type->labeled && type->edge)
+        show_text(json, "label", st_type_label(type, 0));
+    else if (type->labeled)
+        st_labels_write(json, "labels", &type->labels);
+    if (type->other_labels.count > 0)
+        st_labels_write(json, "other_labels", &type->other_labels);
     if (type->renamed_from) {
         st_json_name(json, "renamed_from");
         st_json_text(json, type->renamed_from);
@@ -223,6 +229,10 @@ sluice_status st_schema_format(const st_schema *schema, pf_buffer *buffer, sluic
     pf_buffer scratch = {0}, compact = {0};
     st_json_begin(&json, &compact);
     st_json_object(&json);
+    if (schema->open) {
+        st_json_name(&json, "open");
+        st_json_bool(&json, true);
+    }
     show_kind(&json, schema, "nodes", false, &scratch);
     show_kind(&json, schema, "edges", true, &scratch);
     st_json_object_end(&json);

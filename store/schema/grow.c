@@ -1,0 +1,250 @@
+/*
+ * Growing an accepted schema (grow.h).
+ *
+ * What an id is derived from is part of the format: a release that hashed anything else would stop merging with
+ * branches grown by this one.
+ */
+#include "store/schema/grow.h"
+#include "platform/check.h"
+#include "store/format/utf8.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_STEM_MAX 240u /* leaves room for a suffix that makes the name unique */
+
+/* ---- ids ---- */
+
+bool st_schema_is_retired(const st_schema *schema, uint64_t id)
+{
+    for (uint32_t i = 0; i < schema->retired_count; i++)
+        if (schema->retired[i] == id)
+            return true;
+    return false;
+}
+
+static bool is_used(const st_schema *schema, uint64_t id)
+{
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (schema->types[i].table == id || st_type_find_property_id(&schema->types[i], id) >= 0)
+            return true;
+    return false;
+}
+
+static sluice_status retire(st_schema *schema, uint64_t id, sluice_error *err)
+{
+    if (id < ST_DERIVED_ID_FIRST || is_used(schema, id) || st_schema_is_retired(schema, id))
+        return SLUICE_OK;
+    uint64_t *retired = realloc(schema->retired, ((size_t)schema->retired_count + 1) * sizeof *retired);
+    if (!retired)
+        return pf_fail_memory(err);
+    uint32_t at = schema->retired_count++;
+    for (; at > 0 && retired[at - 1] > id; at--)
+        retired[at] = retired[at - 1];
+    retired[at] = id;
+    schema->retired = retired;
+    return SLUICE_OK;
+}
+
+sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *older, sluice_error *err)
+{
+    for (uint32_t i = 0; i < older->retired_count; i++)
+        PF_TRY(retire(schema, older->retired[i], err));
+    for (uint32_t i = 0; i < older->type_count; i++) {
+        const st_type_def *type = &older->types[i], *kept = st_schema_find_table(schema, type->table);
+        if (!kept) /* the ids of its properties derive from this one */
+            PF_TRY(retire(schema, type->table, err));
+        for (uint32_t p = 0; kept && p < type->property_count; p++)
+            if (st_type_find_property_id(kept, type->properties[p].id) < 0)
+                PF_TRY(retire(schema, type->properties[p].id, err));
+    }
+    return SLUICE_OK;
+}
+
+static uint64_t derive_id(const st_schema *schema, const void *description, size_t length)
+{
+    for (uint64_t hash = pf_xxh64_of(description, length);; hash++) {
+        uint64_t id = ST_DERIVED_ID_FIRST + hash % ST_DERIVED_ID_FIRST;
+        if (!is_used(schema, id) && !st_schema_is_retired(schema, id))
+            return id;
+    }
+}
+
+/* ---- properties ---- */
+
+static st_type_def *find_type(st_schema *schema, uint64_t table)
+{
+    const st_type_def *type = st_schema_find_table(schema, table);
+    PF_ALWAYS(type);
+    return &schema->types[type - schema->types];
+}
+
+static sluice_status append_property(st_schema *schema, st_type_def *type, st_property property, const char *name,
+                                     sluice_error *err)
+{
+    char description[320];
+    PF_ASSERT(st_type_find_property(type, name) < 0);
+    if (type->property_count == ST_SCHEMA_PROPERTIES_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a type would have more than %u properties",
+                       ST_SCHEMA_PROPERTIES_MAX);
+    st_property *properties = realloc(type->properties, ((size_t)type->property_count + 1) * sizeof *properties);
+    if (!properties)
+        return pf_fail_memory(err);
+    type->properties = properties;
+    (void)snprintf(description, sizeof description, "property\n%" PRIu64 "\n%s\n%s", type->table,
+                   st_type_name(property.type), name);
+    property.id = derive_id(schema, description, strlen(description));
+    property.name = strdup(name);
+    if (!property.name)
+        return pf_fail_memory(err);
+    properties[type->property_count++] = property;
+    return SLUICE_OK;
+}
+
+sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
+                                     uint32_t *ret_index, sluice_error *err)
+{
+    st_type_def *def = find_type(schema, table);
+    const st_hidden *hidden = st_hidden_find(name);
+    PF_ASSERT(hidden ? hidden->nullable && hidden->type == type : st_name_is_valid(name, strlen(name), def->edge));
+    (void)hidden;
+    *ret_index = def->property_count;
+    return append_property(schema, def, (st_property){.type = type, .nullable = true}, name, err);
+}
+
+sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,
+                                   sluice_error *err)
+{
+    st_type_def *type = find_type(schema, table);
+    PF_ASSERT(count > 0);
+    if (type->unique_count == ST_SCHEMA_UNIQUES_MAX || count > ST_KEY_MEMBERS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a type has at most %u unique constraints of %u properties each",
+                       ST_SCHEMA_UNIQUES_MAX, ST_KEY_MEMBERS_MAX);
+    st_unique *uniques = realloc(type->uniques, ((size_t)type->unique_count + 1) * sizeof *uniques);
+    if (!uniques)
+        return pf_fail_memory(err);
+    type->uniques = uniques;
+    uint32_t *members = malloc(count * sizeof *members);
+    if (!members)
+        return pf_fail_memory(err);
+    memcpy(members, properties, count * sizeof *members);
+    uniques[type->unique_count++] = (st_unique){.id = type->next_unique++, .properties = members, .count = count};
+    return SLUICE_OK;
+}
+
+/* ---- labels ---- */
+
+static sluice_status add_label(st_labels *labels, const char *label, sluice_error *err)
+{
+    if (st_label_is_valid(label, strlen(label)))
+        return st_labels_add(labels, label, err);
+    return pf_fail(err, SLUICE_INVALID_NAME, "a label must be 1 to 255 bytes of UTF-8 without control characters");
+}
+
+sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err)
+{
+    st_type_def *type = find_type(schema, table);
+    uint32_t index = 0;
+    PF_ASSERT(!type->edge);
+    if (st_type_find_property(type, ST_PROPERTY_LABELS) < 0)
+        PF_TRY(st_schema_add_property(schema, table, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), &index, err));
+    return st_type_has_label(type, label) ? SLUICE_OK : add_label(&type->other_labels, label, err);
+}
+
+/* ---- types ---- */
+
+/* Joins the parts with "_" into a name that is valid and that no other type has. */
+static sluice_status name_type(const st_schema *schema, st_type_def *type, const char *const *parts, uint32_t count,
+                               sluice_error *err)
+{
+    char stem[NAME_STEM_MAX + 1] = "", name[256];
+    size_t length = 0;
+    for (uint32_t i = 0; i < count; i++)
+        for (const char *c = parts[i]; length < NAME_STEM_MAX && (*c || i + 1 < count); c++) {
+            stem[length++] = *c && !strchr("/\\=:", *c) ? *c : '_';
+            if (!*c)
+                break;
+        }
+    while (!st_utf8_is_valid(stem, length)) /* truncated within a character */
+        stem[--length] = '\0';
+    if (count == 0)
+        length = (size_t)snprintf(stem, sizeof stem, "unlabeled");
+    const char *prefix = st_name_is_valid(stem, length, false) ? "" : "T";
+    (void)snprintf(name, sizeof name, "%s%s", prefix, stem);
+    for (unsigned suffix = 2; st_schema_find(schema, name); suffix++)
+        (void)snprintf(name, sizeof name, "%s%s_%u", prefix, stem, suffix);
+    type->name = strdup(name);
+    return type->name ? SLUICE_OK : pf_fail_memory(err);
+}
+
+/* Moves `type` into the schema, which keeps nodes before edges, and gives it the key `_id`. */
+static sluice_status insert_type(st_schema *schema, st_type_def *type, const pf_buffer *description,
+                                 uint64_t *ret_table, sluice_error *err)
+{
+    if (schema->type_count == ST_SCHEMA_TYPES_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the schema would have more than %u types", ST_SCHEMA_TYPES_MAX);
+    st_type_def *types = realloc(schema->types, ((size_t)schema->type_count + 1) * sizeof *types);
+    if (!types)
+        return pf_fail_memory(err);
+    schema->types = types;
+    st_type_normalize_labels(type);
+    *ret_table = type->table = derive_id(schema, description->data, description->length);
+    uint32_t at = schema->type_count++;
+    for (; !type->edge && at > 0 && types[at - 1].edge; at--)
+        types[at] = types[at - 1];
+    types[at] = *type;
+    *type = (st_type_def){0};
+    types[at].key = calloc(1, sizeof *types[at].key);
+    if (!types[at].key)
+        return pf_fail_memory(err);
+    types[at].key_count = 1;
+    return append_property(schema, &types[at], (st_property){.type = ST_INT64}, ST_PROPERTY_ID, err);
+}
+
+sluice_status st_schema_add_node_type(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,
+                                      sluice_error *err)
+{
+    st_type_def type = {.labeled = true};
+    pf_buffer description = {0};
+    sluice_status status;
+    for (uint32_t i = 0; i < count; i++)
+        PF_GOTO(status, done, add_label(&type.labels, labels[i], err));
+    PF_GOTO(status, done, pf_buffer_append_text(&description, "node", err));
+    for (uint32_t i = 0; i < type.labels.count; i++)
+        PF_GOTO(status, done, pf_buffer_append_format(&description, err, "\n%s", type.labels.names[i]));
+    PF_GOTO(status, done, name_type(schema, &type, (const char *const *)type.labels.names, type.labels.count, err));
+    status = insert_type(schema, &type, &description, ret_table, err);
+done:
+    pf_buffer_free(&description);
+    st_labels_free(&type.labels);
+    free(type.name);
+    return status;
+}
+
+sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint64_t from, uint64_t to,
+                                      uint64_t *ret_table, sluice_error *err)
+{
+    const st_type_def *source = find_type(schema, from), *target = find_type(schema, to);
+    const char *const parts[] = {source->name, label, target->name};
+    st_type_def type = {.edge = true,
+                        .identity = ST_EDGE_KEYED,
+                        .from = (uint32_t)(source - schema->types),
+                        .to = (uint32_t)(target - schema->types),
+                        .max_out = ST_NO_LIMIT,
+                        .max_in = ST_NO_LIMIT,
+                        .labeled = true};
+    pf_buffer description = {0};
+    sluice_status status;
+    PF_ASSERT(!source->edge && !target->edge);
+    PF_GOTO(status, done, add_label(&type.labels, label, err));
+    PF_GOTO(status, done,
+            pf_buffer_append_format(&description, err, "edge\n%" PRIu64 "\n%" PRIu64 "\n%s", from, to, label));
+    PF_GOTO(status, done, name_type(schema, &type, parts, 3, err));
+    status = insert_type(schema, &type, &description, ret_table, err);
+done:
+    pf_buffer_free(&description);
+    st_labels_free(&type.labels);
+    free(type.name);
+    return status;
+}

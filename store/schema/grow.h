@@ -1,0 +1,44 @@
+/*
+ * Growing an accepted schema, as a statement does in an open graph.
+ *
+ * Work on a private st_schema_copy. Whether the schema is open is the caller's check. Each call may move the types and
+ * their properties and renumber the types, so types are named by table id here. A property's index never changes.
+ * After a failure the schema can only be freed. Past the limits of schema.h the error is RESOURCE_LIMIT.
+ *
+ * Ids are hashes of what is added, not taken from control/. So growing needs no lock and writes nothing, and two
+ * processes or branches that add the same thing give it the same id, which lets their schemas merge. An id that is in
+ * use or `retired` is skipped: a property that is dropped and added again must not find its old values.
+ *
+ * Before committing the schema, call st_table_make_folders for each new table.
+ */
+#ifndef STORE_SCHEMA_GROW_H
+#define STORE_SCHEMA_GROW_H
+
+#include "store/schema/labels.h"
+
+#define ST_DERIVED_ID_FIRST (UINT64_C(1) << 40) /* derived ids are below twice this; control/ never counts so far */
+
+/* A node type with these labels (any order, possibly none) and the key `_id`, named after the labels.
+ * INVALID_NAME unless st_label_is_valid. */
+sluice_status st_schema_add_node_type(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,
+                                      sluice_error *err);
+/* An edge type between two node tables with the key `_id`, named FROM_label_TO. */
+sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint64_t from, uint64_t to,
+                                      uint64_t *ret_table, sluice_error *err);
+/* A nullable property, last in the type. The name is new, and passes st_name_is_valid or is ST_PROPERTY_LABELS
+ * (ST_LIST_OF(ST_STRING)) or ST_PROPERTY_EXTRA (ST_JSON). */
+sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
+                                     uint32_t *ret_index, sluice_error *err);
+/* Lets `_labels` of a node type hold the label, adding that property too if it is absent. May change nothing. */
+sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err);
+/* A unique constraint on properties, by index. The caller checks the existing rows. */
+sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,
+                                   sluice_error *err);
+
+/* ---- for store/schema itself ---- */
+
+bool st_schema_is_retired(const st_schema *schema, uint64_t id);
+/* Retires in `schema` the derived ids that `older` has or has retired, unless `schema` uses them. */
+sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *older, sluice_error *err);
+
+#endif
