@@ -19,7 +19,8 @@ import sys
 import tarfile
 
 from compat import interfaces
-from compat.recording import RELEASES, Session, shape
+from compat.recording import RELEASES, shape
+from compat.services import OBSERVERS, Services
 
 VALUES = {
     "bool": True,
@@ -151,6 +152,32 @@ GROUPS["edges"] = """~ verify edges
 = count edges
 ~ optimize edges
 ~ verify edges"""
+EXTENDED = {
+    **VALUES,
+    "decimal(38,9)": "-12345678901234567890123456789.123456789",
+    "vector<2>": [0.5, -1],
+    "json": {"b": [1.5, None, "é"], "a": {}},
+}
+EXTENDED.update({f"list<{name}>": [value, None] for name, value in list(EXTENDED.items())[:-2]})
+TYPES_ROW = {f"p{number}": value for number, value in enumerate(EXTENDED.values())}
+TYPES_PROPERTIES = {f"p{number}": name + "?" for number, name in enumerate(EXTENDED)}
+GROUPS["types"] = """~ verify types
+= scan types N
+= scan types L
+= neighbors types N 1 --depth 3
+= path types N 1 N 3
+= changes types --since 1
+~ export types exported --format jsonl
+~ optimize types --compress
+= scan types N
+= scan types L
+~ verify types"""
+GROUPS["plan"] = """~ import planned --plan plan.json
+= schema show planned
+= scan planned people
+= scan planned Edge
+~ load planned --plan plan.json --mode overwrite
+= count planned"""
 RECOVERY = """= count {0}
 ~ status {0}
 ~ recover {0} --probe
@@ -172,7 +199,9 @@ def dump(value, depth):
     return "{\n" + ",\n".join(f"{json.dumps(key)}: {dump(item, depth - 1)}" for key, item in value.items()) + "\n}"
 
 
-class Freezer(Session):
+class Freezer(Services):
+    varying = staticmethod(shape)
+
     def write_inputs(self):
         self.write("p.csv", "id,name,age,old\n" + "".join(f"{i},n{i},{i if i % 3 else ''},x\n" for i in range(20)))
         self.write("packed.csv", "id,age\n" + "".join(f"{i},7\n" for i in range(40, 70)))
@@ -221,6 +250,25 @@ class Freezer(Session):
         self.init(EDGES_SCHEMA, "edges")
         self.done("load", "edges", "I=ids.csv", "T=ids.csv", "IE=narrow.csv", "TE=narrow.csv", "--index", env=small)
         self.done("load", "edges", "IE=wide.csv", "TE=wide.csv", "--index", "--compress")
+
+    def store_types(self):
+        """Every property type on nodes and edges: in fragments, plain and compressed, and in row records."""
+        nodes = {"N": {"key": "id", "properties": {"id": "int64", **TYPES_PROPERTIES}}}
+        self.init({"nodes": nodes, "edges": {"L": {"from": "N", "to": "N", "properties": TYPES_PROPERTIES}}}, "types")
+        for key, flag in ((1, "--index"), (2, "--compress")):
+            self.write("n.jsonl", json.dumps({"id": key, **TYPES_ROW}) + "\n" + json.dumps({"id": -key}))
+            self.write("l.jsonl", {"from": 1, "to": key, **TYPES_ROW})
+            self.done("load", "types", "N=n.jsonl", "L=l.jsonl", flag)
+        for record in ({"node": "N", "key": 3}, {"edge": "L", "from": 2, "to": 3}):
+            self.done("mutate", "types", self.write("small.jsonl", {"op": "insert", **record, "set": TYPES_ROW}))
+
+    def record_services(self, release):
+        observed = {}
+        for part, observe in OBSERVERS.items():
+            self.setUp()
+            self.unpack(release)
+            observed[part] = observe(self)
+        (release / "services.json").write_text(dump(observed, 3) + "\n")
 
     def record_interfaces(self, release):
         host = self.observe_host()
@@ -319,6 +367,12 @@ class Freezer(Session):
         self.done("gc", "collected", "--keep", "2")
         groups = {**GROUPS, **{name: RECOVERY.format(name) for name in self.kill_loads()}}
         self.load_edges()
+        self.store_types()
+        self.write_rows()
+        self.done("import", "imported", "people.csv", "links.csv", "--plan-out", "plan.json")
+        self.store_catalog()
+        self.store_parts()
+        self.store_bucket()
         self.kill_host()
         release.mkdir(parents=True)
         with tarfile.open(release / "graphs.tar.xz", "w:xz") as archive:
@@ -326,6 +380,7 @@ class Freezer(Session):
                 archive.add(self.path(name), name)
         if not release.name.startswith("format-"):
             self.record_interfaces(release)
+            self.record_services(release)
         with open(release / "commands.jsonl", "w") as file:
             for group, script in groups.items():
                 self.setUp()

@@ -6,6 +6,7 @@ has only the first two files:
     commands.jsonl   commands run on them, with exit status and output
     host.json        socket replies, HTTP routes and metrics
     interface.json   C declarations, symbols, flags and Python signatures
+    services.json    from 0.2.0 on: see services.py
 
 A recording is a lower bound: an object may gain keys, but may not lose or change one.
 """
