@@ -80,10 +80,16 @@ static st_type_def *find_type(st_schema *schema, uint64_t table)
     return &schema->types[type - schema->types];
 }
 
+static uint64_t derive_property_id(const st_schema *schema, uint64_t table, st_type type, const char *name)
+{
+    char description[320];
+    (void)snprintf(description, sizeof description, "property\n%" PRIu64 "\n%s\n%s", table, st_type_name(type), name);
+    return derive_id(schema, description, strlen(description));
+}
+
 static sluice_status append_property(st_schema *schema, st_type_def *type, st_property property, const char *name,
                                      sluice_error *err)
 {
-    char description[320];
     PF_ASSERT(st_type_find_property(type, name) < 0);
     if (type->property_count == ST_SCHEMA_PROPERTIES_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a type would have more than %u properties",
@@ -92,9 +98,7 @@ static sluice_status append_property(st_schema *schema, st_type_def *type, st_pr
     if (!properties)
         return pf_fail_memory(err);
     type->properties = properties;
-    (void)snprintf(description, sizeof description, "property\n%" PRIu64 "\n%s\n%s", type->table,
-                   st_type_name(property.type), name);
-    property.id = derive_id(schema, description, strlen(description));
+    property.id = derive_property_id(schema, type->table, property.type, name);
     property.name = strdup(name);
     if (!property.name)
         return pf_fail_memory(err);
@@ -111,6 +115,17 @@ sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const ch
     (void)hidden;
     *ret_index = def->property_count;
     return append_property(schema, def, (st_property){.type = type, .nullable = true}, name, err);
+}
+
+sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
+                                        sluice_error *err)
+{
+    st_property *property = &find_type(schema, table)->properties[index];
+    uint64_t old = property->id;
+    PF_ASSERT(property->nullable && !property->default_value.present && !st_property_is_hidden(property));
+    property->id = derive_property_id(schema, table, type, property->name);
+    property->type = type;
+    return retire(schema, old, err);
 }
 
 sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,

@@ -29,6 +29,10 @@ sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint
  * (ST_LIST_OF(ST_STRING)) or ST_PROPERTY_EXTRA (ST_JSON). */
 sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
                                      uint32_t *ret_index, sluice_error *err);
+/* Replaces a property that no row has a value for, and that has no default or checks, by one of another type. It keeps
+ * its name, index and unique constraints, and gets the id that st_schema_add_property would give it. */
+sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
+                                        sluice_error *err);
 /* Lets `_labels` of a node type hold the label, adding that property too if it is absent. May change nothing. */
 sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err);
 /* A unique constraint on properties, by index. The caller checks the existing rows. */

@@ -202,6 +202,10 @@ static void a_dropped_id_never_comes_back(void **state)
     assert_int_not_equal(add_node(emptied, "P"), person);
     st_schema *both = merged(grown, grown, dropped);
     assert_int_not_equal(add_property(both, person, "age", ST_INT64), age);
+    uint64_t first = add_property(emptied, emptied->types->table, "code", ST_STRING);
+    OK(st_schema_retype_property(emptied, emptied->types->table, 1, ST_INT64, NULL));
+    OK(st_schema_retype_property(emptied, emptied->types->table, 1, ST_STRING, NULL));
+    assert_int_not_equal(emptied->types->properties[1].id, first);
     st_schema *all[] = {base, grown, dropped, stored, emptied, both};
     for (size_t i = 0; i < sizeof all / sizeof(st_schema *); i++)
         st_schema_free(all[i]);
