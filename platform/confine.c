@@ -3,6 +3,7 @@
  */
 #include "platform/confine.h"
 #include "platform/kernel.h"
+#include "platform/zoneinfo.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -125,6 +126,7 @@ static sluice_status confine_files(const char *folder, bool networked, bool *ret
                 allow(ruleset, "/proc", READING) == 0 && allow(ruleset, "/sys", READING) == 0 &&
                 allow(ruleset, "/dev/urandom", READ_FILE) == 0 &&
                 allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 && allow_encodings(ruleset) == 0 &&
+                allow_reading(ruleset, pf_zoneinfo_directory()) == 0 &&
                 (!networked || allow_client_files(ruleset) == 0) &&
                 syscall(PF_SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0) == 0;
     int error_number = errno;

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 typedef struct pf_confinement { /* what came to be held back */
-    bool files; /* nothing can be opened below other folders, but /proc, /sys and the modules of iconv for reading */
+    bool files; /* nothing can be opened below other folders, but /proc, /sys, iconv modules and time zones, to read */
     bool calls; /* no other program, no network, no looking into other processes */
 } pf_confinement;
 
