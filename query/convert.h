@@ -53,6 +53,11 @@ sluice_status qy_to_json(qy_context *cx, qy_value value, qy_json_style style, pf
 sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_json_style style, qy_value *ret);
 sluice_status qy_from_node(qy_context *cx, const st_node *node, qy_json_style style, qy_value *ret);
 
+/* Writes null, a boolean, a number or a temporal value, unterminated, and returns the length. */
+#define QY_SCALAR_TEXT 160
+size_t qy_format_scalar(qy_value value, char text[QY_SCALAR_TEXT]);
+/* A node's list of labels or a relationship's type, and the properties. A deleted one has no labels or properties. */
+sluice_status qy_entity_contents(qy_context *cx, qy_value entity, qy_value *ret_names, qy_value *ret_properties);
 /* As toString() does, for numbers, booleans, strings and temporal values. */
 sluice_status qy_to_string(qy_context *cx, qy_value value, qy_value *ret);
 /* In the language's notation, for people: 'a', [1, 2], (:Person {name: 'Ann'}), <(:A)-[:T]->(:B)>. */

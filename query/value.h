@@ -63,8 +63,9 @@ typedef struct qy_value {
     uint8_t kind;  /* qy_kind */
     uint8_t depth; /* of a list, map or path: 1 + that of its deepest item; otherwise 0 */
     union {
-        uint16_t table; /* node, relationship */
-        int16_t offset; /* private to temporal values */
+        uint16_t table;  /* node, relationship */
+        int16_t offset;  /* private to temporal values */
+        uint16_t weight; /* private to lists and maps */
     };
     union {
         uint32_t length; /* bytes of a string or byte array, items of a list or path, entries of a map */
@@ -165,10 +166,32 @@ static inline bool qy_is_true(qy_value value)
     return value.kind == QY_BOOLEAN && value.boolean;
 }
 
+/* Of an integer or a float. */
+static inline double qy_real(qy_value number)
+{
+    return number.kind == QY_INTEGER ? (double)number.integer : number.real;
+}
+
+/* Rounds towards zero. False if that is no 64-bit integer. */
+static inline bool qy_truncate(double real, int64_t *ret)
+{
+    bool fits = real >= -0x1p63 && real < 0x1p63;
+    *ret = fits ? (int64_t)real : 0;
+    return fits;
+}
+
+/* How many `items` a container has. Those of a map are its keys and values in turn. */
+static inline size_t qy_part_count(qy_value container)
+{
+    return (size_t)container.length << (container.kind == QY_MAP);
+}
+
 /* Borrows the items, which must be complete. RESOURCE_LIMIT if too long or too deep. */
 sluice_status qy_list(qy_context *cx, const qy_value *items, size_t count, qy_value *ret);
 /* Sorts the entries in place and borrows them. Of equal keys, the last one wins. */
 sluice_status qy_map(qy_context *cx, qy_entry *entries, size_t count, qy_value *ret);
+/* A string whose bytes the caller then writes. */
+sluice_status qy_string_new(qy_context *cx, uint64_t length, char **ret_text, qy_value *ret);
 sluice_status qy_string_copy(qy_context *cx, const void *text, size_t length, qy_value *ret);
 /* A deep copy in `arena`, for a value that must outlive its memory. `ret` may point at the original. */
 sluice_status qy_copy(pf_arena *arena, qy_value value, qy_value *ret, sluice_error *err);
@@ -176,17 +199,26 @@ sluice_status qy_copy(pf_arena *arena, qy_value value, qy_value *ret, sluice_err
 const qy_value *qy_map_find(qy_value map, qy_value key);
 const char *qy_kind_name(qy_kind kind); /* "Integer", "LocalDateTime" */
 
-/* ---- comparing (compare.c) ---- */
+/* ---- comparing (value_compare.c) ---- */
 
 /* a = b: a boolean, or null. */
 qy_value qy_equals(qy_value a, qy_value b);
+typedef enum qy_comparison {
+    QY_UNORDERED = 0, /* NaN: every comparison is false */
+    QY_BELOW = 1,
+    QY_SAME = 2,
+    QY_ABOVE = 4,
+    QY_INCOMPARABLE = 8 /* every comparison is null */
+} qy_comparison;
+qy_comparison qy_compare(qy_value a, qy_value b);
+int qy_compare_text(qy_value a, qy_value b); /* of strings or byte arrays, like memcmp */
 /* The total order of ORDER BY: negative, zero or positive. Zero is the equivalence of DISTINCT and grouping. */
 int qy_order(qy_value a, qy_value b);
 /* Equal for equivalent values, and so for equal ones: 1 and 1.0 hash alike. */
 uint64_t qy_hash(qy_value value);
 
 /* A set of tuples of `width` values, by equivalence, numbered in order of insertion: for DISTINCT, grouping and hash
- * joins (set.c). Zero it, then set `arena` and `width`. Tuples are deep copies. All memory is the arena's. */
+ * joins (value_set.c). Zero it, then set `arena` and `width`. Tuples are deep copies. All memory is the arena's. */
 typedef struct qy_set {
     pf_arena *arena;
     uint32_t width, count, capacity;
@@ -198,7 +230,7 @@ typedef struct qy_set {
 sluice_status qy_set_add(qy_set *set, const qy_value *tuple, uint32_t *ret_index, sluice_error *err);
 uint32_t qy_set_find(const qy_set *set, const qy_value *tuple); /* or QY_ABSENT */
 
-/* ---- operators (operators.c); AND, OR, XOR, NOT and IS NULL belong to the evaluator ---- */
+/* ---- operators (value_operators.c); AND, OR, XOR, NOT and IS NULL belong to the evaluator ---- */
 
 typedef enum qy_operator {
     QY_EQUAL,

@@ -1,0 +1,115 @@
+/*
+ * Aggregates (functions.h). What an accumulator holds besides its count:
+ *
+ *   sum, avg, min, max   `value` is the sum or the extreme so far
+ *   stDev                `value` is the mean, and `squares` the sum of squared deviations (Welford's method)
+ *   collect, percentile  `items`, whose capacity is the next power of two; `value` is the percentile
+ */
+#include "platform/array.h"
+#include "query/function_impl.h"
+#include <math.h>
+
+enum { COUNT, SUM, AVERAGE, MINIMUM, MAXIMUM, SAMPLE, POPULATION, COLLECT, CONTINUOUS, DISCRETE };
+
+static sluice_status keep_item(qy_context *cx, pf_arena *arena, qy_accumulator *state, qy_value value)
+{
+    size_t count = (size_t)state->count;
+    if ((count & (count - 1)) == 0) {
+        qy_value *items;
+        PF_TRY(PF_ARENA_NEW(arena, items, count ? 2 * count : 1, cx->err));
+        if (count > 0)
+            memcpy(items, state->items, count * sizeof *items);
+        state->items = items;
+    }
+    return qy_copy(arena, value, &state->items[count], cx->err);
+}
+
+static sluice_status add_to_sum(qy_context *cx, pf_arena *arena, bool average, qy_accumulator *state, qy_value value)
+{
+    if (average && value.kind == QY_INTEGER) /* an average does not overflow */
+        value = qy_float(qy_real(value));
+    if (state->count > 0)
+        PF_TRY(qy_apply(cx, QY_ADD, state->value, value, &value));
+    state->value = value;
+    return value.kind == QY_DURATION ? qy_copy(arena, value, &state->value, cx->err) : SLUICE_OK;
+}
+
+sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_function *function, qy_accumulator *state,
+                               const qy_value *arguments)
+{
+    qy_value value = arguments[0];
+    unsigned variant = function->variant;
+    if (value.kind == QY_NULL)
+        return SLUICE_OK;
+    if (!qy_has_kind(value, function->arguments[0]))
+        return qy_check_argument(cx, function, 0, value);
+    if (variant >= CONTINUOUS) {
+        state->value = arguments[1];
+        if (!qy_has_kind(state->value, QY_NUMBERS) || !(qy_real(state->value) >= 0 && qy_real(state->value) <= 1))
+            return qy_fail(cx->err, QY_ARGUMENT_ERROR, "NumberOutOfRange", "argument 2 of %s() must be between 0 and 1",
+                           function->name);
+    }
+    if (variant >= COLLECT) {
+        PF_TRY(keep_item(cx, arena, state, value));
+    } else if (variant >= SAMPLE) {
+        double mean = state->value.real, deviation = qy_real(value) - mean;
+        state->value = qy_float(mean + deviation / (double)(state->count + 1));
+        state->squares += deviation * (qy_real(value) - state->value.real);
+    } else if (variant >= MINIMUM) {
+        if (state->count == 0 ||
+            (variant == MINIMUM ? qy_order(value, state->value) : qy_order(state->value, value)) < 0)
+            PF_TRY(qy_copy(arena, value, &state->value, cx->err));
+    } else if (variant >= SUM) {
+        PF_TRY(add_to_sum(cx, arena, variant == AVERAGE, state, value));
+    }
+    state->count++;
+    return SLUICE_OK;
+}
+
+static int compare_values(const void *a, const void *b)
+{
+    return qy_order(*(const qy_value *)a, *(const qy_value *)b);
+}
+
+static qy_value percentile(qy_accumulator *state, bool discrete)
+{
+    double fraction = qy_real(state->value), count = (double)state->count;
+    pf_items_sort(state->items, (size_t)state->count, sizeof *state->items, compare_values);
+    double position = discrete ? fmax(ceil(fraction * count) - 1, 0) : fraction * (count - 1);
+    const qy_value *below = &state->items[(size_t)position];
+    if (discrete)
+        return *below;
+    double above = position - floor(position);
+    return qy_float(above == 0 ? qy_real(*below) : qy_real(below[0]) * (1 - above) + qy_real(below[1]) * above);
+}
+
+sluice_status qy_aggregate_result(qy_context *cx, const qy_function *function, qy_accumulator *state, qy_value *ret)
+{
+    unsigned variant = function->variant;
+    *ret = state->value;
+    if (variant == COLLECT)
+        return qy_list(cx, state->items, (size_t)state->count, ret);
+    if (variant == AVERAGE)
+        return qy_apply(cx, QY_DIVIDE, state->value, qy_integer(state->count), ret);
+    if (variant == COUNT || (variant == SUM && state->count == 0))
+        *ret = qy_integer(state->count);
+    else if (variant == SAMPLE || variant == POPULATION)
+        *ret = qy_float(state->count < 2 ? 0 : sqrt(state->squares / (double)(state->count - (variant == SAMPLE))));
+    else if (variant >= CONTINUOUS && state->count > 0)
+        *ret = percentile(state, variant == DISCRETE);
+    return SLUICE_OK;
+}
+
+const qy_function qy_aggregate_functions[] = {
+    {"count", 1, 1, {QY_ANY}, T(INTEGER), NULL, 0, COUNT},
+    {"sum", 1, 1, {QY_NUMBERS | T(DURATION)}, QY_NUMBERS | T(DURATION), NULL, 0, SUM},
+    {"avg", 1, 1, {QY_NUMBERS | T(DURATION)}, T(FLOAT) | T(DURATION), NULL, 0, AVERAGE},
+    {"min", 1, 1, {QY_ANY}, QY_ANY, NULL, 0, MINIMUM},
+    {"max", 1, 1, {QY_ANY}, QY_ANY, NULL, 0, MAXIMUM},
+    {"stDev", 1, 1, {QY_NUMBERS}, T(FLOAT), NULL, 0, SAMPLE},
+    {"stDevP", 1, 1, {QY_NUMBERS}, T(FLOAT), NULL, 0, POPULATION},
+    {"collect", 1, 1, {QY_ANY}, T(LIST), NULL, 0, COLLECT},
+    {"percentileCont", 2, 2, {QY_NUMBERS, QY_NUMBERS}, T(FLOAT), NULL, 0, CONTINUOUS},
+    {"percentileDisc", 2, 2, {QY_NUMBERS, QY_NUMBERS}, QY_NUMBERS, NULL, 0, DISCRETE},
+    {0},
+};

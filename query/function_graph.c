@@ -1,0 +1,85 @@
+/*
+ * Functions of nodes, relationships, paths and maps.
+ */
+#include "query/function_impl.h"
+#include "query/graph.h"
+
+static sluice_status labels(const qy_call *call, qy_value *ret)
+{
+    return qy_graph_labels(call->cx->graph, qy_ref_of(call->arguments[0]), call->cx->arena, ret, call->cx->err);
+}
+
+static sluice_status type(const qy_call *call, qy_value *ret)
+{
+    *ret = qy_graph_type(call->cx->graph, qy_ref_of(call->arguments[0]));
+    return SLUICE_OK;
+}
+
+static sluice_status id(const qy_call *call, qy_value *ret)
+{
+    *ret = qy_integer(0);
+    return qy_graph_id(call->cx->graph, qy_ref_of(call->arguments[0]), &ret->integer, call->cx->err);
+}
+
+static sluice_status element_id(const qy_call *call, qy_value *ret)
+{
+    return qy_graph_element_id(call->cx->graph, qy_ref_of(call->arguments[0]), call->cx->arena, ret, call->cx->err);
+}
+
+static sluice_status endpoint(const qy_call *call, qy_value *ret)
+{
+    qy_ref ends[2];
+    PF_TRY(qy_graph_endpoints(call->cx->graph, qy_ref_of(call->arguments[0]), &ends[0], &ends[1], call->cx->err));
+    *ret = qy_node(ends[call->function->variant]);
+    return SLUICE_OK;
+}
+
+static sluice_status properties(const qy_call *call, qy_value *ret)
+{
+    *ret = call->arguments[0];
+    if (ret->kind == QY_MAP)
+        return SLUICE_OK;
+    return qy_graph_properties(call->cx->graph, qy_ref_of(*ret), call->cx->arena, ret, call->cx->err);
+}
+
+static sluice_status every_second(qy_context *cx, qy_value container, size_t first, qy_value *ret)
+{
+    size_t count = (qy_part_count(container) + 1 - first) / 2;
+    qy_value *items;
+    PF_TRY(PF_ARENA_NEW(cx->arena, items, count, cx->err));
+    for (size_t i = 0; i < count; i++)
+        items[i] = container.items[first + 2 * i];
+    return qy_list(cx, items, count, ret);
+}
+
+static sluice_status keys(const qy_call *call, qy_value *ret)
+{
+    PF_TRY(properties(call, ret));
+    return every_second(call->cx, *ret, 0, ret);
+}
+
+static sluice_status path_elements(const qy_call *call, qy_value *ret)
+{
+    return every_second(call->cx, call->arguments[0], call->function->variant, ret);
+}
+
+static sluice_status length(const qy_call *call, qy_value *ret)
+{
+    *ret = qy_integer(call->arguments[0].length / 2);
+    return SLUICE_OK;
+}
+
+const qy_function qy_graph_functions[] = {
+    {"labels", 1, 1, {T(NODE)}, T(LIST), labels, QY_VOLATILE, 0},
+    {"type", 1, 1, {T(RELATIONSHIP)}, T(STRING), type, QY_VOLATILE, 0},
+    {"id", 1, 1, {QY_ENTITIES}, T(INTEGER), id, QY_VOLATILE, 0},
+    {"elementId", 1, 1, {QY_ENTITIES}, T(STRING), element_id, QY_VOLATILE, 0},
+    {"startNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, QY_VOLATILE, 0},
+    {"endNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, QY_VOLATILE, 1},
+    {"properties", 1, 1, {QY_ENTITIES | T(MAP)}, T(MAP), properties, QY_VOLATILE, 0},
+    {"keys", 1, 1, {QY_ENTITIES | T(MAP)}, T(LIST), keys, QY_VOLATILE, 0},
+    {"nodes", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 0},
+    {"relationships", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 1},
+    {"length", 1, 1, {T(PATH)}, T(INTEGER), length, 0, 0},
+    {0},
+};

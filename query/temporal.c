@@ -1,0 +1,225 @@
+/*
+ * The calendar, the representation of temporal values, and their arithmetic (temporal.h).
+ *
+ * An instant holds seconds since 1970 in UTC in `integer`, nanoseconds in `length` and minutes east of UTC in `offset`.
+ * One with a zone's name, or with seconds in its offset, points to a `zoned` instead. A duration always points.
+ */
+#include "query/temporal.h"
+#include <math.h>
+
+#define BOXED      INT16_MIN
+#define SIGN(a, b) (((a) > (b)) - ((a) < (b)))
+
+typedef struct zoned {
+    int64_t seconds;
+    int32_t offset;
+    char zone[]; /* may be empty */
+} zoned;
+
+/* Years are counted from March, so that the leap day comes last, and in eras of 400 years or 146097 days. */
+int64_t qy_day_of(int64_t year, int64_t month, int64_t day)
+{
+    int64_t months = year * 12 + month - 3, era = (int64_t)qy_floor_divide(months, 4800);
+    int64_t years = (months - era * 4800) / 12, from_march = (months - era * 4800) % 12;
+    return era * 146097 + years * 365 + years / 4 - years / 100 + (153 * from_march + 2) / 5 + day - 719469;
+}
+
+qy_date qy_date_of(int64_t day)
+{
+    int64_t era = (int64_t)qy_floor_divide(day + 719468, 146097), days = day + 719468 - era * 146097;
+    int64_t years = (days - days / 1460 + days / 36524 - days / 146096) / 365;
+    days -= 365 * years + years / 4 - years / 100;
+    int64_t from_march = (5 * days + 2) / 153;
+    return (qy_date){era * 400 + years + (from_march >= 10), (from_march + 2) % 12 + 1,
+                     days - (153 * from_march + 2) / 5 + 1};
+}
+
+int64_t qy_weekday(int64_t day)
+{
+    return qy_floor_modulo(day + 3, 7) + 1;
+}
+
+int64_t qy_week_year(int64_t day)
+{
+    return qy_date_of(day + 4 - qy_weekday(day)).year; /* that of the week's Thursday */
+}
+
+int64_t qy_first_monday(int64_t week_year)
+{
+    int64_t fourth = qy_day_of(week_year, 1, 4);
+    return fourth + 1 - qy_weekday(fourth);
+}
+
+int64_t qy_add_months(int64_t day, int64_t months)
+{
+    qy_date date = qy_date_of(day);
+    int64_t same = qy_day_of(date.year, date.month + months, date.day);
+    int64_t last = qy_day_of(date.year, date.month + months + 1, 0);
+    return same < last ? same : last;
+}
+
+static sluice_status out_of_range(qy_context *cx, qy_kind kind)
+{
+    return qy_fail(cx->err, QY_ARITHMETIC_ERROR, "NumberOutOfRange", "the result is outside the range of a %s",
+                   qy_kind_name(kind));
+}
+
+qy_moment qy_moment_at(qy_kind kind, qy_nanos since_1970)
+{
+    qy_nanos day = qy_floor_divide(since_1970, QY_DAY);
+    return (qy_moment){.kind = kind, .day = (int64_t)day, .time = (int64_t)(since_1970 - day * QY_DAY)};
+}
+
+qy_nanos qy_moment_nanos(qy_moment moment)
+{
+    return (qy_nanos)moment.day * QY_DAY + moment.time - moment.offset * QY_SECOND;
+}
+
+qy_nanos qy_temporal_nanos(qy_value value)
+{
+    if (value.kind == QY_DURATION) {
+        qy_duration duration = qy_duration_of(value);
+        return duration.months * QY_MONTH + duration.days * QY_DAY + duration.nanos;
+    }
+    return (qy_nanos)(value.offset == BOXED ? ((const zoned *)value.boxed)->seconds : value.integer) * QY_SECOND +
+           value.length;
+}
+
+qy_moment qy_moment_of(qy_value instant)
+{
+    const zoned *box = instant.offset == BOXED ? instant.boxed : NULL;
+    int32_t offset = box ? box->offset : instant.offset * 60;
+    qy_moment moment = qy_moment_at(instant.kind, qy_temporal_nanos(instant) + offset * QY_SECOND);
+    moment.offset = offset;
+    moment.zone = box && box->zone[0] ? box->zone : NULL;
+    return moment;
+}
+
+sluice_status qy_instant(qy_context *cx, qy_moment moment, qy_value *ret)
+{
+    qy_kinds kind = QY_IS(moment.kind);
+    moment.day = kind & QY_WITH_DATE ? moment.day : 0;
+    moment.time = kind & QY_WITH_TIME ? moment.time : 0;
+    moment.offset = kind & QY_WITH_ZONE ? moment.offset : 0;
+    const char *zone = moment.kind == QY_DATETIME && moment.zone ? moment.zone : "";
+    if (moment.day < qy_day_of(-QY_YEAR_MAX, 1, 1) || moment.day > qy_day_of(QY_YEAR_MAX, 12, 31))
+        return out_of_range(cx, moment.kind);
+    *ret = (qy_value){.kind = (uint8_t)moment.kind,
+                      .offset = (int16_t)(moment.offset / 60),
+                      .length = (uint32_t)(moment.time % QY_SECOND),
+                      .integer = moment.day * 86400 + moment.time / QY_SECOND - moment.offset};
+    if (!zone[0] && moment.offset % 60 == 0)
+        return SLUICE_OK;
+    zoned *box = pf_arena_alloc(cx->arena, 1, sizeof *box + strlen(zone) + 1);
+    if (!box)
+        return pf_fail_memory(cx->err);
+    box->seconds = ret->integer, box->offset = moment.offset;
+    memcpy(box->zone, zone, strlen(zone) + 1);
+    ret->offset = BOXED, ret->boxed = box;
+    return SLUICE_OK;
+}
+
+qy_duration qy_duration_of(qy_value duration)
+{
+    qy_duration parts;
+    memcpy(&parts, duration.boxed, sizeof parts);
+    return parts;
+}
+
+sluice_status qy_duration_value(qy_context *cx, qy_duration duration, qy_value *ret)
+{
+    qy_nanos seconds[] = {duration.months * (QY_MONTH / QY_SECOND), duration.days * 86400, duration.nanos / QY_SECOND};
+    for (size_t i = 0; i < 3; i++)
+        if (seconds[i] >= INT64_MAX || seconds[i] <= -INT64_MAX)
+            return out_of_range(cx, QY_DURATION);
+    *ret = (qy_value){.kind = QY_DURATION, .boxed = pf_arena_copy(cx->arena, &duration, sizeof duration)};
+    return ret->boxed ? SLUICE_OK : pf_fail_memory(cx->err);
+}
+
+size_t qy_boxed_size(qy_value value)
+{
+    if (value.kind == QY_DURATION)
+        return sizeof(qy_duration);
+    return value.offset == BOXED ? sizeof(zoned) + strlen(((const zoned *)value.boxed)->zone) + 1 : 0;
+}
+
+int qy_temporal_order(qy_value a, qy_value b)
+{
+    qy_nanos left = qy_temporal_nanos(a), right = qy_temporal_nanos(b);
+    if (left != right)
+        return SIGN(left, right);
+    if (a.kind == QY_DURATION) {
+        qy_duration x = qy_duration_of(a), y = qy_duration_of(b);
+        return x.months != y.months ? SIGN(x.months, y.months) : SIGN(x.days, y.days);
+    }
+    qy_moment x = qy_moment_of(a), y = qy_moment_of(b);
+    return x.offset != y.offset ? SIGN(x.offset, y.offset) : strcmp(x.zone ? x.zone : "", y.zone ? y.zone : "");
+}
+
+sluice_status qy_moment_add(qy_context *cx, qy_moment *moment, qy_duration duration)
+{
+    if (duration.months != 0 || duration.days != 0) {
+        moment->day = qy_add_months(moment->day, (int64_t)duration.months) + (int64_t)duration.days;
+        PF_TRY(qy_moment_resolve(cx, moment));
+    }
+    return qy_moment_move(cx, moment, qy_moment_nanos(*moment) + duration.nanos);
+}
+
+sluice_status qy_temporal_add(qy_context *cx, qy_value value, qy_value duration, int sign, qy_value *ret)
+{
+    qy_duration step = qy_duration_of(duration);
+    step = (qy_duration){sign * step.months, sign * step.days, sign * step.nanos};
+    if (value.kind == QY_DURATION) {
+        qy_duration base = qy_duration_of(value);
+        return qy_duration_value(
+            cx, (qy_duration){base.months + step.months, base.days + step.days, base.nanos + step.nanos}, ret);
+    }
+    qy_moment moment = qy_moment_of(value);
+    if (value.kind == QY_DATE)
+        step.nanos -= step.nanos % QY_DAY;
+    PF_TRY(qy_moment_add(cx, &moment, step));
+    return qy_instant(cx, moment, ret);
+}
+
+sluice_status qy_add_amount(qy_context *cx, qy_value amount, int64_t unit, qy_nanos *total)
+{
+    int64_t whole = amount.integer;
+    if (amount.kind == QY_FLOAT) {
+        if (!qy_truncate(amount.real, &whole))
+            return out_of_range(cx, QY_DURATION);
+        *total += llround((amount.real - (double)whole) * (double)unit);
+    }
+    *total += (qy_nanos)whole * unit;
+    return SLUICE_OK;
+}
+
+sluice_status qy_duration_spread(qy_context *cx, qy_duration totals, qy_value *ret)
+{
+    qy_nanos days = totals.days + totals.months % QY_MONTH;
+    return qy_duration_value(cx, (qy_duration){totals.months / QY_MONTH, days / QY_DAY, totals.nanos + days % QY_DAY},
+                             ret);
+}
+
+sluice_status qy_duration_scale(qy_context *cx, qy_value duration, qy_value factor, bool divide, qy_value *ret)
+{
+    static const int64_t units[] = {QY_MONTH, QY_DAY, QY_SECOND, 1};
+    qy_duration d = qy_duration_of(duration);
+    int64_t parts[] = {(int64_t)d.months, (int64_t)d.days, (int64_t)(d.nanos / QY_SECOND),
+                       (int64_t)(d.nanos % QY_SECOND)};
+    qy_nanos totals[4] = {0};
+    if (divide && qy_real(factor) == 0)
+        return qy_fail(cx->err, QY_ARITHMETIC_ERROR, "DivisionByZero", "division by zero");
+    if (divide && factor.kind == QY_INTEGER)
+        return qy_duration_spread(cx,
+                                  (qy_duration){d.months * QY_MONTH / factor.integer, d.days * QY_DAY / factor.integer,
+                                                d.nanos / factor.integer},
+                                  ret);
+    for (size_t i = 0; i < 4; i++) {
+        qy_value amount;
+        PF_TRY(qy_apply(cx, divide ? QY_DIVIDE : QY_MULTIPLY, qy_integer(parts[i]), factor, &amount));
+        if (units[i] == 1 && amount.kind == QY_FLOAT)
+            amount.real = trunc(amount.real);
+        PF_TRY(qy_add_amount(cx, amount, units[i], &totals[i]));
+    }
+    return qy_duration_spread(cx, (qy_duration){totals[0], totals[1], totals[2] + totals[3]}, ret);
+}
