@@ -58,11 +58,14 @@ const st_view *qy_graph_view(const qy_graph *graph);
 
 /* Starts a statement. Loops inside the graph report to `watch`, whose failure ends them. */
 void qy_graph_begin(qy_graph *graph, st_watch watch);
-/* Ends a statement that succeeded. Fails if a deleted node still has relationships, or a new row lacks a required
- * value. ret_changes: of this statement. */
+/* Ends a statement that succeeded, and gives its changes. Fails if a deleted node still has relationships. */
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err);
-/* Bytes held for pending writes and recorded probes, to count towards a statement's memory limit. */
+/* Bytes of pending writes and of decompressed columns, to count towards the statement's memory limit. */
 size_t qy_graph_memory(const qy_graph *graph);
+/* Caches of keys, edges and indexes stop growing at this size; 0 or more than 256 MiB: at that. */
+void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes);
+/* False once its decompressed columns take more memory than an idle handle should hold. */
+bool qy_graph_is_worth_keeping(const qy_graph *graph);
 
 /* ---- statistics: estimates, which record nothing ---- */
 
