@@ -287,6 +287,29 @@ done:
     return status;
 }
 
+void st_snapshot_suspend(st_snapshot *snapshot)
+{
+    if (snapshot->pins)
+        close_pins(snapshot);
+}
+
+/* A head is never collected, so a pin that was taken before the head was confirmed holds. */
+bool st_snapshot_resume(st_snapshot *snapshot, const char *branch)
+{
+    const st_view *view = snapshot->view;
+    st_log *log = NULL;
+    uint64_t incarnation = 0;
+    bool late = false;
+    if (st_bucket_refresh(st_graph_volume(snapshot->graph), NULL) != SLUICE_OK ||
+        pin(snapshot, view->incarnation, view->generation, &late, NULL) != SLUICE_OK || late ||
+        st_ref_recall(snapshot->graph, branch ? branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK ||
+        incarnation != view->incarnation || st_graph_log(snapshot->graph, incarnation, &log, NULL) != SLUICE_OK ||
+        st_log_refresh(log, NULL) != SLUICE_OK)
+        return false;
+    const st_log_position end = st_log_end(log);
+    return end.number == view->generation && pf_sha256_equal(&end.digest, &view->digest);
+}
+
 void st_snapshot_close_readers(st_snapshot *snapshot)
 {
     for (uint32_t i = 0; i < snapshot->reader_count; i++)

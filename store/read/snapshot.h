@@ -35,6 +35,10 @@ bool st_snapshot_open_kept(st_graph *graph, st_log *log, st_snapshot **ret_snaps
 sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st_snapshot **ret_snapshot,
                                       sluice_error *err);
 void st_snapshot_close(st_snapshot *snapshot); /* NULL allowed */
+/* Releases the pin and keeps what was opened. Afterwards the snapshot may only be resumed or closed. */
+void st_snapshot_suspend(st_snapshot *snapshot);
+/* Pins it again if it is still the head of the branch. False also on an error, which opening another one reports. */
+bool st_snapshot_resume(st_snapshot *snapshot, const char *branch);
 const st_view *st_snapshot_view(const st_snapshot *snapshot);
 /* The same rows as another schema of the same tables would show them: for checking a schema before it stands. Both must
  * outlive it. */
