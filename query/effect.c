@@ -18,7 +18,8 @@ static sluice_status keep(gathering *all, st_datum *datum)
     return SLUICE_OK;
 }
 
-static sluice_status encode_cell(gathering *all, const qy_table *table, uint32_t column, qy_value value, qy_field *field)
+static sluice_status encode_cell(gathering *all, const qy_table *table, uint32_t column, qy_value value,
+                                 qy_field *field)
 {
     qy_context cx = {.arena = &all->graph->scratch, .err = all->err};
     qy_fit fit = QY_FIT_EXACT;
@@ -71,7 +72,10 @@ static sluice_status add_writes(gathering *all, bool deleted, bool edges)
             const qy_pending *row = table->pending.items[i];
             bool is_new = row->ref.id & QY_NEW_ROW;
             if (row->deleted == deleted && !(deleted && is_new))
-                PF_TRY(add_write(all, table, row, deleted ? QY_WRITE_DELETE : is_new ? QY_WRITE_INSERT : QY_WRITE_UPDATE));
+                PF_TRY(add_write(all, table, row,
+                                 deleted  ? QY_WRITE_DELETE
+                                 : is_new ? QY_WRITE_INSERT
+                                          : QY_WRITE_UPDATE));
             PF_TRY(qy_graph_step(all->graph, all->err));
         }
     }

@@ -115,22 +115,26 @@ sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint
 sluice_status qy_graph_property(qy_graph *graph, qy_ref element, qy_name *name, pf_arena *arena, qy_value *ret_value,
                                 sluice_error *err);
 /* A map of those that are not null. */
-sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_map, sluice_error *err);
+sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_map,
+                                  sluice_error *err);
 /* A list of strings. */
 sluice_status qy_graph_labels(qy_graph *graph, qy_ref node, pf_arena *arena, qy_value *ret_list, sluice_error *err);
-sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has, sluice_error *err);
+sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has,
+                                  sluice_error *err);
 /* A string. Also of a deleted relationship. */
 qy_value qy_graph_type(qy_graph *graph, qy_ref relationship);
 sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *ret_from, qy_ref *ret_to,
                                  sluice_error *err);
 bool qy_graph_is_deleted(qy_graph *graph, qy_ref element);
 /* elementId(): a string of the type and the key, which is the same in every snapshot. */
-sluice_status qy_graph_element_id(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_id, sluice_error *err);
+sluice_status qy_graph_element_id(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_id,
+                                  sluice_error *err);
 /* id(): 63 bits of a hash of that string. */
 sluice_status qy_graph_id(qy_graph *graph, qy_ref element, int64_t *ret_id, sluice_error *err);
 
 /* The sorted list of the labels or relationship types that are in use, or of the schema's property names. */
-sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *ret_list, sluice_error *err);
+sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *ret_list,
+                             sluice_error *err);
 
 /* ---- writing; refused unless the graph is writable ---- */
 

@@ -41,7 +41,8 @@ sluice_status qy_graph_property(qy_graph *graph, qy_ref element, qy_name *name, 
     return qy_row_property(graph, element, name, arena, ret_value, err);
 }
 
-sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_map, sluice_error *err)
+sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_map,
+                                  sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, element);
     qy_value extra;
@@ -82,7 +83,8 @@ sluice_status qy_graph_labels(qy_graph *graph, qy_ref node, pf_arena *arena, qy_
     return qy_row_labels(graph, node, arena, ret_list, err);
 }
 
-sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has, sluice_error *err)
+sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has,
+                                  sluice_error *err)
 {
     PF_TRY(qy_check_not_deleted(graph, node, err));
     *ret_has = qy_table_may_match(qy_table_of(graph, node), labels);

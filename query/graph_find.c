@@ -103,7 +103,8 @@ static sluice_status locate_unique(search *sought, const st_unique *unique, cons
     PF_TRY(qy_table_open(sought->graph, table, err));
     PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, unique->id, key->columns, key->count, 0, take_place,
                                ret_place, err));
-    return *ret_place == QY_NO_ROW ? SLUICE_OK : qy_note_row(sought->graph, qy_row(table, *ret_place), QY_PROBE_ROW, err);
+    return *ret_place == QY_NO_ROW ? SLUICE_OK
+                                   : qy_note_row(sought->graph, qy_row(table, *ret_place), QY_PROBE_ROW, err);
 }
 
 static sluice_status probe(search *sought, const st_unique *unique, sluice_error *err)

@@ -23,16 +23,16 @@
 #include "store/read/nearby.h"
 #include "store/schema/labels.h"
 
-#define QY_NEW_ROW (UINT64_C(1) << 63)
-#define QY_NO_ROW  UINT64_MAX
+#define QY_NEW_ROW    (UINT64_C(1) << 63)
+#define QY_NO_ROW     UINT64_MAX
 #define QY_NAME_FIXED UINT64_MAX /* as the stamp of a name: its meaning is a column, which may be hidden */
 
 /* Reverses the items of an array from index `first` on. */
 #define QY_REVERSE(array, first)                                                                                       \
-    for (size_t low_ = (first), high_ = (array)->count; low_ + 1 < high_; low_++) { \
-        const __typeof__(*(array)->items) item_ = (array)->items[low_]; \
-        (array)->items[low_] = (array)->items[--high_]; \
-        (array)->items[high_] = item_; \
+    for (size_t low_ = (first), high_ = (array)->count; low_ + 1 < high_; low_++) {                                    \
+        const __typeof__(*(array)->items) item_ = (array)->items[low_];                                                \
+        (array)->items[low_] = (array)->items[--high_];                                                                \
+        (array)->items[high_] = item_;                                                                                 \
     }
 
 typedef struct qy_lookup { /* a hash table from words to items that are not NULL; in an arena */
@@ -72,9 +72,9 @@ typedef struct qy_table {
     uint64_t id, rows;         /* stored live rows */
     uint64_t stamp;            /* for qy_name; unique in the process, and new whenever the properties change */
     uint16_t index;
-    qy_value labels;               /* the type's own, as a list */
+    qy_value labels;                 /* the type's own, as a list */
     int labels_column, extra_column; /* -1: none */
-    struct qy_table *edges[2];     /* of nodes: the first edge table at each end */
+    struct qy_table *edges[2];       /* of nodes: the first edge table at each end */
     qy_end ends[2];
     st_table_reader *reader;
     struct qy_fragment **fragments;
@@ -82,8 +82,8 @@ typedef struct qy_table {
     qy_pending_rows pending, stale;
     qy_lookup changed; /* pending rows by place */
     struct qy_index *indexes;
-    bool scanned;      /* recorded as read entirely */
-    uint64_t noted;    /* the row that was last recorded as read */
+    bool scanned;   /* recorded as read entirely */
+    uint64_t noted; /* the row that was last recorded as read */
 } qy_table;
 
 typedef struct qy_link { /* places */
@@ -218,7 +218,8 @@ static inline uint64_t qy_key_hash(const qy_key *key)
     return st_key_hash_row(key->columns, key->count, 0);
 }
 /* The place of the stored node with this key, or QY_NO_ROW. */
-sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place, sluice_error *err);
+sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place,
+                            sluice_error *err);
 /* The place of the node at an end of a stored edge. `hash`: of its key, if the caller knows it. */
 sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, const uint64_t *hash, uint64_t *ret_place,
                             sluice_error *err);

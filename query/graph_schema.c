@@ -255,8 +255,9 @@ static sluice_status fail_property(qy_graph *graph, const qy_table *table, const
     for (uint32_t i = 0; i < table->type->property_count; i++)
         if (!st_property_is_hidden(&table->type->properties[i]))
             st_nearest_offer(&nearest, table->type->properties[i].name);
-    return hint_closed(qy_fail(err, QY_SEMANTIC_ERROR, "UnknownProperty", "%s has no property %s", table->type->name, text),
-                       nearest.best, err);
+    return hint_closed(
+        qy_fail(err, QY_SEMANTIC_ERROR, "UnknownProperty", "%s has no property %s", table->type->name, text),
+        nearest.best, err);
 }
 
 static sluice_status add_named_column(qy_graph *graph, qy_table *table, const qy_name *name, st_type type,
@@ -398,7 +399,8 @@ sluice_status qy_graph_add_constraint(qy_graph *graph, qy_name *label, const qy_
 static sluice_status describe_constraint(qy_context *cx, const qy_table *table, bool key, const uint32_t *columns,
                                          uint32_t count, qy_value *ret_row)
 {
-    static const char *const kinds[2][2] = {{"UNIQUENESS", "NODE_KEY"}, {"RELATIONSHIP_UNIQUENESS", "RELATIONSHIP_KEY"}};
+    static const char *const kinds[2][2] = {{"UNIQUENESS", "NODE_KEY"},
+                                            {"RELATIONSHIP_UNIQUENESS", "RELATIONSHIP_KEY"}};
     const char *name = table->type->name;
     qy_value *row, *properties;
     PF_TRY(PF_ARENA_NEW(cx->arena, row, 5, cx->err));
@@ -430,7 +432,8 @@ sluice_status qy_graph_constraints(qy_graph *graph, pf_arena *arena, qy_value *r
         const st_type_def *type = table->type;
         if (!type->edge && type->key_count > 0 && !qy_has_hidden_key(type))
             PF_TRY(describe_constraint(&cx, table, true, type->key, type->key_count, &rows[count++]));
-        for (const st_unique *unique = type->uniques; type->uniques && unique < type->uniques + type->unique_count; unique++)
+        for (const st_unique *unique = type->uniques; type->uniques && unique < type->uniques + type->unique_count;
+             unique++)
             PF_TRY(describe_constraint(&cx, table, false, unique->properties, unique->count, &rows[count++]));
     }
     return qy_list(&cx, rows, count, ret_rows);

@@ -64,7 +64,8 @@ sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
     if (!pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest))
         PF_TRY(make_effect(writer, write, err));
     writer->effect_base = (pf_sha256){0};
-    PF_TRY(ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits}, err));
+    PF_TRY(ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
+                          err));
     return SLUICE_OK;
 }
 
@@ -100,7 +101,8 @@ static sluice_status run_statement(void *context, qy_graph *graph, sluice_error 
 sluice_status ad_commit_statement(co_query_result *result, const char *text, size_t length,
                                   const co_query_options *options, sluice_error *err)
 {
-    ad_writer writer = {.run = run_statement, .context = result, .limits = &result->limits, .options = &options->commit};
+    ad_writer writer = {
+        .run = run_statement, .context = result, .limits = &result->limits, .options = &options->commit};
     const bool given = !pf_id_is_nil(&options->commit.operation);
     co_request request = {.branch = options->commit.branch,
                           .operation = given ? options->commit.operation : st_graph_new_id(result->handle),

@@ -10,6 +10,8 @@
 #include "adapters/mutate/mutate_input.h"
 #include "adapters/query/statement.h"
 #include "store/format/json.h"
+#include "store/graph/transaction.h"
+#include "store/read/reader.h"
 
 /* ---- rows ---- */
 
@@ -44,7 +46,8 @@ static sluice_status put_record(const st_schema *schema, const qy_write *row, pf
     static const char *const ops[] = {"delete", "update", "insert"};
     const st_type_def *type = st_schema_find_table(schema, row->table);
     const qy_field *field = row->fields;
-    const bool by_id = row->kind != QY_WRITE_INSERT && (type->edge ? type->identity == ST_EDGE_PARALLEL : !type->key_count);
+    const bool by_id =
+        row->kind != QY_WRITE_INSERT && (type->edge ? type->identity == ST_EDGE_PARALLEL : !type->key_count);
     st_json json;
     st_json_begin(&json, lines);
     st_json_object(&json);
@@ -121,7 +124,8 @@ static sluice_status add_read(co_write *write, qy_probe *probe, sluice_error *er
 
 static sluice_status add_reads(co_write *write, qy_effect *effect, sluice_error *err)
 {
-    for (co_read *read = write->reads.reads; write->reads.count > 0 && read < write->reads.reads + write->reads.count; read++)
+    for (co_read *read = write->reads.reads; write->reads.count > 0 && read < write->reads.reads + write->reads.count;
+         read++)
         if (co_read_kind_ends(read->kind)) {
             read->kind = CO_READ_ROW;
             read->set.property = 0;
@@ -169,7 +173,7 @@ static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, 
     PF_TRY(check_stored_rows(base, effect->schema, err));
     PF_TRY(stage_schema(write, effect->schema, err));
     PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
-    ((st_view *)st_snapshot_view(recast))->schema_identity = write->delta.new_schema;
+    recast->view->schema_identity = write->delta.new_schema;
     write->base = recast;
     sluice_status status = plan_rows(write, effect, &(ad_pool){0}, watch, err);
     write->base = base;

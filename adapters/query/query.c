@@ -120,8 +120,9 @@ sluice_status co_query_start(st_graph *graph, const char *text, size_t length, c
     co_query_result *result;
     PF_TRY(PF_NEW(result, 1, err));
     result->handle = graph;
-    result->limits = (ad_limits){.deadline = options->timeout_ms > 0 ? pf_deadline_in_ms(options->timeout_ms) : PF_FOREVER,
-                                 .watch = options->watch};
+    result->limits =
+        (ad_limits){.deadline = options->timeout_ms > 0 ? pf_deadline_in_ms(options->timeout_ms) : PF_FOREVER,
+                    .watch = options->watch};
     sluice_status status = start(result, text, length, options, err);
     if (status == SLUICE_OK)
         *ret_result = result;
@@ -130,7 +131,8 @@ sluice_status co_query_start(st_graph *graph, const char *text, size_t length, c
     return status;
 }
 
-sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err)
+sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done,
+                             sluice_error *err)
 {
     pf_buffer *held = &result->outcome.rows;
     *ret_done = true;

@@ -31,8 +31,8 @@ typedef struct co_commit_options {
 typedef struct co_query_options {
     const char *parameters; /* a tagged JSON object (query/convert.h); NULL: none */
     size_t parameters_length;
-    co_row_fn *encode; /* NULL: a tagged JSON array and a newline */
-    uint64_t memory;   /* bytes; 0: no limit */
+    co_row_fn *encode;  /* NULL: a tagged JSON array and a newline */
+    uint64_t memory;    /* bytes; 0: no limit */
     int64_t timeout_ms; /* from the start, for all attempts; 0: none */
     st_watch watch;     /* may cancel; must outlive the result */
     bool read_only;     /* a statement that writes is refused with PERMISSION */
@@ -61,7 +61,8 @@ sluice_status co_query_start(st_graph *graph, const char *text, size_t length, c
                              co_query_result **ret_result, sluice_error *err);
 /* Appends whole rows until `buffer` has at least `bytes`, or there are no more: then *ret_done is true. After an error
  * only co_query_close may follow. */
-sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err);
+sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done,
+                             sluice_error *err);
 const co_query_summary *co_query_summary_of(const co_query_result *result); /* lives as long as the result */
 void co_query_close(co_query_result *result);                               /* at any time; NULL allowed */
 

@@ -34,8 +34,9 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
     ad_session *session = NULL;
     *ret_statement = (ad_statement){.encode = options->encode ? options->encode : encode_json};
     PF_TRY(ad_session_of(handle, &session, err));
-    ret_statement->options =
-        (qy_options){.memory_bytes = options->memory, .now_ns = pf_wall_us() * 1000, .seed = pf_xxh64_of(&session->seed, sizeof session->seed)};
+    ret_statement->options = (qy_options){.memory_bytes = options->memory,
+                                          .now_ns = pf_wall_us() * 1000,
+                                          .seed = pf_xxh64_of(&session->seed, sizeof session->seed)};
     session->seed++;
     PF_TRY(qy_prepare(session->statements, text, length, &ret_statement->compiled, err));
     return options->parameters ? read_parameters(ret_statement, options, err) : SLUICE_OK;

@@ -109,7 +109,8 @@ uint64_t ad_seed_of(const pf_id *operation, uint64_t statement);
 /* ---- effect.c ---- */
 
 /* Fills the plan of the write. It takes the hashes out of the effect's probes. */
-sluice_status ad_plan_effect(co_write *write, qy_effect *effect, const ad_pool *pool, st_watch watch, sluice_error *err);
+sluice_status ad_plan_effect(co_write *write, qy_effect *effect, const ad_pool *pool, st_watch watch,
+                             sluice_error *err);
 
 /* ---- transaction.c ---- */
 

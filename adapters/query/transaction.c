@@ -115,7 +115,8 @@ static sluice_status run_again(void *context, qy_graph *graph, sluice_error *err
         if (status != SLUICE_OK && !depends_on_rows(status))
             return status;
         pf_error_clear(err);
-        pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit changed the result of statement %zu of the transaction", i + 1);
+        pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit changed the result of statement %zu of the transaction",
+                i + 1);
         pf_details(err, "{\"statement\":%zu}", i + 1);
         pf_hint(err, "nothing was written; run the transaction again");
         return SLUICE_WRITE_CONFLICT;
