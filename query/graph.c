@@ -147,6 +147,7 @@ void qy_graph_close(qy_graph *graph)
     PF_ARRAY_FREE(&graph->tables);
     PF_ARRAY_FREE(&graph->undetached);
     PF_ARRAY_FREE(&graph->links);
+    PF_ARRAY_FREE(&graph->hops);
     free(graph->adjacent.items);
     pf_buffer_free(&graph->text);
     pf_arena_free(&graph->arena);

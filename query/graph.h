@@ -106,7 +106,13 @@ typedef struct qy_step { /* one relationship pattern, seen from its bound node *
 sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, const qy_step *step, const qy_ref *far, qy_hops *hops,
                               sluice_error *err);
 
+/* Keeps the elements for which `element.name op constant` is true. `op` is one of the six comparisons. */
+sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy_value constant, qy_refs *elements,
+                              sluice_error *err);
+
 /* Exact counts, mostly without reading rows. */
+sluice_status qy_graph_degree(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t *ret_count,
+                              sluice_error *err);
 sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint64_t *ret_count, sluice_error *err);
 
 /* ---- reading one element. Properties and labels of a deleted one are an EntityNotFound error. ---- */

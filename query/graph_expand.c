@@ -152,6 +152,7 @@ typedef struct expansion {
     qy_ref node;
     const qy_ref *far;
     qy_hops *hops;
+    uint64_t *count; /* if not NULL, hops may be counted here instead */
 } expansion;
 
 static inline sluice_status add_hop(const expansion *at, uint64_t edge, uint64_t far, sluice_error *err)
@@ -192,8 +193,20 @@ static sluice_status expand_stored(const expansion *at, sluice_error *err)
     if (at->far)
         return expand_stored_between(at, err);
     PF_TRY(stored_links(at->graph, at->edges, at->end, at->node, UINT64_MAX, &list, err));
-    for (uint64_t i = 0; i < list.count; i++)
-        PF_TRY(add_hop(at, list.items[i].edge, list.items[i].far, err));
+    const qy_table *far_table = at->edges->ends[!at->end].nodes;
+    const bool all = at->edges->pending.count == 0 &&
+                     (far_table->labels_column < 0 || at->step->far_labels.count == 0) &&
+                     (at->step->direction != ST_BOTH || at->end == 0 || far_table->index != at->node.table);
+    if (all && at->count) {
+        *at->count += list.count;
+        return SLUICE_OK;
+    }
+    PF_TRY(PF_ARRAY_RESERVE(at->hops, list.count, err));
+    for (const qy_link *link = list.items; link < list.items + list.count; link++)
+        if (all)
+            at->hops->items[at->hops->count++] = (qy_hop){qy_row(at->edges, link->edge), qy_row(far_table, link->far)};
+        else
+            PF_TRY(add_hop(at, link->edge, link->far, err));
     return SLUICE_OK;
 }
 
@@ -215,21 +228,34 @@ static sluice_status expand_new(const expansion *at, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status expand(expansion *at, sluice_error *err)
+{
+    for (at->end = 0; at->end < 2; at->end++) {
+        at->edges = qy_follows(at->step->direction, at->end) ? qy_table_of(at->graph, at->node)->edges[at->end] : NULL;
+        for (; at->edges; at->edges = at->edges->ends[at->end].next) {
+            const qy_table *far_table = at->edges->ends[!at->end].nodes;
+            if ((at->far && at->far->table != far_table->index) || !qy_table_may_match(at->edges, &at->step->types) ||
+                !qy_table_may_match(far_table, &at->step->far_labels))
+                continue;
+            PF_TRY(expand_stored(at, err));
+            if (at->edges->pending.count > 0)
+                PF_TRY(expand_new(at, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, const qy_step *step, const qy_ref *far, qy_hops *hops,
                               sluice_error *err)
 {
-    for (uint32_t end = 0; end < 2; end++) {
-        qy_table *edges = qy_follows(step->direction, end) ? qy_table_of(graph, node)->edges[end] : NULL;
-        for (; edges; edges = edges->ends[end].next) {
-            const qy_table *far_table = edges->ends[!end].nodes;
-            const expansion at = {graph, step, edges, end, node, far, hops};
-            if ((far && far->table != far_table->index) || !qy_table_may_match(edges, &step->types) ||
-                !qy_table_may_match(far_table, &step->far_labels))
-                continue;
-            PF_TRY(expand_stored(&at, err));
-            if (edges->pending.count > 0)
-                PF_TRY(expand_new(&at, err));
-        }
-    }
+    return expand(&(expansion){.graph = graph, .step = step, .node = node, .far = far, .hops = hops}, err);
+}
+
+sluice_status qy_graph_degree(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t *ret_count, sluice_error *err)
+{
+    *ret_count = graph->hops.count = 0;
+    PF_TRY(expand(&(expansion){.graph = graph, .step = step, .node = node, .hops = &graph->hops, .count = ret_count},
+                  err));
+    *ret_count += graph->hops.count;
     return SLUICE_OK;
 }

@@ -110,6 +110,7 @@ struct qy_graph {
     /* Reused from call to call: */
     PF_ARRAY(qy_link) links;
     st_nearby_edges adjacent;
+    qy_hops hops;
     pf_buffer text;
 };
 

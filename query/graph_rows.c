@@ -157,6 +157,65 @@ sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, 
     return SLUICE_OK;
 }
 
+/* ---- filters ---- */
+
+/* The signs of a comparison's result that satisfy an operator: bits for less, equal and greater. */
+static const uint8_t accepted_signs[] = {
+    [QY_EQUAL] = 2, [QY_NOT_EQUAL] = 5, [QY_LESS] = 1, [QY_LESS_EQUAL] = 3, [QY_GREATER] = 4, [QY_GREATER_EQUAL] = 6};
+
+/* Filters the elements from *at on for as long as they lie in one batch of an integer column; possibly none. */
+static sluice_status filter_integers(qy_graph *graph, qy_name *name, unsigned signs, int64_t constant,
+                                     qy_refs *elements, size_t *at, size_t *kept, sluice_error *err)
+{
+    qy_ref *items = elements->items;
+    qy_table *table = qy_table_of(graph, items[*at]);
+    const uint32_t property = (uint32_t)qy_table_column(table, name);
+    const st_column *column = NULL;
+    uint64_t row = 0, ignored = 0;
+    uint32_t batch = 0;
+    if (table->pending.count > 0 || table->extra_column >= 0 || (graph->writable && !table->scanned) ||
+        property >= table->stored->property_count ||
+        (table->type->properties[property].type != ST_INT64 && table->type->properties[property].type != ST_INT32))
+        return SLUICE_OK;
+    PF_TRY(stored_column(graph, table, items[*at].id, first_property(table) + property, &column, &row, err));
+    const st_fragment *file = table->fragments[items[*at].id >> 32]->file;
+    st_fragment_locate(file, (uint32_t)items[*at].id, &batch, &ignored);
+    const uint64_t first = items[*at].id - row, rows = st_fragment_batch_rows(file, batch);
+    size_t i = *at, count = *kept;
+    for (; i < elements->count && items[i].table == table->index && (row = items[i].id - first) < rows; i++) {
+        const int64_t value =
+            column->type == ST_INT64 ? ((const int64_t *)column->values)[row] : ((const int32_t *)column->values)[row];
+        items[count] = items[i];
+        count += st_column_is_null(column, row) ? 0 : signs >> ((value > constant) + (value >= constant)) & 1;
+    }
+    *at = i;
+    *kept = count;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy_value constant, qy_refs *elements,
+                              sluice_error *err)
+{
+    qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
+    size_t kept = 0;
+    PF_ASSERT(op <= QY_GREATER_EQUAL);
+    for (size_t at = 0; at < elements->count;) {
+        const size_t before = at;
+        qy_value value;
+        if (constant.kind == QY_INTEGER)
+            PF_TRY(filter_integers(graph, name, accepted_signs[op], constant.integer, elements, &at, &kept, err));
+        if (at > before)
+            continue;
+        pf_arena_reset(&graph->scratch);
+        PF_TRY(qy_graph_property(graph, elements->items[at], name, &graph->scratch, &value, err));
+        PF_TRY(qy_apply(&cx, op, value, constant, &value));
+        elements->items[kept] = elements->items[at++];
+        kept += qy_is_true(value);
+    }
+    elements->count = kept;
+    return SLUICE_OK;
+}
+
 /* ---- keys ---- */
 
 void qy_key_add(qy_key *key, st_type type, st_datum datum)

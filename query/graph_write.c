@@ -263,15 +263,12 @@ sluice_status qy_graph_set_all(qy_graph *graph, qy_ref element, qy_value map, bo
 
 /* ---- deleting ---- */
 
-static sluice_status all_relationships(qy_graph *graph, qy_ref node, qy_hops *hops, sluice_error *err)
-{
-    return qy_graph_expand(graph, node, &(qy_step){.direction = ST_BOTH}, NULL, hops, err);
-}
+static const qy_step any_step = {.direction = ST_BOTH};
 
 static sluice_status delete_relationships(qy_graph *graph, qy_ref node, sluice_error *err)
 {
     qy_hops hops = {0};
-    sluice_status status = all_relationships(graph, node, &hops, err);
+    sluice_status status = qy_graph_expand(graph, node, &any_step, NULL, &hops, err);
     for (size_t i = 0; i < hops.count && status == SLUICE_OK; i++)
         status = qy_graph_delete(graph, hops.items[i].relationship, false, err);
     PF_ARRAY_FREE(&hops);
@@ -297,16 +294,15 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
 
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err)
 {
-    qy_hops hops = {0};
-    sluice_status status = SLUICE_OK;
-    while (graph->undetached.count > 0 && hops.count == 0 && status == SLUICE_OK)
-        status = all_relationships(graph, graph->undetached.items[--graph->undetached.count], &hops, err);
-    if (status == SLUICE_OK && hops.count > 0) {
-        status = qy_fail(err, QY_CONSTRAINT_FAILED, "DeleteConnectedNode", "a deleted node still has relationships");
-        pf_hint(err, "DETACH DELETE deletes them with it");
-    }
-    PF_ARRAY_FREE(&hops);
+    uint64_t left = 0;
+    while (graph->undetached.count > 0 && left == 0)
+        PF_TRY(qy_graph_degree(graph, graph->undetached.items[--graph->undetached.count], &any_step, &left, err));
     *ret_changes = graph->changes;
     graph->changes = (qy_changes){0};
+    if (left == 0)
+        return SLUICE_OK;
+    sluice_status status =
+        qy_fail(err, QY_CONSTRAINT_FAILED, "DeleteConnectedNode", "a deleted node still has relationships");
+    pf_hint(err, "DETACH DELETE deletes them with it");
     return status;
 }
