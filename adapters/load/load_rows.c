@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/bucket/bucket.h"
 #include "store/format/json.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -80,7 +81,7 @@ void load_payload_drop(load_job *job)
     load_catalogue_drop(job);
 }
 
-sluice_status load_payload_get(load_job *job, uint32_t number, sluice_error *err)
+static sluice_status open_payload(load_job *job, uint32_t number, sluice_error *err)
 {
     char name[WK_SPOOL_NAME];
     pf_buffer buffer = {0};
@@ -120,6 +121,14 @@ done:
     return status;
 }
 
+sluice_status load_payload_get(load_job *job, uint32_t number, sluice_error *err)
+{
+    if (job->payload.ready && job->payload.number == number)
+        return SLUICE_OK;
+    PF_TRY(st_bucket_refresh(job->spool.volume, err)); /* the leader's schema may be newer than this worker's ROOT */
+    return open_payload(job, number, err);
+}
+
 /* The payload of this schema: an earlier conductor's, or the next one. */
 sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err)
 {
@@ -135,7 +144,7 @@ sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_erro
         PF_GOTO(status, done, wk_spool_get(&job->spool, name, &buffer, &found, err));
         if (found && buffer.length == sizeof identity->bytes &&
             memcmp(buffer.data, identity->bytes, buffer.length) == 0) {
-            status = load_payload_get(job, number, err);
+            status = open_payload(job, number, err);
             goto done;
         }
     }
