@@ -280,12 +280,17 @@ sluice_status co_run_fail_ends(const co_found *found, sluice_error *err)
 }
 
 /* A plan is given up: what would have ended the write stays, to be judged up to the next pin. */
-static sluice_status keep_ends(co_run *run, sluice_error *err)
+static sluice_status keep_ends(co_run *run, co_next next, sluice_error *err)
 {
     if (!run->write.base)
         return SLUICE_OK;
     run->left_from = st_snapshot_view(run->write.base)->generation;
     co_read_set_free(&run->left);
+    if (run->request.once && next == CO_AGAIN_AFTER_CONFLICT) { /* a new schema must not hide a conflict */
+        run->left = run->write.reads;
+        run->write.reads = (co_read_set){0};
+        return SLUICE_OK;
+    }
     return co_read_set_take_ends(&run->write.reads, &run->left, err);
 }
 
@@ -298,7 +303,7 @@ static sluice_status count_restart(co_run *run, sluice_error *err)
         return co_run_fail_ends(&run->found, err);
     if (!pf_id_is_nil(&run->request.if_head) && run->finding == CO_MOVED)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
-    if (!adapter->replays || run->request.once)
+    if (!adapter->replays || (run->request.once && met))
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
     if (run->restarts >= adapter->retry_budget) {
@@ -329,7 +334,7 @@ static sluice_status drive(co_run *run, sluice_error *err)
             PF_TRY(co_run_give_up(run, err));
         run->starves = run->admitted && run->write.reads.reads_head && run->restarts >= STARVING_RESTARTS &&
                        !pf_deadline_passed(short_pass);
-        PF_TRY(keep_ends(run, err));
+        PF_TRY(keep_ends(run, next, err));
         co_run_drop_plan(run);
         co_run_note_litter(run);
         if (next == CO_AGAIN_AFTER_CONFLICT)

@@ -58,7 +58,7 @@ typedef struct co_request {
     const char *actor;    /* for the commit; NULL: "cli" */
     const char *message;  /* NULL: none */
     pf_id if_head;        /* nil: unconditional */
-    bool once;            /* a conflict ends it even if the adapter replays (overwrite) */
+    bool once;            /* any conflict ends it, and only a new schema restarts it (overwrite) */
     bool dry_run;         /* plans and changes nothing: the receipt has the counts and no commit */
     int64_t wait_ms;      /* bound of every wait for gates and the publish lock; 0: CO_WAIT_MS */
     const uint64_t
