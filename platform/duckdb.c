@@ -43,13 +43,19 @@ static void load(void)
     } functions[] = {DUCK_FUNCTIONS(ROW)};
     const char *chosen = secure_getenv("SLUICE_DUCKDB");
     void *handle = chosen ? NULL : open_own_copy();
-    void *found = handle = handle ? handle : dlopen(chosen ? chosen : LIBRARY, FLAGS);
+    /* Our copy binds its references to itself (scripts/fetch-duckdb). Any other would call into a DuckDB that the
+     * program has linked, so then only that same library will do. */
+    bool linked = !handle && dlsym(RTLD_DEFAULT, "duckdb_open");
+    void *found = handle = handle ? handle : dlopen(chosen ? chosen : LIBRARY, FLAGS | (linked ? RTLD_NOLOAD : 0));
     for (size_t i = 0; found && i < sizeof functions / sizeof *functions; i++) {
         found = dlsym(handle, functions[i].name);
         memcpy(functions[i].pointer, &found, sizeof found);
     }
     if (!found)
-        (void)snprintf(load_problem, sizeof load_problem, "%s", dlerror());
+        (void)snprintf(load_problem, sizeof load_problem, "%s",
+                       linked && !handle ? "the program links another DuckDB, which the one in SLUICE_DUCKDB or the "
+                                           "library path would conflict with"
+                                         : dlerror());
 }
 
 sluice_status pf_duck_load(sluice_error *err)
