@@ -4,6 +4,8 @@
  * The signature covers Content-MD5, which the server checks against the body, so the body is not hashed a second time.
  * MD5 is a quarter of a load's processor time, so large bodies get CRC-32C instead if the server is known to check that.
  * One that refuses it, or does not confirm it, gets this body again and all later ones with MD5.
+ * If-Match has the quoted ETag that HTTP defines and R2 demands. Ceph compares with the bare one, so until the server has
+ * accepted one form, a refused request is sent again with the other. A refusal has no effect, so that is safe.
  * Of an error reply only the code is reported: its text can echo the key id and the session token.
  */
 #define OPENSSL_SUPPRESS_DEPRECATED /* see digest.c */
@@ -37,7 +39,8 @@ typedef struct transfer {
     pf_s3_call *call; /* NULL: the slot is free */
     CURL *easy;
     struct curl_slist *headers;
-    bool connected;
+    bool connected, bare_etag;
+    long quoted_status; /* with which the quoted ETag was refused, if this is the second form */
     uint64_t sent, received;
     pf_buffer block;                      /* the end of what was received, not yet written */
     char region[64];                      /* where the server says that the bucket is */
@@ -194,7 +197,7 @@ static size_t receive_body(char *bytes, size_t size, size_t count, void *context
     return own->status == SLUICE_OK ? length : 0;
 }
 
-/* Quotes are dropped: Ceph compares If-Match with the bare ETag, and the other servers accept both forms. */
+/* Quotes are dropped. */
 static void copy_header(const char *line, size_t length, const char *name, char *ret_value, size_t size)
 {
     size_t at = strlen(name), used = 0;
@@ -218,16 +221,6 @@ static size_t receive_header(char *line, size_t size, size_t count, void *contex
     return size * count;
 }
 
-static sluice_status add_header(transfer *own, const char *name, const char *value, sluice_error *err)
-{
-    char *line = NULL;
-    if (asprintf(&line, "%s: %s", name, value) < 0)
-        return pf_fail_memory(err);
-    sluice_status status = pf_curl_append(&own->s3->curl, &own->headers, line, err);
-    free(line);
-    return status;
-}
-
 /* Only for a request that is safe to repeat, and not for the parts of an upload, which would have to announce it. */
 static bool may_use_crc(const transfer *own)
 {
@@ -238,7 +231,7 @@ static bool may_use_crc(const transfer *own)
            pf_crc32c_is_available();
 }
 
-static sluice_status add_body_headers(transfer *own, sluice_error *err)
+static sluice_status add_body_headers(transfer *own, pf_s3_headers *headers, sluice_error *err)
 {
     const pf_object_request *request = own->call->request;
     const bool uses_crc = may_use_crc(own);
@@ -254,36 +247,49 @@ static sluice_status add_body_headers(transfer *own, sluice_error *err)
         else
             (void)MD5_Update(&md5, piece, length);
     }
-    PF_TRY(add_header(own, "Content-Type", "application/octet-stream", err));
+    PF_TRY(pf_s3_header_add(headers, "content-type", "application/octet-stream", err));
     if (uses_crc) {
         crc = htonl(crc);
         (void)EVP_EncodeBlock((unsigned char *)own->crc_sent, (const unsigned char *)&crc, sizeof crc);
-        return add_header(own, CRC_HEADER, own->crc_sent, err);
+        return pf_s3_header_add(headers, CRC_HEADER, own->crc_sent, err);
     }
     (void)MD5_Final(digest, &md5);
     (void)EVP_EncodeBlock(text, digest, sizeof digest);
-    return add_header(own, "Content-MD5", (const char *)text, err);
+    return pf_s3_header_add(headers, "content-md5", (const char *)text, err);
 }
 
-static sluice_status add_headers(transfer *own, sluice_error *err)
+static sluice_status add_headers(transfer *own, pf_s3_headers *headers, sluice_error *err)
 {
     const pf_object_request *request = own->call->request;
-    PF_TRY(add_header(own, "x-amz-content-sha256", "UNSIGNED-PAYLOAD", err));
-    if (own->s3->credentials.token)
-        PF_TRY(add_header(own, "x-amz-security-token", own->s3->credentials.token, err));
+    char value[PF_ETAG_BYTES + 64];
     if (request->if_match && !request->if_match[0]) /* libcurl would drop the header, and with it the condition */
         return pf_fail(err, SLUICE_IO, "the object store sent no ETag");
-    if (request->if_match)
-        PF_TRY(add_header(own, "If-Match", request->if_match, err));
-    if (request->if_absent)
-        PF_TRY(add_header(own, "If-None-Match", "*", err));
-    if (request->verb == PF_OBJECT_GET && request->length > 0) {
-        char range[64];
-        (void)snprintf(range, sizeof range, "bytes=%" PRIu64 "-%" PRIu64, request->offset,
-                       request->offset + request->length - 1);
-        return add_header(own, "Range", range, err);
+    if (request->if_match) {
+        (void)snprintf(value, sizeof value, "\"%s\"", request->if_match);
+        PF_TRY(pf_s3_header_add(headers, "if-match", own->bare_etag ? request->if_match : value, err));
     }
-    return request->verb == PF_OBJECT_PUT ? add_body_headers(own, err) : SLUICE_OK;
+    if (request->if_absent)
+        PF_TRY(pf_s3_header_add(headers, "if-none-match", "*", err));
+    if (request->verb == PF_OBJECT_GET && request->length > 0) {
+        (void)snprintf(value, sizeof value, "bytes=%" PRIu64 "-%" PRIu64, request->offset,
+                       request->offset + request->length - 1);
+        return pf_s3_header_add(headers, "range", value, err);
+    }
+    return request->verb == PF_OBJECT_PUT ? add_body_headers(own, headers, err) : SLUICE_OK;
+}
+
+static sluice_status make_headers(transfer *own, const char *url, sluice_error *err)
+{
+    pf_s3_headers headers = {0};
+    sluice_status status = add_headers(own, &headers, err);
+    if (status == SLUICE_OK)
+        status = pf_s3_sign(own->s3, own->call->method, url, &headers, err);
+    for (size_t i = 0; i < headers.count && status == SLUICE_OK; i++) {
+        const char *line = pf_arena_format(&headers.arena, "%s: %s", headers.items[i].name, headers.items[i].value);
+        status = line ? pf_curl_append(&own->s3->curl, &own->headers, line, err) : pf_fail_memory(err);
+    }
+    pf_arena_free(&headers.arena);
+    return status;
 }
 
 static sluice_status make_url(const pf_s3 *s3, const pf_s3_call *call, pf_buffer *url, sluice_error *err)
@@ -302,18 +308,14 @@ static bool set_options(transfer *own, const char *url)
 {
     const pf_s3 *s3 = own->s3;
     const pf_object_request *request = own->call->request;
-    char signing[96];
-    (void)snprintf(signing, sizeof signing, "aws:amz:%s:s3", s3->region);
 #define SET(option, value) (s3->curl.easy_setopt(own->easy, CURLOPT_##option, value) == CURLE_OK)
     /* A body is sent as libcurl sends a POST's, which waits for "100 Continue" only before a large one. */
-    return pf_curl_prepare(&s3->curl, own->easy, url, s3->authorities) && SET(AWS_SIGV4, signing) &&
-           SET(USERNAME, s3->credentials.key_id) && SET(PASSWORD, s3->credentials.secret) &&
-           SET(CUSTOMREQUEST, own->call->method) && SET(HTTPHEADER, own->headers) && SET(PATH_AS_IS, 1L) &&
-           SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(RESOLVE, s3->addresses) &&
-           SET(CONNECTTIMEOUT, CONNECT_SECONDS) && SET(LOW_SPEED_LIMIT, 1L) && SET(LOW_SPEED_TIME, SILENT_SECONDS) &&
-           SET(WRITEFUNCTION, receive_body) && SET(WRITEDATA, own) && SET(HEADERFUNCTION, receive_header) &&
-           SET(HEADERDATA, own) && SET(PREREQFUNCTION, note_sending) && SET(PREREQDATA, own) &&
-           (request->verb != PF_OBJECT_HEAD || SET(NOBODY, 1L)) &&
+    return pf_curl_prepare(&s3->curl, own->easy, url, s3->authorities) && SET(CUSTOMREQUEST, own->call->method) &&
+           SET(HTTPHEADER, own->headers) && SET(PATH_AS_IS, 1L) && SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
+           SET(RESOLVE, s3->addresses) && SET(CONNECTTIMEOUT, CONNECT_SECONDS) && SET(LOW_SPEED_LIMIT, 1L) &&
+           SET(LOW_SPEED_TIME, SILENT_SECONDS) && SET(WRITEFUNCTION, receive_body) && SET(WRITEDATA, own) &&
+           SET(HEADERFUNCTION, receive_header) && SET(HEADERDATA, own) && SET(PREREQFUNCTION, note_sending) &&
+           SET(PREREQDATA, own) && (request->verb != PF_OBJECT_HEAD || SET(NOBODY, 1L)) &&
            (request->verb != PF_OBJECT_PUT ||
             (SET(POST, 1L) && SET(POSTFIELDSIZE_LARGE, (curl_off_t)request->length) && SET(READFUNCTION, send_body) &&
              SET(READDATA, own) && SET(SEEKFUNCTION, rewind_body) && SET(SEEKDATA, own)));
@@ -328,7 +330,7 @@ static sluice_status start(transfer *own, sluice_error *err)
     own->call->response.length = 0;
     PF_GOTO(status, done, pf_s3_credentials_renew(&s3->credentials, err));
     PF_GOTO(status, done, make_url(s3, own->call, &url, err));
-    PF_GOTO(status, done, add_headers(own, err));
+    PF_GOTO(status, done, make_headers(own, (const char *)url.data, err));
     own->easy = s3->curl.easy_init();
     if (!own->easy || !set_options(own, (const char *)url.data) || s3->curl.multi_add_handle(s3->multi, own->easy))
         status = pf_fail(err, SLUICE_IO, "libcurl refused the request's options; S3 needs version 7.88 or later");
@@ -411,6 +413,7 @@ static sluice_status judge_denial(const transfer *own, long status, const char *
     return result;
 }
 
+/* Leaves the reply PF_REPLY_NONE if the call is to be sent again with the bare ETag. */
 static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
 {
     pf_s3_call *call = own->call;
@@ -419,6 +422,11 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
     char code[CODE_BYTES];
     if (result != CURLE_OK && status != 412) /* some servers close the connection as they refuse */
         return judge_broken(own, result, err);
+    if (request->if_match && !own->bare_etag && own->s3->etag_form != PF_S3_ETAG_QUOTED &&
+        (status == 412 || status == 400)) {
+        call->reply = PF_REPLY_NONE;
+        return SLUICE_OK;
+    }
     if (!pf_s3_xml_find(&call->response, "Error/Code", code, sizeof code) || code[strspn(code, LETTERS_AND_DIGITS ".")])
         code[0] = '\0';
 
@@ -434,10 +442,13 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
         if (size < 0)
             return fail_reply(own, SLUICE_IO, "the object store sent no size", code, err);
         request->size = (uint64_t)size;
+        if (request->if_match)
+            own->s3->etag_form = own->bare_etag ? PF_S3_ETAG_BARE : PF_S3_ETAG_QUOTED;
         call->reply = PF_REPLY_DONE;
     } else if (status == 416 && reads_object(call)) { /* the range begins after the end */
         call->reply = PF_REPLY_DONE;
-    } else if (status == 412 && (request->if_match || request->if_absent)) {
+    } else if ((status == 412 && (request->if_match || request->if_absent)) ||
+               (own->quoted_status == 412 && strcmp(code, "InvalidArgument") == 0)) {
         call->reply = PF_REPLY_REFUSED;
     } else if (status == 404 && request->key &&
                (request->verb == PF_OBJECT_HEAD || strcmp(code, "NoSuchUpload") == 0 ||
@@ -480,6 +491,14 @@ static sluice_status advance(batch *own, sluice_error *err)
         for (unsigned i = 0; i < PARALLEL; i++) /* `err` holds a callback's error, which must not be overwritten */
             PF_TRY(own->slots[i].status);
         PF_TRY(judge(slot, message->data.result, err));
+        if (slot->call->reply == PF_REPLY_NONE) {
+            transfer again = {
+                .s3 = s3, .call = slot->call, .err = err, .bare_etag = true, .quoted_status = http_status(slot)};
+            release(slot);
+            *slot = again;
+            PF_TRY(start(slot, err));
+            continue;
+        }
         own->failing |= pf_reply_is_transient(slot->call->reply);
         release(slot);
         own->running--;
@@ -504,7 +523,7 @@ sluice_status pf_s3_perform(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_e
             transfer *slot = own.slots;
             while (slot->call)
                 slot++;
-            *slot = (transfer){.s3 = s3, .call = call, .err = err};
+            *slot = (transfer){.s3 = s3, .call = call, .err = err, .bare_etag = s3->etag_form == PF_S3_ETAG_BARE};
             own.running++;
             PF_GOTO(status, done, start(slot, err));
         } else {

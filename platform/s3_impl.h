@@ -1,10 +1,11 @@
 /*
- * The parts of the S3 backend: settings and credentials (s3_settings.c), signed HTTP calls (s3_call.c), their XML
- * replies (s3_xml.c), and the port's methods (s3.c).
+ * The parts of the S3 backend: settings and credentials (s3_settings.c), HTTP calls (s3_call.c), their signatures
+ * (s3_sign.c) and XML replies (s3_xml.c), and the port's methods (s3.c).
  */
 #ifndef PLATFORM_S3_IMPL_H
 #define PLATFORM_S3_IMPL_H
 
+#include "platform/arena.h"
 #include "platform/libcurl.h"
 #include "platform/objects_impl.h"
 #include <sys/types.h>
@@ -14,6 +15,8 @@ typedef struct pf_s3_credentials {
     int64_t renew_us;              /* wall time at which to read them again */
 } pf_s3_credentials;
 
+typedef enum pf_s3_etag_form { PF_S3_ETAG_UNKNOWN, PF_S3_ETAG_QUOTED, PF_S3_ETAG_BARE } pf_s3_etag_form;
+
 typedef struct pf_s3 {
     pf_objects port;
     char *bucket_url; /* without a final slash */
@@ -22,8 +25,9 @@ typedef struct pf_s3 {
     uint64_t part_bytes;
     pf_s3_credentials credentials;
 
-    char server[16]; /* as it last named itself */
-    bool lacks_crc;  /* it has failed to check a CRC-32C */
+    char server[16];           /* as it last named itself */
+    bool lacks_crc;            /* it has failed to check a CRC-32C */
+    pf_s3_etag_form etag_form; /* that it has accepted in If-Match */
 
     pf_curl curl;
     CURLM *multi; /* holds the connections; NULL before the first call */
@@ -40,6 +44,24 @@ sluice_status pf_s3_configure(pf_s3 *s3, sluice_error *err);
 sluice_status pf_s3_credentials_renew(pf_s3_credentials *credentials, sluice_error *err);
 void pf_s3_credentials_free(pf_s3_credentials *credentials);
 bool pf_s3_parse_time(const char *text, int64_t *ret_us); /* RFC 3339 */
+
+/* ---- s3_sign.c ---- */
+
+#define PF_S3_HEADERS_MAX 12
+typedef struct pf_s3_header {
+    const char *name, *value;
+} pf_s3_header;
+typedef struct pf_s3_headers {
+    pf_s3_header items[PF_S3_HEADERS_MAX];
+    size_t count;
+    pf_arena arena; /* holds the values; the caller frees it */
+} pf_s3_headers;
+
+/* The name is a literal in lower case. The value is copied; it has no spaces at its ends or next to each other. */
+sluice_status pf_s3_header_add(pf_s3_headers *headers, const char *name, const char *value, sluice_error *err);
+/* Adds the host, the time, the session token and a signature over all headers. The URL has a path. */
+sluice_status pf_s3_sign(const pf_s3 *s3, const char *method, const char *url, pf_s3_headers *headers,
+                         sluice_error *err);
 
 /* ---- s3_call.c ---- */
 

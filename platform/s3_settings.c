@@ -95,14 +95,15 @@ static sluice_status read_profile_file(profile *own, const char *path_variable, 
 /* The caller frees `pairs`, also after an error. */
 static sluice_status read_profile(profile *own, sluice_error *err)
 {
-    const char *chosen = variable("AWS_PROFILE");
+    const char *source = variable("AWS_PROFILE") ? "AWS_PROFILE" : "AWS_DEFAULT_PROFILE", *chosen = variable(source);
     *own = (profile){.name = chosen ? chosen : "default"};
     PF_TRY(read_profile_file(own, "AWS_SHARED_CREDENTIALS_FILE", "credentials", err));
     PF_TRY(read_profile_file(own, "AWS_CONFIG_FILE", "config", err));
     if (own->found || !chosen)
         return SLUICE_OK;
-    pf_fail_private(err, SLUICE_USAGE, "AWS_PROFILE names no profile", "AWS_PROFILE: there is no profile %s", chosen);
-    pf_hint(err, "add it to ~/.aws/config or ~/.aws/credentials, or unset AWS_PROFILE");
+    pf_fail_private(err, SLUICE_USAGE, "the chosen AWS profile does not exist", "%s: there is no profile %s", source,
+                    chosen);
+    pf_hint(err, "add it to ~/.aws/config or ~/.aws/credentials, or unset %s", source);
     return SLUICE_USAGE;
 }
 

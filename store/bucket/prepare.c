@@ -56,16 +56,32 @@ static sluice_status expect_refusal(pf_objects *objects, const char *header, pf_
     return SLUICE_UNSUPPORTED_FILESYSTEM;
 }
 
+/* A lost reply or a concurrent `init` can cause a refusal too, so only several in a row count. */
+static sluice_status expect_match(pf_objects *objects, sluice_error *err)
+{
+    for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
+        pf_object_request plain = {0}, matching = {.if_match = plain.etag};
+        PF_TRY(put_claim(objects, &plain, err));
+        PF_TRY(put_claim(objects, &matching, err));
+        if (matching.outcome == PF_OBJECT_DONE)
+            return SLUICE_OK;
+    }
+    pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM,
+            "the object store refuses a PUT with If-Match even when the ETag matches, so nothing could be committed");
+    pf_hint(err, "use a server, or a newer version of it, that supports conditional writes");
+    return SLUICE_UNSUPPORTED_FILESYSTEM;
+}
+
 sluice_status st_bucket_prepare(pf_volume *volume, sluice_error *err)
 {
     pf_objects *objects = bk_of(volume)->objects;
-    pf_object_request first = {0}, second = {0};
+    pf_object_request first = {0};
     bool claimed = false;
 
     PF_TRY(pf_objects_list(objects, "", refuse_object, &claimed, err));
     PF_TRY(put_claim(objects, &first, err));
     PF_TRY(PF_FAILPOINT(BUCKET_AFTER_CLAIM, err));
-    PF_TRY(put_claim(objects, &second, err));
+    PF_TRY(expect_match(objects, err));
     PF_TRY(expect_refusal(objects, "If-None-Match", &(pf_object_request){.if_absent = true}, err));
     return expect_refusal(objects, "If-Match", &(pf_object_request){.if_match = first.etag}, err);
 }
