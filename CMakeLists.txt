@@ -8,7 +8,8 @@ set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON) # one set of objects, for the program and for the shared library
 
-option(SLUICE_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+option(SLUICE_SANITIZE "Build with sanitizers" OFF)
+set(SLUICE_SANITIZERS address,undefined CACHE STRING "The sanitizers of SLUICE_SANITIZE")
 option(SLUICE_FAILPOINTS "Compile failpoints in (never in a release build)" ON)
 option(SLUICE_JEMALLOC "Allocate with jemalloc" ON)
 option(SLUICE_TESTS "Build the tests" ON)

@@ -9,9 +9,9 @@ target_compile_options(sluice_options INTERFACE
   -fno-semantic-interposition)
 target_include_directories(sluice_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 if(SLUICE_SANITIZE)
-  target_compile_options(sluice_options INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  target_compile_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} -fno-sanitize-recover=all -fno-omit-frame-pointer)
   # Tests start thousands of processes: at fixed addresses, and with one runtime less, a start takes half as long.
-  target_link_options(sluice_options INTERFACE -fsanitize=address,undefined $<$<C_COMPILER_ID:GNU>:-static-libubsan>
+  target_link_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} $<$<C_COMPILER_ID:GNU>:-static-libubsan>
     $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
   # AddressSanitizer looks for the C++ runtime only at startup, and aborts when DuckDB, loaded later, throws.
   target_link_options(sluice_options INTERFACE "LINKER:--push-state,--no-as-needed,-l:libstdc++.so.6,--pop-state")

@@ -22,7 +22,7 @@
 #pragma weak mallctl /* the library comes without the allocator */
 #endif
 
-#ifdef __SANITIZE_ADDRESS__
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define HAS_SHADOW 1 /* the sanitizer's own mappings are far beyond any bound */
 #else
 #define HAS_SHADOW 0

@@ -39,8 +39,6 @@ def main():
     quick = sanitized and not long
     pieces = [] if quick else ["--split-env", "SLUICE_SPLIT=16,64" if long else "SLUICE_SPLIT=16"]
     light = [case for case in cases if case not in LATER and case not in HEAVY + LONG]
-    if quick:
-        light = light[seed_of_run() % 5::5]
     failed = run(light, *limits, *pieces, "--workers", "1,3" if long else "3").returncode
     if long:
         failed |= run(HEAVY + LONG, *limits, *pieces, "--effort", "3").returncode

@@ -6,13 +6,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 
 import cffi
 from pycparser import CParser, c_ast, c_generator
+from support.package import LIBRARY
 
 SOURCE = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"])
-LIBRARY = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
 
 
 def output_of(*command, text=None):
@@ -80,8 +79,6 @@ def signature(function):
 
 
 def python_interface(graph_path):
-    os.environ["SLUICE_LIBRARY"] = LIBRARY
-    sys.path.insert(0, str(SOURCE / "python"))
     sluice = importlib.import_module("sluice")
     schema = {"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}
     with sluice.Graph.create(graph_path, schema) as graph, graph.snapshot() as snapshot:

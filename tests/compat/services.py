@@ -15,6 +15,7 @@ from compat.recording import Session
 from support.s3 import shared_server, without_aws
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "serve"))
+import sluice  # noqa: E402
 from gateway import ARROW, ROLES, ApiTest, entry  # noqa: E402
 
 ROW = '{"op": "insert", "node": "P", "set": {"id": %d}}'
@@ -75,14 +76,6 @@ merge {} side
 gc {} --keep 1
 scan {} P --columns id
 verify {} --quick"""
-
-
-def package():
-    os.environ["SLUICE_LIBRARY"] = interfaces.LIBRARY
-    sys.path.insert(0, str(interfaces.SOURCE / "python"))
-    import sluice
-
-    return sluice
 
 
 def without_ids(text):
@@ -192,7 +185,6 @@ class Services(Session, ApiTest):
     # ---- a distributed load whose driver and workers are of different releases ----
 
     def store_parts(self):
-        sluice = package()
         with sluice.Graph.create(self.path("driver"), SCHEMA) as graph, sluice.DistributedLoad(graph, 1) as load:
             self.write("ticket", load.ticket)
             self.write("part", self.stage("driver", load.ticket))
@@ -202,13 +194,12 @@ class Services(Session, ApiTest):
         previous = os.getcwd()
         os.chdir(self.folder)  # the result names the input
         try:
-            return package().stage(graph, ticket, 0, {"P": "people.csv", "E": "links.csv"})
+            return sluice.stage(graph, ticket, 0, {"P": "people.csv", "E": "links.csv"})
         finally:
             os.chdir(previous)
 
     def observe_parts(self):
         """Stages for the stored ticket, and commits the stored part, as if it had been staged for a new ticket."""
-        sluice = package()
         stored = json.loads(self.read("ticket"))["attempt"]
         with sluice.Graph.open(self.path("driver")) as graph, sluice.DistributedLoad(graph, 1) as load:
             attempt = json.loads(load.ticket)["attempt"]
@@ -223,7 +214,6 @@ class Services(Session, ApiTest):
 
     def observe_operations(self):
         """The fields of each request to sluice_call, and the signature of the module that __all__ omits."""
-        package()
         from sluice import dask
         from sluice._library import ffi, lib
 

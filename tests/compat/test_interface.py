@@ -2,11 +2,10 @@
 """Every released declaration, symbol, flag and Python signature still exists, unchanged."""
 
 import json
-import unittest
 
 from compat import interfaces
 from compat.recording import Session, differences, releases
-from support.program import SANITIZED, main
+from support.program import main
 
 RECORDED = [json.loads((release / "interface.json").read_text()) for release in releases()]
 
@@ -28,7 +27,6 @@ class Interface(Session):
                     chosen = " ".join(flag for flag in flags if flag.startswith("--") == long)
                     self.done(command, *chosen.split(), "--help")
 
-    @unittest.skipIf(SANITIZED, "a sanitized library does not load into Python")
     def test_python_signatures(self):
         actual = interfaces.python_interface(self.path("G"))
         for recorded in RECORDED:

@@ -7,16 +7,12 @@ import copy
 import json
 import os
 import random
-import sys
-import unittest
 from unittest import mock
 
-from support.program import SANITIZED, ProgramTest, main, seed_of_run
+from support.program import ProgramTest, main, seed_of_run
 
-if not SANITIZED:
-    os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-    sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
-    import sluice
+import support.package  # noqa: F401
+import sluice
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "string", "u": "int32?", "v": "int32?"}, "unique": [["u"]]},
                     "F": {"properties": {"v": "int32?"}}},
@@ -60,7 +56,6 @@ def some_change(chance, now):
     return {"op": "insert", **kind, "set": value}
 
 
-@unittest.skipIf(SANITIZED, "the library is not loaded under the sanitizers")
 class Bulk(ProgramTest):
     def write_some(self, graph, chance, branch, count):
         for _ in range(count):

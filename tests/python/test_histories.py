@@ -8,16 +8,12 @@ import collections
 import itertools
 import os
 import random
-import sys
-import unittest
 from unittest import mock
 
-from support.program import SANITIZED, ProgramTest, main
+from support.program import ProgramTest, main
 
-if not SANITIZED:
-    os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-    sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
-    import sluice
+import support.package  # noqa: F401
+import sluice
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "int64?", "w": "int64?"}}}}
 KEYS = range(5)
@@ -175,7 +171,6 @@ class History:
         self.backup()
 
 
-@unittest.skipIf(SANITIZED, "a sanitized library does not load into this Python")
 class Histories(ProgramTest):
     def test_merges_and_backups_agree_with_the_model(self):
         seen = collections.Counter()

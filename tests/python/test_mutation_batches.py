@@ -6,16 +6,12 @@ import collections
 import json
 import os
 import random
-import sys
-import unittest
 from unittest import mock
 
-from support.program import SANITIZED, ProgramTest, main, seed_of_run
+from support.program import ProgramTest, main, seed_of_run
 
-if not SANITIZED:
-    os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-    sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
-    import sluice
+import support.package  # noqa: F401
+import sluice
 
 VALUES = {"u": "int32?", "v": "int32?"}
 SCHEMA = {
@@ -81,7 +77,6 @@ def some_records(chance, now):
     return chance.choice(([make], [make], [make], [make, delete], [make, conditional], [make, delete, make]))
 
 
-@unittest.skipIf(SANITIZED, "the library is not loaded under the sanitizers")
 class Batches(ProgramTest):
     def mutate(self, graph, records, branch, environment):
         with mock.patch.dict(os.environ, environment):

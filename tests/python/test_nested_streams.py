@@ -1,18 +1,12 @@
 #!/usr/bin/env python3
 """Lists, vectors, decimals and JSON cross the Arrow C stream interface in both directions, sliced and in parts."""
 
-import os
-import sys
 from decimal import Decimal
 from uuid import UUID
 
-from support.program import SANITIZED, ProgramTest, main
+from support.program import ProgramTest, main
 
-if SANITIZED:
-    print("skipped: a sanitized library does not load into this Python")
-    sys.exit(77)
-os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
+import support.package  # noqa: F401
 
 import polars
 import pyarrow as pa

@@ -10,15 +10,11 @@ import uuid
 from pathlib import Path
 from unittest import mock
 
-from support.program import SANITIZED, TIMEOUT, ProgramTest, main
+from support.program import TIMEOUT, ProgramTest, main
 from support.s3 import S3Test, without_aws
 
-if SANITIZED:
-    print("skipped: a sanitized library does not load into this Python")
-    sys.exit(77)
 PACKAGE = os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python")
-os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-sys.path.insert(0, PACKAGE)
+import support.package  # noqa: F401
 
 import sluice  # noqa: E402
 

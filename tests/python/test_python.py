@@ -25,11 +25,7 @@ try:
 except ImportError:
     print("skipped: cffi, pyarrow, polars, pandas and duckdb are not there (scripts/setup installs them)")
     sys.exit(77)
-if "asan" in BUILD:
-    print("skipped: a sanitized library does not load into this Python")
-    sys.exit(77)
-os.environ["SLUICE_LIBRARY"] = os.path.join(BUILD, "libsluice.so")
-sys.path[:0] = [os.path.join(SOURCE, "python")]
+import support.package  # noqa: F401
 import make_interface  # noqa: E402
 import sluice  # noqa: E402
 

@@ -10,21 +10,16 @@ import decimal
 import os
 import random
 import signal
-import sys
 import threading
 
-from support.program import SANITIZED, ProgramTest, main
+from support.program import ProgramTest, main
 
-if SANITIZED:
-    sys.exit(77)
-else:
-    os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-    sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
-    import duckdb
-    import networkx
-    import polars
-    import pyarrow.feather
-    import sluice
+import support.package  # noqa: F401
+import duckdb
+import networkx
+import polars
+import pyarrow.feather
+import sluice
 
 SCHEMA = {
     "nodes": {"P": {"key": "id", "properties": {"id": "int64", "age": "int32?"}},

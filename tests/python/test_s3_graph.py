@@ -3,19 +3,14 @@
 import os
 import shutil
 import signal
-import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from s3.graphs import SCHEMA, GraphTest, insert
-from support.program import SANITIZED, main
+from support.program import main
 
-if SANITIZED:
-    print("skipped: a sanitized library does not load into this Python")
-    sys.exit(77)
-os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
+import support.package  # noqa: F401
 
 import sluice  # noqa: E402
 

@@ -4,20 +4,15 @@ import concurrent.futures
 import datetime
 import os
 import signal
-import sys
 import unittest
 from unittest import mock
 
 import pyarrow
 from gateway import ApiTest, rows
 from serving import insert
-from support.program import SANITIZED, TIMEOUT
+from support.program import TIMEOUT
 
-if SANITIZED:
-    print("skipped: a sanitized library does not load into this Python")
-    sys.exit(77)
-os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
-sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
+import support.package  # noqa: F401
 import sluice  # noqa: E402
 
 SCHEMA = {

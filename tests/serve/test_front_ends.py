@@ -5,13 +5,11 @@ import json
 import os
 import re
 import socket
-import sys
-import unittest
 
 from serving import ServeTest
-from support.program import SANITIZED, main
+from support.package import LIBRARY
+from support.program import main
 
-LIBRARY = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
 SCHEMA = {
     "nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}},
     "edges": {"E": {"from": "P", "to": "P", "properties": {}}},
@@ -175,7 +173,6 @@ class FrontEnds(ServeTest):
         self.compare(run)
         self.end()
 
-    @unittest.skipIf(SANITIZED, "a sanitized library does not load into Python")
     def test_library_from_c(self):
         def run(line, request):
             result = ctypes.c_char_p()
@@ -192,10 +189,7 @@ class FrontEnds(ServeTest):
         os.chdir("/")  # the handle was opened by a relative path
         self.assertEqual(run("verify", {}), self.expected["verify G"])
 
-    @unittest.skipIf(SANITIZED, "a sanitized library does not load into Python")
     def test_library_from_python(self):
-        os.environ["SLUICE_LIBRARY"] = LIBRARY
-        sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python"))
         import sluice
 
         with sluice.Graph.open("G") as graph:

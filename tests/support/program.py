@@ -6,8 +6,8 @@
             self.load("Person=people.csv")            # fails the test unless it ends with 0
             self.refused(4, "load", "G", "P=bad.csv")  # must end with this status; returns what it said
 
-Under the sanitizers a process takes four times as long. What they look for is seen in few of many like runs; so there a file runs
-a sample of its tests, and a test takes some() of its cases, where an ordinary build, and SLUICE_LONG=1 in any, takes them all; and of the commands of one shape that succeed in a
+Under the sanitizers a process takes four times as long. What they look for is seen in few of many like runs; so there
+a test takes some() of its cases, where an ordinary build, and SLUICE_LONG=1 in any, takes them all; and of the commands of one shape that succeed in a
 class only the first looks for leaks as it ends (those that are refused all do).
 """
 
@@ -24,7 +24,8 @@ import unittest
 
 TIMEOUT = 300
 ORPHANS_END = 60
-SANITIZED = os.path.basename(os.environ.get("SLUICE_BUILD_DIR", "")) == "asan"
+SANITIZED = os.path.basename(os.environ.get("SLUICE_BUILD_DIR", "")) in ("asan", "tsan")
+NO_LEAK_CHECK = ":leak_check_at_exit=0"  # for Python itself (package.py), which frees little as it exits
 SAMPLED = SANITIZED and not os.environ.get("SLUICE_LONG")
 
 PR_SET_CHILD_SUBREAPER = 36
@@ -161,7 +162,9 @@ class ProgramTest(unittest.TestCase):
             return file.read()
 
     def start(self, *words, env=None, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options):
-        return subprocess.Popen([self.program, *words], cwd=self.folder, env={**self.environment, **(env or {})}, stdin=stdin,
+        env = {**self.environment, **(env or {})}
+        env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "").replace(NO_LEAK_CHECK, "")
+        return subprocess.Popen([self.program, *words], cwd=self.folder, env=env, stdin=stdin,
                                 stdout=stdout, stderr=stderr, start_new_session=True, **options)
 
     def finish(self, process, timeout=TIMEOUT):
@@ -263,15 +266,5 @@ def seed_of_run():
     return seed
 
 
-class SampledLoader(unittest.TestLoader):
-    """Every fifth test of a file, and at least one; the seed chooses which."""
-
-    def loadTestsFromModule(self, module, **options):
-        tests = [test for suite in super().loadTestsFromModule(module, **options) for test in suite]
-        chosen = tests[seed_of_run() % min(5, len(tests))::5]
-        print("sampled under the sanitizers: %d of %d tests" % (len(chosen), len(tests)), flush=True)
-        return self.suiteClass(chosen)
-
-
 def main():
-    unittest.main(verbosity=2, testLoader=SampledLoader() if SAMPLED else unittest.defaultTestLoader)
+    unittest.main(verbosity=2)
