@@ -4,7 +4,7 @@
 #include "cli/hosted.h"
 #include "cli/output.h"
 #include "cli/plot.h"
-#include "host/call.h"
+#include "host/socket/call.h"
 #include "platform/clock.h"
 #include "platform/terminal.h"
 #include <stdlib.h>

@@ -5,8 +5,8 @@
  *   host.c     the main loop: events, signals, time
  *   log.c      one event a line
  *   graph.c    graphs come and go, and are opened on demand; catalog.c and entry.c, those created at run time
- *   usage.c    their disk use; quota.c, its limit (host/quota.h)
- *   copy.c     export and backup for tenants (host/copy.h)
+ *   usage.c    their disk use; quota.c, its limit (host/runner/quota.h)
+ *   copy.c     export and backup for tenants (host/runner/copy.h)
  *   client.c   connections: bytes in and out, their bounds
  *   rpc.c      requests: what is asked, and whether this user may
  *   access.c   bearer tokens: their roles and rates
@@ -24,7 +24,7 @@
  *   page.c     the status page; draw.c its drawings, assets.c what does not change
  *   region.c   the shared regions of standing runners
  *   work.c     inside a runner; task.c, its operation; files.c, its inputs and output
- *   call.c     the client's side (host/call.h)
+ *   call.c     the client's side (host/socket/call.h)
  *
  * One process, one thread; nothing here waits but for the next event. Everything that a client or a tenant can make
  * grow has a bound: connections, the length of a line, descriptors, rate, waiting jobs, kept output, runners. Whoever
@@ -42,7 +42,7 @@
 
 #include "coord/pool/supervisor.h"
 #include "host/config.h"
-#include "host/quota.h"
+#include "host/runner/quota.h"
 #include "host/serve.h"
 #include "locks/oslock.h"
 #include "ops/document.h"

@@ -10,7 +10,7 @@
 #ifndef HOST_SERVE_H
 #define HOST_SERVE_H
 
-#include "host/quota.h"
+#include "host/runner/quota.h"
 #include "ops/op.h"
 
 /* What became of a job whose process died, found by the next one. */
@@ -24,7 +24,7 @@ typedef struct co_host_task {
     const st_node *params;  /* of the submit request */
     bool terminal;          /* the client's standard error is one */
     bool foreign;           /* the client is another user than the supervisor: no path is opened for it */
-    int output;             /* the descriptor HOST_OUTPUT (host/files.h); -1: none */
+    int output;             /* the descriptor HOST_OUTPUT (host/runner/files.h); -1: none */
     const char *actor;      /* for its commits; NULL: the default */
     pf_id operation;        /* for a job that brought none: the same one at each attempt */
     unsigned attempt;       /* from 1 */

@@ -1,5 +1,5 @@
 /*
- * Tallies: what happened, counted over many processes, for those who look on (host/metrics.c shows them).
+ * Tallies: what happened, counted over many processes, for those who look on (host/monitor/metrics.c shows them).
  *
  * A tally is a word in memory that the processes of a graph share from before their forks: whoever sees the event adds
  * to it, by one instruction, so a killed process has counted what it did and nothing else. Tallies only grow, are no

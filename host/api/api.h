@@ -13,10 +13,10 @@
 #ifndef HOST_API_API_H
 #define HOST_API_API_H
 
-#include "host/access.h"
-#include "host/call.h"
-#include "host/files.h"
 #include "host/mhd.h"
+#include "host/runner/files.h"
+#include "host/socket/access.h"
+#include "host/socket/call.h"
 #include "ops/document.h"
 #include "ops/remote/protocol.h"
 

@@ -6,8 +6,8 @@
  * Work that frees space has to write first, and may go on up to a ceiling: twice the quota, or twice what the graph
  * used when the quota took effect. gc, recover and the deletion of branches and checkpoints always run.
  */
-#ifndef HOST_QUOTA_H
-#define HOST_QUOTA_H
+#ifndef HOST_RUNNER_QUOTA_H
+#define HOST_RUNNER_QUOTA_H
 
 #include "ops/op.h"
 

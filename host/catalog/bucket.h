@@ -2,8 +2,8 @@
  * Hosting a graph on an object store. The supervisor never talks to the store. What it keeps in a graph's directory
  * goes into the graph's home, a directory in the cache, which is also the whole cache of that graph's runners.
  */
-#ifndef HOST_BUCKET_H
-#define HOST_BUCKET_H
+#ifndef HOST_CATALOG_BUCKET_H
+#define HOST_CATALOG_BUCKET_H
 
 #include "platform/fail.h"
 

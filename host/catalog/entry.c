@@ -1,5 +1,5 @@
-/* See host/entry.h. */
-#include "host/entry.h"
+/* See host/catalog/entry.h. */
+#include "host/catalog/entry.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"

@@ -1,5 +1,5 @@
 /*
- * The durable steps that create and remove a graph in a host's "directory" (host/catalog.c).
+ * The durable steps that create and remove a graph in a host's "directory" (host/catalog/catalog.c).
  *
  * Each graph is named there by its random id, so no path holds a client's text:
  *
@@ -13,8 +13,8 @@
  *
  * Both can be repeated from any point. Whatever they return, the presence of ID.json decides the outcome.
  */
-#ifndef HOST_ENTRY_H
-#define HOST_ENTRY_H
+#ifndef HOST_CATALOG_ENTRY_H
+#define HOST_CATALOG_ENTRY_H
 
 #include "platform/buffer.h"
 #include "platform/volume.h"

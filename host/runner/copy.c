@@ -1,8 +1,8 @@
 /*
- * See host/copy.h. The cut pins every branch, so what it names stays while the files are read. Files that come or go
+ * See host/runner/copy.h. The cut pins every branch, so what it names stays while the files are read. Files that come or go
  * meanwhile are not part of it, and the copy gets the cut as its backup.before, which hides them from readers.
  */
-#include "host/copy.h"
+#include "host/runner/copy.h"
 #include "coord/control/backup.h"
 #include "ops/operation.h"
 #include "platform/s3.h"

@@ -6,9 +6,9 @@
  * user. Nothing of a request but its bytes is believed: who sent it comes from the kernel.
  * A request with a token has that token's rights instead of its user's (access.c).
  */
-#include "host/access.h"
-#include "host/copy.h"
 #include "host/host.h"
+#include "host/runner/copy.h"
+#include "host/socket/access.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"

@@ -1,5 +1,5 @@
-/* See host/companions.h. A companion that meets anything unusual is left out: it reports that when it runs alone. */
-#include "host/companions.h"
+/* See host/runner/companions.h. A companion that meets anything unusual is left out: it reports that when it runs alone. */
+#include "host/runner/companions.h"
 #include "host/host.h"
 #include "ops/operation.h"
 #include "ops/table.h"

@@ -1,5 +1,5 @@
-/* See host/files.h. */
-#include "host/files.h"
+/* See host/runner/files.h. */
+#include "host/runner/files.h"
 #include "ops/document.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* See host/quota.h. */
-#include "host/quota.h"
+/* See host/runner/quota.h. */
+#include "host/runner/quota.h"
 #include "adapters/load/load.h"
 #include "ops/operation.h"
 #include "ops/table.h"

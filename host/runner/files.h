@@ -5,8 +5,8 @@
  * {"name", "bytes"}. HOST_OUTPUT is a regular file that replaces the request's output file (op_output_path). Its sender
  * puts one NUL in it, which stays if the job does not write the file: a repeated load must not empty its rejects.
  */
-#ifndef HOST_FILES_H
-#define HOST_FILES_H
+#ifndef HOST_RUNNER_FILES_H
+#define HOST_RUNNER_FILES_H
 
 #include "platform/user_file.h"
 #include "store/format/json.h"

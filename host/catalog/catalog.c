@@ -1,14 +1,14 @@
 /*
  * The catalog: graphs that are created and removed while the host runs (see host/host.h).
  *
- * It is the configuration's "directory". Besides the graphs and their entries (host/entry.h) it holds:
+ * It is the configuration's "directory". Besides the graphs and their entries (host/catalog/entry.h) it holds:
  *
  *   lock       held by the supervisor
  *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
  *
  * Creating and removing are jobs, because they wait for the disk.
  */
-#include "host/entry.h"
+#include "host/catalog/entry.h"
 #include "host/host.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"

@@ -9,7 +9,7 @@
  * clients where to ask; it is a hint, and stays while the graph is inactive.
  */
 #include "store/graph/graph.h"
-#include "host/bucket.h"
+#include "host/catalog/bucket.h"
 #include "host/host.h"
 #include "platform/check.h"
 #include "platform/s3.h"

@@ -1,5 +1,5 @@
 /*
- * Groups of small mutations, in the supervisor (see host/host.h). host/companions.c is the runner's side.
+ * Groups of small mutations, in the supervisor (see host/host.h). host/runner/companions.c is the runner's side.
  *
  * One runner commits many mutations for less than several runners need to share a flush. So a mutation waits, briefly,
  * while another one of its branch is running. The next to start is the carrier, and takes those that wait behind it along

@@ -1,8 +1,8 @@
 /*
- * The companions of a job, in its runner (host/group.c).
+ * The companions of a job, in its runner (host/scheduler/group.c).
  */
-#ifndef HOST_COMPANIONS_H
-#define HOST_COMPANIONS_H
+#ifndef HOST_RUNNER_COMPANIONS_H
+#define HOST_RUNNER_COMPANIONS_H
 
 #include "host/serve.h"
 

@@ -1,9 +1,9 @@
 /*
- * A client of a supervisor (see host/call.h). One request at a time.
+ * A client of a supervisor (see host/socket/call.h). One request at a time.
  */
-#include "host/call.h"
-#include "host/files.h"
+#include "host/socket/call.h"
 #include "host/host.h"
+#include "host/runner/files.h"
 #include "ops/operation.h"
 #include "ops/remote/protocol.h"
 #include "platform/check.h"

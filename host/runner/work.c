@@ -5,10 +5,10 @@
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
 #include "adapters/registry.h"
-#include "host/bucket.h"
-#include "host/companions.h"
-#include "host/files.h"
+#include "host/catalog/bucket.h"
 #include "host/host.h"
+#include "host/runner/companions.h"
+#include "host/runner/files.h"
 #include "platform/cache_directory.h"
 #include "platform/check.h"
 #include "platform/confine.h"
@@ -27,7 +27,7 @@
 
 typedef struct work_state {
     const host_place *place;
-    char *home; /* of a graph on an object store (host/bucket.h); else NULL */
+    char *home; /* of a graph on an object store (host/catalog/bucket.h); else NULL */
     st_graph *graph;
     wk_executor executor;
     shm_gate_user gate_user;

@@ -1,8 +1,8 @@
 /*
  * Roles of bearer tokens, shared by the supervisor, which enforces them, and the gateway, which refuses early.
  */
-#ifndef HOST_ACCESS_H
-#define HOST_ACCESS_H
+#ifndef HOST_SOCKET_ACCESS_H
+#define HOST_SOCKET_ACCESS_H
 
 #include "host/config.h"
 #include "ops/op.h"

@@ -1,5 +1,5 @@
-/* The home of a hosted graph (host/bucket.h). Like all of the cache, it may be deleted while no host runs. */
-#include "host/bucket.h"
+/* The home of a hosted graph (host/catalog/bucket.h). Like all of the cache, it may be deleted while no host runs. */
+#include "host/catalog/bucket.h"
 #include "platform/cache_directory.h"
 #include "platform/digest.h"
 #include "platform/s3.h"

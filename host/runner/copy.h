@@ -7,10 +7,10 @@
  *
  * The stream is a sequence of entries: a line "- PATH" is a directory, a line "SIZE PATH" is followed by a file's bytes.
  */
-#ifndef HOST_COPY_H
-#define HOST_COPY_H
+#ifndef HOST_RUNNER_COPY_H
+#define HOST_RUNNER_COPY_H
 
-#include "host/call.h"
+#include "host/socket/call.h"
 
 extern const op_def host_copy_def;
 

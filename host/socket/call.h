@@ -1,8 +1,8 @@
 /*
  * A client of a supervisor: one connection to its control socket (docs/hosting.md "Control socket").
  */
-#ifndef HOST_CALL_H
-#define HOST_CALL_H
+#ifndef HOST_SOCKET_CALL_H
+#define HOST_SOCKET_CALL_H
 
 #include "ops/op.h"
 
@@ -22,7 +22,7 @@ typedef struct co_call_job {
     const char *const *inputs; /* names, and what they are: the supervisor opens nothing */
     const int *descriptors;
     uint32_t input_count;
-    const pf_input_part *parts; /* of the input HOST_BUNDLE (host/files.h) */
+    const pf_input_part *parts; /* of the input HOST_BUNDLE (host/runner/files.h) */
     uint32_t part_count;
     int folder;   /* the working folder, or -1 */
     bool once;    /* some input can be read once only */

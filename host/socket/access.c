@@ -2,7 +2,7 @@
  * Bearer tokens. The supervisor looks a token up at every request, so a reload revokes it at once. It sees only digests
  * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error.
  */
-#include "host/access.h"
+#include "host/socket/access.h"
 #include "host/host.h"
 #include "ops/table.h"
 #include <string.h>
