@@ -4,8 +4,12 @@
  * A turn takes one event and then does what follows from it: starts jobs, sends answers, lets graphs go. So nothing is
  * freed in the middle of a turn that something else of the turn still looks at.
  */
-#include "host/host.h"
+#include "host/api/gateway.h"
 #include "host/api/server.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/memory.h"

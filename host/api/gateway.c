@@ -5,8 +5,9 @@
  * reads the TLS key: runners are copies of the supervisor. A reload starts the new gateway before it stops the old one,
  * which finishes its requests.
  */
+#include "host/api/gateway.h"
 #include "host/api/server.h"
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
 #include <string.h>
 
 #define START_MS   10000

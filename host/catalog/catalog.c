@@ -8,8 +8,10 @@
  *
  * Creating and removing are jobs, because they wait for the disk.
  */
+#include "host/catalog/catalog.h"
 #include "host/catalog/entry.h"
-#include "host/host.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"

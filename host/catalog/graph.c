@@ -10,7 +10,9 @@
  */
 #include "store/graph/graph.h"
 #include "host/catalog/bucket.h"
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "platform/s3.h"
 #include <stdlib.h>

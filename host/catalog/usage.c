@@ -3,7 +3,7 @@
  * time, a few directory entries at each tick: soon after a write, and otherwise rarely, for writers that bypass it.
  * Quotas do not depend on it (quota.c).
  */
-#include "host/host.h"
+#include "host/catalog/catalog.h"
 
 #define AFTER_WRITE_NS INT64_C(1000000000)   /* at least, between two measurements */
 #define QUIET_NS       INT64_C(300000000000) /* at most */

@@ -3,7 +3,7 @@
  * (see host/host.h). They are served from beside the page, so that its policy allows nothing from elsewhere and
  * nothing inline.
  */
-#include "host/host.h"
+#include "host/monitor/monitor.h"
 
 const char host_page_style[] =
     ":root{color-scheme:light dark;--bg:#f4f6f8;--card:#fff;--ink:#16202c;--dim:#64748b;--rule:#e3e8ee;--one:#0f8b8d;"

@@ -2,7 +2,7 @@
  * Drawings of the status page as inline SVG (see host/host.h): plots of the last minutes, and the commit graph of
  * a branch. Numbers and words of ours only, and whatever else is said goes through host_put_escaped.
  */
-#include "host/host.h"
+#include "host/monitor/monitor.h"
 #include "ops/lanes.h"
 #include <math.h>
 #include <string.h>

@@ -8,8 +8,9 @@
  * Everything is made when it is asked for, from counters; a request for commits that have to be read first is held back
  * for a moment.
  */
-#include "host/host.h"
 #include "host/mhd.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include <stdlib.h>
 #include <string.h>
 

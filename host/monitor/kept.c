@@ -4,7 +4,7 @@
  * about a job, or has just connected, gets no answer that was made before what it knows (host->changes counts what
  * happens). Only rights are no matter of moments: with a new configuration everything is forgotten.
  */
-#include "host/host.h"
+#include "host/monitor/monitor.h"
 
 static host_kept *find(host_server *host, const host_client *client, bool detail)
 {

@@ -3,7 +3,9 @@
  * by a job of its own, `log`, when somebody looks at the page and what is known is older than the graph's last commit
  * or than a while, and keeps what the job said.
  */
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,9 @@
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include "platform/memory.h"
 #include "shm/gate_table.h"
 #include <stdio.h>

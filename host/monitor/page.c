@@ -3,7 +3,9 @@
  * drawings of the last minutes. It says numbers of graphs, and their names only where the configuration says that
  * whoever can connect may know them (`http_names`).
  */
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include "platform/memory.h"
 #include "shm/gate_table.h"
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * the counters that the metrics show, in a ring for each active graph and one for the host. Latencies are told from the cells of a histogram, so
  * they are as exact as its bounds.
  */
-#include "host/host.h"
+#include "host/monitor/monitor.h"
 
 static void add(host_sample *to, const host_sample *sample)
 {

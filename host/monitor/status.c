@@ -2,7 +2,9 @@
  * What a supervisor says of itself to a client: its graphs, their processes and gates, as far as the client may know of
  * them (see host/host.h). A look, not a promise: what is counted elsewhere may have moved on.
  */
-#include "host/host.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "platform/memory.h"
 #include "shm/gate_table.h"
 #include <string.h>

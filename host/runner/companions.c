@@ -1,6 +1,6 @@
 /* See host/runner/companions.h. A companion that meets anything unusual is left out: it reports that when it runs alone. */
 #include "host/runner/companions.h"
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "ops/write/mutate.h"

@@ -4,9 +4,10 @@
  * The runner belongs to one graph for its whole life. One that stays opens it before the first order and keeps it open;
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
+#include "host/runner/work.h"
 #include "adapters/registry.h"
 #include "host/catalog/bucket.h"
-#include "host/host.h"
+#include "host/catalog/catalog.h"
 #include "host/runner/companions.h"
 #include "host/runner/files.h"
 #include "platform/cache_directory.h"

@@ -8,7 +8,7 @@
  * A companion's only result is an acknowledged commit. Otherwise, and when the runner dies, it returns to the queue and runs
  * alone, so errors, retries and the outcome of a lost attempt have one path. Its operation id makes that safe.
  */
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include <string.h>
 

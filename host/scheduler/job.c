@@ -13,7 +13,10 @@
  * Followers of a change feed sleep most of the time and never end, so their lane has no places, only a limit at admission.
  */
 #include "coord/pool/memory.h"
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include <stdio.h>

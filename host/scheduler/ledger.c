@@ -10,7 +10,8 @@
  * Never synced: a loss of power ends the clients, too. Like all of cache/ it may be missing or damaged, and then less
  * is reported. A slot is written whole, by one call. Jobs that only read are not kept.
  */
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "store/format/document.h"
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,8 @@
  * than one for a graph, and none beside a user's own optimize or gc. One that fails ends the round, and the pause
  * before the next is doubled with each failure in a row. When the next one is due is kept (schedule.c): it is no later
  * for a start in between. */
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include <string.h>

@@ -7,7 +7,7 @@
  * when what it held is buried. A damaged region is left by all (they are killed), and made anew; nothing but time is
  * lost.
  */
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "shm/gate_table.h"
 #include <string.h>

@@ -6,7 +6,10 @@
  * written before the answer is read before the answer is believed. A runner that ends without an answer has died over
  * its job.
  */
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/runner/work.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"

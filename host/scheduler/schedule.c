@@ -5,7 +5,7 @@
  * that neither a pause nor a back-off begins anew with each start. It is a hint like all of cache/: one that is
  * missing, torn or not believable (a clock that was set) costs one pause, and nothing else. Never synced.
  */
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
 #include "store/format/document.h"
 
 #define SCHEDULE_FILE   "cache/maintenance"

@@ -3,7 +3,9 @@
  * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error.
  */
 #include "host/socket/access.h"
-#include "host/host.h"
+#include "host/catalog/catalog.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "ops/table.h"
 #include <string.h>
 

@@ -5,7 +5,8 @@
  * writes go on; reads that it waited for are cancelled.
  * Descriptors that came wait for the line that names them.
  */
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,8 @@
  * The control socket and the configuration of a supervisor: any bytes are refused or answered, one document a line;
  * jobs that come to be wait, since nothing is started here.
  */
-#include "host/host.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/socket.h"
 
 #include <stdlib.h>
 #include <string.h>

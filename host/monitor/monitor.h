@@ -1,0 +1,85 @@
+/*
+ * What the supervisor reports about itself: `status`, metrics, the health check and the status page.
+ */
+#ifndef HOST_MONITOR_MONITOR_H
+#define HOST_MONITOR_MONITOR_H
+
+#include "host/host.h"
+
+/* ---- status.c ---- */
+
+typedef struct host_runner_view {
+    uint32_t number;
+    const host_graph *graph;
+    const char *state, *command, *stage; /* "" for none */
+    unsigned attempt;
+    uint64_t jobs, memory;
+    int64_t pid, busy_ns;
+} host_runner_view;
+
+/* The members of the answer to `status`, of what this client may know. */
+/* `detail`: also their last minutes, processes and gates. */
+void host_status_put(st_json *json, const host_server *host, const host_client *client, bool detail);
+bool host_runner_look(const host_server *host, uint32_t number, int64_t now, host_runner_view *ret_view);
+const char *host_graph_state(const host_graph *graph, int64_t now);
+uint64_t host_graph_conflicts(const host_graph *graph);
+
+/* ---- kept.c ---- */
+
+/* The answer to `status` for this client: one that was made lately, unless the client was told since of what is newer.
+ * NULL: no memory. Until the next call. */
+const pf_buffer *host_status_kept(host_server *host, const host_client *client, bool detail);
+void host_status_forget(host_server *host); /* users may see something else from now on */
+
+/* ---- http.c ---- */
+
+sluice_status host_http_open(host_server *host, sluice_error *err); /* where the configuration wants it */
+void host_http_run(host_server *host);
+void host_http_tick(host_server *host, int64_t now);
+void host_http_wake(host_server *host, const host_graph *graph); /* who waits for its lineage; NULL: for any */
+void host_http_close(host_server *host);
+
+/* ---- metrics.c ---- */
+
+extern const double host_seconds_bounds[HOST_SECONDS_BUCKETS];
+void host_count_seconds(host_histogram *histogram, int64_t nanoseconds);
+void host_metrics_put(pf_buffer *page, const host_server *host);
+
+/* ---- samples.c ---- */
+
+void host_samples_tick(host_server *host, int64_t now);
+void host_samples_take(host_server *host, host_graph *graph); /* what it did since its last sample */
+/* The sum of the graphs (`only` NULL: all) over `count` steps from `number` of HOST_SAMPLES on, 0 the oldest. */
+void host_sample_get(const host_server *host, const host_graph *only, uint32_t number, uint32_t count,
+                     host_sample *ret_sample);
+/* How long that share of its jobs took at most, about; 0 without any. */
+double host_sample_seconds(const host_sample *sample, double share);
+
+/* ---- lineage.c ---- */
+
+/* Asks for the newest commits of the branch, unless what is known is new enough. */
+void host_lineage_ask(host_server *host, host_graph *graph, const char *branch);
+bool host_lineage_is_known(const host_graph *graph, const char *branch); /* lately */
+void host_lineage_ended(host_server *host, host_graph *graph, const host_job *job);
+void host_lineage_free(host_graph *graph);
+
+/* ---- draw.c, page.c ---- */
+
+typedef struct host_plot {
+    const char *title, *unit;
+    uint32_t lines; /* 1 or 2 */
+    const char *names[2];
+    double values[2][HOST_SAMPLES];
+    double now[2]; /* what is said as the value */
+} host_plot;
+
+void host_draw_plot(pf_buffer *page, const host_plot *plot);
+/* The commits that `log` told, as a drawing and a table; `names`: with messages and authors. */
+void host_draw_lineage(pf_buffer *page, const pf_buffer *text, bool names);
+void host_put_escaped(pf_buffer *page, const char *text, size_t length); /* for HTML: a text that may be anything */
+void host_put_id(pf_buffer *page, const pf_id *id);
+void host_page_put(pf_buffer *page, const host_server *host);
+void host_page_put_graph(pf_buffer *page, const host_server *host, const host_graph *graph, const char *branch);
+extern const char host_page_style[], host_page_script[], host_page_icon[];
+
+#endif

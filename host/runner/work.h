@@ -1,0 +1,41 @@
+/*
+ * The inside of a runner: the orders that it receives, and its main loop.
+ */
+#ifndef HOST_RUNNER_WORK_H
+#define HOST_RUNNER_WORK_H
+
+#include "host/host.h"
+
+/* What goes to a runner ahead of a request's parameters. */
+typedef struct host_order {
+    uint64_t length;     /* of the parameters */
+    uint64_t companions; /* bytes of their orders, which follow those */
+    uint64_t memory, quota;
+    pf_id operation;
+    const op_def *command; /* a runner is a fork, so the address holds */
+    uint32_t descriptors;
+    uint32_t attempt, workers;
+    uint32_t foreign;
+    uint32_t stopped_seconds;
+    uint32_t looks; /* for what became of the job, instead of running it */
+    char actor[HOST_ACTOR_BYTES];
+} host_order;
+_Static_assert(sizeof(host_order) == 144, "no padding is sent");
+
+typedef struct host_place {
+    co_host_words_fn *run_words;
+    const char *graph_path;
+    int channel;
+    bool stays;
+    shm_region *region; /* of a runner that stays */
+    shm_token token;
+    const pf_id *given_up; /* the epochs of damaged regions before this one */
+    uint32_t given_up_count;
+    host_account *account;
+    const host_graph *graph; /* as of the fork */
+    const char *directory;   /* of the catalog */
+} host_place;
+/* The whole life of a runner; returns its exit status. */
+int host_work(const host_place *place);
+
+#endif

@@ -1,0 +1,495 @@
+/*
+ * The methods of the control socket, and who may call them.
+ *
+ * Which graphs a user may use is asked in one place (may_use), whether it may change them in another (may_write); a
+ * graph or a job of a graph that a user may not use is not there for it, in every method. A job is cancelled by its own
+ * user. Nothing of a request but its bytes is believed: who sent it comes from the kernel.
+ * A request with a token has that token's rights instead of its user's (access.c).
+ */
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/runner/copy.h"
+#include "host/scheduler/scheduler.h"
+#include "host/socket/access.h"
+#include "host/socket/rpc.h"
+#include "ops/table.h"
+#include "platform/check.h"
+#include <stdlib.h>
+#include <string.h>
+
+static bool is_owner(const host_client *client)
+{
+    if (client->grant.token)
+        return client->grant.token->role == HOST_OPERATOR;
+    return client->peer.user == 0 || client->peer.user == pf_user();
+}
+
+static bool is_among(const host_users *users, uint32_t user)
+{
+    for (uint32_t i = 0; i < users->count; i++) {
+        if (users->uids[i] == user)
+            return true;
+    }
+    return false;
+}
+
+static bool may_write(const host_client *client, const host_graph *graph)
+{
+    return is_owner(client) || is_among(&graph->config.users, client->peer.user);
+}
+
+bool host_may_use(const host_client *client, const host_graph *graph)
+{
+    if (client->grant.token)
+        return client->grant.graph == graph;
+    return may_write(client, graph) || is_among(&graph->config.readers, client->peer.user);
+}
+
+/* The graph by its name, or by the identity of its folder; NULL: there is none for this user. */
+static host_graph *find_graph(const rpc_request *request)
+{
+    const st_node *name = host_rpc_member(request, "graph", ST_NODE_STRING);
+    uint64_t device = host_rpc_number_of(request, "device");
+    uint64_t inode = host_rpc_number_of(request, "inode");
+    host_graph *graph = inode == 0 && name ? host_graph_named(request->host, name->text) : NULL;
+    for (host_graph *other = request->host->graphs; inode != 0 && other && !graph; other = other->next) {
+        if (other->inode == inode && other->device == device && !other->leaving && host_may_use(request->client, other))
+            graph = other;
+    }
+    return graph && host_may_use(request->client, graph) ? graph : NULL;
+}
+
+static sluice_status not_hosted(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_NOT_FOUND, "this graph is not hosted here for this user");
+}
+
+static sluice_status read_only(sluice_error *err)
+{
+    pf_fail(err, SLUICE_PERMISSION, "this user has read-only access to the graph");
+    pf_hint(err, "ask the host's operator to list this user in the graph's \"uids\"");
+    return SLUICE_PERMISSION;
+}
+
+static host_job *find_job(const rpc_request *request, sluice_error *err)
+{
+    const st_node *text = host_rpc_member(request, "job", ST_NODE_STRING);
+    pf_id id;
+    host_job *job = text && pf_id_parse(text->text, &id) ? host_job_find(request->host, &id) : NULL;
+    const host_client *client = request->client;
+    bool visible =
+        job && (job->graph ? host_may_use(client, job->graph)
+                           : !client->grant.token && (job->user == client->peer.user || client->peer.user == 0));
+    if (visible)
+        return job;
+    (void)pf_fail(err, SLUICE_NOT_FOUND, "no such job is known here");
+    pf_hint(err, "`sluice jobs` lists them");
+    return NULL;
+}
+
+/* ---- methods ---- */
+
+/* What makes two requests of one operation the same one. */
+static sluice_status digest_of(const st_node *params, pf_sha256 *ret_digest, sluice_error *err)
+{
+    static const char *const parts[] = {"command", "words", "text", "operation", "request", "detail"};
+    pf_buffer text = {0};
+    st_json json;
+    st_json_begin(&json, &text);
+    st_json_object(&json);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        const st_node *part = op_member(params, parts[i]);
+        if (part) {
+            st_json_name(&json, parts[i]);
+            op_put_node(&json, part);
+        }
+    }
+    st_json_object_end(&json);
+    sluice_status status = st_json_end(&json, false, err);
+    if (status == SLUICE_OK)
+        *ret_digest = pf_sha256_of(text.data, text.length);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static bool words_are_good(const st_node *words)
+{
+    if (words->kind != ST_NODE_ARRAY || words->count > HOST_WORDS_MAX)
+        return false;
+    for (const st_node *word = words->first; word; word = word->next) {
+        if (word->kind != ST_NODE_STRING || strlen(word->text) != word->length)
+            return false;
+    }
+    return true;
+}
+
+/* Unless the first word is a verb, a command with verbs counts as one of its writes. */
+static const op_def *find_command(const char *command, const st_node *first)
+{
+    const op_def *found = NULL;
+    for (const op_def *const *op = op_all; *op; op++) {
+        if (strcmp((*op)->name, command) != 0)
+            continue;
+        if (!(*op)->verb || (first && strcmp((*op)->verb, first->text) == 0))
+            return *op;
+        found = (*op)->traits & OP_WRITES ? *op : found;
+    }
+    return found;
+}
+
+const op_def *host_find_operation(const char *command, const st_node *params)
+{
+    const st_node *words = op_member(params, "words");
+    const char *name = words ? command : op_member_text(params, "operation");
+    if (!name || (words && !words_are_good(words)))
+        return NULL;
+    if (!words && strcmp(name, host_copy_def.name) == 0)
+        return &host_copy_def;
+    const op_def *op = words ? find_command(name, words->first) : op_find(name);
+    return op && !(op->traits & OP_LOCAL) ? op : NULL;
+}
+
+static host_job *find_twin(const rpc_request *request, const host_graph *graph, const pf_id *operation,
+                           const pf_sha256 *digest)
+{
+    for (host_job *job = request->host->newest; job; job = job->previous) {
+        if (host_rpc_result_is_lost(job) || (job->reads && job->cancelled))
+            continue;
+        bool good = job->state != HOST_ENDED || (job->failed.code == SLUICE_OK && job->exit == 0 && !job->inputs);
+        if (job->graph == graph && job->operation_given && pf_id_equal(&job->operation, operation) &&
+            memcmp(&job->request, digest, sizeof *digest) == 0 && good)
+            return job;
+    }
+    return NULL;
+}
+
+/* What a submit asks for, its descriptors in hand: they are the line's, whatever becomes of it. */
+typedef struct rpc_order {
+    const op_def *command;
+    bool has_operation;
+    pf_id operation;
+    int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
+    uint32_t descriptor_count;
+} rpc_order;
+
+static bool read_order(const rpc_request *request, rpc_order *order)
+{
+    host_client *client = request->client;
+    const st_node *inputs = host_rpc_member(request, "inputs", ST_NODE_ARRAY);
+    const st_node *named = host_rpc_member(request, "operation_id", ST_NODE_STRING);
+    const char *given = op_member_text(op_member(request->params, "request"), "op_id");
+    given = !given && named ? named->text : given;
+    uint32_t wanted = (inputs ? inputs->count : 0) + host_rpc_is_true(request, "folder", false) +
+                      host_rpc_is_true(request, "output", false) + host_rpc_is_true(request, "confirm", false);
+    bool enough = wanted <= client->descriptor_count;
+    order->descriptor_count = enough ? wanted : client->descriptor_count;
+    memcpy(order->descriptors, client->descriptors, order->descriptor_count * sizeof(int));
+    client->descriptor_count -= order->descriptor_count;
+    memmove(client->descriptors, client->descriptors + order->descriptor_count, client->descriptor_count * sizeof(int));
+    order->command = host_find_operation(op_member_text(request->params, "command"), request->params);
+    order->has_operation = given != NULL;
+    return enough && order->command && (!inputs || words_are_good(inputs)) &&
+           (!given || pf_id_parse(given, &order->operation));
+}
+
+static void set_submitter(host_job *job, const host_client *client)
+{
+    const host_token *token = client->grant.token;
+    job->user = token ? HOST_TOKEN_USER : client->peer.user;
+    if (token) {
+        memcpy(job->actor, token->name, sizeof job->actor);
+        job->token = token->digest;
+    } else if (job->user != pf_user()) {
+        (void)snprintf(job->actor, sizeof job->actor, "uid:%u", job->user);
+    }
+}
+
+static host_lane lane_of(const op_def *op, const st_node *params)
+{
+    if (op != &op_changes_def)
+        return op->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
+    bool follows = op_member_bool(op_member(params, "request"), "follow");
+    for (const st_node *word = op_member_first(params, "words"); word; word = word->next)
+        follows |= strcmp(word->text, "--follow") == 0 || strcmp(word->text, "-f") == 0;
+    return follows ? HOST_FOLLOW : HOST_POOL;
+}
+
+/* Takes the order's descriptors over. */
+static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc_order *order, host_job **ret_job,
+                              sluice_error *err)
+{
+    host_job *job = calloc(1, sizeof *job);
+    if (!job)
+        return pf_fail_memory(err);
+    job->line = malloc(request->length + 1);
+    if (!job->line) {
+        free(job);
+        return pf_fail_memory(err);
+    }
+    memcpy(job->line, request->line, request->length);
+    job->line[request->length] = '\0';
+    job->length = request->length;
+    job->id = pf_id_new();
+    job->operation = order->has_operation ? order->operation : pf_id_new();
+    job->operation_given = order->has_operation;
+    job->command = order->command;
+    job->lane = lane_of(order->command, request->params);
+    job->reads = !(order->command->traits & OP_WRITES);
+    job->graph = graph;
+    set_submitter(job, request->client);
+    job->inputs = order->descriptor_count > 0;
+    host_ledger_describe(job, request->params);
+    job->attached = request->id.length > 0 && host_rpc_is_true(request, "wait", true);
+    job->once = host_rpc_is_true(request, "once", false) || host_rpc_is_true(request, "output", false);
+    job->group = host_group_key(job, request->params);
+    uint64_t workers = host_rpc_number_of(request, "workers");
+    workers = workers ? workers : op_member_number(op_member(request->params, "request"), "workers");
+    job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
+    uint64_t within = host_rpc_number_of(request, "start_within_ms");
+    job->start_by_ns = within > 0 && within < 86400000 ? pf_monotonic_ns() + (int64_t)within * 1000000 : INT64_MAX;
+    job->end_by_ns = INT64_MAX;
+    memcpy(job->descriptors, order->descriptors, order->descriptor_count * sizeof(int));
+    job->descriptor_count = order->descriptor_count;
+    order->descriptor_count = 0;
+    *ret_job = job;
+    return SLUICE_OK;
+}
+
+static sluice_status find_or_admit(const rpc_request *request, rpc_order *order, host_job **ret_job, sluice_error *err)
+{
+    pf_sha256 digest = {0};
+    host_graph *graph = find_graph(request);
+    if (!graph)
+        return not_hosted(err);
+    const host_token *token = request->client->grant.token;
+    if (token)
+        PF_TRY(host_check_role(token->role, host_role_of(order->command), err));
+    else if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
+        return read_only(err);
+    /* A twin is found by its request alone. A token's retry runs, so that the log compares the uploaded data too. */
+    bool may_join = order->has_operation && !token && !host_rpc_is_true(request, "output", false);
+    if (may_join)
+        PF_TRY(digest_of(request->params, &digest, err));
+    *ret_job = may_join ? find_twin(request, graph, &order->operation, &digest) : NULL;
+    if (*ret_job)
+        return SLUICE_OK;
+    PF_TRY(make_job(request, graph, order, ret_job, err));
+    (*ret_job)->request = digest;
+    return host_job_admit(request->host, *ret_job, err);
+}
+
+static void submit(const rpc_request *request)
+{
+    rpc_order order = {0};
+    sluice_error error = {0};
+    host_job *job = NULL;
+    sluice_status status = SLUICE_OK;
+    if (!read_order(request, &order)) {
+        host_rpc_answer_parameters(
+            request, "submit takes a hosted operation (or a command and its words), and a descriptor for each input");
+    } else {
+        status = find_or_admit(request, &order, &job, &error);
+        if (status == SLUICE_OK && host_rpc_is_true(request, "wait", true))
+            status = host_rpc_wait_for(request, job, host_rpc_is_true(request, "stream", false), &error);
+        else if (status == SLUICE_OK && request->id.length > 0)
+            host_rpc_answer_job(request->host, request->client, &request->id, job, NULL);
+    }
+    if (status != SLUICE_OK)
+        host_rpc_answer_error(request, &error);
+    for (uint32_t i = 0; i < order.descriptor_count; i++)
+        pf_descriptor_close(&order.descriptors[i]);
+}
+
+static void watch(const rpc_request *request)
+{
+    sluice_error error = {0};
+    host_job *job = find_job(request, &error);
+    if (!job || host_rpc_wait_for(request, job, true, &error) != SLUICE_OK)
+        host_rpc_answer_error(request, &error);
+}
+
+static bool may_cancel(const host_client *client, const host_job *job)
+{
+    const host_token *token = client->grant.token;
+    if (token)
+        return token->role == HOST_ADMIN || pf_sha256_equal(&job->token, &token->digest);
+    return is_owner(client) || job->user == client->peer.user;
+}
+
+/* Without a job: whatever this connection waits for. */
+static void cancel_waited(const rpc_request *request)
+{
+    for (host_job *job = request->host->oldest; job; job = job->next) {
+        const host_waiter *waiter = job->waiters;
+        while (waiter && waiter->client != request->client)
+            waiter = waiter->next;
+        if (waiter && may_cancel(request->client, job))
+            (void)host_job_cancel(request->host, job, NULL); /* what cannot be cancelled is waited for */
+    }
+}
+
+static void cancel(const rpc_request *request)
+{
+    sluice_error error = {0};
+    st_json json;
+    if (!host_rpc_member(request, "job", ST_NODE_STRING)) {
+        cancel_waited(request);
+        return;
+    }
+    host_job *job = find_job(request, &error);
+    bool own = job && may_cancel(request->client, job);
+    if (job && !own)
+        (void)pf_fail(&error, SLUICE_PERMISSION, "the job belongs to another user");
+    if (!own || host_job_cancel(request->host, job, &error) != SLUICE_OK) {
+        host_rpc_answer_error(request, &error);
+        return;
+    }
+    if (request->id.length == 0)
+        return;
+    host_rpc_begin(&json, request->client, &request->id);
+    st_json_name(&json, "result");
+    st_json_object(&json);
+    host_rpc_put_job(&json, job);
+    st_json_object_end(&json);
+    host_rpc_end(request->host, request->client, &json);
+}
+
+/* With a graph: of that one only. */
+static void list(const rpc_request *request)
+{
+    st_json json;
+    bool one = host_rpc_member(request, "graph", ST_NODE_STRING) || host_rpc_number_of(request, "inode") != 0;
+    const host_graph *only = one ? find_graph(request) : NULL;
+    sluice_error error = {0};
+    if (request->id.length == 0)
+        return;
+    if (one && !only) {
+        (void)not_hosted(&error);
+        host_rpc_answer_error(request, &error);
+        return;
+    }
+    host_rpc_begin(&json, request->client, &request->id);
+    st_json_name(&json, "result");
+    st_json_object(&json);
+    st_json_name(&json, "jobs");
+    st_json_array(&json);
+    for (const host_job *job = request->host->oldest; job; job = job->next) {
+        if (!job->graph || (only && job->graph != only) || !host_may_use(request->client, job->graph))
+            continue;
+        st_json_object(&json);
+        host_rpc_put_job(&json, job);
+        st_json_object_end(&json);
+    }
+    st_json_array_end(&json);
+    st_json_object_end(&json);
+    host_rpc_end(request->host, request->client, &json);
+}
+
+static void status_of(const rpc_request *request)
+{
+    host_client *client = request->client;
+    const pf_buffer *kept;
+    st_json json;
+    uint64_t told = client->told; /* a look is no news */
+    if (request->id.length == 0)
+        return;
+    kept = host_status_kept(request->host, client, host_rpc_is_true(request, "detail", false));
+    if (!kept) {
+        client->broken = true;
+        return;
+    }
+    host_rpc_begin(&json, client, &request->id);
+    st_json_name(&json, "result");
+    st_json_raw(&json, (const char *)kept->data, kept->length);
+    host_rpc_end(request->host, client, &json);
+    client->told = told;
+}
+
+/* Lets the gateway refuse a request before it reads the body. */
+static void authorize(const rpc_request *request)
+{
+    const host_token *token = request->client->grant.token;
+    st_json json;
+    if (!token || request->id.length == 0) {
+        host_rpc_answer_parameters(request, "authorize takes a graph and a token");
+        return;
+    }
+    host_rpc_begin(&json, request->client, &request->id);
+    op_put_object(&json, "result");
+    op_put_number(&json, "role", token->role);
+    st_json_object_end(&json);
+    host_rpc_end(request->host, request->client, &json);
+}
+
+typedef sluice_status catalog_fn(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
+
+static void change_catalog(const rpc_request *request, catalog_fn *change)
+{
+    sluice_error error = {0};
+    host_job *job = NULL;
+    const char *given = op_member_text(request->params, "operation_id");
+    pf_id operation;
+    if (!is_owner(request->client)) {
+        (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator creates and removes graphs");
+    } else if (change(request->host, request->params, &job, &error) == SLUICE_OK) {
+        if (given && pf_id_parse(given, &operation))
+            job->operation = operation;
+        if (host_rpc_wait_for(request, job, false, &error) == SLUICE_OK)
+            return;
+    }
+    host_rpc_answer_error(request, &error);
+}
+
+static void create_graph(const rpc_request *request)
+{
+    change_catalog(request, host_catalog_create);
+}
+
+static void remove_graph(const rpc_request *request)
+{
+    change_catalog(request, host_catalog_remove);
+}
+
+static void call_method(rpc_request *request, const char *method)
+{
+    static const struct {
+        const char *name;
+        void (*run)(const rpc_request *request);
+    } methods[] = {{"submit", submit},
+                   {"list", list},
+                   {"watch", watch},
+                   {"cancel", cancel},
+                   {"status", status_of},
+                   {"authorize", authorize},
+                   {"create_graph", create_graph},
+                   {"remove_graph", remove_graph}};
+    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+        if (strcmp(methods[i].name, method) == 0) {
+            methods[i].run(request);
+            return;
+        }
+    }
+    if (request->id.length > 0)
+        host_rpc_answer_protocol(request->host, request->client, &request->id, CODE_METHOD,
+                                 "the methods are submit, list, watch, cancel, status, create_graph and remove_graph");
+}
+
+/* Only the gateway, which runs as the host's user, may name a token by its digest. */
+static void call_with_token(rpc_request *request, const char *method)
+{
+    host_client *client = request->client;
+    sluice_error error = {0};
+    sluice_status status = is_owner(client)
+                               ? host_access_grant(request->host, method, request->params, &client->grant, &error)
+                               : pf_fail(&error, SLUICE_PERMISSION, "tokens are for the HTTP API");
+    if (status == SLUICE_OK)
+        call_method(request, method);
+    else
+        host_rpc_answer_error(request, &error);
+    client->grant = (host_grant){0};
+}
+
+void host_rpc_call(rpc_request *request, const char *method)
+{
+    (op_member(request->params, "token") ? call_with_token : call_method)(request, method);
+}

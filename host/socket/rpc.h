@@ -1,0 +1,53 @@
+/*
+ * One request on the control socket, as the files that parse, run and answer it share it.
+ */
+#ifndef HOST_SOCKET_RPC_H
+#define HOST_SOCKET_RPC_H
+
+#include "host/socket/socket.h"
+
+#define CODE_SYNTAX     (-32700)
+#define CODE_REQUEST    (-32600)
+#define CODE_METHOD     (-32601)
+#define CODE_PARAMETERS (-32602)
+#define CODE_FAILED     (-32000) /* data.code says what it is */
+
+typedef struct rpc_request {
+    host_server *host;
+    host_client *client;
+    const st_node *params; /* an object, or NULL */
+    pf_buffer id;          /* as JSON; empty: a notification, which is not answered */
+    const char *line;
+    size_t length;
+} rpc_request;
+
+/* ---- rpc.c ---- */
+
+/* A reply is an object between these two calls. A client whose reply cannot be buffered is disconnected. */
+void host_rpc_begin(st_json *json, host_client *client, const pf_buffer *id);
+void host_rpc_end(host_server *host, host_client *client, st_json *json);
+void host_rpc_put_error(st_json *json, const sluice_error *error);
+/* Complete replies. Those that take a request send nothing for a notification. */
+void host_rpc_answer_error(const rpc_request *request, const sluice_error *error);
+void host_rpc_answer_protocol(host_server *host, host_client *client, const pf_buffer *id, int code,
+                              const char *message);
+void host_rpc_answer_parameters(const rpc_request *request, const char *message);
+/* The request's parameters. */
+const st_node *host_rpc_member(const rpc_request *request, const char *name, st_node_kind kind);
+bool host_rpc_is_true(const rpc_request *request, const char *name, bool otherwise);
+uint64_t host_rpc_number_of(const rpc_request *request, const char *name);
+
+/* ---- replies.c ---- */
+
+void host_rpc_put_job(st_json *json, const host_job *job);
+bool host_rpc_result_is_lost(const host_job *job);
+void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer *id, const host_job *job,
+                         const host_waiter *waiter);
+/* Replies when the job has ended, which may be now. */
+sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool streams, sluice_error *err);
+
+/* ---- methods.c ---- */
+
+void host_rpc_call(rpc_request *request, const char *method);
+
+#endif
