@@ -1,5 +1,5 @@
 /*
- * JSON-RPC 2.0 over the control socket, one document a line (docs/hosting.md "Control socket").
+ * JSON-RPC 2.0 over the control socket, one document a line (docs/control-socket.md).
  */
 #include "host/socket/rpc.h"
 #include "store/schema/scalar.h"
