@@ -152,7 +152,7 @@ sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_d
         bool lost = false;
         if (c.list->fragments[i].fragment.attached) /* without runs until a fold moves its rows */
             continue;
-        PF_GOTO(status, done, wk_runs_are_lost(job->spool.volume, type, &c.list->fragments[i], &lost, err));
+        PF_GOTO(status, done, wk_runs_are_lost(reader, i, &lost, err));
         if (lost)
             PF_GOTO(status, done, maintain_work_add(&job->work, type->table, MAINTAIN_RUNS, &i, 1, err));
     }
@@ -165,16 +165,16 @@ done:
 
 /* ---- the tasks ---- */
 
-static sluice_status rebuild_runs(maintain_job *job, uint32_t number, const st_type_def *type, const st_edit_add *add,
-                                  sluice_error *err)
+static sluice_status rebuild_runs(maintain_job *job, uint32_t number, st_table_reader *reader, sluice_error *err)
 {
+    const maintain_item *item = &job->work.items[number];
     char prefix[48];
     uint64_t first = 0;
     st_edit_add made = {0};
     maintain_names(job, number, prefix, &first);
-    PF_TRY(wk_runs_rebuild(job->spool.volume, type, add, prefix, first, NAMES, &made, err));
+    PF_TRY(wk_runs_rebuild(reader, job->work.fragments[item->first], prefix, first, NAMES, &made, err));
     made.dead = (st_dead_ref){0}; /* the list keeps its own */
-    st_edit edit = {.table = type->table, .adds = &made, .add_count = 1};
+    st_edit edit = {.table = item->table, .adds = &made, .add_count = 1};
     sluice_status status = maintain_put_edit(job, number, &edit, err);
     st_add_free(&made);
     return status;
@@ -212,7 +212,6 @@ static sluice_status build_adjacency(maintain_job *job, uint32_t number, const s
 sluice_status index_task(maintain_job *job, uint32_t number, sluice_error *err)
 {
     const maintain_item *item = &job->work.items[number];
-    const st_type_def *type = st_schema_find_table(st_snapshot_view(job->base)->schema, item->table);
     st_table_reader *reader = NULL;
     PF_TRY(st_table_reader_get(job->base, item->table, &reader, err));
     const st_table_list *list = st_table_reader_list(reader);
@@ -220,7 +219,7 @@ sluice_status index_task(maintain_job *job, uint32_t number, sluice_error *err)
         if (job->work.fragments[item->first + i] >= list->count)
             return pf_fail(err, SLUICE_INTERNAL, "a work list names a fragment that its base does not have");
     if (item->task == MAINTAIN_RUNS)
-        return rebuild_runs(job, number, type, &list->fragments[job->work.fragments[item->first]], err);
+        return rebuild_runs(job, number, reader, err);
     return build_adjacency(job, number, list, err);
 }
 

@@ -20,6 +20,7 @@ typedef struct verifying {
     uint64_t problems;
     char salvage[256]; /* a type whose rows are damaged; "": none */
     bool derived;      /* is anything that `index` makes anew? */
+    bool incomplete;   /* a run that `index` replaces without its removal */
     op_work count;
 } verifying;
 
@@ -40,6 +41,9 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
                 "`sluice salvage GRAPH %s --into salvaged` copies the intact rows of a damaged table into a new graph; "
                 "or restore a backup",
                 pf_word(word, state->salvage));
+    else if (state->incomplete && !state->derived)
+        pf_hint(err, "`sluice index GRAPH --branch BRANCH` replaces the run on each branch that lists it; reads and "
+                     "writes bypass it meanwhile");
     else if (state->derived)
         pf_hint(err, "remove the damaged file: `sluice index GRAPH` rebuilds it; older generations lack it until "
                      "`sluice gc GRAPH --keep 1` expires them");
@@ -52,7 +56,9 @@ static sluice_status note_problem(void *context, const char *object, const char 
 {
     verifying *state = context;
     state->problems++;
-    if (type)
+    if (strcmp(problem, ST_RUN_INCOMPLETE) == 0)
+        state->incomplete = true;
+    else if (type)
         note_damaged(state, object, type);
     st_json *json = op_item_begin(state->call);
     op_put_text(json, "object", object);

@@ -63,6 +63,16 @@ struct st_table_reader {
 
 /* NULL if the fragment has no such run. */
 const st_run_ref *st_named_run(const st_edit_add *add, st_run_use use, uint32_t unique);
+/* Release 0.2.0's `index` wrote an empty run for a unique tuple with a property that the fragment lacks, even if the
+ * property's initial value is not null. Could this run of fragment i be one? It is if any row has a tuple without a null. */
+sluice_status st_run_may_omit_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run, bool *ret_may,
+                                   sluice_error *err);
+/* The entries that a run of fragment i must have, by position. Only `use` and `unique` of the run are read. The caller
+ * frees them, also on failure. */
+sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
+                                  st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err);
+/* A column of the layout as fragments that lack it show it, in as many rows as the largest fragment has. */
+sluice_status st_reader_absent(st_table_reader *reader, uint32_t column, st_column *ret_column, sluice_error *err);
 /* The columns of a run in one batch (st_table_reader_column). */
 sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const uint32_t *columns,
                          uint32_t count, st_column *ret_columns, const st_column **ret_key, sluice_error *err);

@@ -138,27 +138,12 @@ sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_ta
                            sluice_error *err)
 {
     st_fragment *opened = NULL;
-    uint32_t batch = 0, ends = type->edge ? 2 : 0;
-    uint64_t row = 0;
+    uint32_t ends = type->edge ? 2 : 0;
     (void)snapshot;
     PF_ASSERT(fragment < reader->list.count && type->table == reader->table);
     PF_TRY(st_table_reader_fragment(reader, fragment, &opened, err));
-    st_fragment_locate(opened, position, &batch, &row);
-    for (uint32_t column = 0; column < type->property_count + ends; column++) {
-        int at = st_layout_find(type, opened, column);
-        st_column values;
-        if (at < 0 && column < ends)
-            return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
-                           (unsigned long long)type->table);
-        if (at < 0) {
-            PF_TRY(st_value_append(&type->properties[column - ends].initial, builders[column], err));
-            continue;
-        }
-        PF_TRY(st_fragment_column(opened, batch, (uint32_t)at, &values, err));
-        if (!st_type_reads_as(values.type, builders[column]->type))
-            return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
-                           (unsigned long long)type->table);
-        PF_TRY(st_append_from(builders[column], &values, row, err));
-    }
+    for (uint32_t column = 0; column < type->property_count + ends; column++)
+        PF_TRY(st_layout_append(type, column, opened, st_layout_find(type, opened, column), position, builders[column],
+                                err));
     return st_reader_row_id(reader, fragment, position, ret_row_id, err);
 }

@@ -111,6 +111,8 @@ sluice_status st_scan_open(st_snapshot *snapshot, const st_type_def *type, const
                            st_scan **ret_scan, sluice_error *err)
 {
     st_scan *scan = NULL;
+    if (snapshot->recast) /* its readers may show uncommitted changes (st_reader_hide) */
+        return st_scan_open_kept(snapshot, type, columns, count, true, ret_scan, err);
     PF_TRY(scan_new(snapshot, type, columns, count, &scan, err));
     sluice_status status = st_table_materialise(snapshot->graph, snapshot->view, type->table, &scan->own, err);
     if (status != SLUICE_OK) {
@@ -278,29 +280,13 @@ static sluice_status own_builder(scan_column *column, const st_column_spec *spec
     return SLUICE_OK;
 }
 
-/* What a fragment lacks: what the property was when it was added, or null. */
-static sluice_status fill_lacking(st_scan *scan, uint32_t i, uint64_t rows, sluice_error *err)
-{
-    scan_column *column = &scan->columns[i];
-    uint32_t ends = scan->type->edge ? 2 : 0;
-    if (column->layout < ends)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
-                       (unsigned long long)scan->type->table);
-    const st_value *value = &scan->type->properties[column->layout - ends].initial;
-    PF_TRY(own_builder(column, &scan->specs[i], err));
-    if (!value->present || value->is_null)
-        return st_append_nulls(column->builder, rows, err);
-    for (uint64_t row = 0; row < rows; row++)
-        PF_TRY(st_value_append(value, column->builder, err));
-    return SLUICE_OK;
-}
-
 static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, const living *rows, sluice_error *err)
 {
     scan_column *column = &scan->columns[i];
     scan->borrowed[i] = false;
     if (column->at < 0) {
-        PF_TRY(fill_lacking(scan, i, rows->live, err));
+        PF_TRY(own_builder(column, &scan->specs[i], err));
+        PF_TRY(st_layout_append_absent(scan->type, column->layout, rows->live, column->builder, err));
         st_builder_view(column->builder, &scan->views[i]);
         return SLUICE_OK;
     }

@@ -3,7 +3,8 @@
  *
  * A run answers "which positions may have this key"; a hit is confirmed on the key itself, unless equal hashes prove
  * equal keys. Runs are derived: one that is missing is made again in memory from its fragment; one that is damaged is
- * an error, since nothing is answered from it. Damaged adjacency is bypassed, also where it serves as a run.
+ * an error, since nothing is answered from it. Damaged adjacency is bypassed, also where it serves as a run, and so is a
+ * run that may be incomplete (st_run_may_omit_rows).
  */
 #include "platform/check.h"
 #include "platform/mappings.h"
@@ -17,45 +18,40 @@
 
 /* ---- columns ---- */
 
-/* The column of a property in fragments that were written before it was added: its initial value, in as many rows as
- * the largest of them has. */
-static sluice_status initial_column(st_table_reader *reader, uint32_t property, st_column *ret_column,
-                                    sluice_error *err)
+sluice_status st_reader_absent(st_table_reader *reader, uint32_t column, st_column *ret_column, sluice_error *err)
 {
     const st_type_def *type = reader->type;
-    const st_property *added = &type->properties[property];
-    uint64_t rows = 0;
-    if (!reader->initials)
-        reader->initials = calloc((size_t)type->property_count + 1, sizeof(st_column_builder *));
-    if (!reader->initials)
+    uint32_t ends = type->edge ? 2 : 0;
+    if (column < ends)
+        return st_layout_append_absent(type, column, 0, NULL, err);
+    if (!reader->initials && !(reader->initials = calloc(type->property_count, sizeof(st_column_builder *))))
         return pf_fail_memory(err);
-    if (!reader->initials[property]) {
+    st_column_builder **builder = &reader->initials[column - ends];
+    if (!*builder) {
+        const st_property *added = &type->properties[column - ends];
         st_column_spec spec = {.name = added->name, .type = added->type, .nullable = true};
-        PF_TRY(st_column_builder_new(&spec, &reader->initials[property], err));
+        uint64_t rows = 0;
         for (uint32_t i = 0; i < reader->list.count; i++)
             if (reader->list.fragments[i].fragment.rows > rows)
                 rows = reader->list.fragments[i].fragment.rows;
-        bool is_null = !added->initial.present || added->initial.is_null;
-        if (is_null)
-            PF_TRY(st_append_nulls(reader->initials[property], rows, err));
-        for (uint64_t row = 0; !is_null && row < rows; row++)
-            PF_TRY(st_value_append(&added->initial, reader->initials[property], err));
+        PF_TRY(st_column_builder_new(&spec, builder, err));
+        sluice_status status = st_layout_append_absent(type, column, rows, *builder, err);
+        if (status != SLUICE_OK) {
+            st_column_builder_free(*builder);
+            *builder = NULL;
+            return status;
+        }
     }
-    st_builder_view(reader->initials[property], ret_column);
+    st_builder_view(*builder, ret_column);
     return SLUICE_OK;
 }
 
 sluice_status st_table_reader_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t column,
                                      st_column *ret_column, sluice_error *err)
 {
-    uint32_t ends = reader->type->edge ? 2 : 0;
     int at = st_layout_find(reader->type, fragment, column);
-    if (at >= 0)
-        return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
-    if (column < ends)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
-                       (unsigned long long)reader->table);
-    return initial_column(reader, column - ends, ret_column, err);
+    return at < 0 ? st_reader_absent(reader, column, ret_column, err)
+                  : st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
 }
 
 sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const uint32_t *columns,
@@ -260,6 +256,27 @@ static bool runs_are_off(void)
 #endif
 }
 
+sluice_status st_run_may_omit_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run, bool *ret_may,
+                                   sluice_error *err)
+{
+    const st_type_def *type = reader->type;
+    const st_unique *tuple = run->use == ST_RUN_UNIQUE ? st_type_find_unique(type, run->unique) : NULL;
+    st_fragment *fragment = NULL;
+    bool has_initial = false;
+    *ret_may = false;
+    for (uint32_t k = 0; tuple && run->info.entries == 0 && k < tuple->count; k++)
+        has_initial |= !st_initial_is_null(&type->properties[tuple->properties[k]]);
+    if (!has_initial)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
+    for (uint32_t k = 0; k < tuple->count; k++) {
+        const st_property *member = &type->properties[tuple->properties[k]];
+        if (st_fragment_find_property(fragment, member->id) < 0 && !(*ret_may = !st_initial_is_null(member)))
+            break; /* every tuple has a null */
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use use, uint32_t unique,
                               st_opened_run **ret_opened, sluice_error *err)
 {
@@ -270,14 +287,17 @@ static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use us
             return SLUICE_OK;
         }
     }
+    const st_run_ref *named = st_named_run(&reader->list.fragments[i], use, unique);
+    bool bypassed = !named || runs_are_off();
+    if (!bypassed)
+        PF_TRY(st_run_may_omit_rows(reader, i, named, &bypassed, err));
     st_opened_run *opened = calloc(1, sizeof(*opened));
     if (!opened)
         return pf_fail_memory(err);
     opened->use = use;
     opened->unique = unique;
-    const st_run_ref *named = st_named_run(&reader->list.fragments[i], use, unique);
     bool is_adjacency = named && st_run_is_adjacency(&named->info, NULL);
-    if (named && !runs_are_off() && (is_adjacency || !is_missing(volume, reader->table, named->info.name))) {
+    if (!bypassed && (is_adjacency || !is_missing(volume, reader->table, named->info.name))) {
         sluice_status status = st_run_open(volume, reader->table, &named->info, &opened->run, err);
         if (status != SLUICE_OK && (status != SLUICE_CORRUPT || !is_adjacency)) {
             free(opened);
@@ -300,51 +320,62 @@ sluice_status st_table_reader_run(st_table_reader *reader, uint32_t i, st_run_us
     return SLUICE_OK;
 }
 
-static sluice_status hash_batch(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const uint32_t *columns,
-                                uint32_t count, uint64_t first, st_opened_run *opened, sluice_error *err)
+static sluice_status hash_batch(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const st_run_ref *run,
+                                uint64_t first, st_run_entry *entries, uint64_t *count, sluice_error *err)
 {
+    uint32_t columns[ST_RUN_COLUMNS_MAX], width = st_run_columns(reader->type, run->use, run->unique, columns);
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *key[ST_RUN_COLUMNS_MAX];
     uint64_t rows = st_fragment_batch_rows(fragment, batch);
-    PF_TRY(st_run_key(reader, fragment, batch, columns, count, storage, key, err));
+    PF_TRY(st_run_key(reader, fragment, batch, columns, width, storage, key, err));
     uint64_t *hashes = malloc((rows + 1) * sizeof(*hashes));
     if (!hashes)
         return pf_fail_memory(err);
-    st_key_hash_rows(key, count, rows, hashes);
+    st_key_hash_rows(key, width, rows, hashes);
     for (uint64_t row = 0; row < rows; row++)
-        if (opened->use != ST_RUN_UNIQUE || !st_key_has_null(key, count, row))
-            opened->rebuilt[opened->rebuilt_count++] = (st_run_entry){.hash = hashes[row], .position = first + row};
+        if (run->use != ST_RUN_UNIQUE || !st_key_has_null(key, width, row))
+            entries[(*count)++] = (st_run_entry){.hash = hashes[row], .position = first + row};
     free(hashes);
+    return SLUICE_OK;
+}
+
+sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
+                                  st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
+{
+    st_fragment *fragment = NULL;
+    uint64_t first = 0;
+    *ret_entries = NULL;
+    *ret_count = 0;
+    PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
+    *ret_entries = malloc((reader->list.fragments[i].fragment.rows + 1) * sizeof **ret_entries);
+    if (!*ret_entries)
+        return pf_fail_memory(err);
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
+        PF_TRY(hash_batch(reader, fragment, batch, run, first, *ret_entries, ret_count, err));
+        first += st_fragment_batch_rows(fragment, batch);
+    }
     return SLUICE_OK;
 }
 
 /* What the run would hold. */
 static sluice_status rebuild(st_table_reader *reader, uint32_t i, st_opened_run *opened, sluice_error *err)
 {
-    uint32_t columns[ST_RUN_COLUMNS_MAX], count = st_run_columns(reader->type, opened->use, opened->unique, columns);
-    st_fragment *fragment = NULL;
-    uint64_t first = 0;
-    sluice_status status = SLUICE_OK;
+    const st_run_ref run = {.use = opened->use, .unique = opened->unique};
+    st_run_entry *entries = NULL;
+    uint64_t count = 0;
     if (opened->rebuilt)
         return SLUICE_OK;
-    PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
-    opened->rebuilt = malloc((reader->list.fragments[i].fragment.rows + 1) * sizeof(*opened->rebuilt));
-    if (!opened->rebuilt)
-        return pf_fail_memory(err);
-    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
-        status = hash_batch(reader, fragment, batch, columns, count, first, opened, err);
-        first += st_fragment_batch_rows(fragment, batch);
-    }
+    sluice_status status = st_reader_hash_rows(reader, i, &run, &entries, &count, err);
     if (status == SLUICE_OK)
-        status = st_run_sort(opened->rebuilt, opened->rebuilt_count, err);
-    if (status == SLUICE_OK) {
-        reader->entries += opened->rebuilt_count;
-        return SLUICE_OK;
+        status = st_run_sort(entries, count, err);
+    if (status != SLUICE_OK) {
+        free(entries);
+        return status;
     }
-    free(opened->rebuilt);
-    opened->rebuilt = NULL;
-    opened->rebuilt_count = 0;
-    return status;
+    opened->rebuilt = entries;
+    opened->rebuilt_count = count;
+    reader->entries += count;
+    return SLUICE_OK;
 }
 
 sluice_status st_table_reader_entries(st_table_reader *reader, uint32_t i, st_run_use use, uint32_t unique,

@@ -1,6 +1,6 @@
 /*
  * Verify: the rows of a branch's head (verify.h). Totals of the entries against the lists; in full mode that no key and
- * no unique tuple occurs twice and that every edge has its ends.
+ * no unique tuple occurs twice, that every edge has its ends, and that unique runs have their fragment's tuples.
  */
 #include "platform/check.h"
 #include "store/read/semi_join.h"
@@ -138,6 +138,70 @@ static sluice_status check_nodes(const rows_check *rows, const st_type_def *type
     return status;
 }
 
+/* ---- unique runs ---- */
+
+/* Compares sums of digests, so that the fragment's entries need no sorting. */
+static sluice_status match_entries(st_run *run, const st_run_entry *hashes, uint64_t count, bool *ret_same,
+                                   sluice_error *err)
+{
+    st_run_cursor cursor;
+    const st_run_entry *entries = NULL;
+    uint64_t sum = 0, some = 0;
+    PF_TRY(st_run_seek(run, 0, UINT64_MAX, &cursor, err));
+    do {
+        PF_TRY(st_run_next_many(&cursor, &entries, &some, err));
+        for (uint64_t i = 0; i < some; i++)
+            sum += pf_xxh64_of(&entries[i], sizeof *entries);
+    } while (some > 0);
+    for (uint64_t i = 0; i < count; i++)
+        sum -= pf_xxh64_of(&hashes[i], sizeof *hashes);
+    *ret_same = sum == 0;
+    return SLUICE_OK;
+}
+
+/* A run names its tuple by an id, so only a schema shows whether it is the right one. */
+static sluice_status check_run(const rows_check *check, st_table_reader *reader, uint32_t i, const st_run_ref *named,
+                               sluice_error *err)
+{
+    st_run *run = NULL;
+    st_run_entry *hashes = NULL;
+    uint64_t count = 0;
+    bool suspect = false, same = true;
+    sluice_status status;
+    PF_TRY(st_run_may_omit_rows(reader, i, named, &suspect, err));
+    if (check->verify->quick && !suspect)
+        return SLUICE_OK;
+    PF_TRY(st_run_open(st_graph_volume(reader->graph), reader->table, &named->info, &run, err));
+    PF_GOTO(status, done, st_reader_hash_rows(reader, i, named, &hashes, &count, err));
+    PF_GOTO(status, done, match_entries(run, hashes, count, &same, err));
+    if (!same)
+        status = pf_fail(err, SLUICE_CORRUPT, "tables/%" PRIu64 "/keys/%s %s", reader->table, named->info.name,
+                         suspect ? ST_RUN_INCOMPLETE : "does not have the unique values of its fragment");
+done:
+    free(hashes);
+    st_run_close(run);
+    return status;
+}
+
+static sluice_status check_runs(const rows_check *check, st_table_reader *reader, sluice_error *err)
+{
+    const st_verify_share share = check->verify->share;
+    for (uint32_t i = share.index; i < reader->list.count; i += share.count ? share.count : 1) {
+        for (uint32_t k = 0; k < reader->type->unique_count; k++) {
+            const st_run_ref *named =
+                st_named_run(&reader->list.fragments[i], ST_RUN_UNIQUE, reader->type->uniques[k].id);
+            sluice_error found = {0};
+            if (!named)
+                continue;
+            sluice_status status = check_run(check, reader, i, named, &found);
+            st_table_reader_replace(reader, i, NULL); /* frees what was unpacked */
+            PF_TRY(st_verify_judge(check->verify, "tables", status, &found, err));
+            PF_TRY(keep_watching(check->verify, 0, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 /* ---- tables ---- */
 
 static sluice_status check_totals(rows_check *check, const st_table_reader *reader, sluice_error *err)
@@ -171,6 +235,7 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
     st_table_reader *reader = NULL;
     PF_TRY(st_table_reader_get(check->snapshot, type->table, &reader, err));
     PF_TRY(check_totals(check, reader, err));
+    PF_TRY(check_runs(check, reader, err));
     if (check->verify->quick)
         return SLUICE_OK;
     const st_join_side key = {.reader = reader, .use = ST_RUN_KEY};

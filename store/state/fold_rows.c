@@ -195,25 +195,12 @@ static sluice_status gather(fold_rows *fold, sluice_error *err)
 
 static sluice_status build_column(fold_rows *fold, uint32_t column, sluice_error *err)
 {
-    uint32_t ends = fold->type->edge ? 2 : 0;
     st_column_builder *builder = fold->builders[column];
     PF_ASSERT(builder);
     for (uint64_t i = 0; i < fold->row_count; i++) {
         const moving *from = &fold->from[fold->rows[i].from];
-        st_column values;
-        uint64_t row = 0;
-        if (from->columns[column] < 0 && column >= ends) {
-            PF_TRY(st_value_append(&fold->type->properties[column - ends].initial, builder, err));
-            continue;
-        }
-        if (from->columns[column] < 0)
-            return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
-                           (unsigned long long)fold->list->table);
-        PF_TRY(value_at(from, from->columns[column], fold->rows[i].position, &values, &row, err));
-        if (!st_type_reads_as(values.type, builder->type))
-            return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
-                           (unsigned long long)fold->list->table);
-        PF_TRY(st_append_from(builder, &values, row, err));
+        PF_TRY(st_layout_append(fold->type, column, from->fragment, from->columns[column], fold->rows[i].position,
+                                builder, err));
     }
     return SLUICE_OK;
 }

@@ -39,6 +39,37 @@ int st_layout_find(const st_type_def *type, const st_fragment *fragment, uint32_
     return st_fragment_find_property(fragment, type->properties[column - ends].id);
 }
 
+sluice_status st_layout_append_absent(const st_type_def *type, uint32_t column, uint64_t rows,
+                                      st_column_builder *builder, sluice_error *err)
+{
+    uint32_t ends = type->edge ? 2 : 0;
+    if (column < ends)
+        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
+                       (unsigned long long)type->table);
+    const st_property *property = &type->properties[column - ends];
+    if (st_initial_is_null(property))
+        return st_append_nulls(builder, rows, err);
+    for (uint64_t row = 0; row < rows; row++)
+        PF_TRY(st_value_append(&property->initial, builder, err));
+    return SLUICE_OK;
+}
+
+sluice_status st_layout_append(const st_type_def *type, uint32_t column, st_fragment *fragment, int at,
+                               uint64_t position, st_column_builder *builder, sluice_error *err)
+{
+    st_column values;
+    uint32_t batch = 0;
+    uint64_t row = 0;
+    if (at < 0)
+        return st_layout_append_absent(type, column, 1, builder, err);
+    st_fragment_locate(fragment, position, &batch, &row);
+    PF_TRY(st_fragment_column(fragment, batch, (uint32_t)at, &values, err));
+    if (!st_type_reads_as(values.type, builder->type))
+        return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
+                       (unsigned long long)type->table);
+    return st_append_from(builder, &values, row, err);
+}
+
 sluice_status st_layout_describe(const st_schema *schema, const st_type_def *type, st_fragment_writer *writer,
                                  sluice_error *err)
 {
