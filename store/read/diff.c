@@ -3,7 +3,8 @@
  *
  * A candidate is a live row that the other side may lack or have differently: all live rows of a fragment that only one
  * side lists, or those of them that a commit in between touched; of a fragment that both list, the rows that only one
- * side has deleted. The keys of the candidates of `from` go into a key set, which those of `to` probe in their order.
+ * side has deleted. A property that only `to` has may have values in rows that no commit touched, since a revert restores
+ * it, so all rows of a fragment that stores one are candidates. The keys of the candidates of `from` go into a key set, which those of `to` probe in their order.
  * The candidates of `from` that no probe has found are reported last.
  */
 #include "store/read/diff.h"
@@ -21,6 +22,7 @@ typedef struct side {
     st_table_reader *reader;
     uint32_t *by_name;     /* its fragments, sorted by file name */
     uint32_t *counterpart; /* per fragment: the other side's of the same name, or NO_FRAGMENT */
+    bool *whole;           /* per fragment: all of its live rows are candidates */
     uint32_t columns[ST_RUN_COLUMNS_MAX], column_count; /* of the key; 0: row ids */
     const st_row_set *rows;                             /* places of its candidates */
     st_row_set *own_rows;
@@ -35,10 +37,8 @@ typedef struct pair { /* rows of one key: fragment NO_FRAGMENT where a side has 
 
 typedef struct diff {
     side from, to;
-    st_row_set *matched;        /* places in `from` */
-    int *older;                 /* per property of `to`'s type: its index in `from`'s type, or -1 */
-    st_column_builder **absent; /* per property of `to`'s type: what older rows have, as a column */
-    uint32_t absent_count;
+    st_row_set *matched; /* places in `from` */
+    int *older;          /* per property of `to`'s type: its index in `from`'s type, or -1 */
     uint32_t *changed;
     st_watch watch;
     uint64_t steps;
@@ -69,7 +69,8 @@ static sluice_status open_side(side *side_, st_snapshot *snapshot, uint64_t tabl
     uint32_t count = st_table_reader_fragments(side_->reader);
     side_->by_name = malloc(((size_t)count + 1) * sizeof *side_->by_name);
     side_->counterpart = malloc(((size_t)count + 1) * sizeof *side_->counterpart);
-    if (!side_->by_name || !side_->counterpart)
+    side_->whole = calloc((size_t)count + 1, sizeof *side_->whole);
+    if (!side_->by_name || !side_->counterpart || !side_->whole)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < count; i++) {
         side_->by_name[i] = i;
@@ -93,7 +94,44 @@ static void match_fragments(side *a, side *b)
     }
 }
 
+static sluice_status match_properties(diff *diff_, sluice_error *err)
+{
+    const st_type_def *from = diff_->from.type, *to = diff_->to.type;
+    diff_->older = malloc(((size_t)to->property_count + 1) * sizeof *diff_->older);
+    diff_->changed = malloc(((size_t)to->property_count + 1) * sizeof *diff_->changed);
+    if (!diff_->older || !diff_->changed)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < to->property_count; i++) {
+        uint64_t id = to->properties[i].id;
+        bool in_place = i < from->property_count && from->properties[i].id == id;
+        diff_->older[i] = in_place ? (int)i : st_type_find_property_id(from, id);
+    }
+    return SLUICE_OK;
+}
+
 /* ---- candidates ---- */
+
+/* Marks the fragments that store a property which only `to` has. *ret_unshared: `from` does not list one of them. */
+static sluice_status mark_new_columns(diff *diff_, bool *ret_unshared, sluice_error *err)
+{
+    side *to = &diff_->to;
+    for (uint32_t i = 0; diff_->older && i < to->reader->list.count; i++) {
+        bool was_open = to->reader->opened[i].fragment != NULL;
+        st_fragment *fragment = NULL;
+        for (uint32_t k = 0; k < to->type->property_count && !to->whole[i]; k++) {
+            if (diff_->older[k] >= 0)
+                continue;
+            PF_TRY(st_table_reader_fragment(to->reader, i, &fragment, err));
+            to->whole[i] = st_fragment_find_property(fragment, to->type->properties[k].id) >= 0;
+        }
+        if (fragment && !was_open && !to->whole[i])
+            st_table_reader_replace(to->reader, i, NULL);
+        if (to->whole[i] && to->counterpart[i] != NO_FRAGMENT)
+            diff_->from.whole[to->counterpart[i]] = true;
+        *ret_unshared |= to->whole[i] && to->counterpart[i] == NO_FRAGMENT;
+    }
+    return SLUICE_OK;
+}
 
 static uint64_t count_unshared(const side *here)
 {
@@ -108,7 +146,7 @@ static sluice_status add_candidates(side *here, const side *there, uint32_t frag
                                     sluice_error *err)
 {
     const st_table_list *list = &here->reader->list;
-    uint32_t twin = here->counterpart[fragment];
+    uint32_t twin = here->whole[fragment] ? NO_FRAGMENT : here->counterpart[fragment];
     st_row_set *positions = NULL;
     sluice_status status;
     if (twin != NO_FRAGMENT && (there->reader->list.dead_count[twin] == 0 ||
@@ -117,7 +155,7 @@ static sluice_status add_candidates(side *here, const side *there, uint32_t frag
     PF_TRY(st_row_set_new(&positions, err));
     if (twin != NO_FRAGMENT)
         status = st_row_set_add_set(positions, there->reader->list.dead[twin], err);
-    else if (touched)
+    else if (touched && !here->whole[fragment])
         status = st_reader_positions(here->reader, fragment, touched, positions, err);
     else
         status = st_row_set_add_range(positions, 0, list->fragments[fragment].fragment.rows, err);
@@ -150,7 +188,9 @@ static uint64_t generations_worth_reading(const diff *diff_)
 
 static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *err)
 {
-    uint64_t generations = generations_worth_reading(diff_);
+    bool unshared = false;
+    PF_TRY(mark_new_columns(diff_, &unshared, err));
+    uint64_t generations = unshared ? 0 : generations_worth_reading(diff_);
     st_row_set *touched =
         generations > 0 ? st_touched_rows(diff_->from.snapshot, diff_->to.snapshot, table, generations) : NULL;
     sluice_status status = find_side(&diff_->from, &diff_->to, touched, err);
@@ -162,45 +202,19 @@ static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *
 
 /* ---- comparing values ---- */
 
-static sluice_status prepare_properties(diff *diff_, sluice_error *err)
-{
-    const st_type_def *from = diff_->from.type, *to = diff_->to.type;
-    size_t count = (size_t)to->property_count + 1;
-    diff_->older = malloc(count * sizeof *diff_->older);
-    diff_->absent = calloc(count, sizeof(st_column_builder *));
-    diff_->changed = malloc(count * sizeof *diff_->changed);
-    if (!diff_->older || !diff_->absent || !diff_->changed)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < to->property_count; i++) {
-        const st_property *property = &to->properties[i];
-        st_column_spec spec = {.name = property->name, .type = property->type, .nullable = true};
-        diff_->older[i] = -1;
-        for (uint32_t j = 0; j < from->property_count; j++) {
-            if (from->properties[j].id == property->id)
-                diff_->older[i] = (int)j;
-        }
-        PF_TRY(st_column_builder_new(&spec, &diff_->absent[i], err));
-        diff_->absent_count++;
-        PF_TRY(st_value_append(&property->initial, diff_->absent[i], err));
-    }
-    return SLUICE_OK;
-}
-
 /* The value of a property of `to` in a row of either side: a column and a row in it. */
 static sluice_status value_at(diff *diff_, side *side_, const st_row_place *place, uint32_t property,
                               st_column *ret_column, uint64_t *ret_row, sluice_error *err)
 {
+    const int own = side_ == &diff_->from ? diff_->older[property] : (int)property;
+    uint32_t batch = 0, ends = side_->type->edge ? 2 : 0;
     st_fragment *opened = NULL;
-    uint32_t batch = 0;
+    *ret_row = 0;
+    if (own < 0)
+        return st_reader_absent(diff_->to.reader, ends + property, ret_column, err);
     PF_TRY(st_table_reader_fragment(side_->reader, place->fragment, &opened, err));
-    int at = st_fragment_find_property(opened, diff_->to.type->properties[property].id);
-    if (at < 0 || (side_ == &diff_->from && diff_->older[property] < 0)) {
-        st_builder_view(diff_->absent[property], ret_column);
-        *ret_row = 0;
-        return SLUICE_OK;
-    }
     st_fragment_locate(opened, place->position, &batch, ret_row);
-    return st_fragment_column(opened, batch, (uint32_t)at, ret_column, err);
+    return st_table_reader_column(side_->reader, opened, batch, ends + (uint32_t)own, ret_column, err);
 }
 
 /* The properties that differ, into diff->changed. Ends of edges are part of the key, or never change. */
@@ -286,7 +300,6 @@ static sluice_status join(diff *diff_, sluice_error *err)
     const st_join_side from = {diff_->from.reader, diff_->from.rows, ST_RUN_KEY, 0};
     const st_join_side to = {diff_->to.reader, diff_->to.rows, ST_RUN_KEY, 0};
     st_key_set keys = {0};
-    PF_TRY(prepare_properties(diff_, err));
     PF_TRY(st_row_set_new(&diff_->matched, err));
     sluice_status status = st_join_build(to, from, diff_->watch, &keys, err);
     if (status == SLUICE_OK)
@@ -316,15 +329,27 @@ static void free_side(side *side_)
 {
     free(side_->by_name);
     free(side_->counterpart);
+    free(side_->whole);
     st_row_set_free(side_->own_rows);
+}
+
+static void free_diff(diff *diff_)
+{
+    free(diff_->older);
+    free(diff_->changed);
+    st_row_set_free(diff_->matched);
+    free_side(&diff_->from);
+    free_side(&diff_->to);
 }
 
 static sluice_status open_sides(diff *diff_, st_snapshot *from, st_snapshot *to, uint64_t table, sluice_error *err)
 {
     PF_TRY(open_side(&diff_->from, from, table, err));
     PF_TRY(open_side(&diff_->to, to, table, err));
-    if (diff_->from.type && diff_->to.type)
+    if (diff_->from.type && diff_->to.type) {
         match_fragments(&diff_->from, &diff_->to);
+        PF_TRY(match_properties(diff_, err));
+    }
     return diff_->from.rows ? SLUICE_OK : find_candidates(diff_, table, err);
 }
 
@@ -333,14 +358,7 @@ static sluice_status run(diff *diff_, st_snapshot *from, st_snapshot *to, uint64
     sluice_status status = open_sides(diff_, from, to, table, err);
     if (status == SLUICE_OK)
         status = compare_candidates(diff_, err);
-    for (uint32_t i = 0; i < diff_->absent_count; i++)
-        st_column_builder_free(diff_->absent[i]);
-    free(diff_->absent);
-    free(diff_->older);
-    free(diff_->changed);
-    st_row_set_free(diff_->matched);
-    free_side(&diff_->from);
-    free_side(&diff_->to);
+    free_diff(diff_);
     return status;
 }
 
@@ -368,8 +386,7 @@ sluice_status st_diff_candidates(st_snapshot *from, st_snapshot *to, uint64_t ta
     sluice_status status = open_sides(&diff_, from, to, table, err);
     *ret_rows = (st_diff_rows){diff_.from.own_rows, diff_.to.own_rows};
     diff_.from.own_rows = diff_.to.own_rows = NULL;
-    free_side(&diff_.from);
-    free_side(&diff_.to);
+    free_diff(&diff_);
     return status;
 }
 

@@ -2,10 +2,11 @@
  * Differences between two snapshots of one graph, table by table: any two, of one branch or of two.
  *
  * Rows are the same row when they have the same key (nodes with key, keyed edges), else when they have the same row id.
- * What is compared is values: a row that was rewritten and says the same has not changed. A property that only one side
- * knows counts as null on the other (or as what it was added with), so that adding or dropping one changes no row.
+ * What is compared is values: a row that was rewritten and says the same has not changed. A property that only `to` has
+ * counts as its initial value in `from`, so adding one changes no row, and restoring one updates the rows that get a
+ * value back. A property that only `from` has is ignored.
  *
- * Cost: fragments that both sides list, with the same deletions, are not opened. Where fragments were rewritten, the log
+ * Cost: fragments that both sides list, with the same deletions, are not opened unless `to` has a new property. Where fragments were rewritten, the log
  * tells which of their rows to compare (touched.h). Of these only keys are read, and the values of rows that both have.
  * Memory: a key set (store/fragment/key_set.h) of such rows of `from`, which spills; a few bits for each row of either
  * side; and decompressed columns up to an eighth of the process's share (platform/memory.h) on each side.

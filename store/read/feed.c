@@ -3,7 +3,8 @@
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
 #include "store/read/row_json.h"
-#include "store/schema/scalar.h"
+#include "store/schema/constant.h"
+#include "store/state/layout.h"
 #include "store/state/lineage.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -305,15 +306,70 @@ static sluice_status put_schema(const st_schema *schema, pf_buffer *text, sluice
     return pf_buffer_append(text, "", 1, err);
 }
 
+static sluice_status tell_schema_step(telling *what, const st_schema *before, const st_schema *after, sluice_error *err)
+{
+    if (++what->events <= what->skip)
+        return SLUICE_OK;
+    st_change_text_clear(&what->text);
+    PF_TRY(put_schema(before, &what->text.before, err));
+    PF_TRY(put_schema(after, &what->text.after, err));
+    return tell(what, ST_FEED_SCHEMA, false, err);
+}
+
+/* Is the property new to the rows of `before` (NULL: there are none), and its default not the value that they get? */
+static bool hides_initial(const st_type_def *before, const st_property *property)
+{
+    const st_value *fallback = &property->default_value;
+    bool has_default = fallback->present && !fallback->is_null;
+    if (st_initial_is_null(property) ? !has_default
+                                     : has_default && st_constant_compare(fallback, &property->initial) == 0)
+        return false;
+    return before && st_type_find_property_id(before, property->id) < 0;
+}
+
+static sluice_status copy_schema(const st_schema *schema, st_schema **ret_copy, sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    sluice_status status = st_schema_encode(schema, &bytes, err);
+    if (status == SLUICE_OK)
+        status = st_schema_decode(bytes.data, bytes.length, ret_copy, err);
+    pf_buffer_free(&bytes);
+    return status;
+}
+
+/* A consumer fills a new property with its default. Where that would be wrong, *ret_schema becomes a copy of `newer`
+ * whose defaults are the initial values. The caller frees it, also on failure. */
+static sluice_status schema_as_added(const st_schema *older, const st_schema *newer, st_schema **ret_schema,
+                                     sluice_error *err)
+{
+    for (uint32_t i = 0; i < newer->type_count; i++) {
+        const st_type_def *before = st_schema_find_table(older, newer->types[i].table);
+        for (uint32_t k = 0; k < newer->types[i].property_count; k++) {
+            if (!hides_initial(before, &newer->types[i].properties[k]))
+                continue;
+            if (!*ret_schema)
+                PF_TRY(copy_schema(newer, ret_schema, err));
+            st_property *added = &(*ret_schema)->types[i].properties[k];
+            added->nullable |= st_initial_is_null(added);
+            st_constant_free(&added->default_value);
+            added->default_value = added->initial;
+            added->initial = (st_value){0};
+        }
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status tell_schema(telling *what, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(what->from)->schema, *newer = st_snapshot_view(what->to)->schema;
-    if (++what->events > what->skip) {
-        st_change_text_clear(&what->text);
-        PF_TRY(put_schema(older, &what->text.before, err));
-        PF_TRY(put_schema(newer, &what->text.after, err));
-        PF_TRY(tell(what, ST_FEED_SCHEMA, false, err));
-    }
+    st_schema *between = NULL;
+    sluice_status status = schema_as_added(older, newer, &between, err);
+    if (status == SLUICE_OK && between)
+        status = tell_schema_step(what, older, between, err);
+    if (status == SLUICE_OK)
+        status = tell_schema_step(what, between ? between : older, newer, err);
+    st_schema_free(between);
+    PF_TRY(status);
     for (uint32_t i = 0; i < newer->type_count; i++)
         PF_TRY(tell_table(what, newer->types[i].table, err));
     for (uint32_t i = 0; i < older->type_count; i++) {

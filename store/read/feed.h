@@ -6,7 +6,7 @@
  * work of a publisher that died. Each commit of a group is told by itself; a merge is the one commit that it is on this
  * branch, with all that it changed there. Optimizing and indexing change nothing that is told.
  *
- * Events come in an order that depends on the commit alone: the schema if it changed, then type by type (in the
+ * Events come in an order that depends on the commit alone: the schema if it changed (in two steps if a new property's default is not its initial value), then type by type (in the
  * schema's order, dropped types last) inserted and updated rows, then deleted ones; then the commit itself. A cursor
  * counts the events of a commit, so that it may be left in the middle of one and taken up there by another process.
  *

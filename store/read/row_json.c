@@ -1,6 +1,7 @@
 /* See row_json.h. */
 #include "store/read/row_json.h"
 #include "store/read/key_text.h"
+#include "store/state/layout.h"
 #include <stdlib.h>
 
 sluice_status st_row_json_begin(const st_schema *schema, const st_type_def *type, st_row_json *ret_row,
@@ -144,32 +145,32 @@ static sluice_status put_row(const st_row_json *row, pf_buffer *text, sluice_err
     return end_text(&json, err);
 }
 
-/* The property of a row's own type with this id, as a column; -1 when it has none. */
-static int64_t column_of(const st_row_json *row, uint64_t property)
+/* The value of a property in a row that is older than the property. */
+static sluice_status put_absent(const st_change_text *text, uint32_t column, st_json *json, sluice_error *err)
 {
-    for (uint32_t i = 0; i < row->type->property_count; i++) {
-        if (row->type->properties[i].id == property)
-            return (int64_t)i + (row->type->edge ? 2 : 0);
-    }
-    return -1;
+    st_column_builder *builder = NULL;
+    const st_row_json row = {.builders = &builder};
+    PF_TRY(st_column_builder_new(&text->newer.specs[column], &builder, err));
+    sluice_status status = st_layout_append_absent(text->type, column, 1, builder, err);
+    if (status == SLUICE_OK)
+        status = st_row_json_value(&row, 0, text->newer.specs[column].name, json, err);
+    st_column_builder_free(builder);
+    return status;
 }
 
 /* The properties that were updated, under the names that they have now. */
 static sluice_status put_properties(const st_change_text *text, const st_row_change *change, const st_row_json *row,
                                     pf_buffer *buffer, sluice_error *err)
 {
+    const uint32_t ends = row->type->edge ? 2 : 0;
     st_json json;
     st_json_begin(&json, buffer);
     st_json_object(&json);
     for (uint32_t i = 0; i < change->property_count; i++) {
         const st_property *property = &text->type->properties[change->properties[i]];
-        int64_t column = column_of(row, property->id);
-        if (column >= 0) {
-            PF_TRY(st_row_json_value(row, (uint32_t)column, property->name, &json, err));
-        } else {
-            st_json_name(&json, property->name);
-            st_json_null(&json);
-        }
+        int own = st_type_find_property_id(row->type, property->id);
+        PF_TRY(own < 0 ? put_absent(text, ends + change->properties[i], &json, err)
+                       : st_row_json_value(row, ends + (uint32_t)own, property->name, &json, err));
     }
     st_json_object_end(&json);
     return end_text(&json, err);
