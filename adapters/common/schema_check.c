@@ -123,7 +123,7 @@ static sluice_status check_values(const schema_check *check)
     const st_property *property = &check->type->properties[at];
     wk_check rule = {0};
     PF_TRY(wk_check_make(property, property->type, st_type_key_has(check->type, at), &rule, check->err));
-    sluice_status status = check_rows(check, &rule);
+    sluice_status status = rule.any ? check_rows(check, &rule) : SLUICE_OK;
     wk_check_free(&rule);
     return status;
 }
@@ -245,6 +245,12 @@ static sluice_status check_step(const schema_check *check)
         return check_rows(check, NULL);
     case ST_STEP_TIGHTEN_CHECKS:
         return check_values(check);
+    case ST_STEP_ADD_PROPERTY: { /* in a merge, its constraints may have changed since its initial value was set */
+        const st_property *added = &check->type->properties[check->step->property_after];
+        if (!added->nullable && st_initial_is_null(added))
+            PF_TRY(check_rows(check, NULL));
+        return check_values(check);
+    }
     case ST_STEP_ADD_UNIQUE:
         return check_groups(check, ST_RUN_UNIQUE, find_twins, 1);
     case ST_STEP_TIGHTEN_CARDINALITY:
@@ -253,7 +259,6 @@ static sluice_status check_step(const schema_check *check)
     case ST_STEP_ADD_TYPE:
     case ST_STEP_DROP_TYPE:
     case ST_STEP_RENAME_TYPE:
-    case ST_STEP_ADD_PROPERTY:
     case ST_STEP_DROP_PROPERTY:
     case ST_STEP_RENAME_PROPERTY:
     case ST_STEP_WIDEN_PROPERTY:

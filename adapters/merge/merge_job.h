@@ -154,6 +154,9 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
+/* Has `side` a row of the table that a merge base lacks? */
+sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err);
+
 /* merge_tables.c: only this adopts fragments. */
 sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err);
 

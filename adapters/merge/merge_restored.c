@@ -40,6 +40,14 @@ static sluice_status seek_change(const mrg_job *job, st_snapshot *base, st_snaps
     return SLUICE_OK;
 }
 
+sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err)
+{
+    *ret_has = false;
+    for (uint32_t i = 0; i < job->base_count; i++)
+        PF_TRY(seek_change(job, job->bases[i].snapshot, side, table, ST_INSERTED, ret_has, err));
+    return SLUICE_OK;
+}
+
 static sluice_status check_type(const mrg_job *job, st_snapshot *base, st_snapshot *side, const st_type_def *type,
                                 bool *disturbed, sluice_error *err)
 {

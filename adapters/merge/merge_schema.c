@@ -150,7 +150,11 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
             continue;
         PF_TRY(co_schema_judge(side, step, &judged, err));
         const char *property = step->property_after >= 0 ? step->after->properties[step->property_after].name : NULL;
-        if (judged.cost == CO_COST_REFUSED)
+        bool refused = judged.cost == CO_COST_REFUSED;
+        if (refused &&
+            step->kind == ST_STEP_ADD_PROPERTY) /* the other side may have filled or deleted the older rows */
+            PF_TRY(mrg_has_inserted(job, side, step->after->table, &refused, err));
+        if (refused)
             PF_TRY(mrg_schema_conflict(job, step->after->name, NULL, property, judged.why, err));
     }
     return SLUICE_OK;
@@ -244,7 +248,7 @@ static sluice_status note_breach(void *context, const co_schema_breach *breach, 
 static bool demands(const mrg_job *job, const st_step *step)
 {
     if (step->kind != ST_STEP_FORBID_NULL && step->kind != ST_STEP_TIGHTEN_CHECKS && step->kind != ST_STEP_ADD_UNIQUE &&
-        step->kind != ST_STEP_TIGHTEN_CARDINALITY)
+        step->kind != ST_STEP_TIGHTEN_CARDINALITY && step->kind != ST_STEP_ADD_PROPERTY)
         return false;
     const st_table_entry *entry = st_view_table(st_snapshot_view(job->write->base), step->after->table);
     return entry && entry->rows > 0;
