@@ -7,6 +7,7 @@
  *
  * The edit names all that it needs, so the source's own log may go.
  */
+#include "adapters/common/unique_ids.h"
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
@@ -112,7 +113,8 @@ static sluice_status is_same(mrg_job *job, uint64_t table, bool *ret_same, sluic
     if (!st_view_table(view, table)) /* a type that is new here */
         return SLUICE_OK;
     PF_TRY(st_table_materialise(job->graph, view, table, &ours, err));
-    *ret_same = st_table_list_same(theirs, &ours);
+    *ret_same = st_table_list_same(theirs, &ours) &&
+                ad_runs_stay_valid(&ours, st_schema_find_table(view->schema, table), source->type);
     st_table_list_free(&ours);
     return SLUICE_OK;
 }

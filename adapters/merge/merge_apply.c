@@ -6,6 +6,7 @@
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
+#include "adapters/common/unique_ids.h"
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
@@ -25,12 +26,8 @@ bool mrg_keeps_unique_ids(const mrg_job *job, const st_type_def *merged)
 {
     const st_type_def *source = st_schema_find_table(st_snapshot_view(job->source.snapshot)->schema, merged->table);
     bool same = source && source->next_unique <= merged->next_unique;
-    for (const st_unique *one = merged->uniques; same && one < merged->uniques + merged->unique_count; one++) {
-        const st_unique *other = st_type_find_unique(source, one->id);
-        same = other && other->count == one->count;
-        for (uint32_t i = 0; same && i < one->count; i++)
-            same = source->properties[other->properties[i]].id == merged->properties[one->properties[i]].id;
-    }
+    for (uint32_t i = 0; same && i < merged->unique_count; i++)
+        same = ad_shares_unique(merged, &merged->uniques[i], source);
     return same;
 }
 

@@ -6,6 +6,7 @@
  * can break: ends, unique values and counts held there. That is so only if nothing else moves, so the head is read.
  */
 #include "adapters/revert/revert.h"
+#include "adapters/common/unique_ids.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/read/diff.h"
@@ -18,13 +19,22 @@ typedef struct revert_job {
     st_snapshot *target; /* pinned once: what is reverted to never changes */
 } revert_job;
 
+typedef struct counter {
+    st_commit *commit;
+    const st_type_def *before, *after;
+} counter;
+
+/* Values that come back with their property are part of the schema change, and count as no update. */
 static sluice_status count_change(void *context, const st_row_change *change, sluice_error *err)
 {
-    st_commit *commit = context;
+    const counter *count = context;
+    bool updated = false;
     (void)err;
-    commit->inserted += change->kind == ST_INSERTED;
-    commit->updated += change->kind == ST_UPDATED;
-    commit->deleted += change->kind == ST_DELETED;
+    for (uint32_t i = 0; i < change->property_count; i++)
+        updated |= st_type_find_property_id(count->before, count->after->properties[change->properties[i]].id) >= 0;
+    count->commit->inserted += change->kind == ST_INSERTED;
+    count->commit->updated += updated;
+    count->commit->deleted += change->kind == ST_DELETED;
     return SLUICE_OK;
 }
 
@@ -54,8 +64,8 @@ static sluice_status add_gate(co_write *write, uint64_t table, sluice_error *err
     return SLUICE_OK;
 }
 
-/* Does the revert bring back a type or a property? Dropping it left its data in the base's list, where a diff does not
- * look. */
+/* Does the revert bring back a type or a property? Dropping it left its data in the base's list, which a diff does not
+ * read. */
 static bool restores(const st_view *base, const st_type_def *after)
 {
     const st_type_def *before = st_schema_find_table(base->schema, after->table);
@@ -78,11 +88,13 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     PF_TRY(get_list(job->target, table, &after, err));
     const st_view *base = st_snapshot_view(write->base);
     const st_type_def *type = st_schema_find_table(schema, table);
-    bool hides_rows = !st_schema_find_table(base->schema, table) && st_view_table(base, table);
-    if (!hides_rows && st_table_list_same(before, after))
+    counter count = {commit, st_schema_find_table(base->schema, table), type};
+    bool hides_rows = !count.before && st_view_table(base, table);
+    bool stale = type && !ad_runs_stay_valid(before, count.before, type);
+    if (!hides_rows && !stale && st_table_list_same(before, after))
         return SLUICE_OK;
-    PF_TRY(st_diff_table(write->base, job->target, table, count_change, commit, err));
-    if (commit->inserted + commit->updated + commit->deleted == counted && !(type && restores(base, type)))
+    PF_TRY(st_diff_table(write->base, job->target, table, count_change, &count, err));
+    if (commit->inserted + commit->updated + commit->deleted == counted && !stale && !(type && restores(base, type)))
         return SLUICE_OK; /* the same rows, written again since */
     PF_TRY(st_changes_add_whole(&write->delta.changes, table, err));
     if (!type)
