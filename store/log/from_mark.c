@@ -35,6 +35,26 @@ st_mark_place st_segment_place(const st_segment *segment)
     return place;
 }
 
+bool st_segment_contradicts(const st_segment *segment, const st_mark *mark)
+{
+    const st_entry *entry = st_segment_find(segment, mark->number);
+    return entry && mark->segment == segment->number && mark->place.offset != 0 &&
+           memcmp(entry->own.bytes, mark->place.own, sizeof(mark->place.own)) != 0;
+}
+
+sluice_status st_segment_still_has(const st_segment *segment, uint64_t number, bool *ret_has, sluice_error *err)
+{
+    const st_entry *entry = st_segment_find(segment, number);
+    uint8_t bytes[ST_RECORD_HEAD];
+    st_head head;
+    size_t got = 0;
+    if (entry)
+        PF_TRY(pf_read(segment->file, entry->offset, bytes, sizeof(bytes), &got, err));
+    *ret_has = !entry || (got == sizeof(bytes) && st_head_decode(bytes, &head) == ST_HEAD_VALID &&
+                          pf_sha256_equal(&head.own, &entry->own));
+    return SLUICE_OK;
+}
+
 /* ---- opening ---- */
 
 /* Head and manifest of the opening record, without its attachments; *ret_bytes NULL: they are not what `opening` and

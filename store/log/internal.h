@@ -259,6 +259,10 @@ sluice_status st_mark_write(pf_volume *volume, const char *folder, pf_file **fil
 
 /* Where the newest record stands. */
 st_mark_place st_segment_place(const st_segment *segment);
+/* Does the mark name a record of this segment by another digest than the index has? */
+bool st_segment_contradicts(const st_segment *segment, const st_mark *mark);
+/* Is the head of generation `number` in the file still as it was indexed? True if it is not indexed. */
+sluice_status st_segment_still_has(const st_segment *segment, uint64_t number, bool *ret_has, sluice_error *err);
 /* Takes over what the opening record's manifest says, by the mark's check of it, without reading its attachments.
  * *ret_good false: something does not fit. */
 sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
@@ -288,6 +292,7 @@ struct st_log {
     st_mark mark;
     bool mark_unsynced; /* this handle wrote it since its last sync */
     bool suspect;       /* found by this handle; the file may not have been made */
+    bool overwritten;   /* its files no longer hold what this handle has read; every refresh fails */
     bool salvage;       /* records that the chain does not reach are searched for */
     bool cut;           /* opened as of `until`: neither CURRENT nor the mark is read */
     st_log_cut until;

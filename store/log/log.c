@@ -4,6 +4,10 @@
  * Order of looking: the mark first, then CURRENT, then the chain. What the mark says was written before it, so an end
  * below it, or a CURRENT that names an older segment than it, is damage and never a matter of timing. Nothing here
  * waits for a lock and, on a handle for reading, nothing is written.
+ *
+ * A restore in place puts another history under the handle's index. So a changed mark must be proven to continue the
+ * index, by digests; where it is not, the last record known to be durable is read again. If that is gone, the handle
+ * is FENCED for good.
  */
 #include "store/log/internal.h"
 
@@ -120,8 +124,59 @@ static void finish_index(st_log *log, const st_segment *next)
         st_segment_close(last);
 }
 
+static sluice_status fail_overwritten(st_log *log, sluice_error *err)
+{
+    log->overwritten = true;
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_FENCED, "the graph's files were overwritten while it was open");
+    pf_hint(err, "open the graph again; close all handles before restoring a backup");
+    return SLUICE_FENCED;
+}
+
+/* Is the record that the watermark named `before` gone from the active segment? A segment that cannot be read, because
+ * gc has removed it from an object store, is no evidence. */
+static bool has_lost(const st_log *log, const st_mark *before)
+{
+    bool has = true;
+    return st_segment_still_has(&log->active, before->number, &has, NULL) == SLUICE_OK && !has;
+}
+
+static sluice_status follow_active(st_log *log, const st_mark *before, sluice_error *err)
+{
+    if (!pf_sha256_equal(&log->active.opening, &log->current.opening))
+        return log_corrupt(log, "CURRENT names another opening record of the same segment", err);
+    sluice_status status = st_segment_follow(&log->active, err);
+    bool proven = log->mark.number > before->number && log->mark.number <= st_segment_end_number(&log->active);
+    if (st_segment_contradicts(&log->active, &log->mark) ||
+        (!proven && memcmp(before, &log->mark, sizeof(*before)) != 0 && has_lost(log, before)))
+        return fail_overwritten(log, err);
+    return status;
+}
+
+static sluice_status follow_switch(st_log *log, const st_mark *before, sluice_error *err)
+{
+    st_segment next = {0};
+    if (log->current.segment < log->active.number)
+        return log_corrupt(log, "CURRENT names an older segment than before", err);
+    PF_TRY(open_named(log, &next, err));
+    bool continues = log->active.number == 0 || continues_ours(log, &next);
+    bool proven = continues && next.base <= st_segment_end_number(&log->active);
+    bool lost = !proven && has_lost(log, before);
+    if (lost || !continues) {
+        st_segment_close(&next);
+        return lost ? fail_overwritten(log, err)
+                    : log_corrupt(log, "the new segment does not continue the old one", err);
+    }
+    finish_index(log, &next);
+    st_log_adopt(log, &next);
+    return SLUICE_OK;
+}
+
 static sluice_status look(st_log *log, sluice_error *err)
 {
+    const st_mark before = log->mark;
+    if (log->overwritten)
+        return fail_overwritten(log, err);
     if (log->cut) {
         log->mark = (st_mark){.number = log->until.number, .segment = log->until.segment};
         log->current = (st_current){.segment = log->until.segment, .opening = log->until.opening};
@@ -129,22 +184,8 @@ static sluice_status look(st_log *log, sluice_error *err)
         PF_TRY(st_mark_read(log->volume, log->folder, log->access, &log->mark_file, &log->mark, err));
         PF_TRY(st_current_read(log->current_file, ST_FROM_CACHE, &log->current, err));
     }
-    if (log->active.number == log->current.segment) {
-        if (!pf_sha256_equal(&log->active.opening, &log->current.opening))
-            return log_corrupt(log, "CURRENT names another opening record of the same segment", err);
-        PF_TRY(st_segment_follow(&log->active, err));
-    } else {
-        st_segment next = {0};
-        if (log->current.segment < log->active.number)
-            return log_corrupt(log, "CURRENT names an older segment than before", err);
-        PF_TRY(open_named(log, &next, err));
-        if (log->active.number != 0 && !continues_ours(log, &next)) {
-            st_segment_close(&next);
-            return log_corrupt(log, "the new segment does not continue the old one", err);
-        }
-        finish_index(log, &next);
-        st_log_adopt(log, &next);
-    }
+    PF_TRY(log->active.number == log->current.segment ? follow_active(log, &before, err)
+                                                      : follow_switch(log, &before, err));
     if (st_segment_end_number(&log->active) < log->mark.number)
         return log_corrupt(log, "its tail is below the durable watermark", err);
     if (log->active.number < log->mark.segment)
