@@ -46,6 +46,9 @@ typedef struct co_adapter {
     bool arms;        /* writes an intent before G */
     bool replays;     /* may restart its plan after a conflict */
     unsigned retry_budget;
+    /* With `replays`: the plan evaluates the entire request, so no conflict is terminal. Restarts are bounded by
+     * co_request.wait_ms instead of `retry_budget`, and take turns, so that each succeeds. */
+    bool reruns;
     co_step_fn *payload;          /* stages files; runs again only after a schema change; may be NULL */
     co_step_fn *plan;             /* read set, delta, gates and effects; runs again, on a new base, after a conflict */
     const co_effect_ops *effects; /* NULL if the adapter only stages files */

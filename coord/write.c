@@ -95,20 +95,15 @@ void co_run_drop_plan(co_run *run)
     run->intent = (co_intent){0};
     st_snapshot_close(run->write.base);
     run->write.base = NULL;
+    run->write.note.length = 0;
+    pf_arena_reset(&run->write.arena);
 }
 
 sluice_status co_run_answer_found(co_run *run, const co_found *found, bool repeated, sluice_error *err)
 {
-    st_log_position end = st_log_end(run->log);
-    if (found->generation >
-        end.acknowledged) { /* nobody is answered on the strength of an end that may still go (§2) */
-        run->committed = run->acknowledged = SLUICE_UNKNOWN; /* if this fails */
-        PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
-        sluice_status status = co_make_reliable(run->write.graph, run->log, err);
-        lk_release(run->locks, LK_BYTE_PUBLISH);
-        PF_TRY(status);
-        run->committed = run->acknowledged = SLUICE_TRUE;
-    }
+    run->committed = run->acknowledged = SLUICE_UNKNOWN; /* if this fails */
+    PF_TRY(co_log_rely(run->write.graph, run->log, run->locks, found->generation, co_run_deadline(run), err));
+    run->committed = run->acknowledged = SLUICE_TRUE;
     run->receipt = (co_receipt){.committed = true,
                                 .repeated = repeated,
                                 .commit = found->commit,
@@ -430,6 +425,41 @@ static sluice_status look_behind_failure(co_run *run, sluice_status failed, slui
     return failed;
 }
 
+sluice_status co_run_rely_on_log(co_run *run, sluice_error *err)
+{
+    return co_log_rely(run->write.graph, run->log, run->locks, st_log_end(run->log).number, co_run_deadline(run), err);
+}
+
+/* Does the status say something about the content of the graph, as opposed to the request, the machine or a wait? */
+static bool is_refusal(sluice_status status)
+{
+    static const sluice_status refusals[] = {SLUICE_WRITE_CONFLICT,         SLUICE_READ_SET_CHANGED,
+                                             SLUICE_MERGE_CONFLICT,         SLUICE_KEY_CONFLICT,
+                                             SLUICE_CONSTRAINT_TYPE,        SLUICE_CONSTRAINT_NULL,
+                                             SLUICE_CONSTRAINT_CHECK,       SLUICE_NOT_FOUND,
+                                             SLUICE_CONSTRAINT_UNIQUE,      SLUICE_CONSTRAINT_ENDPOINT,
+                                             SLUICE_CONSTRAINT_CARDINALITY, SLUICE_IDEMPOTENCY_CONFLICT};
+    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
+        if (status == refusals[i])
+            return true;
+    return false;
+}
+
+/* A refusal is reported only if its cause is durable. Otherwise the reason why it is not takes its place. */
+static sluice_status confirm_refusal(co_run *run, sluice_status status, sluice_error *err)
+{
+    PF_ERROR(cause);
+    uint64_t now = 0;
+    if (!run->log || !is_refusal(status) || co_run_rely_on_log(run, &cause) == SLUICE_OK)
+        return status;
+    sluice_status name = st_ref_read(run->write.graph, run->request.branch, &now, NULL);
+    if (!run->request.creates && (name == SLUICE_NOT_FOUND || (name == SLUICE_OK && now != run->incarnation)))
+        return status; /* deleting the branch has flushed its log, and gc may have removed it */
+    if (err)
+        *err = cause;
+    return cause.code;
+}
+
 /* What is armed is given up; then what the operation's answer is. */
 static sluice_status end_failed(co_run *run, sluice_status status, sluice_error *err)
 {
@@ -438,7 +468,8 @@ static sluice_status end_failed(co_run *run, sluice_status status, sluice_error 
         status = left == SLUICE_OK ? status : left;
     }
     co_run_note_litter(run);
-    return look_behind_failure(run, status, err);
+    status = look_behind_failure(run, confirm_refusal(run, status, err), err);
+    return status == SLUICE_IDEMPOTENCY_CONFLICT ? confirm_refusal(run, status, err) : status;
 }
 
 static void fill_envelope(co_run *run, sluice_status status, sluice_error *err)
@@ -521,6 +552,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     co_slot_release(&run.slot);
     co_run_release_locks(&run);
     co_run_drop_plan(&run);
+    pf_arena_free(&run.write.arena);
     co_read_set_free(&run.left);
     if (run.write.attempt == &run.own)
         (void)co_attempt_finish(graph, &run.own, NULL); /* what it cannot remove is collection's */

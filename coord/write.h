@@ -12,6 +12,7 @@
 
 #include "coord/adapter.h"
 #include "coord/read_set/read_set.h"
+#include "platform/arena.h"
 #include "store/read/snapshot.h"
 #include "worker/task.h"
 
@@ -66,7 +67,15 @@ typedef struct co_request {
     uint32_t table_count; /* unresolvable intent then fails the write before an hour of staging instead of after it */
     const char *text;     /* the entire input, if another process may plan it (co_adapter.plan_text); else NULL */
     size_t text_length;
+    bool unqueued; /* has a text and may speculate, but is too slow for a leader of the commit queue to plan */
 } co_request;
+
+#define CO_NOTE_MAX 124u
+
+typedef struct co_note { /* a plan's message to its caller; it crosses the commit queue, but is not stored */
+    uint32_t length;
+    uint8_t bytes[CO_NOTE_MAX];
+} co_note;
 
 typedef struct co_receipt {
     bool committed; /* false: nothing to do, no commit */
@@ -80,6 +89,7 @@ typedef struct co_receipt {
     unsigned restarts;
     bool followed;          /* a follow-up was done */
     char not_followed[256]; /* or why not */
+    co_note note;           /* of the plan that was committed; empty if the commit was found in the log */
 } co_receipt;
 
 /* What stands while a write runs. */
@@ -91,6 +101,9 @@ typedef struct co_write {
     st_snapshot *base;    /* pinned, after A */
     uint32_t plan_number; /* new for each plan, also of another conductor of the job: staged names of a plan carry it */
     bool row_records;     /* a small mutation, and the branch's log takes them */
+    /* For the plan's small allocations. Reset when the plan is dropped, after `delta`, `reads`, `gates` and `effects` are
+     * freed, so nothing that those own may come from it. */
+    pf_arena arena;
     /* filled by the plan half: */
     st_delta delta;    /* the machine has filled commit's id, operation, request, kind, actor, message, minted time, and
                         * the schema identity: the plan adds counts, edits, change sets, perhaps a new
@@ -102,6 +115,7 @@ typedef struct co_write {
     uint32_t effect_count;
     bool lineage; /* publishes a commit also without an edit: its parents are what it says (merge), or it folds */
     bool arms;    /* the adapter's, unless the plan knows better: a plan that staged something sets it */
+    co_note note; /* for the receipt */
 } co_write;
 /* For a plan that comes to stage something in a write that began without an attempt: makes one, which ends with the
  * write. Does nothing when there is one. */

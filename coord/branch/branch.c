@@ -5,8 +5,8 @@
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
 #include "platform/check.h"
+#include "store/graph/transaction.h"
 #include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,14 +42,6 @@ sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadlin
     return status;
 }
 
-sluice_status co_branch_locks(st_graph *graph, uint64_t incarnation, lk_lockfile **ret_locks, sluice_error *err)
-{
-    char folder[64], path[80];
-    st_branch_folder(incarnation, folder);
-    (void)snprintf(path, sizeof path, "%s/locks", folder);
-    return lk_lockfile_open(st_graph_volume(graph), path, ret_locks, err);
-}
-
 /* ---- receipts ---- */
 
 /* The list in control/ is bounded: what is older than its oldest entry may have been there. */
@@ -65,7 +57,7 @@ sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool g
     st_control control = {0};
     pf_sha256 ref = pf_sha256_of(name, strlen(name));
     sluice_status status = SLUICE_OK;
-    PF_TRY(st_control_read(graph, &control, err));
+    PF_TRY(st_control_read_durable(graph, pf_deadline_in_ms(CO_WAIT_MS), &control, err));
     const st_control_receipt *receipt = st_control_find_receipt(&control, operation, &ref);
     *ret_found = receipt != NULL;
     if (receipt)
@@ -187,19 +179,10 @@ sluice_status co_source_find(st_graph *graph, const char *from, const char *at, 
 sluice_status co_view_acknowledge(st_graph *graph, const st_view *view, pf_deadline deadline, sluice_error *err)
 {
     st_log *log = NULL;
-    lk_lockfile *locks = NULL;
     PF_TRY(st_graph_log(graph, view->incarnation, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    if (view->generation <= st_log_end(log).acknowledged && st_log_check_suspect(log, NULL) == SLUICE_OK)
-        return SLUICE_OK;
-    PF_TRY(co_branch_locks(graph, view->incarnation, &locks, err));
-    sluice_status status = lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
-    if (status == SLUICE_OK) {
-        status = co_make_reliable(graph, log, err);
-        lk_release(locks, LK_BYTE_PUBLISH);
-    }
-    lk_lockfile_close(locks);
-    return status;
+    if (st_log_check_suspect(log, NULL) != SLUICE_OK)
+        PF_TRY(co_log_settle(graph, log, NULL, deadline, err));
+    return co_log_rely(graph, log, NULL, view->generation, deadline, err);
 }
 
 sluice_status co_source_check(st_graph *graph, const co_source *source, sluice_error *err)

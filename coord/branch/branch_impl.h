@@ -6,21 +6,19 @@
 
 #include "coord/adapter.h"
 #include "coord/branch/branch.h"
+#include "coord/durable.h"
 #include "locks/gates.h"
 
 /* Settles every dead intent of the graph. RECOVERY_REQUIRED only for what may concern this branch's name or records: a
  * quarantined intent of `incarnation` (0: none), with visible effects, or without a readable scope. */
 sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err);
 
-/* The branch's lock file, "branches/<incarnation>/locks". */
-sluice_status co_branch_locks(st_graph *graph, uint64_t incarnation, lk_lockfile **ret_locks, sluice_error *err);
-
 /* A merged branch goes, if its name still stands for this incarnation with this head. For whoever holds an intent's
  * slot: takes the refs lock and the branch's publish lock, and no gate. Done already is done. */
 sluice_status co_branch_follow(st_graph *graph, lk_lockfile *graph_locks, const ad_effect *follow,
                                const pf_id *operation, pf_deadline deadline, sluice_error *err);
 
-/* What control/ knows of an operation on a name. *ret_found false: nothing. IDEMPOTENCY_CONFLICT: the id was used for
+/* What control/ durably knows of an operation on a name. *ret_found false: nothing. IDEMPOTENCY_CONFLICT: the id was used for
  * another request, or is older than the receipts kept. */
 sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool given, const pf_sha256 *request,
                                  const char *name, bool *ret_found, st_control_receipt *ret_receipt, sluice_error *err);

@@ -26,6 +26,7 @@ static void free_guest(co_guest *guest)
 {
     guest->run.write.base = NULL; /* the leader's */
     co_run_drop_plan(&guest->run);
+    pf_arena_free(&guest->run.write.arena);
     free(guest);
 }
 
@@ -205,8 +206,12 @@ void co_guests_take_gates(co_run *run)
 static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer *answer)
 {
     const st_commit *commit = &guest->run.write.delta.commit;
+    const co_note *note = &guest->run.write.note;
+    if (note->length > 0 && co_queue_write_note(queue, guest->slot, guest->token, note, NULL) != SLUICE_OK)
+        return; /* it stays declined, and finds its commit in the log */
     co_queue_set_reply(queue, guest->slot,
                        (co_queue_reply){.token = guest->token,
+                                        .has_note = note->length > 0,
                                         .generation = answer->generation,
                                         .index = answer->index,
                                         .commit = commit->id,

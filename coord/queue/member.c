@@ -40,7 +40,7 @@ static void detach(co_combiner *combiner)
 
 static bool is_eligible(const co_run *run)
 {
-    return co_run_is_small(run) && pf_id_is_nil(&run->request.if_head) &&
+    return co_run_is_small(run) && !run->request.unqueued && pf_id_is_nil(&run->request.if_head) &&
            st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC && co_run_check_limits(run, NULL) == SLUICE_OK;
 }
 
@@ -112,7 +112,7 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
     }
 }
 
-static void accept_reply(co_run *run, const co_queue_reply *reply)
+static void accept_reply(co_run *run, co_queue *queue, const co_queue_reply *reply)
 {
     run->receipt = (co_receipt){.committed = true,
                                 .acknowledged = true,
@@ -120,11 +120,12 @@ static void accept_reply(co_run *run, const co_queue_reply *reply)
                                 .operation = run->request.operation,
                                 .incarnation = run->incarnation,
                                 .generation = reply->generation,
-                                .index = (uint32_t)reply->index,
+                                .index = reply->index,
                                 .time_us = reply->time_us,
                                 .inserted = reply->inserted,
                                 .updated = reply->updated,
-                                .deleted = reply->deleted};
+                                .deleted = reply->deleted,
+                                .note = co_queue_own_note(queue)};
     pf_tally_add(PF_TALLY_COMMITS, 1);
     run->done = true;
 }
@@ -232,7 +233,7 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
     if (reply && reply->generation)
-        accept_reply(run, reply);
+        accept_reply(run, &combiner->queue, reply);
     if (posted)
         combiner->lone_rounds = 0;
     co_queue_withdraw(&combiner->queue);

@@ -1,4 +1,4 @@
-/* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer. */
+/* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer, then the notes. */
 #include "coord/queue/queue.h"
 #include "platform/sabotage.h"
 #include <stdio.h>
@@ -10,6 +10,13 @@
 
 enum { BYTE_LEADER, BYTE_SLOTS };
 #define TOKEN_FIRST (UINT64_C(1) << 61)
+
+typedef struct sealed_note {
+    pf_xxh128 check; /* of what follows */
+    uint64_t token;
+    co_note note;
+} sealed_note;
+#define NOTE_AT(slot) (BLOCK * (CO_QUEUE_SLOTS + 1) + (slot) * sizeof(sealed_note))
 
 _Static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOCK, "each fits its block");
 
@@ -111,6 +118,16 @@ const co_queue_reply *co_queue_own_reply(const co_queue *queue)
     return queue->token && reply->token == queue->token && is_intact(reply, sizeof *reply) ? reply : NULL;
 }
 
+co_note co_queue_own_note(co_queue *queue)
+{
+    sealed_note sealed;
+    bool intact = queue->board.replies[queue->slot].has_note &&
+                  read_padded(queue, NOTE_AT(queue->slot), &sealed, sizeof sealed, NULL) == SLUICE_OK &&
+                  sealed.token == queue->token && is_intact(&sealed, sizeof sealed) &&
+                  sealed.note.length <= CO_NOTE_MAX;
+    return intact ? sealed.note : (co_note){0};
+}
+
 void co_queue_withdraw(co_queue *queue)
 {
     if (queue->token && pf_unlock(queue->file, queue->token, 1, NULL) != SLUICE_OK)
@@ -160,6 +177,14 @@ bool co_queue_is_offered(co_queue *queue, uint64_t token)
     bool withdrawn = true;
     return PF_SABOTAGE(queue_token_ignored) ||
            (pf_lock_is_free(queue->file, token, 1, &withdrawn, NULL) == SLUICE_OK && !withdrawn);
+}
+
+sluice_status co_queue_write_note(co_queue *queue, uint32_t slot, uint64_t token, const co_note *note,
+                                  sluice_error *err)
+{
+    sealed_note sealed = {.token = token, .note = *note};
+    sealed.check = checksum(&sealed, sizeof sealed);
+    return pf_write(queue->file, NOTE_AT(slot), &sealed, sizeof sealed, err);
 }
 
 void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply)

@@ -37,7 +37,8 @@ typedef struct co_queue_reply {
     pf_xxh128 check; /* of what follows */
     uint64_t token;
     uint64_t generation; /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
-    uint64_t index;
+    uint32_t index;
+    uint32_t has_note; /* written before the reply, in a place of its own */
     pf_id commit;
     int64_t time_us;
     uint64_t inserted, updated, deleted;
@@ -78,6 +79,8 @@ sluice_status co_queue_read(co_queue *queue, sluice_error *err);
 sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err);
 /* The reply to this handle's offer in the board as last read, or NULL. */
 const co_queue_reply *co_queue_own_reply(const co_queue *queue);
+/* The note that goes with that reply; empty if it has none, or the file was damaged since. */
+co_note co_queue_own_note(co_queue *queue);
 /* No leader starts to publish the offer after this. Closes the queue if it cannot unlock. */
 void co_queue_withdraw(co_queue *queue);
 
@@ -93,6 +96,8 @@ bool co_queue_is_waiting(const co_queue *queue, uint32_t slot);
 bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer);
 /* True only if it is certain that the offer's owner is alive and has not withdrawn it. */
 bool co_queue_is_offered(co_queue *queue, uint64_t token);
+sluice_status co_queue_write_note(co_queue *queue, uint32_t slot, uint64_t token, const co_note *note,
+                                  sluice_error *err);
 void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply);
 /* Writes the replies and the lease, releases the leader byte and wakes the members. */
 sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *err);

@@ -5,7 +5,6 @@
 #include "coord/recovery/fate.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
 #include "coord/write.h"
 #include "store/bucket/bucket.h"
 
@@ -34,21 +33,6 @@ static sluice_status settle(st_graph *graph, const pf_id *operation, pf_deadline
             return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "the intent of the operation is not resolved");
         pf_sleep_until(pf_deadline_in_ms(LOOK_AGAIN_MS).monotonic_ns);
     }
-}
-
-/* Waits for a publisher in progress, and makes the tail of the log durable. */
-static sluice_status settle_log(st_graph *graph, uint64_t incarnation, st_log *log, pf_deadline deadline,
-                                sluice_error *err)
-{
-    lk_lockfile *locks = NULL;
-    PF_TRY(co_branch_locks(graph, incarnation, &locks, err));
-    sluice_status status = lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
-    if (status == SLUICE_OK) {
-        status = co_make_reliable(graph, log, err);
-        lk_release(locks, LK_BYTE_PUBLISH);
-    }
-    lk_lockfile_close(locks);
-    return status;
 }
 
 /* The branch does not exist. If this operation created it, it was deleted since, along with its receipts. */
@@ -86,7 +70,7 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
     /* Only a receipt at or below the watermark is final. A group's leader may still be appending the dead writer's
      * offer, and repairing a suspect log may restore a record. */
     if (!ret_fate->committed || receipt.generation > st_log_end(log).acknowledged) {
-        PF_TRY(settle_log(graph, incarnation, log, deadline, err));
+        PF_TRY(co_log_settle(graph, log, NULL, deadline, err));
         PF_TRY(st_receipt_find(graph, log, operation, &ret_fate->committed, &receipt, err));
     }
     if (receipt.expired)

@@ -6,13 +6,13 @@
  * stands (coord/recovery/resolve.c). A live owner's slot is never touched. What cannot be understood goes to quarantine and
  * blocks what it overlaps. A listing that fails is loud; a slot that became free between list and look is fine.
  */
+#include "coord/durable.h"
 #include "coord/events.h"
 #include "coord/intent/board.h"
 #include "coord/kept_files.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
 #include "platform/check.h"
 #include "platform/tally.h"
 #include <stdio.h>
@@ -233,19 +233,8 @@ static sluice_status each_quarantined(st_graph *graph, pf_file *intents, co_quar
 static sluice_status settle_end(const recovery_state *recovery, uint64_t incarnation, sluice_error *err)
 {
     st_log *log = NULL;
-    lk_lockfile *locks = NULL;
-    char folder[64], path[96];
     PF_TRY(st_graph_log(recovery->graph, incarnation, &log, err));
-    st_branch_folder(incarnation, folder);
-    (void)snprintf(path, sizeof path, "%s/locks", folder);
-    PF_TRY(lk_lockfile_open(st_graph_volume(recovery->graph), path, &locks, err));
-    sluice_status status = lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, recovery->how.deadline, err);
-    if (status == SLUICE_OK) {
-        status = co_make_reliable(recovery->graph, log, err);
-        lk_release(locks, LK_BYTE_PUBLISH);
-    }
-    lk_lockfile_close(locks);
-    return status;
+    return co_log_settle(recovery->graph, log, NULL, recovery->how.deadline, err);
 }
 
 /* FULL: whatever a dead publisher left at the end of a branch is made reliable, too. One that was deleted meanwhile,

@@ -38,7 +38,6 @@ static sluice_status find_commit(const co_resolution *how, const co_intent *inte
     st_log *log = NULL;
     co_finding finding = CO_HOLDS;
     co_found found = {0};
-    lk_lockfile *locks = NULL;
     co_claim claim = {.graph = how->graph,
                       .commit = intent->scope.commit,
                       .operation = intent->scope.operation,
@@ -49,13 +48,7 @@ static sluice_status find_commit(const co_resolution *how, const co_intent *inte
     *ret_whole = false;
     PF_TRY(st_graph_log(how->graph, intent->scope.incarnation, &log, err));
     claim.log = log;
-    PF_TRY(co_branch_locks(how->graph, intent->scope.incarnation, &locks, err));
-    sluice_status status = lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, how->deadline, err);
-    if (status == SLUICE_OK) {
-        status = co_make_reliable(how->graph, log, err);
-        lk_release(locks, LK_BYTE_PUBLISH);
-    }
-    lk_lockfile_close(locks);
+    sluice_status status = co_log_settle(how->graph, log, NULL, how->deadline, err);
     if (status == SLUICE_OK)
         status = co_arbitrate(&claim, 0, &finding, &found, err);
     *ret_whole = status == SLUICE_OK && finding == CO_PUBLISHED;

@@ -26,17 +26,11 @@ sluice_status co_run_repair_log(co_run *run, sluice_error *err)
 {
     PF_ERROR(suspect_error);
     sluice_status status = st_log_check_suspect(run->log, &suspect_error);
-    if (status == SLUICE_SUSPECT) {
-        PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
-        status = co_make_reliable(run->write.graph, run->log, err);
-        lk_release(run->locks, LK_BYTE_PUBLISH);
-        PF_TRY(status);
-    } else if (status != SLUICE_OK) {
-        if (err)
-            *err = suspect_error;
-        return status;
-    }
-    return SLUICE_OK;
+    if (status == SLUICE_SUSPECT)
+        return co_log_settle(run->write.graph, run->log, run->locks, co_run_deadline(run), err);
+    if (status != SLUICE_OK && err)
+        *err = suspect_error;
+    return status;
 }
 
 bool co_run_is_small(const co_run *run)
@@ -357,23 +351,21 @@ static void hint_at_twin(co_run *run, sluice_error *err)
     }
 }
 
-/* Nothing to do, or nothing to be done: no commit. A conditional write still compares its head (P-16); under the
- * publish lock it cannot move.
- */
+/* An empty plan or a dry run: no commit. The answer relies on the base, and a conditional write on its being the head. */
 static sluice_status nothing_to_do(co_run *run, sluice_error *err)
 {
+    co_combine_resign(run);
     if (!pf_id_is_nil(&run->request.if_head)) {
         st_view *head = NULL;
-        PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
-        sluice_status status = co_make_reliable(run->write.graph, run->log, err); /* the answer relies on this head */
-        if (status == SLUICE_OK)
-            status = st_view_load(run->write.graph, run->log, false, &head, err);
-        if (status == SLUICE_OK && !pf_id_equal(&head->head, &run->request.if_head))
-            status = pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
-        lk_release(run->locks, LK_BYTE_PUBLISH);
+        PF_TRY(co_log_settle(run->write.graph, run->log, run->locks, co_run_deadline(run), err));
+        PF_TRY(st_view_load(run->write.graph, run->log, false, &head, err));
+        bool moved = !pf_id_equal(&head->head, &run->request.if_head);
         st_view_free(head);
-        PF_TRY(status);
+        if (moved)
+            return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
     }
+    if (!PF_SABOTAGE(base_believed))
+        PF_TRY(co_run_rely_on_log(run, err));
     run->receipt = (co_receipt){.operation = run->request.operation,
                                 .incarnation = run->incarnation,
                                 .acknowledged = true,

@@ -64,10 +64,6 @@ static void judge_member(co_member *member, candidates *group)
 {
     co_answer *answer = &member->answer;
     PF_ERROR(error);
-    if (co_speculation_is_stale(member->run)) {
-        answer->finding = CO_FAR;
-        return;
-    }
     sluice_status status = PF_SABOTAGE(verdict_not_renewed) ? SLUICE_OK
                                                             : co_arbitrate(&member->run->claim, CO_HORIZON,
                                                                            &answer->finding, &answer->found, &error);
@@ -149,9 +145,13 @@ sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count
     *ret_block = false;
     PF_TRY(check_identity(run, err));
     PF_TRY(co_make_reliable(run->write.graph, run->log, err));
-    for (uint32_t i = 0; i < count; i++)
-        if (members[i].answer.status == SLUICE_OK)
+    bool stale = co_speculation_is_stale(run);
+    for (uint32_t i = 0; i < count; i++) {
+        if (stale)
+            members[i].answer.finding = CO_FAR;
+        else if (members[i].answer.status == SLUICE_OK)
             judge_member(&members[i], &group);
+    }
     append_group(run, &group, ret_block);
     return SLUICE_OK;
 }
@@ -171,7 +171,8 @@ co_receipt co_receipt_of(const co_run *run, const co_answer *answer)
                         .inserted = commit->inserted,
                         .updated = commit->updated,
                         .deleted = commit->deleted,
-                        .restarts = run->restarts};
+                        .restarts = run->restarts,
+                        .note = run->write.note};
 }
 
 /* What the append's outcome says about the commit: committed is false only when the chain surely lacks it. */

@@ -15,7 +15,11 @@ void co_speculation_begin(co_run *run)
 
 bool co_speculation_is_stale(const co_run *run)
 {
-    return run->speculative && st_log_end(run->log).number != st_snapshot_view(run->write.base)->generation;
+    if (!run->speculative)
+        return false;
+    const st_log_position end = st_log_end(run->log);
+    const st_view *base = st_snapshot_view(run->write.base);
+    return end.number != base->generation || !pf_sha256_equal(&end.digest, &base->digest);
 }
 
 bool co_speculation_retract(co_run *run, sluice_status status, co_next next, sluice_error *err)

@@ -7,7 +7,7 @@
  *
  * Invariant: the only results of a speculative pass are a commit on a confirmed base and a receipt found in the log.
  * After an error in planning, an empty plan or a stale base, the write starts over without speculation, and uses none of
- * its restarts.
+ * its restarts. The guests of a leader share its base, so a stale leader declines them all.
  */
 #ifndef COORD_STAGES_SPECULATE_H
 #define COORD_STAGES_SPECULATE_H

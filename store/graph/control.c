@@ -209,6 +209,27 @@ sluice_status st_control_update(st_graph *graph, st_control_change_fn *change, v
     return st_graph_transact(graph, lock_and_update, &update, deadline, err);
 }
 
+sluice_status st_control_read_durable(st_graph *graph, pf_deadline deadline, st_control *ret_control, sluice_error *err)
+{
+    st_log *log = NULL;
+    pf_buffer bytes = {0};
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_control_log(graph, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    if (graph->access == PF_WRITE && st_log_end(log).number > st_log_end(log).acknowledged) {
+        st_opening_source opening = {.context = log, .encode = encode_opening};
+        PF_TRY(lock_log(graph, deadline, &log, err));
+        status = st_log_heal(log, &opening, err);
+        if (status == SLUICE_OK)
+            status = st_log_settle(log, err);
+        lk_release(graph->control_locks, LK_BYTE_PUBLISH);
+    }
+    if (status == SLUICE_OK)
+        status = read_state(log, &bytes, ret_control, err);
+    pf_buffer_free(&bytes);
+    return status;
+}
+
 static sluice_status take_row_block(void *context, st_control *control, sluice_error *err)
 {
     uint64_t *first = context;

@@ -16,6 +16,10 @@ typedef sluice_status st_transaction_fn(void *context, sluice_error *err);
 sluice_status st_graph_transact(st_graph *graph, st_transaction_fn *run, void *context, pf_deadline deadline,
                                 sluice_error *err);
 
+/* st_control_read for a writer that will rely on the result: a record above the durable watermark is flushed first. */
+sluice_status st_control_read_durable(st_graph *graph, pf_deadline deadline, st_control *ret_control,
+                                      sluice_error *err);
+
 /* st_schema_store, as a transaction of its own. */
 sluice_status st_graph_store_schema(st_graph *graph, const st_schema *schema, pf_sha256 *ret_identity,
                                     sluice_error *err);

@@ -50,8 +50,10 @@ static sluice_status check_place(pf_volume *volume, sluice_error *err)
 {
     place found = {0};
     PF_TRY(pf_list(volume, "", note_entry, &found, err));
-    if (found.format)
+    if (found.format) {
+        PF_TRY(pf_sync_dir(volume, "", err)); /* its init may have died before that */
         return exists_already(err);
+    }
     if (found.anything && !found.in_the_making)
         return pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory is not empty and is not an unfinished graph");
     return SLUICE_OK;

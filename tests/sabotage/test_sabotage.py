@@ -32,6 +32,7 @@ DEFECTS = {
     "document_name_not_synced": ("branch_control", "creating_a_branch_leaves_it_whole_or_not_at_all"),
     # what another process left is believed before it is durable
     "end_believed": ("log_crash", "an_unsynced_end_is_written_again_before_anything_is_built_on_it"),
+    "base_believed": ("sim", "what_failed_once_does_not_fail_again"),
     "ref_believed": ("trust", "a_branch_that_a_dead_one_made_is_durable_before_a_write_to_it_is_answered"),
     "retirements_believed": ("trust", "an_intent_that_was_retired_before_its_branch_went_stays_retired"),
     "undone_effects_believed": ("recover", "a_confirmed_intent_that_was_being_undone_is_discarded"),
@@ -80,6 +81,7 @@ SIMULATED = {
     "lineage_not_kept": (1000, 162),
 }
 OUTSIDE = {
+    "base_believed": "a kill, an empty write and a power loss seldom follow each other; a kept history has them",
     "delta_not_compared": "only a forged intent has another content than its commit",
     "speculation_believed": "its writers seldom commit twice in a row and then meet a change",
     "term_not_checked": "a claim is taken over from a living owner only when its lock falls, which the kernel does not do",

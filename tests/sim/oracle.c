@@ -516,6 +516,20 @@ static bool of_another_branch(sim_run *run, uint32_t op, const sim_commit *commi
     return status == SLUICE_NOT_FOUND || (status == SLUICE_OK && incarnation != commit->incarnation);
 }
 
+static bool writes_its_branch(sim_kind kind)
+{
+    return kind <= SIM_OP_SCHEMA && kind != SIM_OP_LOAD_BRANCH;
+}
+
+void sim_oracle_try(sim_run *run, uint32_t op)
+{
+    const sim_op *planned = &run->plan->ops[op];
+    run->ops[op].head = NO_COMMIT;
+    for (uint32_t i = 0; i < run->commit_count && writes_its_branch(planned->kind) && planned->branch == 0; i++)
+        if (!run->commits[i].gone && run->commits[i].incarnation == ST_MAIN_INCARNATION)
+            run->ops[op].head = i;
+}
+
 void sim_oracle_answer(sim_run *run, uint32_t op, sluice_status status, const sluice_error *err)
 {
     sim_op_state *state = &run->ops[op];
@@ -523,6 +537,8 @@ void sim_oracle_answer(sim_run *run, uint32_t op, sluice_status status, const sl
     const char *kind = sim_kind_name(run->plan->ops[op].kind);
     if (run->violation[0])
         return;
+    if (state->head != NO_COMMIT && (status == SLUICE_OK ? !state->result.committed : status == SLUICE_KEY_CONFLICT))
+        run->commits[state->head].acknowledged = true;
     if (status == SLUICE_OK) {
         state->outcome = SIM_DONE;
         run->ops[sim_plan_first_of(run->plan, op)].not_followed |= !state->result.followed;

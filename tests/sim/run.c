@@ -348,6 +348,7 @@ static bool try_once(sim_actor_state *actor, uint32_t number)
     state->started = true;
     state->outcome = SIM_UNKNOWN; /* until it is answered */
     state->attempts++;
+    sim_oracle_try(run, number);
     actor->op = number;
     actor->begun = actor->in_barrier = actor->planned = actor->arms = actor->armed = false;
     status = sim_op_run(run, actor, number, &result, &err);

@@ -93,6 +93,7 @@ typedef struct sim_op_state {
     bool started, holds, over;
     bool not_followed; /* its client was told so, or will never know */
     uint32_t attempts;
+    uint32_t head; /* of a write to main: its newest known commit when the last try began */
 } sim_op_state;
 
 typedef struct sim_left { /* an intent whose owner is dead */
