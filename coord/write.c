@@ -95,20 +95,15 @@ void co_run_drop_plan(co_run *run)
     run->intent = (co_intent){0};
     st_snapshot_close(run->write.base);
     run->write.base = NULL;
+    run->write.note.length = 0;
+    pf_arena_reset(&run->write.arena);
 }
 
 sluice_status co_run_answer_found(co_run *run, const co_found *found, bool repeated, sluice_error *err)
 {
-    st_log_position end = st_log_end(run->log);
-    if (found->generation >
-        end.acknowledged) { /* nobody is answered on the strength of an end that may still go (§2) */
-        run->committed = run->acknowledged = SLUICE_UNKNOWN; /* if this fails */
-        PF_TRY(lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
-        sluice_status status = co_make_reliable(run->write.graph, run->log, err);
-        lk_release(run->locks, LK_BYTE_PUBLISH);
-        PF_TRY(status);
-        run->committed = run->acknowledged = SLUICE_TRUE;
-    }
+    run->committed = run->acknowledged = SLUICE_UNKNOWN; /* if this fails */
+    PF_TRY(co_log_rely(run->write.graph, run->log, run->locks, found->generation, co_run_deadline(run), err));
+    run->committed = run->acknowledged = SLUICE_TRUE;
     run->receipt = (co_receipt){.committed = true,
                                 .repeated = repeated,
                                 .commit = found->commit,
@@ -280,12 +275,17 @@ sluice_status co_run_fail_ends(const co_found *found, sluice_error *err)
 }
 
 /* A plan is given up: what would have ended the write stays, to be judged up to the next pin. */
-static sluice_status keep_ends(co_run *run, sluice_error *err)
+static sluice_status keep_ends(co_run *run, co_next next, sluice_error *err)
 {
     if (!run->write.base)
         return SLUICE_OK;
     run->left_from = st_snapshot_view(run->write.base)->generation;
     co_read_set_free(&run->left);
+    if (run->request.once && next == CO_AGAIN_AFTER_CONFLICT) { /* a new schema must not hide a conflict */
+        run->left = run->write.reads;
+        run->write.reads = (co_read_set){0};
+        return SLUICE_OK;
+    }
     return co_read_set_take_ends(&run->write.reads, &run->left, err);
 }
 
@@ -298,7 +298,7 @@ static sluice_status count_restart(co_run *run, sluice_error *err)
         return co_run_fail_ends(&run->found, err);
     if (!pf_id_is_nil(&run->request.if_head) && run->finding == CO_MOVED)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's head is not the expected commit");
-    if (!adapter->replays || run->request.once)
+    if (!adapter->replays || (run->request.once && met))
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
     if (run->restarts >= adapter->retry_budget) {
@@ -329,7 +329,7 @@ static sluice_status drive(co_run *run, sluice_error *err)
             PF_TRY(co_run_give_up(run, err));
         run->starves = run->admitted && run->write.reads.reads_head && run->restarts >= STARVING_RESTARTS &&
                        !pf_deadline_passed(short_pass);
-        PF_TRY(keep_ends(run, err));
+        PF_TRY(keep_ends(run, next, err));
         co_run_drop_plan(run);
         co_run_note_litter(run);
         if (next == CO_AGAIN_AFTER_CONFLICT)
@@ -425,6 +425,41 @@ static sluice_status look_behind_failure(co_run *run, sluice_status failed, slui
     return failed;
 }
 
+sluice_status co_run_rely_on_log(co_run *run, sluice_error *err)
+{
+    return co_log_rely(run->write.graph, run->log, run->locks, st_log_end(run->log).number, co_run_deadline(run), err);
+}
+
+/* Does the status say something about the content of the graph, as opposed to the request, the machine or a wait? */
+static bool is_refusal(sluice_status status)
+{
+    static const sluice_status refusals[] = {SLUICE_WRITE_CONFLICT,         SLUICE_READ_SET_CHANGED,
+                                             SLUICE_MERGE_CONFLICT,         SLUICE_KEY_CONFLICT,
+                                             SLUICE_CONSTRAINT_TYPE,        SLUICE_CONSTRAINT_NULL,
+                                             SLUICE_CONSTRAINT_CHECK,       SLUICE_NOT_FOUND,
+                                             SLUICE_CONSTRAINT_UNIQUE,      SLUICE_CONSTRAINT_ENDPOINT,
+                                             SLUICE_CONSTRAINT_CARDINALITY, SLUICE_IDEMPOTENCY_CONFLICT};
+    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
+        if (status == refusals[i])
+            return true;
+    return false;
+}
+
+/* A refusal is reported only if its cause is durable. Otherwise the reason why it is not takes its place. */
+static sluice_status confirm_refusal(co_run *run, sluice_status status, sluice_error *err)
+{
+    PF_ERROR(cause);
+    uint64_t now = 0;
+    if (!run->log || !is_refusal(status) || co_run_rely_on_log(run, &cause) == SLUICE_OK)
+        return status;
+    sluice_status name = st_ref_read(run->write.graph, run->request.branch, &now, NULL);
+    if (!run->request.creates && (name == SLUICE_NOT_FOUND || (name == SLUICE_OK && now != run->incarnation)))
+        return status; /* deleting the branch has flushed its log, and gc may have removed it */
+    if (err)
+        *err = cause;
+    return cause.code;
+}
+
 /* What is armed is given up; then what the operation's answer is. */
 static sluice_status end_failed(co_run *run, sluice_status status, sluice_error *err)
 {
@@ -433,7 +468,8 @@ static sluice_status end_failed(co_run *run, sluice_status status, sluice_error 
         status = left == SLUICE_OK ? status : left;
     }
     co_run_note_litter(run);
-    return look_behind_failure(run, status, err);
+    status = look_behind_failure(run, confirm_refusal(run, status, err), err);
+    return status == SLUICE_IDEMPOTENCY_CONFLICT ? confirm_refusal(run, status, err) : status;
 }
 
 static void fill_envelope(co_run *run, sluice_status status, sluice_error *err)
@@ -516,6 +552,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     co_slot_release(&run.slot);
     co_run_release_locks(&run);
     co_run_drop_plan(&run);
+    pf_arena_free(&run.write.arena);
     co_read_set_free(&run.left);
     if (run.write.attempt == &run.own)
         (void)co_attempt_finish(graph, &run.own, NULL); /* what it cannot remove is collection's */

@@ -1,0 +1,163 @@
+/*
+ * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
+ */
+#include "coord/recovery/fate.h"
+#include "host/runner/files.h"
+#include "host/serve.h"
+#include "ops/document.h"
+#include "ops/operation.h"
+#include "ops/table.h"
+#include "platform/allowance.h"
+#include "platform/failpoint.h"
+#include "platform/memory.h"
+#include <stdio.h>
+#include <string.h>
+
+#define EXIT_INTERRUPTED   130
+#define QUERY_ENGINE_BYTES (UINT64_C(64) << 20)
+
+int host_exit_status(sluice_status status)
+{
+    return status == SLUICE_CANCELLED ? EXIT_INTERRUPTED : sluice_status_exit(status);
+}
+
+static bool has_field(const op_call *call, const char *name)
+{
+    return op_field_index(call->op, name) >= 0;
+}
+
+static void apply_task(const co_host_task *task, op_call *call)
+{
+    const st_node *text = op_member(task->params, "text");
+    call->path = task->graph_path;
+    call->graph = task->graph;
+    co_set_default_actor(task->actor);
+    call->executor = task->executor;
+    call->stopped_seconds = task->stopped_seconds;
+    call->owns_process = call->hosted = true;
+    if (call->op == &op_mutate_def && text && text->kind == ST_NODE_STRING)
+        op_set_content(call, text->text, text->length);
+    if (has_field(call, "op-id") && !op_given(call, "op-id"))
+        op_set(call, "op-id")->id = task->operation;
+    if (task->output >= 0)
+        pf_output_give(op_output_path(call), task->output);
+    if (has_field(call, "workers"))
+        op_set_number(call, "workers", task->workers);
+    if (has_field(call, "memory") && (!op_given(call, "memory") || op_number(call, "memory") > task->memory))
+        op_set_number(call, "memory", task->memory);
+}
+
+/* Branches and checkpoints keep their receipts elsewhere: their outcome stays unknown until the client retries. */
+static void find_fate(co_host_task *task, const op_call *call)
+{
+    st_graph *graph = NULL;
+    co_fate fate = {0};
+    if (!has_field(call, "op-id")) {
+        task->fate = CO_FATE_NOTHING;
+    } else if (call->op->traits & OP_COMMITS && op_graph_open(call->path, PF_WRITE, &graph, NULL) == SLUICE_OK &&
+               co_find_fate(graph, op_branch(call), &op_arg(call, "op-id")->id, &fate, NULL) == SLUICE_OK) {
+        task->fate = fate.committed ? CO_FATE_COMMITTED : CO_FATE_NOTHING;
+        task->commit = fate.commit;
+    }
+    st_graph_close(graph);
+}
+
+static sluice_status require_descriptor(void *context, const char *path, sluice_error *err)
+{
+    (void)context;
+    if (pf_input_is_given(path))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_PERMISSION, "a supervisor does not open files for other users");
+    pf_hint(err, "name each file in \"inputs\" and send its descriptor");
+    return SLUICE_PERMISSION;
+}
+
+static sluice_status check_files(const co_host_task *task, const op_call *call, sluice_error *err)
+{
+    if (op_output_path(call) && task->output < 0) {
+        pf_fail(err, SLUICE_PERMISSION, "a supervisor does not write files for other users");
+        pf_hint(err, "send a descriptor for the output, named \"" HOST_OUTPUT "\" in \"inputs\"");
+        return SLUICE_PERMISSION;
+    }
+    return op_each_input(call, require_descriptor, NULL, err);
+}
+
+/* The retry of a write that has committed adds nothing, and must not be told that it failed. */
+static sluice_status check_quota(co_host_task *task, op_call *call, pf_buffer *storage, sluice_error *err)
+{
+    sluice_status status = host_quota_admit(task->account, task->quota, call, storage, err);
+    if (status != SLUICE_QUOTA)
+        return status;
+    find_fate(task, call);
+    if (task->fate != CO_FATE_COMMITTED)
+        return status;
+    pf_error_clear(err);
+    pf_allowance_set(NULL);
+    return SLUICE_OK;
+}
+
+sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
+{
+    apply_task(task, call);
+    if (task->looks) {
+        find_fate(task, call);
+        return pf_fail(err, SLUICE_CANCELLED, "the job is not run again");
+    }
+    pf_buffer records = {0};
+    if (call->op == &op_sql_def) /* DuckDB's own limit misses some allocations, such as one huge string */
+        pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
+    sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = check_quota(task, call, &records, err);
+    if (status == SLUICE_OK)
+        status = op_run(call, err);
+    pf_buffer_free(&records);
+    /* The client has yet to store the output, and needs the outcome if that fails. With progress it has it already. */
+    if (status == SLUICE_OK && task->output >= 0 && !call->progress && call->receipt.committed)
+        op_send_receipt(call);
+    if (status == SLUICE_RESOURCE_LIMIT && strstr(err->hint, "--memory") && has_field(call, "memory") &&
+        op_number(call, "memory") >= task->memory)
+        pf_hint(err, "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\"",
+                (unsigned long long)(task->memory >> 20));
+    if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {
+        /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+        pf_id_text(&task->operation, err->operation_id);
+    }
+    return status;
+}
+
+static void relay_event(void *context, const char *json)
+{
+    (void)context;
+    (void)fprintf(stderr, "%s\n", json);
+    (void)fflush(stderr);
+}
+
+int host_task_serve(co_host_task *task, const op_def *op)
+{
+    op_call call = {.op = op,
+                    .detail = op_member_bool(task->params, "detail"),
+                    .progress = op_member_bool(task->params, "progress"),
+                    .event = relay_event};
+    sluice_error error = {0};
+    sluice_status status;
+    PF_GOTO(status, done, pf_failpoints_init(&error));
+    PF_GOTO(status, done, pf_output_open("-", PF_OUTPUT_REPLACE, &call.out, &error));
+    PF_GOTO(status, done, op_request_decode(&call, op_member(task->params, "request"), &error));
+    PF_GOTO(status, done, host_task_run(task, &call, &error));
+    status = pf_output_flush(call.out, &error);
+done:
+    if (status == SLUICE_IO && !(op->traits & OP_WRITES) && call.out && pf_output_is_unread(call.out)) {
+        pf_error_clear(&error);
+        status = pf_fail(&error, SLUICE_CANCELLED, "the client stopped reading the result");
+    }
+    (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
+    if (status != SLUICE_OK && !task->looks) {
+        op_mark_committed(&call, &error);
+        op_send_error(&call, &error);
+        task->failure = error;
+    }
+    op_request_free(&call);
+    return host_exit_status(status);
+}

@@ -1,0 +1,361 @@
+/*
+ * Inside a runner: orders in, an operation, its exit status out (see host/host.h).
+ *
+ * The runner belongs to one graph for its whole life. One that stays opens it before the first order and keeps it open;
+ * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
+ */
+#include "host/runner/work.h"
+#include "adapters/registry.h"
+#include "host/catalog/bucket.h"
+#include "host/catalog/catalog.h"
+#include "host/runner/companions.h"
+#include "host/runner/files.h"
+#include "platform/cache_directory.h"
+#include "platform/check.h"
+#include "platform/confine.h"
+#include "platform/duckdb.h"
+#include "platform/failpoint.h"
+#include "platform/memory.h"
+#include "platform/s3.h"
+#include "platform/terminal.h"
+#include "platform/user_file.h"
+#include "shm/gate_table.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEAP_EVERY_MS 100
+
+typedef struct work_state {
+    const host_place *place;
+    char *home; /* of a graph on an object store (host/catalog/bucket.h); else NULL */
+    st_graph *graph;
+    wk_executor executor;
+    shm_gate_user gate_user;
+    lk_gate_hooks gates;
+    pf_watch *watch;
+    bool interrupted;
+    host_order order;
+    int64_t heap_told_ns;
+    host_answer answer;
+    pf_buffer replies; /* `answer`, and what follows it */
+    char *line;        /* and after it the orders of its companions */
+    host_files files;
+    bool confined;
+    int64_t renew_us; /* once confined with a home: when its credentials are due for renewal */
+    int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
+    uint32_t descriptor_count;
+} work_state;
+
+/* Reads exactly so many bytes; false at the end of the channel. */
+static bool receive(work_state *worker, void *bytes, size_t length)
+{
+    size_t have = 0;
+    while (have < length) {
+        size_t got = 0;
+        uint32_t count = 0;
+        bool again = false, lost = false;
+        if (pf_socket_receive(worker->place->channel, (char *)bytes + have, length - have,
+                              worker->descriptors + worker->descriptor_count,
+                              PF_SOCKET_DESCRIPTORS_MAX - worker->descriptor_count, &count, &lost, &got, &again,
+                              NULL) != SLUICE_OK ||
+            got == 0)
+            return false;
+        worker->descriptor_count += count;
+        have += got;
+    }
+    return true;
+}
+
+static bool next_order(work_state *worker)
+{
+    if (!receive(worker, &worker->order, sizeof worker->order))
+        return false;
+    PF_ALWAYS(worker->order.length <= HOST_LINE_MAX);
+    size_t length = worker->order.length + worker->order.companions;
+    worker->line = malloc(length + 1);
+    worker->replies.length = 0;
+    return worker->line && receive(worker, worker->line, length) &&
+           pf_buffer_append(&worker->replies, &worker->answer, sizeof worker->answer, NULL) == SLUICE_OK &&
+           worker->descriptor_count == worker->order.descriptors;
+}
+
+static void drop_order(work_state *worker)
+{
+    free(worker->line);
+    worker->line = NULL;
+    for (uint32_t i = 0; i < worker->descriptor_count; i++)
+        pf_descriptor_close(&worker->descriptors[i]);
+    worker->descriptor_count = 0;
+}
+
+static bool is_interrupted(void *context)
+{
+    work_state *worker = context;
+    pf_event event = {0};
+    if (!worker->interrupted && pf_watch_next(worker->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK)
+        worker->interrupted = event.kind == PF_EVENT_INTERRUPT;
+    return worker->interrupted;
+}
+
+static bool is_allowed(void *context)
+{
+    work_state *worker = context;
+    return shm_token_allowed(worker->place->region, &worker->place->token);
+}
+
+/* The graph of a runner that stays. What is wrong with it the command says, when it opens it itself. */
+static void open_graph(work_state *worker)
+{
+    if (worker->graph)
+        st_graph_close_idle_logs(worker->graph);
+    if (!worker->place->stays || worker->graph ||
+        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &worker->graph, NULL) != SLUICE_OK)
+        return;
+    worker->executor = (wk_executor){.context = worker,
+                                     .workers = 1,
+                                     .gates = &worker->gates,
+                                     .epoch = worker->place->region->header->epoch,
+                                     .given_up = worker->place->given_up,
+                                     .given_up_count = worker->place->given_up_count,
+                                     .allowed = is_allowed,
+                                     .cancelled = is_interrupted};
+}
+
+static const char **texts_of(const st_node *array)
+{
+    const char **texts = calloc(array ? (size_t)array->count + 1 : 1, sizeof *texts);
+    uint32_t at = 0;
+    for (const st_node *item = array ? array->first : NULL; texts && item; item = item->next)
+        texts[at++] = item->text;
+    return texts;
+}
+
+static bool is_true(const st_node *params, const char *name)
+{
+    const st_node *node = st_node_member(params, name);
+    return node && node->kind == ST_NODE_BOOL && node->boolean;
+}
+
+static void note_failure(work_state *worker, const sluice_error *error)
+{
+    worker->answer.code = (uint32_t)error->code;
+    (void)snprintf(worker->answer.message, sizeof worker->answer.message, "%s", error->message);
+}
+
+/* The supervisor has looked at all of it before. */
+static int run(work_state *worker, const st_node *params)
+{
+    const st_node *words = st_node_member(params, "words");
+    const op_def *op = worker->order.command;
+    const st_node *inputs = st_node_member(params, "inputs");
+    uint32_t input_count = inputs && inputs->kind == ST_NODE_ARRAY ? inputs->count : 0;
+    const char **list = texts_of(words);
+    union { /* the program's own words are not const, and are not written to */
+        const char **const_words;
+        char **words;
+    } given = {.const_words = list};
+    bool foreign = worker->order.foreign != 0;
+    co_host_task task = {.graph_path = worker->place->graph_path,
+                         .graph = worker->graph,
+                         .executor = worker->graph ? &worker->executor : NULL,
+                         .params = params,
+                         .looks = worker->order.looks != 0,
+                         .terminal = is_true(params, "terminal"),
+                         .foreign = foreign,
+                         .output = worker->files.output,
+                         .actor = worker->order.actor[0] ? worker->order.actor : NULL,
+                         .operation = worker->order.operation,
+                         .attempt = worker->order.attempt,
+                         .workers = worker->order.workers,
+                         .account = worker->place->account,
+                         .quota = worker->order.quota,
+                         .memory = worker->order.memory,
+                         .stopped_seconds = worker->order.stopped_seconds};
+    int exit = 1;
+    if (list) {
+        if (is_true(params, "folder") && !foreign && !task.looks)
+            (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
+        if (is_true(params, "confirm") && !task.looks)
+            pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
+        host_companions *companions =
+            worker->order.companions
+                ? host_companions_begin(&task, worker->line + worker->order.length, worker->order.companions)
+                : NULL;
+        exit =
+            words ? worker->place->run_words(op->name, given.words, words->count, &task) : host_task_serve(&task, op);
+        host_companions_end(companions, &worker->replies);
+        worker->answer.fate = (uint32_t)task.fate;
+        worker->answer.commit = task.commit;
+        note_failure(worker, &task.failure);
+        pf_inputs_confirm_with(-1);
+    }
+    free(list);
+    return exit;
+}
+
+/* A command that failed by no fault of its request may have met what only opening again tells (moved, fenced, damaged).
+ */
+static void doubt_graph(work_state *worker, int exit)
+{
+    if (exit != 1 && exit != 5 && exit != 6 && exit != 10)
+        return;
+    st_graph_close(worker->graph);
+    worker->graph = NULL;
+}
+
+static bool may_need_duckdb(const work_state *worker)
+{
+    return pf_given_input_begins_with("PAR1") || memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
+           memmem(worker->line, worker->order.length, "parquet", 7);
+}
+
+/* For good, at the first order. Opening the graph once before leaves the evidence of its preflight, whose probe works
+ * beside the graph. A command that writes a file for its user (the request has his folder with it) is not confined. */
+static bool confine(work_state *worker, const st_node *params)
+{
+    pf_confinement confinement;
+    st_graph *graph = NULL;
+    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && is_true(params, "folder"))
+        return true;
+    if (worker->home)
+        worker->renew_us = pf_s3_retain_credentials();
+    if (!worker->place->stays &&
+        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
+        st_graph_close(graph);
+    /* A confined process cannot load a library. If this fails, the job that needs it reports why. */
+    if (!worker->place->stays && may_need_duckdb(worker))
+        (void)pf_duck_load(NULL);
+    if (worker->home)
+        return pf_confine_networked(worker->home, &confinement, NULL) == SLUICE_OK;
+    return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;
+}
+
+/* With "output", standard output is a descriptor of the client, and the result bypasses the supervisor. */
+static int run_redirected(work_state *worker, const st_node *params)
+{
+    int own = -1;
+    if (!is_true(params, "output") || worker->order.looks)
+        return run(worker, params);
+    int given = worker->descriptors[worker->descriptor_count - 1 - is_true(params, "confirm")];
+    if (pf_descriptor_copy(1, &own, NULL) != SLUICE_OK)
+        return 1;
+    int exit = pf_descriptor_become(given, 1, NULL) == SLUICE_OK ? run(worker, params) : 1;
+    PF_ALWAYS(pf_descriptor_become(own, 1, NULL) == SLUICE_OK); /* or the next result would go to this client */
+    pf_descriptor_close(&own);
+    return exit;
+}
+
+/* Returns the exit status, or -1 if the runner cannot go on. */
+static int run_order(work_state *worker)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    int exit = 1;
+    if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) != SLUICE_OK)
+        return exit;
+    const st_node *params = st_node_member(st_tree_root(tree), "params");
+    if (host_files_begin(&worker->files, worker->order.looks ? NULL : params, worker->descriptors)) {
+        worker->confined = worker->confined || confine(worker, params);
+        exit = worker->confined ? run_redirected(worker, params) : -1;
+    }
+    host_files_end(&worker->files);
+    st_tree_free(tree);
+    return exit;
+}
+
+/* Before the answer, so that it is told by then; not more often than somebody looks. */
+static void tell_heap(work_state *worker)
+{
+    int64_t now = pf_monotonic_ns();
+    pf_heap heap;
+    if (now - worker->heap_told_ns < HEAP_EVERY_MS * INT64_C(1000000) || !pf_heap_look(&heap))
+        return;
+    pf_tally_heap(&heap);
+    worker->heap_told_ns = now;
+}
+
+static bool answer(work_state *worker, int exit)
+{
+    size_t done = 0;
+    worker->answer.exit = (uint32_t)exit;
+    worker->answer.replies = (uint32_t)(worker->replies.length - sizeof worker->answer);
+    memcpy(worker->replies.data, &worker->answer, sizeof worker->answer);
+    (void)fflush(NULL);
+    return pf_socket_send(worker->place->channel, worker->replies.data, worker->replies.length, NULL, 0, &done, NULL) ==
+           SLUICE_OK;
+}
+
+/* Not confined: it works in the catalog, and no tenant's input reaches it. */
+static void change_catalog(work_state *worker)
+{
+    sluice_error error = {0};
+    sluice_status status = host_change_run(worker->place->directory, worker->place->graph, &error);
+    note_failure(worker, &error);
+    (void)answer(worker, host_exit_status(status));
+}
+
+/* A confined process can neither create a deleted cache again nor run a credential_process. */
+static bool needs_successor(const work_state *worker, pf_volume *home)
+{
+    return pf_volume_check_identity(home, NULL) != SLUICE_OK || (worker->confined && pf_wall_us() >= worker->renew_us);
+}
+
+int host_work(const host_place *place)
+{
+    static work_state worker; /* one per process */
+    pf_volume *home = NULL;
+    bool bounded = false;
+    worker = (work_state){.place = place};
+    pf_memory_discount_inherited(); /* with thousands of graphs, the supervisor's heap exceeds a small job's limit */
+    pf_hold_interrupts();
+    pf_standard_prepare();
+    if (pf_watch_open(&worker.watch, NULL) != SLUICE_OK)
+        return 1;
+    if (pf_is_s3_url(place->graph_path) && (host_home_of(place->graph_path, &worker.home, NULL) != SLUICE_OK ||
+                                            pf_cache_directory_move(worker.home, NULL) != SLUICE_OK ||
+                                            pf_volume_open(worker.home, PF_READ, &home, NULL) != SLUICE_OK))
+        return 1;
+    if (place->stays) {
+        place->region->latch_wait_ms = SHM_WORKER_LATCH_MS;
+        worker.gate_user = (shm_gate_user){.region = place->region, .token = place->token};
+        worker.gates = shm_gate_hooks(&worker.gate_user);
+    }
+    open_graph(&worker);
+    while (next_order(&worker)) {
+        worker.answer = (host_answer){0};
+        if (host_is_change(worker.order.command)) {
+            change_catalog(&worker);
+            break;
+        }
+        if (place->stays && home && needs_successor(&worker, home)) {
+            (void)answer(&worker, HOST_EXIT_DECLINED);
+            break;
+        }
+        worker.interrupted = false;
+        pf_drop_interrupts();
+        if (place->stays && !bounded && worker.order.memory > 0)
+            pf_memory_bound(worker.order.memory);
+        bounded = true;
+        open_graph(&worker);
+        uint64_t share = pf_memory_share();
+        int exit = run_order(&worker);
+        if (exit < 0)
+            return 1;
+        pf_memory_bound_again(share);
+        drop_order(&worker);
+        tell_heap(&worker);
+        bool told = answer(&worker, exit);
+        doubt_graph(&worker, exit);
+        if (!told || !place->stays || !is_allowed(&worker))
+            break;
+    }
+    drop_order(&worker);
+    pf_buffer_free(&worker.replies);
+    free(worker.home);
+    pf_volume_close(home);
+    st_graph_close(worker.graph);
+    pf_watch_close(worker.watch);
+    return 0;
+}
