@@ -168,6 +168,11 @@ void qy_graph_begin(qy_graph *graph, st_watch watch)
     graph->baseline = graph->writable ? 0 : graph->arena.bytes + graph->unpacked;
 }
 
+void qy_graph_watch(qy_graph *graph, st_watch watch)
+{
+    graph->watch = watch;
+}
+
 void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
 {
     graph->cache_limit = bytes > 0 && bytes < CACHE_BYTES ? (size_t)bytes : CACHE_BYTES;

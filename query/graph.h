@@ -58,6 +58,8 @@ const st_view *qy_graph_view(const qy_graph *graph);
 
 /* Starts a statement. Loops inside the graph report to `watch`, whose failure ends them. */
 void qy_graph_begin(qy_graph *graph, st_watch watch);
+/* Replaces the watch alone. */
+void qy_graph_watch(qy_graph *graph, st_watch watch);
 /* Ends a statement that succeeded, and gives its changes. Fails if a deleted node still has relationships. */
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err);
 /* Bytes of pending writes and of decompressed columns, to count towards the statement's memory limit. */

@@ -1,0 +1,148 @@
+/*
+ * The operators that find nodes, and single relationships.
+ */
+#include "query/run.h"
+
+#define SCAN_ROWS 1024
+
+sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node)
+{
+    qy_value value = run->frame[slot];
+    *is_node = value.kind == QY_NODE;
+    return *is_node || value.kind == QY_NULL ? SLUICE_OK : qy_fail_kind(run, "a node in the pattern", value);
+}
+
+bool qy_is_used(const qy_run *run, const qy_op *op, qy_ref relationship)
+{
+    for (size_t i = 0; i < op->slots.count; i++) {
+        const qy_value *used = &run->frame[op->slots.items[i]];
+        if (used->kind != QY_LIST && qy_is_element(*used, relationship))
+            return true;
+        for (size_t j = 0; used->kind == QY_LIST && j < used->length; j++)
+            if (qy_is_element(used->items[j], relationship))
+                return true;
+    }
+    return false;
+}
+
+/* ---- nodes ---- */
+
+static sluice_status next_node(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    *found = s->next < s->nodes.count;
+    if (*found)
+        run->frame[op->slot] = qy_node(s->nodes.items[s->next++]);
+    return SLUICE_OK;
+}
+
+static sluice_status scan_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    (void)run, (void)op, (void)keep;
+    s->scan = (qy_scan){0};
+    s->next = s->nodes.count = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    if (op->counts) {
+        run->weight = 0;
+        if (!s->scan.done)
+            PF_TRY(qy_graph_count_nodes(run->graph, &op->labels, &run->weight, run->cx.err));
+        s->scan.done = true;
+        *found = run->weight > 0;
+        return SLUICE_OK;
+    }
+    while (s->next == s->nodes.count && !s->scan.done) {
+        s->next = s->nodes.count = 0;
+        PF_TRY(qy_tick(run, 1));
+        PF_TRY(qy_graph_scan(run->graph, &op->labels, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err));
+    }
+    return next_node(run, op, s, found);
+}
+
+const qy_op_type qy_op_scan = {"Scan", .row = scan_row, .step = scan_step};
+
+static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    s->next = s->nodes.count = s->values.count = 0;
+    PF_TRY(PF_ARRAY_RESERVE(&s->values, op->values.count, run->cx.err));
+    for (size_t i = 0; *keep && i < op->values.count; i++) {
+        PF_TRY(qy_eval(run, op->values.items[i], &s->values.items[i]));
+        *keep = s->values.items[i].kind != QY_NULL;
+    }
+    return *keep ? qy_graph_find(run->graph, &op->labels, &op->keys, s->values.items, &s->nodes, run->cx.err)
+                 : SLUICE_OK;
+}
+
+const qy_op_type qy_op_seek = {"Seek", .row = seek_row, .step = next_node};
+
+static sluice_status accept_node(qy_run *run, const qy_op *op, qy_ref node, bool *keep)
+{
+    run->frame[op->slot] = qy_node(node);
+    *keep = !qy_graph_is_deleted(run->graph, node);
+    return *keep ? qy_graph_has_labels(run->graph, node, &op->labels, keep, run->cx.err) : SLUICE_OK;
+}
+
+static sluice_status seek_element_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    qy_value id;
+    s->nodes.count = 0;
+    PF_TRY(qy_eval(run, op->values.items[0], &id));
+    if (id.kind == QY_STRING)
+        PF_TRY(qy_graph_find_element(run->graph, id.text, id.length, &s->nodes, run->cx.err));
+    *keep = s->nodes.count > 0;
+    return *keep ? accept_node(run, op, s->nodes.items[0], keep) : SLUICE_OK;
+}
+
+const qy_op_type qy_op_seek_element = {"SeekElementId", .row = seek_element_row};
+
+static sluice_status seek_value_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    qy_value node;
+    (void)s;
+    PF_TRY(qy_eval(run, op->values.items[0], &node));
+    *keep = node.kind == QY_NODE;
+    return *keep ? accept_node(run, op, qy_ref_of(node), keep) : SLUICE_OK;
+}
+
+const qy_op_type qy_op_seek_value = {"SeekNode", .row = seek_value_row};
+
+/* ---- relationships ---- */
+
+static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    PF_TRY(qy_bound_node(run, op->from, keep));
+    if (*keep && op->into)
+        PF_TRY(qy_bound_node(run, op->slot, keep));
+    if (!*keep)
+        return SLUICE_OK;
+    qy_ref far = qy_ref_of(run->frame[op->slot]);
+    s->next = s->hops.count = 0;
+    PF_TRY(qy_graph_expand(run->graph, qy_ref_of(run->frame[op->from]), &op->step, op->into ? &far : NULL, &s->hops,
+                           run->cx.err));
+    *keep = s->hops.count > 0;
+    return qy_tick(run, s->hops.count);
+}
+
+static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    run->weight = 0;
+    while (s->next < s->hops.count) {
+        const qy_hop *hop = &s->hops.items[s->next++];
+        if (op->slots.count && qy_is_used(run, op, hop->relationship))
+            continue;
+        run->weight++;
+        if (op->counts)
+            continue;
+        run->frame[op->relationship->slot] = qy_relationship(hop->relationship);
+        if (!op->into)
+            run->frame[op->slot] = qy_node(hop->node);
+        break;
+    }
+    *found = run->weight > 0;
+    return SLUICE_OK;
+}
+
+const qy_op_type qy_op_expand = {"Expand", .row = expand_row, .step = expand_step};
+const qy_op_type qy_op_expand_into = {"ExpandInto", .row = expand_row, .step = expand_step};

@@ -1,0 +1,176 @@
+/*
+ * The operators that write. A change to null does nothing.
+ */
+#include "query/run.h"
+
+#define AN_ELEMENT "a node or relationship"
+
+static sluice_status eval_properties(qy_run *run, const qy_op *op, const qy_element *element, qy_value *ret)
+{
+    *ret = qy_null();
+    if (element->properties)
+        PF_TRY(qy_eval_as(run, element->properties, QY_IS(QY_MAP), "a map of properties", ret));
+    for (size_t i = 0; op->type == &qy_op_merge && ret->kind == QY_MAP && i < ret->length; i++) {
+        const qy_entry *entry = &ret->entries[i];
+        if (entry->value.kind != QY_NULL)
+            continue;
+        sluice_status status =
+            qy_fail(run->cx.err, QY_SEMANTIC_ERROR, "MergeReadOwnWrites",
+                    "MERGE cannot match or create the null property `%.*s`", (int)entry->key.length, entry->key.text);
+        pf_hint(run->cx.err, "merge on the identifying properties only, and SET the others");
+        return status;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element)
+{
+    qy_value *slot = &run->frame[element->slot], properties;
+    qy_ref node;
+    if (!element->declares)
+        return slot->kind == QY_NODE ? SLUICE_OK
+                                     : qy_fail_kind(run, "a node at the end of the new relationship", *slot);
+    PF_TRY(eval_properties(run, op, element, &properties));
+    PF_TRY(qy_graph_create_node(run->graph, &element->names, &node, run->cx.err));
+    *slot = qy_node(node);
+    return properties.kind == QY_MAP ? qy_graph_set_all(run->graph, node, properties, false, run->cx.err) : SLUICE_OK;
+}
+
+static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_element *element)
+{
+    int ahead = element->direction == ST_IN ? -1 : 1;
+    qy_value properties;
+    qy_ref made;
+    PF_TRY(eval_properties(run, op, element, &properties));
+    PF_TRY(qy_graph_create_relationship(run->graph, qy_ref_of(run->frame[element[-ahead].slot]), element->names.items,
+                                        qy_ref_of(run->frame[element[ahead].slot]), &made, run->cx.err));
+    run->frame[element->slot] = qy_relationship(made);
+    return properties.kind == QY_MAP ? qy_graph_set_all(run->graph, made, properties, false, run->cx.err) : SLUICE_OK;
+}
+
+static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *pattern)
+{
+    for (size_t i = 0; i < pattern->elements.count; i += 2) {
+        PF_TRY(qy_tick(run, 1));
+        PF_TRY(create_node(run, op, &pattern->elements.items[i]));
+        if (i > 0)
+            PF_TRY(create_relationship(run, op, &pattern->elements.items[i - 1]));
+    }
+    return pattern->symbol ? qy_eval(run, pattern->path, &run->frame[pattern->slot]) : SLUICE_OK;
+}
+
+static sluice_status set_property(qy_run *run, const qy_update *update)
+{
+    qy_expr *target = update->target;
+    qy_value element, value, key;
+    qy_name computed, *name = &target->name;
+    PF_TRY(qy_eval_as(run, target->args.items[0], QY_ENTITIES, AN_ELEMENT, &element));
+    if (element.kind == QY_NULL)
+        return SLUICE_OK;
+    if (target->kind != QY_X_PROPERTY) {
+        PF_TRY(qy_eval(run, target->args.items[1], &key));
+        if (key.kind != QY_STRING)
+            return qy_fail_kind(run, "the name of a property", key);
+        computed = (qy_name){.text = key.text, .length = key.length};
+        name = &computed;
+    }
+    PF_TRY(qy_eval(run, update->value, &value));
+    return qy_graph_set(run->graph, qy_ref_of(element), name, value, run->cx.err);
+}
+
+static sluice_status set_properties(qy_run *run, const qy_update *update)
+{
+    qy_value element, map;
+    PF_TRY(qy_eval_as(run, update->target, QY_ENTITIES, AN_ELEMENT, &element));
+    if (element.kind == QY_NULL)
+        return SLUICE_OK;
+    PF_TRY(qy_eval(run, update->value, &map));
+    if (qy_has_kind(map, QY_ENTITIES))
+        PF_TRY(qy_graph_properties(run->graph, qy_ref_of(map), run->cx.arena, &map, run->cx.err));
+    if (map.kind != QY_MAP)
+        return qy_fail_kind(run, "a map of properties", map);
+    return qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err);
+}
+
+static sluice_status set_labels(qy_run *run, const qy_update *update)
+{
+    qy_value node;
+    PF_TRY(qy_eval_as(run, update->target, QY_IS(QY_NODE), "a node", &node));
+    if (node.kind == QY_NODE)
+        QY_EACH (label, update->names)
+            PF_TRY(
+                qy_graph_set_label(run->graph, qy_ref_of(node), label, update->kind == QY_U_ADD_LABELS, run->cx.err));
+    return SLUICE_OK;
+}
+
+static sluice_status delete_value(qy_run *run, qy_value value, bool detach)
+{
+    PF_TRY(qy_tick(run, 1));
+    if (qy_has_kind(value, QY_ENTITIES))
+        return qy_graph_delete(run->graph, qy_ref_of(value), detach, run->cx.err);
+    if (value.kind != QY_PATH && value.kind != QY_LIST)
+        return value.kind == QY_NULL ? SLUICE_OK : qy_fail_kind(run, "a node, relationship or path to delete", value);
+    for (size_t i = 0; i < value.length; i++)
+        PF_TRY(delete_value(run, value.items[i], detach));
+    return SLUICE_OK;
+}
+
+static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update *update)
+{
+    qy_value value;
+    switch (update->kind) {
+    case QY_U_CREATE:
+        return create(run, op, update->pattern);
+    case QY_U_SET_PROPERTY:
+        return set_property(run, update);
+    case QY_U_REPLACE:
+    case QY_U_EXTEND:
+        return set_properties(run, update);
+    case QY_U_ADD_LABELS:
+    case QY_U_REMOVE_LABELS:
+        return set_labels(run, update);
+    case QY_U_DELETE:
+    case QY_U_DETACH_DELETE:
+        PF_TRY(qy_eval(run, update->target, &value));
+        return delete_value(run, value, update->kind == QY_U_DETACH_DELETE);
+    default:
+        return qy_graph_add_constraint(run->graph, update->names.items,
+                                       &(qy_names){update->names.items + 1, update->names.count - 1},
+                                       update->kind == QY_U_CONSTRAINT_IF_ABSENT, run->cx.err);
+    }
+}
+
+static sluice_status apply_updates(qy_run *run, const qy_op *op, const qy_updates *updates)
+{
+    QY_EACH (update, *updates) {
+        sluice_status status = apply_update(run, op, update);
+        if (status != SLUICE_OK && (update->target || update->pattern))
+            qy_locate(run->cx.err, run->ast->text, run->ast->length,
+                      update->target ? update->target->at : update->pattern->at);
+        PF_TRY(status);
+        PF_TRY(qy_tick(run, 1));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status update_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    (void)s, (void)keep;
+    return apply_updates(run, op, &op->clause->updates);
+}
+
+const qy_op_type qy_op_update = {"Update", .row = update_row};
+
+/* Each input row is matched against the graph as the earlier rows have left it. */
+static sluice_status merge_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    PF_TRY(qy_pull(run, op->inner.items[0], found));
+    run->cx.arena = &s->row;
+    if (s->count++ > 0 && !*found)
+        return SLUICE_OK;
+    const qy_updates *updates = *found ? &op->clause->on_match : &op->clause->updates;
+    *found = true;
+    return apply_updates(run, op, updates);
+}
+
+const qy_op_type qy_op_merge = {"Merge", .row = qy_start_inner, .step = merge_step};

@@ -1,0 +1,64 @@
+#include "query/procedures.h"
+
+/* One row for each name. */
+static sluice_status list_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    qy_context cx = {.arena = arena, .err = err};
+    qy_value names, *items;
+    PF_TRY(qy_graph_names(graph, kind, arena, &names, err));
+    PF_TRY(PF_ARENA_NEW(arena, items, names.length, err));
+    for (size_t i = 0; i < names.length; i++)
+        PF_TRY(qy_list(&cx, &names.items[i], 1, &items[i]));
+    return qy_list(&cx, items, names.length, rows);
+}
+
+static const qy_procedure_field name_fields[] = {[QY_NAME_LABEL] = {"label", "STRING"},
+                                                 [QY_NAME_TYPE] = {"relationshipType", "STRING"},
+                                                 [QY_NAME_PROPERTY] = {"propertyKey", "STRING"}};
+
+static sluice_status call_names(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                qy_value *rows, sluice_error *err)
+{
+    (void)arguments;
+    return list_names(graph, (qy_name_kind)(self->outputs - name_fields), arena, rows, err);
+}
+
+static const qy_procedure_field constraint_fields[] = {{"name", "STRING"},
+                                                       {"type", "STRING"},
+                                                       {"entityType", "STRING"},
+                                                       {"labelsOrTypes", "LIST"},
+                                                       {"properties", "LIST"}};
+
+static sluice_status call_constraints(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                      pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    (void)self, (void)arguments;
+    return qy_graph_constraints(graph, arena, rows, err);
+}
+
+static const qy_procedure procedures[] = {
+    {"db.labels", .outputs = &name_fields[QY_NAME_LABEL], .output_count = 1, .call = call_names},
+    {"db.relationshipTypes", .outputs = &name_fields[QY_NAME_TYPE], .output_count = 1, .call = call_names},
+    {"db.propertyKeys", .outputs = &name_fields[QY_NAME_PROPERTY], .output_count = 1, .call = call_names},
+    {"db.constraints", .outputs = constraint_fields,
+     .output_count = sizeof constraint_fields / sizeof *constraint_fields, .call = call_constraints},
+};
+
+const qy_procedure *qy_procedure_at(size_t index)
+{
+    return index < sizeof procedures / sizeof *procedures ? &procedures[index] : NULL;
+}
+
+qy_kinds qy_field_kinds(const qy_procedure_field *field)
+{
+    static const struct {
+        const char *name;
+        qy_kinds kinds;
+    } types[] = {{"INTEGER", QY_IS(QY_INTEGER)}, {"FLOAT", QY_NUMBERS},          {"NUMBER", QY_NUMBERS},
+                 {"STRING", QY_IS(QY_STRING)},   {"BOOLEAN", QY_IS(QY_BOOLEAN)}, {"LIST", QY_IS(QY_LIST)},
+                 {"MAP", QY_IS(QY_MAP)}};
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+        if (strcmp(field->type, types[i].name) == 0)
+            return types[i].kinds;
+    return QY_ANY;
+}

@@ -1,0 +1,290 @@
+/*
+ * Statements, their cache and their runs (query.h). A statement is shared by the cache and its users, and a plan by
+ * its statement and its runs; the last owner frees each.
+ */
+#include "query/run.h"
+
+#include "store/format/utf8.h"
+
+#define CACHE_SETS    64
+#define CACHE_WAYS    4
+#define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
+#define COMPILE_BYTES ((size_t)512 << 20)
+#define MAX_WARNINGS  10
+
+struct qy_statement {
+    pf_arena arena;
+    qy_ast ast;
+    qy_description description;
+    uint64_t hash;
+    uint32_t owners;
+    qy_plan *plan;
+};
+
+struct qy_cache {
+    const qy_procedure *procedures;
+    size_t procedure_count;
+    qy_statement *sets[CACHE_SETS][CACHE_WAYS]; /* by hash; in each set the most recently used comes first */
+};
+
+static void release_plan(qy_plan *plan)
+{
+    if (!plan || --plan->owners)
+        return;
+    pf_arena_free(&plan->arena);
+    free(plan);
+}
+
+void qy_release(qy_statement *statement)
+{
+    if (!statement || --statement->owners)
+        return;
+    release_plan(statement->plan);
+    pf_arena_free(&statement->arena);
+    free(statement);
+}
+
+sluice_status qy_cache_create(const qy_procedure *procedures, size_t count, qy_cache **cache, sluice_error *err)
+{
+    PF_TRY(PF_NEW(*cache, 1, err));
+    (*cache)->procedures = procedures;
+    (*cache)->procedure_count = count;
+    return SLUICE_OK;
+}
+
+void qy_cache_free(qy_cache *cache)
+{
+    for (size_t i = 0; cache && i < (size_t)CACHE_SETS * CACHE_WAYS; i++)
+        qy_release(cache->sets[i / CACHE_WAYS][i % CACHE_WAYS]);
+    free(cache);
+}
+
+static sluice_status describe(qy_statement *statement, sluice_error *err)
+{
+    const qy_ast *ast = &statement->ast;
+    size_t count = ast->explain ? 1 : ast->query->columns.count;
+    const char **columns;
+    PF_TRY(PF_ARENA_NEW(&statement->arena, columns, count, err));
+    for (size_t i = 0; i < count; i++)
+        columns[i] = ast->explain ? "plan" : ast->symbols.items[ast->query->columns.items[i].symbol];
+    statement->description = (qy_description){columns, count, ast->parameters.items, ast->parameters.count,
+                                              ast->query->writes && !ast->explain};
+    return SLUICE_OK;
+}
+
+static sluice_status compile(qy_statement *statement, const qy_cache *cache, const char *text, size_t length,
+                             sluice_error *err)
+{
+    qy_ast *ast = &statement->ast;
+    pf_arena *arena = &statement->arena;
+    for (size_t at = 0, size; at < length; at += size) {
+        size = (unsigned char)text[at] < 0x80 ? 1 : st_utf8_sequence((const uint8_t *)text + at, length - at);
+        if (size)
+            continue;
+        (void)qy_fail(err, QY_SYNTAX_ERROR, "InvalidUnicodeCharacter", "the statement is not valid UTF-8");
+        qy_locate(err, text, length, at);
+        return SLUICE_INPUT_SYNTAX;
+    }
+    arena->limit = COMPILE_BYTES;
+    *ast = (qy_ast){.text = pf_arena_copy(arena, text, length), .length = length};
+    if (!ast->text)
+        return pf_fail_memory(err);
+    PF_TRY(qy_parse(ast, cache ? cache->procedures : NULL, cache ? cache->procedure_count : 0, arena, err));
+    PF_TRY(qy_bind(ast, arena, err));
+    return describe(statement, err);
+}
+
+/* Puts the statement first in its set, in place of the one at `way`. */
+static void promote(qy_statement **set, size_t way, qy_statement *statement)
+{
+    for (; way > 0; way--)
+        set[way] = set[way - 1];
+    set[0] = statement;
+    statement->owners++;
+}
+
+sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_statement **statement, sluice_error *err)
+{
+    *statement = NULL;
+    if (length > QY_MAX_TEXT_BYTES) {
+        pf_fail(err, SLUICE_RESOURCE_LIMIT, "the statement is longer than %zu bytes", QY_MAX_TEXT_BYTES);
+        pf_hint(err, "pass the data as a parameter, and UNWIND it");
+        return SLUICE_RESOURCE_LIMIT;
+    }
+    uint64_t hash = qy_hash(qy_string(text, length));
+    qy_statement **set = cache ? cache->sets[hash % CACHE_SETS] : NULL, *made;
+    for (size_t way = 0; set && way < CACHE_WAYS && set[way]; way++)
+        if (set[way]->hash == hash && set[way]->ast.length == length && memcmp(set[way]->ast.text, text, length) == 0) {
+            *statement = set[way];
+            promote(set, way, *statement);
+            return SLUICE_OK;
+        }
+    PF_TRY(PF_NEW(made, 1, err));
+    made->hash = hash;
+    made->owners = 1;
+    sluice_status status = compile(made, cache, text, length, err);
+    if (status != SLUICE_OK) {
+        qy_mark_compile_time(err);
+        qy_release(made);
+        return status;
+    }
+    if (set && made->arena.bytes <= CACHED_BYTES) {
+        qy_release(set[CACHE_WAYS - 1]);
+        promote(set, CACHE_WAYS - 1, made);
+    }
+    *statement = made;
+    return SLUICE_OK;
+}
+
+const qy_description *qy_describe(const qy_statement *statement)
+{
+    return &statement->description;
+}
+
+/* ---- runs ---- */
+
+/* A plan is made again for another schema, or when the graph has doubled or halved. */
+static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, sluice_error *err)
+{
+    const pf_sha256 *schema = &qy_graph_view(graph)->schema_identity;
+    double nodes = qy_graph_estimate_nodes(graph, NULL) + 16;
+    qy_plan *plan = statement->plan;
+    if (plan && memcmp(&plan->schema, schema, sizeof *schema) == 0 && nodes < 2 * plan->nodes &&
+        plan->nodes < 2 * nodes)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(plan, 1, err));
+    *plan = (qy_plan){.arena.limit = COMPILE_BYTES, .owners = 1, .schema = *schema, .nodes = nodes};
+    sluice_status status = qy_make_plan(&statement->ast, graph, plan, err);
+    release_plan(status == SLUICE_OK ? statement->plan : plan);
+    if (status == SLUICE_OK)
+        statement->plan = plan;
+    return status;
+}
+
+static sluice_status bind_parameters(qy_run *run)
+{
+    qy_value given = run->options.parameters;
+    for (size_t i = 0; i < run->ast->parameters.count; i++) {
+        const char *name = run->ast->parameters.items[i];
+        const qy_value *value = given.kind == QY_MAP ? qy_map_find(given, qy_cstring(name)) : NULL;
+        if (!value) {
+            sluice_status status =
+                qy_fail(run->cx.err, QY_PARAMETER_MISSING, "MissingParameter", "the parameter $%s has no value", name);
+            qy_locate(run->cx.err, run->ast->text, run->ast->length, run->ast->parameter_places.items[i]);
+            qy_mark_compile_time(run->cx.err);
+            pf_hint(run->cx.err, "pass it with the statement, as in --param %s=VALUE", name);
+            return status;
+        }
+        run->frame[i] = *value;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status watch_graph(void *context, uint64_t rows, sluice_error *err)
+{
+    qy_run *run = context;
+    sluice_error *own = run->cx.err;
+    run->cx.err = err;
+    sluice_status status = qy_tick(run, rows);
+    run->cx.err = own;
+    return status;
+}
+
+sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
+                       sluice_error *err)
+{
+    *ret_run = NULL;
+    qy_graph_begin(graph, (st_watch){0});
+    PF_TRY(refresh_plan(statement, graph, err));
+    qy_plan *plan = statement->plan;
+    size_t values = plan->slot_count + statement->description.column_count;
+    qy_run *run = calloc(1, sizeof *run + plan->op_count * sizeof *run->states + values * sizeof *run->frame);
+    if (!run)
+        return pf_fail_memory(err);
+    run->cx = (qy_context){&run->arena, graph, err, options->now_ns / 1000, .random = options->seed};
+    run->graph = graph;
+    run->states = (qy_state *)(run + 1);
+    run->frame = (qy_value *)(run->states + plan->op_count);
+    run->row = run->frame + plan->slot_count;
+    run->ast = &statement->ast;
+    run->plan = plan;
+    run->options = *options;
+    plan->owners++;
+    for (qy_state *s = run->states; s < run->states + plan->op_count; s++)
+        s->row.limit = s->kept.limit = s->scratch.limit = options->memory_bytes;
+    sluice_status status =
+        run->ast->explain ? qy_explain(run->ast, plan, &run->cx, &run->explanation) : bind_parameters(run);
+    if (status == SLUICE_OK)
+        *ret_run = run;
+    else
+        qy_finish(run);
+    return status;
+}
+
+static sluice_status next_row(qy_run *run, bool *found)
+{
+    const qy_items *columns = &run->ast->query->columns;
+    if (run->ast->explain) {
+        *found = run->explanation.length > 0;
+        if (*found) {
+            run->row[0] = *run->explanation.items++;
+            run->explanation.length--;
+        }
+        return SLUICE_OK;
+    }
+    do
+        PF_TRY(qy_pull(run, run->plan->root, found));
+    while (*found && !columns->count);
+    for (size_t i = 0; *found && i < columns->count; i++)
+        run->row[i] = run->frame[columns->items[i].slot];
+    return SLUICE_OK;
+}
+
+sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
+{
+    bool found = false;
+    run->cx.err = err;
+    qy_graph_watch(run->graph, (st_watch){watch_graph, run}); /* other runs may share the graph between calls */
+    sluice_status status = next_row(run, &found);
+    qy_graph_watch(run->graph, (st_watch){0});
+    if (status == SLUICE_RESOURCE_LIMIT)
+        qy_explain_memory(run);
+    *row = status == SLUICE_OK && found ? run->row : NULL;
+    return status;
+}
+
+const char *const *qy_warnings(qy_run *run, size_t *count)
+{
+    static const char *const kinds[] = {
+        [QY_NAME_LABEL] = "label", [QY_NAME_TYPE] = "relationship type", [QY_NAME_PROPERTY] = "property"};
+    const qy_mention *reported[MAX_WARNINGS];
+    const char **warnings = NULL;
+    *count = 0;
+    QY_EACH (mention, run->ast->mentions) {
+        bool skip = *count == MAX_WARNINGS || qy_graph_knows(run->graph, mention->kind, mention->name);
+        for (size_t i = 0; i < *count; i++)
+            skip = skip || (reported[i]->kind == mention->kind && qy_name_equal(reported[i]->name, mention->name));
+        if (skip)
+            continue;
+        warnings = warnings ? warnings : pf_arena_alloc(&run->arena, MAX_WARNINGS, sizeof *warnings);
+        const char *text = pf_arena_format(&run->arena, "the graph has no %s `%.*s`", kinds[mention->kind],
+                                           (int)mention->name->length, mention->name->text);
+        if (!warnings || !text)
+            break;
+        reported[*count] = mention;
+        warnings[(*count)++] = text;
+    }
+    return warnings;
+}
+
+void qy_finish(qy_run *run)
+{
+    if (!run)
+        return;
+    for (uint32_t i = 0; i < run->plan->op_count; i++)
+        qy_state_free(&run->states[i]);
+    qy_context_free(&run->cx);
+    pf_arena_free(&run->arena);
+    release_plan(run->plan);
+    free(run);
+}

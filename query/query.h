@@ -1,0 +1,92 @@
+/*
+ * Pattern queries: the interface of this layer. README.md describes its parts.
+ *
+ *     qy_prepare -> qy_start -> qy_next ... -> qy_finish -> qy_release
+ *
+ * A statement does not depend on a graph, a schema or the values of its parameters, so it can run many times and on
+ * any graph. A cache, its statements and their runs are used by one thread at a time.
+ *
+ * A run writes only to the pending writes of its qy_graph. After an error the caller discards them.
+ */
+#ifndef QUERY_QUERY_H
+#define QUERY_QUERY_H
+
+#include "platform/buffer.h"
+#include "query/graph.h"
+#include "query/value.h"
+
+#define QY_MAX_TEXT_BYTES ((size_t)4 << 20)
+#define QY_MAX_NESTING    400  /* of expressions, subqueries and FOREACH */
+#define QY_MAX_OPERATORS  4000 /* in a plan */
+#define QY_MAX_PATTERN    256  /* nodes, relationships and paths that one MATCH binds */
+#define QY_MAX_CONDITIONS 2000 /* of one MATCH */
+
+typedef struct qy_cache qy_cache;
+typedef struct qy_statement qy_statement;
+typedef struct qy_run qy_run;
+
+/* A procedure for CALL. The built-in ones need no registration. */
+typedef struct qy_procedure_field {
+    const char *name;
+    const char *type; /* "INTEGER", "FLOAT", "NUMBER", "STRING", "BOOLEAN", "LIST", "MAP" or "ANY"; null fits each */
+} qy_procedure_field;
+typedef struct qy_procedure {
+    const char *name; /* "db.labels" */
+    const qy_procedure_field *inputs, *outputs;
+    size_t input_count, output_count;
+    /* Sets `rows` to a list of lists, each with output_count values, allocated in `arena`. */
+    sluice_status (*call)(const struct qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                          qy_value *rows, sluice_error *err);
+    void *context;
+} qy_procedure;
+
+/* Keeps the most recently used statements, by text. `procedures` may be NULL; it must outlive the cache's statements. */
+sluice_status qy_cache_create(const qy_procedure *procedures, size_t count, qy_cache **cache, sluice_error *err);
+/* Statements that are still held stay valid. NULL is allowed. */
+void qy_cache_free(qy_cache *cache);
+
+/* Compiles one statement; a final semicolon is allowed. `cache` may be NULL. Each error from here is a compile-time
+ * error, whose text shows the line and a caret. */
+sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_statement **statement, sluice_error *err);
+/* After its runs are finished. NULL is allowed. */
+void qy_release(qy_statement *statement);
+
+typedef struct qy_description {
+    const char *const *columns; /* none without RETURN; EXPLAIN has the one column "plan" */
+    size_t column_count;
+    const char *const *parameters; /* the names that the text uses */
+    size_t parameter_count;
+    bool writes; /* it has an updating clause or is a schema command, and is no EXPLAIN */
+} qy_description;
+/* Lives as long as the statement. */
+const qy_description *qy_describe(const qy_statement *statement);
+
+typedef struct qy_options {
+    qy_value parameters;   /* a map, or null; must outlive the run */
+    uint64_t memory_bytes; /* RESOURCE_LIMIT beyond it; 0: no limit */
+    uint64_t max_steps;    /* RESOURCE_LIMIT after so many rows were examined; 0: no limit */
+    int64_t now_ns;        /* the statement's clock, since 1970 */
+    uint64_t seed;         /* of rand() and randomUUID() */
+    /* Called every few thousand steps. Its error (TIMEOUT, CANCELLED) ends the run. May be NULL. */
+    sluice_status (*check)(void *context, sluice_error *err);
+    void *context;
+} qy_options;
+
+/* Plans the statement for the graph, or reuses its last plan. Reads no rows. `graph` must outlive the run, which
+ * calls qy_graph_begin. The caller calls qy_graph_end. */
+sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **run,
+                       sluice_error *err);
+/* Sets `row` to column_count values, valid until the next call, or to NULL at the end. Nodes and relationships in it are
+ * references into the graph. A statement that writes has made all of its writes when the first call returns.
+ * After an error only qy_finish may follow. */
+sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err);
+/* Warnings about labels, types and properties that the graph does not have. They live as long as the run. */
+const char *const *qy_warnings(qy_run *run, size_t *count);
+/* At any time. NULL is allowed. */
+void qy_finish(qy_run *run);
+
+/* For a shell or a script: the length of the first statement with its semicolon, or 0 if the text has no semicolon
+ * outside of strings, quoted names and comments. */
+size_t qy_statement_length(const char *text, size_t length);
+
+#endif
