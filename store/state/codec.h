@@ -4,42 +4,10 @@
 #ifndef STORE_STATE_CODEC_H
 #define STORE_STATE_CODEC_H
 
-#include "store/format/json.h"
+#include "store/format/canonical.h"
 #include "store/state/state.h"
 #include <string.h>
 
-/* st_json_name for a name that needs no escapes. Names are most of the cost of a commit's documents. */
-void st_put_plain_name(st_json *json, const char *name, size_t length);
-static inline void st_put_name(st_json *json, const char *name)
-{
-    st_put_plain_name(json, name, strlen(name));
-}
-static inline void st_put_text(st_json *json, const char *name, const char *text)
-{
-    st_put_name(json, name);
-    st_json_text(json, text);
-}
-static inline void st_put_u64(st_json *json, const char *name, uint64_t value)
-{
-    st_put_name(json, name);
-    st_json_u64(json, value);
-}
-/* A number below 2^53 by its nature: an index, a count, a length. */
-static inline void st_put_number(st_json *json, const char *name, uint64_t value)
-{
-    st_put_name(json, name);
-    st_json_unsigned(json, value);
-}
-static inline void st_put_bool(st_json *json, const char *name, bool value)
-{
-    st_put_name(json, name);
-    st_json_bool(json, value);
-}
-static inline void st_put_sha256(st_json *json, const char *name, const pf_sha256 *digest)
-{
-    st_put_name(json, name);
-    st_json_sha256(json, digest);
-}
 /* null for the nil id. */
 void st_put_id(st_json *json, const char *name, const pf_id *id);
 /* Microseconds, which may be before 1970: a decimal string. */
@@ -63,13 +31,6 @@ sluice_status st_take_list(const cJSON *object, const char *name, size_t item_si
 /* "word" is the index into `words` (`count` of them). */
 sluice_status st_take_word(const cJSON *object, const char *name, const char *const *words, uint32_t count,
                            uint32_t *ret_index, sluice_error *err);
-
-/* Decodes a document: parses, calls `read`, encodes again with `write` and compares. *value is the caller's, to free on
- * failure. */
-typedef sluice_status st_read_fn(const cJSON *document, void *value, sluice_error *err);
-typedef sluice_status st_write_fn(const void *value, pf_buffer *buffer, sluice_error *err);
-sluice_status st_document_decode(const void *bytes, size_t length, st_read_fn *read, st_write_fn *write, void *value,
-                                 sluice_error *err);
 
 /* ---- parts of documents that several of them hold ---- */
 
