@@ -3,13 +3,16 @@
  */
 #include "lib/handle.h"
 #include "platform/process.h"
+#include "store/arrow/c_stream.h"
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 typedef struct guarded_stream {
     struct ArrowArrayStream inner;
     sluice_snapshot *snapshot;
-    _Atomic(const char *) refusal; /* the last error, unless that came from `inner` */
+    _Atomic(const char *) refusal; /* the last error; NULL: `inner` has it */
+    char failure[sizeof(sluice_error)];
     bool ended;
     lib_closer closer;
 } guarded_stream;
@@ -33,8 +36,13 @@ static int refuse(guarded_stream *stream, const char *reason)
 
 static int inner_result(guarded_stream *stream, int error_number)
 {
-    if (error_number)
-        stream->refusal = NULL;
+    if (error_number == 0)
+        return 0;
+    const sluice_error *error = st_c_stream_error(&stream->inner);
+    if (error)
+        (void)snprintf(stream->failure, sizeof stream->failure, "%s (%s)%s%s", error->text,
+                       sluice_status_name(error->code), error->hint[0] ? "; " : "", error->hint);
+    stream->refusal = error ? stream->failure : NULL;
     return error_number;
 }
 
@@ -52,13 +60,13 @@ static int get_next(struct ArrowArrayStream *outer, struct ArrowArray *out)
     lib_guard *guard = &graph->guard;
     out->release = NULL;
     if (lib_check(graph, NULL) != SLUICE_OK)
-        return refuse(stream, LIB_INHERITED);
+        return refuse(stream, LIB_INHERITED " (USAGE)");
     LIB_SCOPED(entered) = guard->sharer ? NULL : lib_guard_enter(guard, false, NULL);
     if (!entered && !guard->sharer)
-        return refuse(stream, "the graph's handle is in use by another call");
+        return refuse(stream, "the graph's handle is in use by another call (USAGE)");
     lib_guard_lock(guard);
     bool reread = stream->ended;
-    int error_number = guard->exclusive ? refuse(stream, "a write's callback read a stream of the same handle")
+    int error_number = guard->exclusive ? refuse(stream, "a write's callback read a stream of the same handle (USAGE)")
                                         : inner_result(stream, stream->inner.get_next(&stream->inner, out));
     stream->ended = error_number == 0 && !out->release;
     lib_guard_unlock(guard);

@@ -122,6 +122,8 @@ class Call:
             finally:
                 self._failure.args = ()
         if status != lib.SLUICE_OK:
+            if err.code == lib.SLUICE_OK:
+                err.code = status
             raise from_c(err)
 
 

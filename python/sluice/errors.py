@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+import re
+from typing import TYPE_CHECKING, Any, Iterator
 
 from ._library import ffi, lib, string
 from ._values import Document
 from .results import Conflict
+
+if TYPE_CHECKING:
+    import pyarrow
 
 _TRUTHS = {lib.SLUICE_FALSE: False, lib.SLUICE_TRUE: True, lib.SLUICE_UNKNOWN: None}
 
@@ -70,6 +74,17 @@ def from_c(err: Any) -> SluiceError:
         "code": string(lib.sluice_status_name(err.code)), "phase": string(lib.sluice_phase_name(err.phase)),
         "committed": _TRUTHS[err.committed], "acknowledged": _TRUTHS[err.acknowledged],
         "details": json.loads(string(err.details) or "{}")})
+
+
+def batches(reader: pyarrow.RecordBatchReader) -> Iterator[pyarrow.RecordBatch]:
+    """Reads a scan. Arrow passes on only the text of a stream's error, "TEXT (CODE); HINT", so it is parsed here."""
+    try:
+        yield from reader
+    except (OSError, MemoryError) as error:
+        found = re.fullmatch(r"(.*) \(([A-Z_]+)\)(?:; (.*))?", str(error), re.DOTALL)
+        if not found or not hasattr(lib, "SLUICE_" + found[2]):
+            raise
+        raise refusal(found[2], "a scan failed", found[3] or "", found[1]) from None
 
 
 def refusal(code: str, message: str, hint: str = "", text: str = "") -> SluiceError:

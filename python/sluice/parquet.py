@@ -7,6 +7,7 @@ import shutil
 from typing import TYPE_CHECKING, Any, Mapping
 
 from ._values import Path
+from .errors import batches
 
 if TYPE_CHECKING:
     import pyarrow
@@ -44,7 +45,7 @@ def _write_parquet(reader: pyarrow.RecordBatchReader, path: Any, options: Mappin
         schema = schema.set(i, schema[i].with_type(pyarrow.list_(schema[i].type.value_field)))
     rows = 0
     with pyarrow.parquet.ParquetWriter(path, schema, **options) as writer:
-        for batch in reader:
+        for batch in batches(reader):
             columns = batch.columns
             for i in vectors:  # take drops the values below nulls, which the writer refuses
                 every_row = pyarrow.array(range(batch.num_rows), pyarrow.int64())

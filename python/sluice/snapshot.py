@@ -16,7 +16,7 @@ from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
 from ._values import Document, Place, choice, from_json, from_microseconds, place, sql_parameter, to_json
-from .errors import SluiceError
+from .errors import SluiceError, batches
 from .feed import change_from_c
 from .results import Change, Hop, Neighbor
 from .table import Table, to_networkx
@@ -204,7 +204,7 @@ class Snapshot:
         import pyarrow
 
         reader = self.scan(type, **choice)
-        return pyarrow.Table.from_batches([batch for batch in reader], reader.schema)  # read_all defers Ctrl-C
+        return pyarrow.Table.from_batches(list(batches(reader)), reader.schema)  # read_all defers Ctrl-C
 
     def to_polars(self, type: str, **choice: Any) -> polars.DataFrame:
         """The rows of a type as a polars frame; takes the arguments of scan."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Callable
 
+from .errors import batches
+
 if TYPE_CHECKING:
     import networkx
     import pyarrow
@@ -38,10 +40,10 @@ def to_networkx(snapshot: Snapshot) -> networkx.MultiDiGraph:
     for name, declared in schema.get("nodes", {}).items():
         key = declared.get("key") or "_row_id"
         members = [key] if isinstance(key, str) else key
-        rows = (row for batch in snapshot.scan(name) for row in batch.to_pylist())
+        rows = (row for batch in batches(snapshot.scan(name)) for row in batch.to_pylist())
         graph.add_nodes_from((node(name, [row[member] for member in members]), row) for row in rows)
     for name, declared in schema.get("edges", {}).items():
-        rows = (row for batch in snapshot.scan(name) for row in batch.to_pylist())
+        rows = (row for batch in batches(snapshot.scan(name)) for row in batch.to_pylist())
         graph.add_edges_from((endpoint(declared["from"], row.pop("from")), endpoint(declared["to"], row.pop("to")),
                               (name, number), row) for number, row in enumerate(rows))
     return graph

@@ -263,6 +263,11 @@ static const char *get_last_error(struct ArrowArrayStream *stream)
     return from->error.text[0] ? from->error.text : NULL;
 }
 
+const sluice_error *st_c_stream_error(const struct ArrowArrayStream *stream)
+{
+    return stream->get_last_error == get_last_error ? &((const out_stream *)stream->private_data)->error : NULL;
+}
+
 static void free_stream(out_stream *from)
 {
     if (!from)

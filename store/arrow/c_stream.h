@@ -37,6 +37,8 @@ typedef struct st_c_batches {
 /* A stream of structs, a member for each column. Specs are copied. */
 sluice_status st_c_stream_make(const st_column_spec *specs, uint32_t count, const st_c_batches *batches,
                                struct ArrowArrayStream *ret_stream, sluice_error *err);
+/* The error behind get_last_error, valid until the next call on the stream; NULL if another producer made it. */
+const sluice_error *st_c_stream_error(const struct ArrowArrayStream *stream);
 
 /* ---- in ---- */
 

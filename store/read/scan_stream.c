@@ -53,9 +53,9 @@ static void close_stream(void *context)
 static sluice_status add_column(scan_stream *scan, const st_type_def *type, const char *name, bool first,
                                 sluice_error *err)
 {
-    if (first && name && strcmp(name, "_row_id") == 0) {
+    if (name && strcmp(name, "_row_id") == 0) {
         scan->row_id = true;
-        return SLUICE_OK;
+        return first ? SLUICE_OK : pf_fail(err, SLUICE_USAGE, "_row_id can be requested only as the first column");
     }
     st_nearest nearest;
     st_nearest_begin(&nearest, name ? name : "");
