@@ -12,6 +12,7 @@
 #include "coord/recovery/recovery.h"
 #include "coord/write.h"
 #include "platform/check.h"
+#include "store/graph/ref_check.h"
 #include "store/state/ancestry.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,9 +72,11 @@ static sluice_status add(co_roots *roots, uint64_t incarnation, sluice_error *er
 
 static sluice_status on_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
 {
-    if (!name)
-        return pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so unused files cannot be identified");
-    return add(context, incarnation, err);
+    if (name)
+        return add(context, incarnation, err);
+    pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so unused files cannot be identified");
+    pf_hint(err, "`sluice verify GRAPH` lists the damage");
+    return SLUICE_CORRUPT;
 }
 
 /* An intent with an effect that is visible by itself may make its branch: recovery makes the ref then. */
@@ -112,6 +115,7 @@ static sluice_status on_folder(void *context, uint64_t incarnation, sluice_error
     sluice_error local = {0};
     if (co_roots_have(walk->roots, incarnation))
         return SLUICE_OK;
+    PF_TRY(st_branch_check_ref(walk->graph, incarnation, err));
     st_branch_folder(incarnation, folder);
     (void)snprintf(path, sizeof path, "%s/pins", folder);
     sluice_status status = pf_open(st_graph_volume(walk->graph), path, PF_READ, &pins, &local);

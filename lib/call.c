@@ -31,10 +31,7 @@ sluice_status lib_run(sluice_graph *graph, op_call *call, sluice_error *err)
         pf_preflight_without_children();
         return run_cancellable(NULL, call, err);
     }
-    PF_TRY(lib_check(graph, err));
-    LIB_GUARD(entered, &graph->guard, call->op->traits & OP_WRITES, err);
-    if (entered->depth == 1)
-        st_graph_close_idle_logs(graph->graph);
+    LIB_ENTER_AS(graph, call->op->traits & OP_WRITES, err);
     call->graph = graph->graph;
     call->path = graph->path;
     call->epoch = graph->epoch;

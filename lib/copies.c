@@ -1,9 +1,8 @@
 /*
  * Copies of graphs: backup and salvage, the jobs of the command, in this process.
  */
-#include "lib/handle.h"
+#include "lib/call.h"
 #include "ops/admin/backup.h"
-#include "ops/salvage.h"
 #include <string.h>
 
 /* ---- backup ---- */
@@ -35,74 +34,76 @@ sluice_status sluice_backup(sluice_graph *graph, const char *destination, sluice
                             sluice_backup_result *ret_result, sluice_error *err)
 {
     backup_watch watch = {each, context};
-    co_backup_report report = {0};
+    op_backup_watch backup = {.hooks = {each ? tell_backup : NULL, NULL, &watch}};
+    op_call call = {.op = &op_backup_watched_def, .context = &backup};
     if (ret_result)
         *ret_result = (sluice_backup_result){0};
-    LIB_ENTER_EXCLUSIVE(graph, err);
+    LIB_ENTER(graph, err);
     PF_TRY(lib_need(destination, "the destination", err));
-    PF_TRY(op_backup(graph->graph, graph->path, destination, (co_backup_hooks){each ? tell_backup : NULL, NULL, &watch},
-                     &report, err));
+    op_set_text(&call, "destination", destination);
+    PF_TRY(lib_run(graph, &call, err));
     if (ret_result)
-        *ret_result = result_of(&report);
+        *ret_result = result_of(&backup.report);
     return SLUICE_OK;
 }
 
 /* ---- salvage ---- */
 
-typedef struct finding_watch {
-    sluice_finding_fn *each; /* NULL: nobody wants (more of) them */
+typedef struct salvage_reader {
+    sluice_finding_fn *each; /* NULL: no more findings are wanted */
     void *context;
-} finding_watch;
+    const char *type;
+    sluice_salvage_result result;
+} salvage_reader;
 
-static sluice_status tell_finding(void *context, st_finding finding, const char *object, const char *what,
-                                  sluice_error *err)
+/* One document for each finding, then the result. */
+static sluice_status read_salvage(void *context, const st_node *document, sluice_error *err)
 {
-    finding_watch *watch = context;
+    salvage_reader *reader = context;
+    sluice_salvage_result *result = &reader->result;
     (void)err;
-    if (watch->each && !watch->each(watch->context, finding == ST_LOST, object, what))
-        watch->each = NULL;
-    return SLUICE_OK;
-}
-
-static void fill_result(const co_salvage_report *report, const char *type, sluice_salvage_result *ret_result)
-{
-    *ret_result = (sluice_salvage_result){.losses = report->losses,
-                                          .guesses = report->guesses,
-                                          .lost_rows = report->lost_rows,
-                                          .rejected = report->rejected,
-                                          .doubled = report->doubled,
-                                          .generation = report->from_files ? 0 : report->generation,
-                                          .from_files = report->from_files,
-                                          .older = report->older,
-                                          .deletions_unknown = report->deletions_unknown,
-                                          .whole = co_salvage_is_whole(report)};
-    for (uint32_t i = 0; i < report->type_count; i++) {
-        if (strcmp(report->types[i].name, type) == 0)
-            ret_result->rows = report->types[i].rows;
+    if (op_member(document, "lost")) {
+        bool lost = op_member_bool(document, "lost");
+        ++*(lost ? &result->losses : &result->guesses);
+        if (reader->each &&
+            !reader->each(reader->context, lost, op_member_text(document, "object"), op_member_text(document, "what")))
+            reader->each = NULL;
+        return SLUICE_OK;
     }
+    result->rows = op_member_number(op_member(document, "rows"), reader->type);
+    result->lost_rows = op_member_number(document, "known_lost_rows");
+    result->rejected = op_member_number(document, "rejected");
+    result->doubled = op_member_number(document, "doubled");
+    result->generation = op_member_number(document, "generation");
+    result->from_files = strcmp(op_member_text(document, "from"), "files") == 0;
+    result->older = op_member_bool(document, "older");
+    result->deletions_unknown = op_member_bool(document, "deletions_unknown");
+    result->whole = op_member_bool(document, "whole");
+    return SLUICE_OK;
 }
 
 sluice_status sluice_salvage(const char *path, const char *branch, const char *type, const char *into,
                              sluice_finding_fn *each, void *context, sluice_salvage_result *ret_result,
                              sluice_error *err)
 {
-    finding_watch watch = {each, context};
-    const co_salvage_request request = {.graph = path,
-                                        .branch = branch,
-                                        .type = type,
-                                        .into = into,
-                                        .here = true,
-                                        .each = tell_finding,
-                                        .context = &watch};
-    co_salvage_report report = {0};
+    salvage_reader reader = {.each = each, .context = context, .type = type};
+    op_call call = {.op = &op_salvage_def, .path = path, .detail = true, .each = read_salvage, .each_context = &reader};
+    sluice_error failure = {0};
     if (ret_result)
         *ret_result = (sluice_salvage_result){0};
     PF_TRY(lib_need(path, "the path", err));
     PF_TRY(lib_need(type, "the type", err));
     PF_TRY(lib_need(into, "the new graph", err));
-    pf_preflight_without_children();
-    PF_TRY(co_salvage(&request, &report, err));
+    op_set_text(&call, "branch", branch);
+    op_set_text(&call, "type", type);
+    op_set_text(&call, "into", into);
+    sluice_status status = lib_run(NULL, &call, &failure);
+    if (status != SLUICE_OK && !call.explained) { /* losses are part of the result */
+        if (err)
+            *err = failure;
+        return status;
+    }
     if (ret_result)
-        fill_result(&report, type, ret_result);
+        *ret_result = reader.result;
     return SLUICE_OK;
 }

@@ -9,6 +9,7 @@
 
 #include "lib/guard.h"
 #include "platform/ids.h"
+#include "store/graph/calls.h"
 #include "store/read/snapshot.h"
 #include <sluice/sluice.h>
 
@@ -34,12 +35,11 @@ sluice_status lib_check_snapshot(const sluice_snapshot *snapshot, sluice_error *
 
 /* Every public function that uses a graph begins with one of these. They check the handle and enter the graph's guard
  * until the end of the block, or return USAGE. Writes are exclusive: their callbacks cannot use the handle. */
-#define LIB_ENTER(handle, err)                                                                                         \
+#define LIB_ENTER_AS(handle, exclusive, err)                                                                           \
     PF_TRY(lib_check((handle), (err)));                                                                                \
-    LIB_GUARD(entered, &(handle)->guard, false, (err))
-#define LIB_ENTER_EXCLUSIVE(handle, err)                                                                               \
-    PF_TRY(lib_check((handle), (err)));                                                                                \
-    LIB_GUARD(entered, &(handle)->guard, true, (err))
+    LIB_GUARD(entered, &(handle)->guard, (exclusive), (err));                                                          \
+    PF_TRY(st_graph_begin_call((handle)->graph, entered->depth > 1, (err)))
+#define LIB_ENTER(handle, err) LIB_ENTER_AS(handle, false, err)
 #define LIB_ENTER_SNAPSHOT(handle, err)                                                                                \
     PF_TRY(lib_check_snapshot((handle), (err)));                                                                       \
     LIB_GUARD(entered, &(handle)->graph->guard, false, (err))

@@ -28,24 +28,27 @@ static void release_parts(void *handle)
 sluice_status sluice_parts_begin(sluice_graph *graph, const char *branch, const char *operation, uint64_t count,
                                  sluice_parts **ret_parts, sluice_error *err)
 {
-    pf_buffer ticket = {0};
-    pf_id id;
+    op_parts_begun begun = {0};
+    op_call call = {.op = &op_load_begin_def, .context = &begun};
     PF_TRY(lib_need(ret_parts, "the place for the handle", err));
     *ret_parts = NULL;
-    LIB_ENTER_EXCLUSIVE(graph, err);
-    PF_TRY(lib_id(operation, "the operation id", &id, err));
+    LIB_ENTER(graph, err);
+    PF_TRY(lib_id(operation, "the operation id", &op_set(&call, "op-id")->id, err));
+    op_set_text(&call, "branch", branch);
+    op_set_number(&call, "parts", count);
     sluice_parts *parts = calloc(1, sizeof *parts);
     if (!parts)
         return pf_fail_memory(err);
-    sluice_status status = op_parts_begin(graph->graph, branch, &id, count, &parts->attempt, &ticket, err);
+    sluice_status status = lib_run(graph, &call, err);
     if (status != SLUICE_OK) {
-        pf_buffer_free(&ticket);
+        pf_buffer_free(&begun.ticket);
         free(parts);
         return status;
     }
     parts->graph = graph;
+    parts->attempt = begun.attempt;
     lib_graph_hold(graph);
-    status = lib_give(&ticket, &parts->ticket, NULL, err);
+    status = lib_give(&begun.ticket, &parts->ticket, NULL, err);
     if (status == SLUICE_OK && branch && !(parts->branch = strdup(branch)))
         status = pf_fail_memory(err);
     if (status == SLUICE_OK)

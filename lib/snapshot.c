@@ -12,8 +12,6 @@ sluice_status sluice_snapshot_open(sluice_graph *graph, const char *branch, cons
     PF_TRY(lib_need(ret_snapshot, "ret_snapshot", err));
     *ret_snapshot = NULL;
     LIB_ENTER(graph, err);
-    if (entered->depth == 1)
-        st_graph_close_idle_logs(graph->graph);
     sluice_snapshot *snapshot = calloc(1, sizeof *snapshot);
     if (!snapshot)
         return pf_fail_memory(err);

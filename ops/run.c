@@ -243,6 +243,8 @@ sluice_status op_run(op_call *call, sluice_error *err)
         return op_run_remote(call, err);
     call->began_ns = pf_monotonic_ns();
     sluice_status status = run_advised(call, err);
+    if (status != SLUICE_OK && err && err->code == SLUICE_OK)
+        pf_fail(err, status, "%s failed without reporting why; this is a fault in Sluice", call->op->name);
     if (status == SLUICE_NOT_FOUND && err && call->path)
         hint_at_branches(call, err);
     if (status != SLUICE_OK)

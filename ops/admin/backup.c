@@ -15,14 +15,14 @@ static const op_field fields[] = {
     {0},
 };
 
-sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_hooks hooks,
-                        co_backup_report *ret_report, sluice_error *err)
+static sluice_status back_up(const op_call *call, co_backup_hooks hooks, co_backup_report *ret_report,
+                             sluice_error *err)
 {
     pf_note event;
-    PF_TRY(co_backup(graph, path, destination, hooks, ret_report, err));
+    PF_TRY(co_backup(call->graph, call->path, op_text(call, "destination"), hooks, ret_report, err));
     if (pf_note_wanted(SLUICE_LEVEL_INFO)) {
         pf_note_begin(&event, SLUICE_LEVEL_INFO, "backup", "the graph was copied");
-        pf_note_id(&event, "graph", st_graph_id(graph));
+        pf_note_id(&event, "graph", st_graph_id(call->graph));
         pf_note_number(&event, "files", ret_report->files);
         pf_note_number(&event, "bytes", ret_report->bytes);
         pf_note_number(&event, "reused", ret_report->reused_files);
@@ -94,8 +94,7 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
     co_backup_report report = {0};
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(open_source(call, err));
-    sluice_status status = op_backup(call->graph, call->path, op_text(call, "destination"),
-                                     (co_backup_hooks){show, run_pool, call}, &report, err);
+    sluice_status status = back_up(call, (co_backup_hooks){show, run_pool, call}, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));
     st_json *json = op_begin(call);
     op_put_id(json, "graph", st_graph_id(call->graph));
@@ -111,3 +110,13 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
 }
 
 const op_def op_backup_def = {.name = "backup", .traits = OP_LOCAL, .fields = fields, .run = run_backup};
+
+static sluice_status run_watched(op_call *call, sluice_error *err)
+{
+    op_backup_watch *watch = call->context;
+    return back_up(call, watch->hooks, &watch->report, err);
+}
+
+/* OP_WRITES keeps its callback from using the handle. */
+const op_def op_backup_watched_def = {
+    .name = "backup", .traits = OP_WRITES | OP_LOCAL, .fields = fields, .run = run_watched};

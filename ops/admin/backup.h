@@ -1,13 +1,17 @@
 /*
- * The backup of an open graph, shared by the operation and by sluice_backup, whose callback sees every count.
+ * The backup operation for sluice_backup, whose callback sees every count. It returns no document.
  */
 #ifndef OPS_ADMIN_BACKUP_H
 #define OPS_ADMIN_BACKUP_H
 
 #include "coord/control/backup.h"
+#include "ops/op.h"
 
-/* co_backup, with an event for the log. */
-sluice_status op_backup(st_graph *graph, const char *path, const char *destination, co_backup_hooks hooks,
-                        co_backup_report *ret_report, sluice_error *err);
+typedef struct op_backup_watch { /* the call's context */
+    co_backup_hooks hooks;
+    co_backup_report report;
+} op_backup_watch;
+
+extern const op_def op_backup_watched_def;
 
 #endif

@@ -67,8 +67,10 @@ static sluice_status report_salvage(op_call *call, st_json *guesses, const co_sa
         st_json_null(json);
     else
         st_json_unsigned(json, report->newest);
-    if (call->detail)
+    if (call->detail) {
         op_put_bool(json, "older", report->older);
+        op_put_number(json, "known_lost_rows", report->lost_rows);
+    }
     return op_end(call, err);
 }
 

@@ -6,6 +6,7 @@
 #include "ops/admin/readers.h"
 #include "platform/allowance.h"
 #include "platform/disk_usage.h"
+#include "store/graph/format.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -318,13 +319,15 @@ static const char *mode_name(st_write_mode mode)
 static sluice_status report_status(op_call *call, const graph_status *status, sluice_error *err)
 {
     const pf_filesystem *filesystem = st_graph_filesystem(status->graph);
+    unsigned format = 0; /* another process may have upgraded the graph since this handle was opened */
+    PF_TRY(st_format_read(st_graph_volume(status->graph), &format, err));
     st_json *json = op_begin(call);
     op_put_id(json, "graph_id", st_graph_id(status->graph));
     if (pf_allowance_quota() > 0) { /* in a host's runner */
         op_put_number(json, "disk_bytes", pf_folder_bytes(call->path));
         op_put_number(json, "quota_bytes", pf_allowance_quota());
     }
-    op_put_number(json, "format", st_graph_format(status->graph));
+    op_put_number(json, "format", format);
     op_put_text(json, "mode", mode_name(st_graph_mode(status->graph)));
     op_put_text(json, "filesystem", filesystem->class_name);
     op_put_bool(json, "journal", filesystem->journal);

@@ -3,11 +3,22 @@
 #include "ops/import/import.h"
 #include "ops/write/inputs.h"
 
-sluice_status op_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
-                             co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err)
+static const op_field begin_fields[] = {
+    OP_WRITE_BRANCH_FIELD,
+    {"op-id", 0, OP_ID, "UUID", "the operation id of the commit", 0},
+    {"parts", 0, OP_NUMBER, "N", "the number of parts", 0},
+    {0},
+};
+
+static sluice_status run_begin(op_call *call, sluice_error *err)
 {
-    return co_parts_begin(graph, branch, operation, part_count, ret_attempt, ticket, err);
+    op_parts_begun *begun = call->context;
+    return co_parts_begin(call->graph, op_text(call, "branch"), &op_arg(call, "op-id")->id, op_number(call, "parts"),
+                          &begun->attempt, &begun->ticket, err);
 }
+
+const op_def op_load_begin_def = {
+    .name = "load", .verb = "begin", .traits = OP_WRITES | OP_LOCAL, .fields = begin_fields, .run = run_begin};
 
 void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
 {

@@ -144,7 +144,7 @@ bool st_boundary_dropped(const st_boundary *boundary, uint64_t generation)
 }
 
 /* Control/ as it stands, read anew only when it has moved. */
-static sluice_status control_now(st_graph *graph, sluice_error *err)
+sluice_status st_control_refresh(st_graph *graph, sluice_error *err)
 {
     st_log *log;
     st_control control = {0};
@@ -165,7 +165,7 @@ sluice_status st_graph_is_collected(st_graph *graph, uint64_t incarnation, uint6
     *ret_collected = false;
     if (graph->damaged) /* what is not there is not found */
         return SLUICE_OK;
-    PF_TRY(control_now(graph, err));
+    PF_TRY(st_control_refresh(graph, err));
     *ret_collected = st_boundary_dropped(st_control_find_boundary(&graph->now, incarnation), generation);
     return SLUICE_OK;
 }
@@ -177,14 +177,14 @@ sluice_status st_graph_was_collected(st_graph *graph, uint64_t incarnation, uint
     PF_TRY(st_control_log(graph, &log, err));
     PF_TRY(st_log_catch_up(log, err));
     if (graph->now_at != st_log_end(log).number)
-        PF_TRY(control_now(graph, err));
+        PF_TRY(st_control_refresh(graph, err));
     *ret_collected = st_boundary_dropped(st_control_find_boundary(&graph->now, incarnation), generation);
     return SLUICE_OK;
 }
 
 sluice_status st_graph_is_voided(st_graph *graph, const pf_id *epoch, bool *ret_voided, sluice_error *err)
 {
-    PF_TRY(control_now(graph, err));
+    PF_TRY(st_control_refresh(graph, err));
     *ret_voided = st_control_is_voided(&graph->now, epoch);
     return SLUICE_OK;
 }

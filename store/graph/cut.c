@@ -10,6 +10,7 @@
 
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/graph/ref_check.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,6 +237,14 @@ static bool same_logs(const st_cut *a, const st_cut *b)
     return true;
 }
 
+static sluice_status refs_agree(st_graph *graph, const st_cut *cut, bool *ret_agree, sluice_error *err)
+{
+    *ret_agree = true;
+    for (uint32_t i = 0; i < cut->ref_count && *ret_agree; i++)
+        PF_TRY(st_ref_agrees(graph, cut->refs[i].name, cut->refs[i].incarnation, ret_agree, err));
+    return SLUICE_OK;
+}
+
 static sluice_status take_reading(st_graph *graph, const uint64_t *incarnations, uint32_t count, st_cut *cut,
                                   sluice_error *err)
 {
@@ -248,8 +257,13 @@ static sluice_status take_reading(st_graph *graph, const uint64_t *incarnations,
         free(cut->logs);
         cut->logs = now.logs;
         cut->log_count = now.log_count;
-        if (same || status != SLUICE_OK)
-            return status;
+        PF_TRY(status);
+        if (!same)
+            continue;
+        PF_TRY(refs_agree(graph, cut, &same, err)); /* not if a branch was recreated since they were listed */
+        if (same)
+            return SLUICE_OK;
+        break;
     }
     return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "the graph changes too often to be copied");
 }
@@ -281,6 +295,38 @@ sluice_status st_graph_at(pf_volume *volume, const st_cut *cut, st_graph **ret_g
     at->cut = cut;
     *ret_graph = at;
     return SLUICE_OK;
+}
+
+static sluice_status check_before(st_graph *at, const pf_id *graph_id, sluice_error *err)
+{
+    const st_cut *cut = at->cut;
+    bool valid = pf_id_equal(&cut->graph, graph_id) && st_cut_find_log(cut, 0) && st_cut_find_ref(cut, ST_MAIN_BRANCH);
+    for (uint32_t i = 0; i < cut->log_count && valid; i++) {
+        st_log *log = NULL;
+        valid = st_cut_find_log(cut, cut->logs[i].incarnation) == &cut->logs[i];
+        PF_TRY(open_log(at, cut->logs[i].incarnation, &log, err));
+        st_graph_close_idle_logs(at);
+    }
+    if (valid)
+        PF_TRY(refs_agree(at, cut, &valid, err));
+    return valid ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "it contradicts the graph");
+}
+
+sluice_status st_cut_read_before(st_graph *graph, st_cut *ret_cut, sluice_error *err)
+{
+    st_graph *at = NULL;
+    pf_stat stat;
+    PF_TRY(st_cut_read(graph->volume, ST_BACKUP_BEFORE, ret_cut, err));
+    PF_TRY(st_graph_at(graph->volume, ret_cut, &at, err));
+    sluice_status status = check_before(at, &graph->id, err);
+    st_graph_close(at);
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
+        return status;
+    if (pf_stat_path(graph->volume, ST_BACKUP_BEFORE, &stat, NULL) == SLUICE_NOT_FOUND)
+        return pf_fail(err, SLUICE_NOT_FOUND, "the backup has finished meanwhile");
+    pf_fail(err, SLUICE_CORRUPT, ST_BACKUP_BEFORE " or a log that it names is damaged: %s", err ? err->message : "");
+    pf_hint(err, "back up into a new directory");
+    return SLUICE_CORRUPT;
 }
 
 /* ---- one cut and the next ---- */

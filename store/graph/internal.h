@@ -4,7 +4,7 @@
  * layout.c   which folders and files a graph has; making them; graph.json
  * open.c     opening one
  * branch.c   a branch's folder and log; branch_name.c what it may be called
- * refs.c     branch names
+ * refs.c     branch names; ref_check.c their check against the receipts in control/
  * control.c  the control state and its log; control_document.c its encoding; boundary.c what collection let go of
  * reserve.c  the reserve file
  * cut.c      a graph as it stood; cut_files.c the files that a backup keeps of it
@@ -43,6 +43,11 @@ struct st_graph {
     lk_lockfile *control_locks;
     st_control now; /* control/ as of its generation `now_at`; 0: not read yet */
     uint64_t now_at;
+    struct st_old_receipts { /* of earlier generations of control/, newest first (ref_check.c) */
+        st_control_receipt *items;
+        size_t count, capacity;
+        uint64_t newest, next; /* the first generation read, and the next to read; 0: none */
+    } old_receipts;
     st_open_log *logs;
     uint32_t log_count;
     uint64_t log_uses;
@@ -67,7 +72,13 @@ struct st_graph {
 
 /* ---- refs.c ---- */
 
+#define ST_REF_REPAIR_HINT                                                                                             \
+    "restore the file in refs/ from a backup, or correct it: `sluice verify GRAPH` names the branch's directory"
+
 void st_ref_forget(st_graph *graph); /* closes what is kept of a ref */
+/* Is this file of refs/ readable, with this incarnation? */
+sluice_status st_ref_file_holds(st_graph *graph, const char *file_name, uint64_t incarnation, bool *ret_holds,
+                                sluice_error *err);
 
 /* ---- layout.c ---- */
 
@@ -100,10 +111,15 @@ void st_boundaries_encode(st_json *json, const st_control *control);
 sluice_status st_boundaries_decode(const cJSON *document, st_control *control, sluice_error *err);
 /* Makes control/'s log with generation 1, this state. */
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
+sluice_status st_control_refresh(st_graph *graph, sluice_error *err); /* graph->now */
 /* Opens the log of control/ if it is not open yet. */
 sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *err);
 
-/* ---- cut_files.c ---- */
+/* ---- cut.c, cut_files.c ---- */
+
+/* Reads backup.before, which has no checksum, and checks it against the graph's id, logs and receipts. NOT_FOUND if
+ * there is none. */
+sluice_status st_cut_read_before(st_graph *graph, st_cut *ret_cut, sluice_error *err);
 
 /* Removes a folder with its files and folders; one that is not there is gone already. */
 sluice_status st_remove_tree(pf_volume *volume, const char *folder, sluice_error *err);

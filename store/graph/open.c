@@ -8,6 +8,7 @@
 #include "platform/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/format/json.h"
+#include "store/graph/calls.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static sluice_status put_back(st_graph *graph, sluice_error *err)
         goto done;
     }
     if (status == SLUICE_OK)
-        status = st_cut_read(graph->volume, ST_BACKUP_BEFORE, &before, &local);
+        status = st_cut_read_before(graph, &before, &local);
     if (status == SLUICE_OK)
         status = st_cut_put_back(graph->volume, &before, &local);
     else if (status == SLUICE_NOT_FOUND) /* finished meanwhile */
@@ -64,10 +65,9 @@ static sluice_status look_for_backup(st_graph *graph, sluice_error *err)
     if (graph->access == PF_WRITE)
         return put_back(graph, err);
     sluice_error local = {0};
-    graph->owned_cut = calloc(1, sizeof(*graph->owned_cut));
-    if (!graph->owned_cut)
+    if (!graph->owned_cut && !(graph->owned_cut = calloc(1, sizeof(*graph->owned_cut))))
         return pf_fail_memory(err);
-    sluice_status status = st_cut_read(graph->volume, ST_BACKUP_BEFORE, graph->owned_cut, &local);
+    sluice_status status = st_cut_read_before(graph, graph->owned_cut, &local);
     if (status == SLUICE_OK)
         graph->cut = graph->owned_cut;
     if (status == SLUICE_OK || status == SLUICE_NOT_FOUND) /* finished meanwhile */
@@ -75,6 +75,34 @@ static sluice_status look_for_backup(st_graph *graph, sluice_error *err)
     if (err)
         *err = local;
     return status;
+}
+
+static void close_logs(st_graph *graph)
+{
+    while (graph->log_count > 0)
+        st_log_close(graph->logs[--graph->log_count].log);
+    st_log_close(graph->control);
+    graph->control = NULL;
+}
+
+sluice_status st_graph_begin_call(st_graph *graph, bool nested, sluice_error *err)
+{
+    st_bucket_set_fresh(graph->volume, false); /* an outer call has read ROOT, but before this one began */
+    if (nested)
+        return SLUICE_OK;
+    st_graph_close_idle_logs(graph);
+    if (!graph->owned_cut)
+        return SLUICE_OK;
+    /* The backup that was being written may have finished. After an error, the next call checks again. */
+    close_logs(graph);
+    graph->cut = NULL;
+    st_cut_free(graph->owned_cut);
+    PF_TRY(look_for_backup(graph, err));
+    if (!graph->cut) {
+        free(graph->owned_cut);
+        graph->owned_cut = NULL;
+    }
+    return SLUICE_OK;
 }
 
 sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **ret_graph, sluice_error *err)
@@ -96,11 +124,11 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
         goto failed;
     }
     PF_GOTO(status, failed, st_info_read(volume, &info, err));
+    graph->id = info.id;
     PF_GOTO(status, failed, look_for_backup(graph, err));
     /* Who made the graph may have died before its name was durable; nothing may be acknowledged in it before that. */
     if (access == PF_WRITE)
         PF_GOTO(status, failed, pf_sync_dir(volume, "", err));
-    graph->id = info.id;
     graph->mode = info.mode;
     if (pf_volume_is_sim(volume))
         graph->filesystem = (pf_filesystem){.class_name = "sim", .journal = true};
@@ -176,9 +204,7 @@ void st_graph_close(st_graph *graph)
         if (graph->kept[i].data)
             graph->kept[i].release(graph->kept[i].data);
     st_ref_forget(graph);
-    for (uint32_t i = 0; i < graph->log_count; i++)
-        st_log_close(graph->logs[i].log);
-    st_log_close(graph->control);
+    close_logs(graph);
     lk_lockfile_close(graph->control_locks);
     if (!graph->borrowed)
         pf_volume_close(graph->volume);
@@ -187,6 +213,7 @@ void st_graph_close(st_graph *graph)
     free(graph->owned_cut);
     free(graph->logs);
     free(graph->durable_refs);
+    free(graph->old_receipts.items);
     pf_buffer_free(&graph->offered);
     st_control_free(&graph->now);
     free(graph);

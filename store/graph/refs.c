@@ -12,6 +12,7 @@
 #include "platform/sabotage.h"
 #include "store/format/document.h"
 #include "store/format/json.h"
+#include "store/graph/ref_check.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,6 +75,43 @@ done:
     pf_buffer_free(&bytes);
     pf_buffer_free(&again);
     return status;
+}
+
+sluice_status st_ref_file_holds(st_graph *graph, const char *file_name, uint64_t incarnation, bool *ret_holds,
+                                sluice_error *err)
+{
+    char *name = NULL;
+    uint64_t holds = 0;
+    sluice_error cause = {0};
+    sluice_status status = read_ref(graph->volume, file_name, &name, &holds, &cause);
+    free(name);
+    *ret_holds = status == SLUICE_OK && holds == incarnation;
+    if (status == SLUICE_OK || status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT ||
+        status == SLUICE_UNSUPPORTED_FORMAT)
+        return SLUICE_OK;
+    if (err)
+        *err = cause;
+    return status;
+}
+
+/* read_ref, checked against control/. An incarnation never returns to a name, so a ref that reads the same before and
+ * after the check was not replaced in between. The caller frees *ret_name, also on failure. */
+static sluice_status read_checked_ref(st_graph *graph, const char *file_name, char **ret_name,
+                                      uint64_t *ret_incarnation, sluice_error *err)
+{
+    bool agrees = false;
+    for (uint64_t before = 0; !agrees; before = *ret_incarnation) {
+        free(*ret_name);
+        *ret_name = NULL;
+        PF_TRY(read_ref(graph->volume, file_name, ret_name, ret_incarnation, err));
+        if (*ret_incarnation == before) {
+            pf_fail(err, SLUICE_CORRUPT, "refs/%s is damaged: it names another branch's directory", file_name);
+            pf_hint(err, ST_REF_REPAIR_HINT);
+            return SLUICE_CORRUPT;
+        }
+        PF_TRY(st_ref_agrees(graph, *ret_name, *ret_incarnation, &agrees, err));
+    }
+    return SLUICE_OK;
 }
 
 void st_ref_forget(st_graph *graph)
@@ -164,8 +202,9 @@ sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incar
     }
     st_ref_file_name(name, file_name);
     keep_ref(graph, name, file_name);
-    sluice_status status = read_ref(graph->volume, file_name, &inner, ret_incarnation, &local);
-    if (status == SLUICE_OK && strcmp(inner, name) == 0)
+    sluice_status status = read_checked_ref(graph, file_name, &inner, ret_incarnation, &local);
+    free(inner); /* equals `name`, since both have the file's digest */
+    if (status == SLUICE_OK)
         graph->ref.incarnation = *ret_incarnation;
     else
         st_ref_forget(graph);
@@ -180,11 +219,7 @@ sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incar
             *err = local;
         return status;
     }
-    /* Two names of one digest do not exist; an inner name that differs would be damage. */
-    if (strcmp(inner, name) != 0)
-        status = pf_fail(err, SLUICE_CORRUPT, "refs/%s holds another name", file_name);
-    free(inner);
-    return status == SLUICE_OK ? make_durable(graph, *ret_incarnation, err) : status;
+    return make_durable(graph, *ret_incarnation, err);
 }
 
 sluice_status st_ref_recall(st_graph *graph, const char *name, uint64_t *ret_incarnation, sluice_error *err)
@@ -198,15 +233,6 @@ sluice_status st_ref_recall(st_graph *graph, const char *name, uint64_t *ret_inc
 sluice_status st_refs_sync(st_graph *graph, sluice_error *err)
 {
     return pf_sync_dir(graph->volume, ST_REFS_FOLDER, err);
-}
-
-static bool holds_incarnation(st_graph *graph, const char *file_name, uint64_t incarnation)
-{
-    char *inner = NULL;
-    uint64_t holds = 0;
-    sluice_status status = read_ref(graph->volume, file_name, &inner, &holds, NULL);
-    free(inner);
-    return status == SLUICE_OK && holds == incarnation;
 }
 
 sluice_status st_ref_create(st_graph *graph, const char *name, uint64_t incarnation, sluice_error *err)
@@ -235,8 +261,9 @@ sluice_status st_ref_create(st_graph *graph, const char *name, uint64_t incarnat
         /* Ours, from before a lost answer: incarnations are minted once. */
         PF_GOTO(status, done, pf_sync_dir(graph->volume, ST_REFS_FOLDER, err));
     } else if (err) {
+        bool created = false;
         *err = local;
-        if (holds_incarnation(graph, file_name, incarnation)) {
+        if (st_ref_file_holds(graph, file_name, incarnation, &created, NULL) == SLUICE_OK && created) {
             err->committed = SLUICE_TRUE;
             err->acknowledged = SLUICE_FALSE;
         }
@@ -276,7 +303,7 @@ sluice_status st_ref_remove(st_graph *graph, const char *name, uint64_t incarnat
 /* ---- listing ---- */
 
 typedef struct listing {
-    pf_volume *volume;
+    st_graph *graph;
     st_ref_fn *each;
     void *context;
 } listing;
@@ -302,7 +329,9 @@ static sluice_status list_one(void *context, const char *file_name, pf_kind kind
     if (!is_ref_file(file_name))
         return SLUICE_OK;
     sluice_status status =
-        kind == PF_KIND_FILE ? read_ref(list->volume, file_name, &name, &incarnation, &local) : SLUICE_CORRUPT;
+        kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, &name, &incarnation, &local) : SLUICE_CORRUPT;
+    if (status != SLUICE_OK)
+        free(name);
     if (status == SLUICE_NOT_FOUND) /* deleted meanwhile */
         return SLUICE_OK;
     if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_PERMISSION)
@@ -319,7 +348,7 @@ static sluice_status list_one(void *context, const char *file_name, pf_kind kind
 
 sluice_status st_ref_list(st_graph *graph, st_ref_fn *each, void *context, sluice_error *err)
 {
-    listing list = {.volume = graph->volume, .each = each, .context = context};
+    listing list = {.graph = graph, .each = each, .context = context};
     for (uint32_t i = 0; graph->cut && i < graph->cut->ref_count; i++)
         PF_TRY(each(context, graph->cut->refs[i].name, graph->cut->refs[i].incarnation, err));
     if (graph->cut)

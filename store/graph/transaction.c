@@ -38,7 +38,7 @@ static sluice_status forget_changes(void *context, sluice_error *err)
 
     for (size_t i = 0; i < sizeof derived / sizeof *derived; i++)
         st_graph_forget(graph, derived[i]);
-    graph->now_at = 0;
+    graph->now_at = graph->old_receipts.newest = graph->old_receipts.next = graph->old_receipts.count = 0;
     graph->format = transaction->format;
     while (graph->log_count > transaction->log_count)
         st_log_close(graph->logs[--graph->log_count].log);

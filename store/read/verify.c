@@ -14,6 +14,7 @@
 #include "store/read/verify.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/ref_check.h"
 #include "store/state/commit_edit.h"
 #include "store/state/lineage.h"
 #include "store/state/page.h"
@@ -146,7 +147,8 @@ static sluice_status check_pages(branch_walk *walk, const st_table_entry *entry,
     sluice_error unread = {0};
     sluice_status status = standing ? st_gone_find(&reader, entry, &gone, &unread) : SLUICE_OK;
     st_edit_reader_close(&reader);
-    PF_TRY(st_verify_judge(walk->verify, walk->object, status, &unread, err));
+    if (status != SLUICE_OK)
+        return st_verify_judge(walk->verify, walk->object, status, &unread, err);
     for (uint32_t p = 0; p < entry->page_count && status == SLUICE_OK; p++)
         status = st_verify_list(walk->verify, entry->id, &entry->pages[p], &gone, err);
     st_gone_free(&gone);
@@ -374,6 +376,17 @@ static sluice_status note_ref(void *context, const char *name, uint64_t incarnat
     return SLUICE_OK;
 }
 
+static sluice_status check_unnamed(void *context, uint64_t incarnation, sluice_error *err)
+{
+    const ref_walk *walk = context;
+    sluice_error found = {0};
+    for (uint32_t i = 0; i < walk->count; i++)
+        if (walk->incarnations[i] == incarnation)
+            return SLUICE_OK;
+    return st_verify_judge(walk->verify, "refs", st_branch_check_ref(walk->verify->graph, incarnation, &found), &found,
+                           err);
+}
+
 /* A callback of verify failed for a reason of its own: then that, not damage, ends the walk of the log. */
 typedef struct log_walk {
     branch_walk *branch;
@@ -478,6 +491,8 @@ static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_check
     PF_GOTO(status, done, verify_control(&verify, err));
     listed = st_ref_list(graph, note_ref, &refs, &found);
     PF_GOTO(status, done, st_verify_judge(&verify, "refs", listed, &found, err));
+    listed = st_branch_list(graph, check_unnamed, &refs, &found);
+    PF_GOTO(status, done, st_verify_judge(&verify, "branches", listed, &found, err));
     for (uint32_t i = 0; i < refs.count; i++)
         PF_GOTO(status, done, verify_branch(&verify, refs.names[i], refs.incarnations[i], rows, err));
 done:

@@ -4,6 +4,7 @@
  * pin and its plan.
  */
 #include "adapters/registry.h"
+#include "coord/branch/branch.h"
 #include "coord/control/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/recover.h"
@@ -427,25 +428,32 @@ static void a_branch_that_goes_meanwhile_takes_no_write(void **state)
     assert_int_equal(head_of(scene->graph, NULL), head);
 }
 
+static void make_side(st_graph *graph)
+{
+    sluice_error err = {0};
+    co_branch_receipt receipt;
+    ASSERT_OK(co_branch_create(graph, &(co_branch_request){.name = "side", .operation = pf_id_new()}, &receipt, &err));
+}
+
 static void make_the_branch_again(void *context)
 {
     race_scene *scene = context;
     sluice_error err = {0};
-    ASSERT_OK(st_ref_remove(scene->other, "main", ST_MAIN_INCARNATION, &err));
-    ASSERT_OK(st_ref_create(scene->other, "main", 77, &err));
+    ASSERT_OK(st_ref_remove(scene->other, "side", 2, &err)); /* without waiting for the writer's gate */
+    make_side(scene->other);
 }
 
 static void a_branch_made_again_meanwhile_takes_no_write(void **state)
 {
     race_scene *scene = *state;
     sluice_error err = {0};
+    int64_t key;
+    make_side(scene->other);
     toy_writer toy = toy_of("A", 1, 1);
     toy.after_plan = make_the_branch_again;
     toy.context = scene;
-    ASSERT_FAILS(SLUICE_READ_SET_CHANGED, toy_write(scene->graph, &toy, NULL, NULL, &err));
-    ASSERT_OK(st_ref_remove(scene->other, "main", 77, &err));
-    ASSERT_OK(st_ref_create(scene->other, "main", ST_MAIN_INCARNATION, &err));
-    assert_true(toy_holds(scene->graph, "A", NULL, 0));
+    ASSERT_FAILS(SLUICE_READ_SET_CHANGED, toy_write(scene->graph, &toy, &(toy_options){.branch = "side"}, NULL, &err));
+    assert_int_equal(toy_keys_on(scene->graph, "side", "A", &key, 1), 0);
 }
 
 static void replace_the_lock_file(void *context)

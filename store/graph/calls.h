@@ -1,0 +1,13 @@
+/*
+ * A long-lived graph handle between calls.
+ */
+#ifndef STORE_GRAPH_CALLS_H
+#define STORE_GRAPH_CALLS_H
+
+#include "store/graph/graph.h"
+
+/* Drops what would keep a call from seeing the current state, and closes idle logs. `nested`: the call comes from a
+ * callback of another one, which may hold logs. */
+sluice_status st_graph_begin_call(st_graph *graph, bool nested, sluice_error *err);
+
+#endif

@@ -1,0 +1,152 @@
+/*
+ * See store/graph/ref_check.h. A generation of control/ adds at most one receipt and holds the newest
+ * ST_CONTROL_RECEIPTS_MAX, so the current state and every generation at a multiple of that number hold all of them.
+ * Those generations are read newest first, only as far as a search needs, and their receipts stay with the handle.
+ */
+#include "store/graph/ref_check.h"
+#include "store/graph/internal.h"
+
+#include "platform/array.h"
+#include "platform/join.h"
+#include <inttypes.h>
+
+#define STRIDE      ST_CONTROL_RECEIPTS_MAX
+#define KIND_DELETE "branch-delete"
+#define KIND_OTHER  "checkpoint-" /* these receipts mention a branch's incarnation, but not its name */
+
+static bool is_damage(sluice_status status)
+{
+    return status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT;
+}
+
+/* `name` may be NULL. */
+static bool mentions(const st_control_receipt *receipt, const pf_sha256 *name, uint64_t incarnation)
+{
+    return (receipt->incarnation == incarnation || (name && pf_sha256_equal(&receipt->ref, name))) &&
+           strncmp(receipt->kind, KIND_OTHER, strlen(KIND_OTHER)) != 0;
+}
+
+static sluice_status read_older(st_graph *graph, struct st_old_receipts *old, sluice_error *err)
+{
+    st_record record = {0};
+    st_control control = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_log_read(graph->control, old->next, &record, err));
+    PF_GOTO(status, done, st_control_decode(record.manifest, record.manifest_length, &control, err));
+    PF_GOTO(status, done, PF_ARRAY_RESERVE(old, control.receipt_count, err));
+    for (uint32_t i = control.receipt_count; i-- > 0;)
+        old->items[old->count++] = control.receipts[i];
+    old->next = control.receipt_count < STRIDE ? 0 : old->next - STRIDE;
+done:
+    st_control_free(&control);
+    st_record_free(&record);
+    return status;
+}
+
+static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t incarnation,
+                            const st_control_receipt **ret_receipt, sluice_error *err)
+{
+    struct st_old_receipts *old = &graph->old_receipts;
+    PF_TRY(st_control_refresh(graph, err));
+    for (uint32_t i = graph->now.receipt_count; !*ret_receipt && i-- > 0;)
+        if (mentions(&graph->now.receipts[i], name, incarnation))
+            *ret_receipt = &graph->now.receipts[i];
+    if (graph->now.receipt_count < STRIDE)
+        return SLUICE_OK;
+    uint64_t newest = graph->now_at / STRIDE * STRIDE;
+    if (old->newest != newest) {
+        old->newest = old->next = newest;
+        old->count = 0;
+    }
+    for (size_t i = 0; !*ret_receipt && (i < old->count || old->next > 0); i++) {
+        if (i == old->count)
+            PF_TRY(read_older(graph, old, err));
+        if (i < old->count && mentions(&old->items[i], name, incarnation))
+            *ret_receipt = &old->items[i];
+    }
+    return SLUICE_OK;
+}
+
+/* The newest receipt that mentions either, valid until the next search; NULL if none can be read. */
+static sluice_status find_receipt(st_graph *graph, const pf_sha256 *name, uint64_t incarnation,
+                                  const st_control_receipt **ret_receipt, sluice_error *err)
+{
+    PF_ERROR(cause);
+    *ret_receipt = NULL;
+    sluice_status status = search(graph, name, incarnation, ret_receipt, &cause);
+    if (status == SLUICE_OK || is_damage(status) || graph->damaged)
+        return SLUICE_OK;
+    if (err)
+        *err = cause;
+    return status;
+}
+
+sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnation, bool *ret_agrees,
+                            sluice_error *err)
+{
+    const st_control_receipt *receipt = NULL;
+    bool is_main = strcmp(name, ST_MAIN_BRANCH) == 0;
+    *ret_agrees = is_main == (incarnation == ST_MAIN_INCARNATION);
+    if (is_main || !*ret_agrees)
+        return SLUICE_OK;
+    const pf_sha256 digest = pf_sha256_of(name, strlen(name));
+    PF_TRY(find_receipt(graph, &digest, incarnation, &receipt, err));
+    bool too_old = graph->damaged && incarnation >= graph->now.next_incarnation; /* salvage may read an older state */
+    *ret_agrees =
+        !receipt || too_old || (receipt->incarnation == incarnation && pf_sha256_equal(&receipt->ref, &digest));
+    return SLUICE_OK;
+}
+
+/* A creator that died before it made the ref leaves a receipt too, but no later generation. */
+static sluice_status was_written(st_graph *graph, uint64_t incarnation, uint64_t created_at, bool *ret_written,
+                                 sluice_error *err)
+{
+    char folder[64];
+    st_log *log = NULL;
+    sluice_error cause = {0};
+    st_branch_folder(incarnation, folder);
+    sluice_status status = st_log_open(graph->volume, folder, incarnation, PF_READ, &log, &cause);
+    *ret_written = status == SLUICE_OK && st_log_end(log).number > created_at;
+    st_log_close(log);
+    if (status == SLUICE_OK || is_damage(status) || status == SLUICE_FENCED) /* unfinished, or being collected */
+        return SLUICE_OK;
+    if (err)
+        *err = cause;
+    return status;
+}
+
+static sluice_status find_creation(st_graph *graph, uint64_t incarnation, st_control_receipt *ret_creation,
+                                   bool *ret_found, sluice_error *err)
+{
+    const st_control_receipt *receipt = NULL;
+    PF_TRY(find_receipt(graph, NULL, incarnation, &receipt, err));
+    *ret_found = receipt && strcmp(receipt->kind, KIND_DELETE) != 0;
+    if (*ret_found)
+        *ret_creation = *receipt;
+    return SLUICE_OK;
+}
+
+/* The order excludes races: a write proves that the ref has existed, and a deletion's receipt precedes its removal. */
+sluice_status st_branch_check_ref(st_graph *graph, uint64_t incarnation, sluice_error *err)
+{
+    st_control_receipt creation = {.ref = pf_sha256_of(ST_MAIN_BRANCH, strlen(ST_MAIN_BRANCH))};
+    char digest[PF_SHA256_TEXT], file_name[80];
+    bool is_main = incarnation == ST_MAIN_INCARNATION, lost = !graph->cut, named = false;
+    if (lost && !is_main)
+        PF_TRY(find_creation(graph, incarnation, &creation, &lost, err));
+    if (lost)
+        PF_TRY(was_written(graph, incarnation, creation.generation, &lost, err));
+    if (!lost)
+        return SLUICE_OK;
+    pf_sha256_text(&creation.ref, digest);
+    (void)PF_JOIN(file_name, sizeof file_name, digest, ".json");
+    PF_TRY(st_ref_file_holds(graph, file_name, incarnation, &named, err));
+    if (!named && !is_main)
+        PF_TRY(find_creation(graph, incarnation, &creation, &lost, err));
+    if (named || !lost)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_CORRUPT, "refs/%s is missing or damaged: branches/%" PRIu64 " was never deleted", file_name,
+            incarnation);
+    pf_hint(err, ST_REF_REPAIR_HINT);
+    return SLUICE_CORRUPT;
+}

@@ -1,0 +1,20 @@
+/*
+ * Refs checked against the receipts in control/.
+ *
+ * A ref has no checksum. Its file name protects the branch name, and receipts protect the incarnation: creating or
+ * deleting a branch first appends a receipt with both, under the refs lock, and creation only while the name is free.
+ * So while a ref exists, the newest receipt that mentions its name or its incarnation agrees with it. The records of
+ * control/ are checksummed and never collected. If they cannot be read, they contradict nothing; verify reports them.
+ */
+#ifndef STORE_GRAPH_REF_CHECK_H
+#define STORE_GRAPH_REF_CHECK_H
+
+#include "store/graph/graph.h"
+
+/* Sets *ret_agrees. A ref that was read without the refs lock may disagree because it has been replaced since. */
+sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnation, bool *ret_agrees,
+                            sluice_error *err);
+/* CORRUPT if this branch has been written to and was never deleted, yet has no ref. Needs no lock. */
+sluice_status st_branch_check_ref(st_graph *graph, uint64_t incarnation, sluice_error *err);
+
+#endif
