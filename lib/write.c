@@ -1,9 +1,9 @@
 /*
  * The typed functions that commit: batches, loads, merges, schema changes and reverts.
  */
+#include "adapters/merge/merge.h"
 #include "lib/batch.h"
 #include "lib/call.h"
-#include <string.h>
 
 /* Checks the handle, zeroes *ret_receipt and copies the options into the call. Both may be NULL. */
 static sluice_status begin_write(sluice_graph *graph, const sluice_write_options *options, op_call *call,
@@ -144,44 +144,31 @@ done:
 
 /* ---- merges ---- */
 
-typedef struct merge_reader {
-    sluice_graph *graph;
-    sluice_conflict_fn *each;
-    void *context;
-    sluice_merge_receipt *receipt;
-} merge_reader;
-
-static bool read_merge(void *context, const st_node *result)
+static void list_conflicts(const co_merge_result *result, sluice_conflict_fn *each, void *context)
 {
-    merge_reader *reader = context;
-    const char *outcome = op_member_text(result, "outcome");
-    if (reader->receipt)
-        *reader->receipt =
-            (sluice_merge_receipt){.outcome = strcmp(outcome, "merged") == 0         ? SLUICE_MERGE_MERGED
-                                              : strcmp(outcome, "fast-forward") == 0 ? SLUICE_MERGE_FAST_FORWARD
-                                                                                     : SLUICE_MERGE_UP_TO_DATE,
-                                   .source_deleted = op_member_bool(result, "branch_deleted"),
-                                   .conflicts_found = op_member_number(result, "conflicts_found")};
-    reader->graph->guard.exclusive = false; /* the merge is over, and `each` may read the conflicting rows */
-    for (const st_node *one = op_member_first(result, "conflicts"); one && reader->each; one = one->next) {
-        sluice_conflict conflict = {.kind = op_member_text(one, "kind"),
-                                    .type = op_member_text(one, "type"),
-                                    .key = op_member_text(one, "key_text"),
-                                    .property = op_member_text(one, "property"),
-                                    .text = op_member_text(one, "text")};
-        lib_copy_id(op_member(one, "ours"), conflict.ours);
-        lib_copy_id(op_member(one, "theirs"), conflict.theirs);
-        if (!reader->each(reader->context, &conflict))
+    for (uint32_t i = 0; i < result->conflict_count; i++) {
+        const co_conflict *one = &result->conflicts[i];
+        sluice_conflict conflict = {.kind = co_conflict_kind_name(one->kind),
+                                    .type = one->type,
+                                    .key = one->key,
+                                    .property = one->property,
+                                    .text = one->text};
+        lib_id_text(&one->ours, conflict.ours);
+        lib_id_text(&one->theirs, conflict.theirs);
+        if (!each(context, &conflict))
             break;
     }
-    return true;
 }
 
 sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge_rule rule, bool delete_source,
                            const sluice_write_options *options, sluice_conflict_fn *each, void *context,
                            sluice_merge_receipt *ret_receipt, sluice_error *err)
 {
-    op_call call = {.op = &op_merge_def};
+    static const sluice_merge_outcome outcomes[] = {[CO_MERGE_UP_TO_DATE] = SLUICE_MERGE_UP_TO_DATE,
+                                                    [CO_MERGE_FAST_FORWARD] = SLUICE_MERGE_FAST_FORWARD,
+                                                    [CO_MERGE_MERGED] = SLUICE_MERGE_MERGED};
+    co_merge_result result = {0};
+    op_call call = {.op = &op_merge_def, .merge = &result};
     if (ret_receipt)
         *ret_receipt = (sluice_merge_receipt){0};
     PF_TRY(begin_write(graph, options, &call, NULL, err));
@@ -191,7 +178,15 @@ sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge
     op_set_text(&call, "source", source);
     op_set_number(&call, "on-conflict", rule);
     op_set_number(&call, "delete-source", delete_source);
-    PF_TRY(lib_each(graph, &call, read_merge, &(merge_reader){graph, each, context, ret_receipt}, err));
-    fill_receipt(&call, ret_receipt ? &ret_receipt->receipt : NULL);
-    return SLUICE_OK;
+    sluice_status status = run_write(graph, &call, ret_receipt ? &ret_receipt->receipt : NULL, err);
+    if (status == SLUICE_OK && ret_receipt) {
+        ret_receipt->outcome = outcomes[result.outcome];
+        ret_receipt->source_deleted = result.branch_deleted;
+    }
+    if (status == SLUICE_MERGE_CONFLICT && ret_receipt)
+        ret_receipt->conflicts_found = result.conflicts_found;
+    if (status == SLUICE_MERGE_CONFLICT && each)
+        list_conflicts(&result, each, context);
+    co_merge_result_free(&result);
+    return status;
 }

@@ -35,19 +35,14 @@ done:
     return status;
 }
 
-static sluice_status judge(const mut_input *input, sluice_error *err)
-{
-    const mut_job *job = &input->job;
-    return mut_failed(job) ? wk_fault_fail(&job->fault, display_name(input->options), err) : SLUICE_OK;
-}
-
 static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err)
 {
     mut_model_free(job);
     job->write = write;
     job->graph = write->graph;
     job->schema = st_snapshot_view(write->base)->schema;
-    return mut_model_make(job, st_snapshot_view(write->base)->schema, err);
+    /* A recast base's schema may not outlive the plan. */
+    return mut_model_make(job, write->base->recast ? NULL : st_snapshot_view(write->base)->schema, err);
 }
 
 static sluice_status plan_in_one_model(mut_job *job, sluice_error *err)
@@ -65,31 +60,35 @@ static sluice_status plan_in_one_model(mut_job *job, sluice_error *err)
     return job->write->delta.edit_count > 0 ? mut_add_sets(job, err) : SLUICE_OK;
 }
 
-sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
+sluice_status mut_plan_records(mut_job *job, co_write *write, const ad_pool *pool, const char *name, sluice_error *err)
 {
-    mut_input *input = context;
-    mut_job *job = &input->job;
     st_commit *commit = &write->delta.commit;
-    job->text = &input->text;
-    if (!input->text.lines)
-        PF_TRY(mut_split(&input->text, err));
+    const bool large = mut_is_large(job->text);
     PF_TRY(begin_plan(job, write, err));
-    if (input->text.count > CO_MUTATE_RECORDS_MAX)
-        mut_fault(job, input->text.count, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations",
+    if (!job->text->typed && job->text->count > CO_MUTATE_RECORDS_MAX)
+        mut_fault(job, job->text->count, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations",
                   CO_MUTATE_RECORDS_MAX);
-    PF_TRY(judge(input, err));
-    bool large = mut_is_large(&input->text);
     if (!large)
         PF_TRY(plan_in_one_model(job, err));
-    if (large || mut_is_outgrown(job)) {
+    if (large ? !mut_failed(job) : mut_is_outgrown(job)) {
         PF_TRY(begin_plan(job, write, err));
-        PF_TRY(mut_plan_in_batches(job, &input->options->pool, err));
+        PF_TRY(mut_plan_in_batches(job, pool, err));
     }
-    PF_TRY(judge(input, err));
+    if (mut_failed(job))
+        return wk_fault_fail(&job->fault, name, err);
     commit->inserted = job->inserted;
     commit->updated = job->updated;
     commit->deleted = job->deleted;
     return write->delta.edit_count > 0 ? mut_add_gates(job, err) : SLUICE_OK;
+}
+
+sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
+{
+    mut_input *input = context;
+    input->job.text = &input->text;
+    if (!input->text.lines)
+        PF_TRY(mut_split(&input->text, err));
+    return mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
 }
 
 void mut_input_free(mut_input *input)

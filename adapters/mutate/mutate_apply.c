@@ -33,19 +33,10 @@ static sluice_status create(mut_job *job, mut_object *object, const mut_record *
     }
     object->exists = true;
     object->record = job->record;
-    PF_TRY(mut_set(job, object, record->set, err));
+    PF_TRY(job->text->source->set(job, record, object, err));
     if (!mut_failed(job))
         PF_TRY(mut_fill(job, object, err));
     return !mut_failed(job) && type->def->edge ? mut_join_ends(job, object, err) : SLUICE_OK;
-}
-
-static sluice_status add_end(mut_job *job, mut_object *edge, uint32_t end, const st_node *node, sluice_error *err)
-{
-    mut_type *type = edge->type;
-    edge->values[end] = st_builder_length(type->pool[end]);
-    edge->records[end] = job->record;
-    return mut_value(job, &type->specs[end], &type->checks[end], type->specs[end].name, node, false, type->pool[end],
-                     err);
 }
 
 static sluice_status insert(mut_job *job, const mut_record *record, sluice_error *err)
@@ -56,10 +47,10 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
         PF_TRY(mut_find(job, record, &object, err));
     } else {
         PF_TRY(mut_new(job, record->type, &object, err));
-        if (record->type->def->edge)
-            PF_TRY(add_end(job, object, 0, record->from, err));
-        if (record->type->def->edge && !mut_failed(job))
-            PF_TRY(add_end(job, object, 1, record->to, err));
+        for (uint32_t end = 0; end < record->type->ends && !mut_failed(job); end++) {
+            object->values[end] = st_builder_length(record->type->pool[end]);
+            PF_TRY(job->text->source->add_end(job, record, end, record->type->pool[end], err));
+        }
     }
     if (mut_failed(job))
         return SLUICE_OK;
@@ -77,7 +68,7 @@ static sluice_status set_properties(mut_job *job, mut_object *object, const mut_
                                     sluice_error *err)
 {
     object->reads_row = object->reads_row || object->existed;
-    PF_TRY(mut_set(job, object, record->set, err));
+    PF_TRY(job->text->source->set(job, record, object, err));
     for (uint32_t i = 0; i < object->type->count && ends_write; i++)
         if (object->records[i] == job->record && object->existed && !object->replaced)
             object->reads_property[i] = true;
@@ -186,12 +177,11 @@ static sluice_status apply(mut_job *job, const mut_record *record, sluice_error 
 
 sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err)
 {
-    st_tree *tree = NULL;
     mut_record parsed;
     job->record = record;
-    sluice_status status = mut_record_read(job, &tree, &parsed, err);
+    sluice_status status = job->text->source->read(job, &parsed, err);
     if (status == SLUICE_OK && !mut_failed(job))
         status = apply(job, &parsed, err);
-    st_tree_free(tree);
+    st_tree_free(parsed.tree);
     return status;
 }

@@ -123,7 +123,7 @@ static int by_row(const void *a, const void *b)
 void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, uint32_t other)
 {
     const char *name = type->def->properties[unique->properties[0]].name;
-    if (other)
+    if (other && job->text->lines[other].number > 0)
         mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "column %s: line %u has the same unique value", name,
                   job->text->lines[other].number);
     else

@@ -54,16 +54,15 @@ typedef struct dealer {
 
 static sluice_status hash_record(mut_job *job, record_key *ret_key, sluice_error *err)
 {
-    st_tree *tree = NULL;
     mut_record record;
-    sluice_status status = mut_record_read(job, &tree, &record, err);
+    sluice_status status = job->text->source->read(job, &record, err);
     if (status == SLUICE_OK && !mut_failed(job)) {
         *ret_key = (record_key){.type = (uint32_t)(record.type - job->types),
                                 .present = record.op != MUT_INSERT || record.type->key_count > 0};
         if (ret_key->present)
             status = mut_hash_key(job, &record, &ret_key->hash, err);
     }
-    st_tree_free(tree);
+    st_tree_free(record.tree);
     return status;
 }
 

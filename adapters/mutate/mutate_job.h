@@ -1,9 +1,11 @@
 /*
  * The inside of mutations: a model of the objects that records name, in memory, on top of one pinned base.
  *
- *   mutate_record.c  the lines of the text, and what one asks for
+ *   mutate_record.c  the JSON source: the lines of a text, and what one asks for
+ *   mutate_json.c    its keys, values and conditions
+ *   mutate_typed.c   the source of typed records
  *   mutate_model.c   types, keys, objects: found in the base, or new
- *   mutate_value.c   values from JSON, conditions
+ *   mutate_value.c   faults, and the values of objects
  *   mutate_apply.c   what a record does
  *   mutate_edges.c   ends, edges of deleted nodes, cardinality
  *   mutate_check.c   the rules, on the net effect
@@ -14,12 +16,12 @@
  * A small mutation has one model. A large one has a model for each batch of its records (mutate_bulk.h), which then
  * leaves every rule that involves a second row to joins on the staged rows.
  *
- * A plan makes its models anew from the text, so nothing of an earlier base is left in them.
+ * A plan makes its models anew from the records, so nothing of an earlier base is left in them.
  */
 #ifndef ADAPTERS_MUTATE_MUTATE_JOB_H
 #define ADAPTERS_MUTATE_MUTATE_JOB_H
 
-#include "coord/write.h"
+#include "adapters/mutate/mutate_typed.h"
 #include "store/format/tree.h"
 #include "store/fragment/key.h"
 #include "store/read/row_cursor.h"
@@ -27,21 +29,38 @@
 #include "worker/ingest/check.h"
 #include "worker/sink/spool.h"
 
-typedef enum mut_op { MUT_INSERT, MUT_UPSERT, MUT_UPDATE, MUT_DELETE, MUT_ASSERT } mut_op;
-
+typedef struct mut_job mut_job;
+typedef struct mut_record mut_record;
 typedef struct mut_type mut_type;
 typedef struct mut_object mut_object;
 
 #define MUT_NOT_JOINED (ST_NOWHERE - 1)
 
 typedef struct mut_line {
-    uint32_t offset, length, number;
+    uint32_t offset, length, number; /* a typed record has only a length: of its values */
     /* Of a large mutation: */
     uint32_t next;  /* the batch's next record; 0: none */
     uint64_t place; /* of the only row of the base with the hash of its key; ST_NOWHERE; else MUT_NOT_JOINED */
 } mut_line;
 
-typedef struct mut_text {
+/* A form of records. Each part is converted when the model needs it, which sets the order of faults: a key's before a
+ * missing row's, and none in the values of a skipped record. */
+typedef struct mut_source {
+    /* Fills in job->record and sets its type up. The caller frees the record's tree, also on failure. */
+    sluice_status (*read)(mut_job *job, mut_record *ret_record, sluice_error *err);
+    /* Appends a member of the type's own key, or else the row id, to a builder. */
+    sluice_status (*add_key)(mut_job *job, const mut_record *record, uint32_t member, st_column_builder *builder,
+                             sluice_error *err);
+    sluice_status (*add_end)(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
+                             sluice_error *err);
+    /* Appends each value that the record sets to its pool, and calls mut_assign. */
+    sluice_status (*set)(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err);
+} mut_source;
+extern const mut_source mut_json_source;
+
+typedef struct mut_text { /* the records of a mutation */
+    const mut_source *source;
+    const mut_typed *typed; /* instead of `bytes` */
     const char *bytes;
     size_t length;
     mut_line *lines; /* of each record, from 1 */
@@ -59,13 +78,15 @@ typedef struct mut_detachment { /* followed by the key's canonical bytes, so it 
     uint32_t record, length;
 } mut_detachment;
 
-typedef struct mut_record { /* one line; nodes are of its tree */
+struct mut_record {
     mut_op op;
     uint32_t number; /* from 1 */
     mut_type *type;
-    const st_node *key, *from, *to, *row_id, *set, *condition; /* condition: "if", "equals" */
     bool detach, absent, present;
-} mut_record;
+    /* Of a line of JSON: */
+    st_tree *tree;
+    const st_node *key, *from, *to, *row_id, *set, *condition; /* condition: "if", "equals" */
+};
 
 struct mut_object {
     mut_type *type;
@@ -113,7 +134,7 @@ struct mut_type {
     bool probed; /* the base was asked about it */
 };
 
-typedef struct mut_job {
+struct mut_job {
     /* the same for all plans */
     st_graph *graph;
     const mut_text *text;
@@ -135,7 +156,7 @@ typedef struct mut_job {
     /* Of a batch: */
     const mut_detachments *detachments; /* per type; NULL: this is no batch */
     pf_buffer detached;                 /* its own, as in mut_detachments.keys */
-} mut_job;
+};
 
 /* Notes a fault of a record; the least by record is kept. */
 void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fmt, ...) PF_PRINTF(4, 5);
@@ -152,24 +173,28 @@ static inline bool mut_is_outgrown(const mut_job *job)
     return job->met > MUT_MET_MAX;
 }
 
-/* ---- mutate_record.c, mutate_apply.c ---- */
+/* ---- mutate.c, mutate_apply.c ---- */
 
-/* Sets the text's lines, which the caller frees. It stops one record beyond the limit. */
-sluice_status mut_split(mut_text *text, sluice_error *err);
-/* Parses job->record. The tree is the caller's. What is wrong with the record is a fault. */
-sluice_status mut_record_read(mut_job *job, st_tree **ret_tree, mut_record *ret_record, sluice_error *err);
+/* Plans job->text. Its least fault becomes the error, as one of the file `name` (NULL: of none). Call mut_model_free
+ * afterwards. */
+sluice_status mut_plan_records(mut_job *job, co_write *write, const ad_pool *pool, const char *name, sluice_error *err);
 sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err);
 
-/* ---- mutate_value.c ---- */
+/* ---- mutate_record.c, mutate_json.c ---- */
 
-/* Appends a value of a column; a fault names `name`. null is appended where `may_null`, else a fault. */
-sluice_status mut_value(mut_job *job, const st_column_spec *spec, const wk_check *check, const char *name,
-                        const st_node *node, bool may_null, st_column_builder *builder, sluice_error *err);
+/* Sets the text's source and its lines, which the caller frees. It stops one record beyond the limit. */
+sluice_status mut_split(mut_text *text, sluice_error *err);
+sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error *err); /* mut_source.read */
 /* Do the properties of the object (as it is now) have these values? A fault where a name or value is none. */
 sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *members, bool *ret_holds,
                             sluice_error *err);
-/* Sets the members; key properties must be what they are. */
-sluice_status mut_set(mut_job *job, mut_object *object, const st_node *members, sluice_error *err);
+
+/* ---- mutate_value.c ---- */
+
+/* Notes a fault if the builder's last value cannot be the key member `name`. */
+void mut_check_key(mut_job *job, const char *name, const st_column_builder *builder);
+/* Gives a property the last value of its pool. Key properties must stay what they are. */
+void mut_assign(mut_job *job, mut_object *object, uint32_t property);
 /* Gives every column that has no value its default, or null. */
 sluice_status mut_fill(mut_job *job, mut_object *object, sluice_error *err);
 bool mut_same(const mut_type *type, uint32_t column, uint64_t a, uint64_t b); /* rows of the pool */

@@ -366,69 +366,23 @@ sluice_status mut_new(mut_job *job, mut_type *type, mut_object **ret_object, slu
 
 /* ---- by name ---- */
 
-static sluice_status add_member(mut_job *job, mut_type *type, uint32_t i, const char *name, const st_node *node,
-                                sluice_error *err)
-{
-    const wk_check *check = type->key_count > 0 ? &type->checks[type->key_columns[i]] : NULL;
-    return mut_value(job, &type->key_specs[i], check, name, node, false, type->keys[i], err);
-}
-
-/* Where member `i` (of `count`) of a key in JSON stands: the value itself, in a list, or by name. */
-static const st_node *member_node(const st_node *key, uint32_t i, uint32_t count, const char *name)
-{
-    if (key->kind == ST_NODE_OBJECT)
-        return key->count == count ? st_node_member(key, name) : NULL;
-    if (key->kind != ST_NODE_ARRAY)
-        return count == 1 ? key : NULL;
-    const st_node *node = key->count == count ? key->first : NULL;
-    while (node && i-- > 0)
-        node = node->next;
-    return node;
-}
-
-static sluice_status add_properties(mut_job *job, const mut_record *record, sluice_error *err)
-{
-    mut_type *type = record->type;
-    const st_type_def *def = type->def;
-    for (uint32_t i = 0; i < def->key_count && !mut_failed(job); i++) {
-        const char *name = def->properties[def->key[i]].name;
-        const st_node *node =
-            record->key ? member_node(record->key, i, def->key_count, name) : st_node_member(record->set, name);
-        if (!node) {
-            mut_fault(job, record->number, SLUICE_INPUT_SYNTAX, "the key of %s is %s", def->name,
-                      def->key_count == 1 ? "one value"
-                                          : "a list of its values, or an object of their names and values");
-            return SLUICE_OK;
-        }
-        PF_TRY(add_member(job, type, type->ends + i, name, node, err));
-    }
-    return SLUICE_OK;
-}
-
 /* Appends the record's key to the keys of its type, unless it is a fault. */
 static sluice_status add_key(mut_job *job, const mut_record *record, sluice_error *err)
 {
     mut_type *type = record->type;
+    const mut_source *source = job->text->source;
+    const uint32_t ends = type->key_count > 0 ? type->ends : 0;
     uint64_t before = st_builder_length(type->keys[0]);
     pf_buffer bytes = {0};
     sluice_error error; /* filled by whoever fails */
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *columns[ST_RUN_COLUMNS_MAX];
 
-    if (type->key_count == 0) {
-        PF_TRY(add_member(job, type, 0, "_row_id", record->row_id ? record->row_id : record->key, err));
-    } else {
-        if (type->def->edge) {
-            PF_TRY(add_member(job, type, 0, "from", record->from, err));
-            if (!mut_failed(job))
-                PF_TRY(add_member(job, type, 1, "to", record->to, err));
-        }
-        if (!mut_failed(job))
-            PF_TRY(add_properties(job, record, err));
-    }
+    for (uint32_t i = 0; i < type->key_members && !mut_failed(job); i++)
+        PF_TRY(i < ends ? source->add_end(job, record, i, type->keys[i], err)
+                        : source->add_key(job, record, i - ends, type->keys[i], err));
     if (!mut_failed(job)) {
-        uint32_t ends = type->key_count > 0 ? type->ends : 0; /* longer than a node's key they name none */
-        mut_key_views(type, storage, columns);
+        mut_key_views(type, storage, columns); /* endpoints longer than a node's key name none */
         if (st_key_bytes(columns + ends, type->key_members - ends, before, NULL, 0) > ST_KEY_BYTES_MAX) {
             sluice_status status = st_key_encode(columns + ends, type->key_members - ends, before, &bytes, &error);
             pf_buffer_free(&bytes);

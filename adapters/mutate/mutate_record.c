@@ -3,7 +3,7 @@
  */
 #include "adapters/mutate/mutate.h"
 #include "adapters/mutate/mutate_job.h"
-#include "platform/check.h"
+#include "platform/array.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -255,6 +255,7 @@ sluice_status mut_split(mut_text *text, sluice_error *err)
 {
     size_t room = 0;
     uint32_t number = 0;
+    text->source = &mut_json_source;
     if (text->length > UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a mutation has at most 1 GiB");
     for (size_t at = 0, length; at < text->length && text->count <= CO_MUTATE_RECORDS_MAX; at += length + 1) {
@@ -263,29 +264,23 @@ sluice_status mut_split(mut_text *text, sluice_error *err)
         number++;
         if (is_blank(line, length))
             continue;
-        if (text->count + 1 >= room) {
-            room = room ? room * 2 : 16;
-            mut_line *lines = realloc(text->lines, room * sizeof *lines);
-            if (!lines)
-                return pf_fail_memory(err);
-            text->lines = lines;
-        }
+        if (text->count + 1 >= room)
+            PF_TRY(PF_RESIZE(text->lines, room = room ? room * 2 : 16, err));
         text->lines[++text->count] = (mut_line){(uint32_t)at, (uint32_t)length, number, 0, MUT_NOT_JOINED};
     }
     return SLUICE_OK;
 }
 
-sluice_status mut_record_read(mut_job *job, st_tree **ret_tree, mut_record *ret_record, sluice_error *err)
+sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error *err)
 {
     const mut_line *line = &job->text->lines[job->record];
     const char *problem = NULL;
     uint64_t within = 0;
     sluice_error parse_error; /* filled by whoever fails */
 
-    *ret_tree = NULL;
     *ret_record = (mut_record){.number = job->record};
-    sluice_status status = st_tree_parse(job->text->bytes + line->offset, line->length, NODES_MAX, ret_tree, &problem,
-                                         &within, &parse_error);
+    sluice_status status = st_tree_parse(job->text->bytes + line->offset, line->length, NODES_MAX, &ret_record->tree,
+                                         &problem, &within, &parse_error);
     if (status == SLUICE_INPUT_SYNTAX || status == SLUICE_RESOURCE_LIMIT) {
         mut_fault(job, job->record, status, "%s", problem ? problem : parse_error.text);
         return SLUICE_OK;
@@ -296,7 +291,7 @@ sluice_status mut_record_read(mut_job *job, st_tree **ret_tree, mut_record *ret_
         return status;
     }
     reading r = {.job = job, .record = ret_record};
-    if (!take_members(&r, st_tree_root(*ret_tree)) || !take_op(&r) || !take_type(&r))
+    if (!take_members(&r, st_tree_root(ret_record->tree)) || !take_op(&r) || !take_type(&r))
         return SLUICE_OK;
     PF_TRY(mut_type_need(job, ret_record->type, err));
     (void)understand(&r);

@@ -374,8 +374,9 @@ static sluice_status put_attached(table_edit *table, sluice_error *err)
 
 static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count, sluice_error *err)
 {
-    bool fits = true;
+    bool fits = !job->write->arms; /* an intent holds no rows */
     uint64_t bytes = 0;
+    PF_ASSERT(!fits || !job->write->base->recast);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(gather(&tables[i], err));
     for (uint32_t i = 0; i < count && fits; i++)

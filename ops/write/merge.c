@@ -28,8 +28,6 @@ static void put_conflict(op_call *call, const co_conflict *conflict)
     op_put_text(json, "kind", co_conflict_kind_name(conflict->kind));
     op_put_text(json, "type", conflict->type);
     op_put_json(json, "key", conflict->key);
-    if (call->detail)
-        op_put_text(json, "key_text", conflict->key);
     op_put_text(json, "property", conflict->property);
     op_put_id(json, "ours", &conflict->ours);
     op_put_id(json, "theirs", &conflict->theirs);
@@ -62,10 +60,6 @@ static sluice_status report_conflicts(op_call *call, const co_merge_result *resu
 static sluice_status report_merge(op_call *call, const co_merge_result *result, sluice_error *err)
 {
     st_json *json = op_begin(call);
-    call->receipt = result->receipt;
-    call->receipt.inserted = result->inserted;
-    call->receipt.updated = result->updated;
-    call->receipt.deleted = result->deleted;
     op_put_text(json, "outcome", co_merge_outcome_name(result->outcome));
     op_put_commit(call);
     op_put_id(json, "source", &result->source_head);
@@ -102,6 +96,16 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     PF_TRY(op_open(call, PF_WRITE, err));
     sluice_status status =
         op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);
+    if (status == SLUICE_OK) {
+        call->receipt = result.receipt;
+        call->receipt.inserted = result.inserted;
+        call->receipt.updated = result.updated;
+        call->receipt.deleted = result.deleted;
+    }
+    if (call->merge) {
+        *call->merge = result;
+        return status;
+    }
     if (status == SLUICE_MERGE_CONFLICT)
         status = report_conflicts(call, &result, err);
     else if (status == SLUICE_OK)

@@ -119,10 +119,12 @@ sluice_status wk_fault_fail(const wk_fault *fault, const char *file, sluice_erro
 
     if (fault->line > 0)
         (void)snprintf(line, sizeof line, ":%llu", (unsigned long long)fault->line);
-    (void)pf_fail_private(err, fault->code, safe_text(fault->code), "%s%s: %s", file, line, fault->text);
+    (void)pf_fail_private(err, fault->code, safe_text(fault->code), "%s%s%s%s", file ? file : "", line,
+                          file ? ": " : "", fault->text);
     if (fault->hint[0])
         pf_hint(err, "%s", fault->hint);
-    pf_details(err, "{\"input\":%u,\"line\":%llu,\"column\":%u}", (unsigned)fault->argument,
-               (unsigned long long)fault->line, (unsigned)fault->column);
+    if (file)
+        pf_details(err, "{\"input\":%u,\"line\":%llu,\"column\":%u}", (unsigned)fault->argument,
+                   (unsigned long long)fault->line, (unsigned)fault->column);
     return fault->code;
 }

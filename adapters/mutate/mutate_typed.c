@@ -1,0 +1,85 @@
+/*
+ * The source of typed records (mutate_typed.h). Their shape is the caller's duty, and is asserted; their values are
+ * checked like those of a text.
+ */
+#include "adapters/mutate/mutate_job.h"
+#include "platform/array.h"
+#include "platform/check.h"
+
+static const mut_typed *typed_of(const mut_job *job)
+{
+    return &job->text->typed[job->record - 1];
+}
+
+static sluice_status read_record(mut_job *job, mut_record *ret_record, sluice_error *err)
+{
+    const mut_typed *typed = typed_of(job);
+    mut_type *type = &job->types[typed->type];
+    *ret_record = (mut_record){.op = typed->op, .number = job->record, .type = type, .detach = typed->detach};
+    PF_TRY(mut_type_need(job, type, err));
+    PF_ASSERT(typed->op != MUT_ASSERT && (typed->op != MUT_UPSERT || type->key_count > 0));
+    PF_ASSERT(!typed->detach || !type->def->edge);
+    return SLUICE_OK;
+}
+
+static sluice_status add_member(mut_job *job, const char *name, st_datum value, st_column_builder *builder,
+                                sluice_error *err)
+{
+    PF_TRY(st_append_datum(builder, value, err));
+    mut_check_key(job, name, builder);
+    return SLUICE_OK;
+}
+
+static sluice_status add_key(mut_job *job, const mut_record *record, uint32_t member, st_column_builder *builder,
+                             sluice_error *err)
+{
+    const mut_type *type = record->type;
+    const uint32_t ends = type->key_count > 0 ? type->ends : 0;
+    return add_member(job, type->key_specs[ends + member].name, typed_of(job)->key[member], builder, err);
+}
+
+static sluice_status add_end(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
+                             sluice_error *err)
+{
+    const st_column_spec *spec = &record->type->specs[end];
+    const st_datum *members = typed_of(job)->ends[end];
+    if (spec->type != ST_STRUCT)
+        return add_member(job, spec->name, members[0], builder, err);
+    for (uint32_t i = 0; i < spec->child_count; i++)
+        PF_TRY(add_member(job, spec->name, members[i], st_builder_child(builder, i), err));
+    return st_append_struct(builder, err);
+}
+
+static sluice_status set(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
+{
+    const mut_typed *typed = typed_of(job);
+    const mut_type *type = record->type;
+    for (uint32_t i = 0; i < typed->set_count && !mut_failed(job); i++) {
+        const mut_cell *cell = &typed->set[i];
+        PF_ASSERT(cell->property < type->def->property_count);
+        PF_TRY(st_append_datum(type->pool[type->ends + cell->property], cell->value, err));
+        mut_assign(job, object, cell->property);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const ad_pool *pool,
+                             st_watch watch, sluice_error *err)
+{
+    static const mut_source source = {read_record, add_key, add_end, set};
+    mut_text text = {.source = &source, .typed = records, .count = count};
+    mut_job job = {.text = &text, .watch = watch};
+    PF_TRY(PF_NEW(text.lines, (size_t)count + 1, err));
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t bytes = 0;
+        PF_ASSERT(records[i].type < st_snapshot_view(write->base)->schema->type_count);
+        for (uint32_t k = 0; k < records[i].set_count; k++)
+            bytes += records[i].set[k].value.length;
+        text.lines[i + 1] =
+            (mut_line){.length = bytes < INT32_MAX ? (uint32_t)bytes : INT32_MAX, .place = MUT_NOT_JOINED};
+    }
+    sluice_status status = mut_plan_records(&job, write, pool, NULL, err);
+    mut_model_free(&job);
+    free(text.lines);
+    return status;
+}
