@@ -5,6 +5,7 @@
  * the base lacks. Then the probes of WK_RULE_DELETE list the rows of the base that hold a staged key: as their own, or
  * as an endpoint. Without --detach, an edge that is found only by an endpoint fails the load.
  */
+#include "adapters/common/commit.h"
 #include "adapters/common/deletes.h"
 #include "adapters/load/load_job.h"
 #include "platform/check.h"
@@ -122,7 +123,7 @@ sluice_status load_delete_edit(const load_job *job, const st_type_def *type, co_
     if (st_row_set_count(places) == 0)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(write->base, type->table, &reader, err));
-    PF_TRY(ad_declare_deletes(write, reader, places, ST_LISTED_HASHES_MAX, err));
+    PF_TRY(ad_commit_delete(write, reader, places, ST_LISTED_HASHES_MAX, err));
     PF_TRY(st_row_set_new(&ids, err));
     PF_GOTO(status, done, ad_row_ids(reader, places, ids, err));
     PF_GOTO(status, done, load_delete_ids(job, write, ids, &edit, err));

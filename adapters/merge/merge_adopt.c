@@ -80,23 +80,12 @@ static void count_rows(mrg_job *job, uint64_t table)
     job->result->deleted += here > there ? here - there : 0;
 }
 
-static sluice_status adopt_list(mrg_job *job, uint64_t table, const st_table_list *list, sluice_error *err)
-{
-    co_write *write = job->write;
-    char stem[MRG_STEM];
-    st_edit edit = {0};
-    PF_TRY(mrg_begin_staging(job, err));
-    mrg_stem(job, stem);
-    PF_TRY(st_edit_adopt(job->graph, table, list, stem, &edit, err));
-    PF_TRY(st_delta_add_edit(st_graph_volume(job->graph), &write->delta, &edit, stem, err));
-    return st_changes_add_whole(&write->delta.changes, table, err);
-}
-
 sluice_status mrg_adopt_table(mrg_job *job, uint64_t table, sluice_error *err)
 {
     st_table_reader *source = NULL;
     PF_TRY(st_table_reader_get(job->source.snapshot, table, &source, err));
-    PF_TRY(adopt_list(job, table, st_table_reader_list(source), err));
+    PF_TRY(mrg_begin_staging(job, err));
+    PF_TRY(ad_commit_replace(job->write, table, st_table_reader_list(source), err));
     count_rows(job, table);
     return SLUICE_OK;
 }

@@ -20,6 +20,7 @@
 #ifndef ADAPTERS_MERGE_MERGE_JOB_H
 #define ADAPTERS_MERGE_MERGE_JOB_H
 
+#include "adapters/common/commit.h"
 #include "adapters/merge/merge.h"
 #include "store/read/diff.h"
 #include "store/read/semi_join.h"
@@ -194,9 +195,7 @@ sluice_status mrg_old_rows(const mrg_table *table, const uint32_t *properties, u
 sluice_status mrg_check_rows(mrg_job *job, sluice_error *err);
 
 /* merge_edits.c */
-#define MRG_STEM 48u
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */
-void mrg_stem(const mrg_job *job, char ret_stem[MRG_STEM]);       /* of the names that this plan stages */
 /* Adds the edits and change sets of the merged tables to the delta, and declares all gates. */
 sluice_status mrg_put_rows(mrg_job *job, sluice_error *err);
 

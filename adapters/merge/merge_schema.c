@@ -285,7 +285,7 @@ sluice_status mrg_put_schema(mrg_job *job, sluice_error *err)
         if (!entry)
             continue;
         write->delta.commit.deleted += entry->rows;
-        PF_TRY(st_changes_add_whole(&write->delta.changes, entry->id, err));
+        PF_TRY(ad_commit_change_table(write, entry->id, err));
     }
     job->result->deleted = write->delta.commit.deleted;
     return st_graph_store_schema(write->graph, job->schema, &write->delta.new_schema, err);

@@ -231,8 +231,8 @@ done:
     return status;
 }
 
-sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *unique, bool freed, uint64_t **ret_hashes,
-                               uint64_t *ret_count, sluice_error *err)
+sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *unique, bool freed, mut_hashes *hashes,
+                               sluice_error *err)
 {
     tuples all = {.job = job, .type = type, .unique = unique};
     sluice_status status;
@@ -244,14 +244,8 @@ sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *un
             PF_GOTO(status, done, add_tuple(&all, object, freed ? object->base : object->values, err));
     }
     hash(&all);
-    *ret_count = 0;
-    *ret_hashes = malloc(((size_t)all.count + 1) * sizeof(**ret_hashes));
-    if (!*ret_hashes)
-        status = pf_fail_memory(err);
-    while (*ret_hashes && *ret_count < all.count) {
-        (*ret_hashes)[*ret_count] = all.items[*ret_count].hash;
-        ++*ret_count;
-    }
+    for (uint32_t i = 0; i < all.count && status == SLUICE_OK; i++)
+        status = PF_ARRAY_PUSH(hashes, err, all.items[i].hash);
 done:
     end(&all);
     return status;

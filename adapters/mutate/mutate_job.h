@@ -21,7 +21,9 @@
 #ifndef ADAPTERS_MUTATE_MUTATE_JOB_H
 #define ADAPTERS_MUTATE_MUTATE_JOB_H
 
+#include "adapters/common/commit.h"
 #include "adapters/mutate/mutate_typed.h"
+#include "platform/array.h"
 #include "store/format/tree.h"
 #include "store/fragment/key.h"
 #include "store/read/row_cursor.h"
@@ -261,9 +263,10 @@ void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const
 
 /* The last record that set a member of the tuple; 0 if the object keeps the tuple that it has in the base. */
 uint32_t mut_tuple_record(const mut_object *object, const st_unique *unique);
-/* The hashes of tuples without nulls that objects have come to hold, or (`freed`) have given up. Malloc'd. */
-sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *unique, bool freed, uint64_t **ret_hashes,
-                               uint64_t *ret_count, sluice_error *err);
+typedef PF_ARRAY(uint64_t) mut_hashes;
+/* Appends the hashes of tuples without nulls that objects have come to hold, or (`freed`) have given up. */
+sluice_status mut_tuple_hashes(mut_job *job, mut_type *type, const st_unique *unique, bool freed, mut_hashes *hashes,
+                               sluice_error *err);
 
 /* ---- mutate_reads.c, mutate_stage.c ---- */
 

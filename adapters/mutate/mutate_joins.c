@@ -119,7 +119,7 @@ static sluice_status delete_rows(mut_job *job, mut_type *type, mut_table *table,
     if (detached) {
         PF_TRY(st_row_set_remove_set(detached, table->places[MUT_RETURNED], err));
         PF_TRY(st_row_set_remove_set(detached, table->places[MUT_DELETED], err));
-        PF_TRY(ad_declare_deletes(job->write, reader, detached, AD_LISTED_MAX, err));
+        PF_TRY(ad_commit_delete(job->write, reader, detached, AD_LISTED_MAX, err));
         PF_TRY(st_row_set_add_set(table->places[MUT_DELETED], detached, err));
     }
     return ad_row_ids(reader, table->places[MUT_DELETED], table->deleted_ids, err);
@@ -224,13 +224,9 @@ static sluice_status list_staged(const mut_bulk *bulk, const wk_probe *probe, wk
         const st_edit *edit = &bulk->tables[t].edit;
         if (probe && def != probe->type && def != probe->node)
             continue;
-        wk_staged *items =
-            reallocarray(catalogue->items, (size_t)catalogue->count + edit->add_count + 1, sizeof *items);
-        if (!items)
-            return pf_fail_memory(err);
-        catalogue->items = items;
+        PF_TRY(PF_RESIZE(catalogue->items, (size_t)catalogue->count + edit->add_count + 1, err));
         for (uint32_t i = 0; i < edit->add_count; i++) {
-            wk_staged *item = &items[catalogue->count++];
+            wk_staged *item = &catalogue->items[catalogue->count++];
             *item =
                 (wk_staged){.table = def->table, .add = edit->adds[i], .updates = edit->adds[i].fragment.explicit_ids};
             if (probe)
@@ -331,10 +327,9 @@ static sluice_status collect_fault(void *context, uint32_t index, ad_result *res
 static bool is_needed(const co_write *write, const wk_probe *probe)
 {
     const st_changes *changes = &write->delta.changes;
-    for (const st_change *set = changes->items; changes->count > 0 && set < changes->items + changes->count; set++)
-        if (probe->node ? set->space == ST_SPACE_ENDPOINT_USED && set->table == probe->node->table
-                        : probe->rule == WK_RULE_UNIQUE && set->space == ST_SPACE_UNIQUE_SET &&
-                              set->table == probe->type->table && set->unique == probe->plan.unique)
+    const ad_keys keys = {.type = probe->type, .use = probe->plan.use, .unique = probe->plan.unique};
+    for (uint32_t i = 0; keys.use != ST_RUN_KEY && i < changes->count; i++)
+        if (ad_change_is(write, &changes->items[i], AD_ADD, &keys))
             return true;
     return false;
 }

@@ -1,282 +1,186 @@
 /*
- * What a mutation read and what it changed, for arbitration (read_set.h, K-01): all as lists of hashes.
+ * What a mutation read and what it changed, as hashes of its objects (adapters/common/commit.h).
  *
- * | for                                  | read                    | change                      |
- * | a key that was not there             | KEY_ABSENT              | KEY_INSERTED                |
- * | a row that was looked at, or written | ROW                     | ROW_UPDATED, by property    |
- * | a property that is set by an update  | PROPERTY (ends it)      |                             |
- * | what is deleted, what is asserted    | OBJECT (ends it)        | KEY_DELETED                 |
- * | ends of a new edge                   | KEY_PRESENT; COUNT      | ENDPOINT_USED               |
- * | a deleted node, a detached one       | EDGES_EMPTY             |                             |
- * | a unique tuple                       | UNIQUE_ABSENT           | UNIQUE_SET, UNIQUE_FREED    |
- *
- * What ends the write comes first, so that it is what a conflict is called. A list beyond its bound counts as
- * everything.
+ * | for                                  | it reads                     |
+ * |--------------------------------------|------------------------------|
+ * | what is deleted, what is asserted    | OBJECT, which ends a write   |
+ * | a property that is set by an update  | PROPERTY, which ends a write |
+ * | a key that was not there             | KEY_ABSENT                   |
+ * | a row that was looked at, or written | ROW                          |
+ * | a deleted node, a detached one       | EDGES_EMPTY                  |
+ * | the endpoints of a new edge          | KEY_PRESENT; COUNT           |
+ * | a unique tuple that is set           | UNIQUE_ABSENT                |
  */
-#include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_job.h"
-#include "platform/check.h"
-#include <stdlib.h>
-#include <string.h>
 
-typedef bool pick_fn(const mut_object *object, uint32_t column);
+typedef enum choice { /* of objects */
+                      READS_OBJECT,
+                      READS_PROPERTY,
+                      READS_ABSENT,
+                      READS_ROW,
+                      READS_EDGES,
+                      INSERTED_KEY,
+                      DELETED,
+                      REPLACED,
+                      UPDATED,
+                      NEW_EDGE,
+                      NEEDS_NODE /* an edge that a record inserted, at a node that is not new */
+} choice;
 
-typedef struct list {
-    uint64_t *hashes;
-    uint64_t count, room;
-} list;
-
-static sluice_status push(list *to, uint64_t hash, sluice_error *err)
+static inline bool is_chosen(const mut_object *object, choice which, uint32_t column)
 {
-    if (to->count == to->room) {
-        uint64_t room = to->room ? to->room * 2 : 16;
-        uint64_t *hashes = realloc(to->hashes, room * sizeof(*hashes));
-        if (!hashes)
-            return pf_fail_memory(err);
-        to->hashes = hashes;
-        to->room = room;
+    const bool inserted = object->exists && !object->existed, deleted = object->existed && !object->exists;
+    switch (which) {
+    case READS_OBJECT:
+        return object->reads_object;
+    case READS_PROPERTY:
+        return object->reads_property[column];
+    case READS_ABSENT:
+        return object->reads_absent;
+    case READS_ROW:
+        return object->reads_row;
+    case READS_EDGES:
+        return object->reads_edges || (deleted && !object->type->def->edge);
+    case INSERTED_KEY:
+        return inserted && object->named && object->type->key_count > 0;
+    case DELETED:
+        return deleted;
+    case REPLACED:
+        return object->changed && object->replaced;
+    case UPDATED:
+        return object->changed && !object->replaced && mut_differs(object, column);
+    case NEW_EDGE:
+        return inserted;
+    case NEEDS_NODE:
+        return object->ends[column] ? object->ends[column]->existed : inserted || (object->exists && object->replaced);
     }
-    to->hashes[to->count++] = hash;
-    return SLUICE_OK;
-}
-
-/* Takes the list over. Those of batches are sorted when they have been put together. */
-static st_change make_set(const mut_job *job, list *from, uint64_t table, st_space space)
-{
-    st_change set = {.table = table, .space = space, .whole = from->count > AD_LISTED_MAX};
-    if (set.whole) {
-        free(from->hashes);
-    } else {
-        set.hashes = from->hashes;
-        set.hash_count = from->count;
-    }
-    if (!job->detachments)
-        ad_sort_hashes(&set);
-    *from = (list){0};
-    return set;
-}
-
-static sluice_status add_read(mut_job *job, list *from, co_read_kind kind, uint64_t table, st_space space,
-                              uint64_t property, uint32_t unique, sluice_error *err)
-{
-    if (from->count == 0)
-        return SLUICE_OK;
-    co_read read = {.kind = kind, .set = make_set(job, from, table, space)};
-    read.set.property = property;
-    read.set.unique = unique;
-    sluice_status status = co_read_set_add(&job->write->reads, &read, err);
-    if (status != SLUICE_OK)
-        free(read.set.hashes);
-    return status;
-}
-
-static sluice_status add_change(mut_job *job, list *from, uint64_t table, st_space space, uint64_t property,
-                                uint32_t unique, sluice_error *err)
-{
-    st_changes *changes = &job->write->delta.changes;
-    if (from->count == 0)
-        return SLUICE_OK;
-    st_change *items = realloc(changes->items, ((size_t)changes->count + 1) * sizeof(*items));
-    if (!items)
-        return pf_fail_memory(err);
-    changes->items = items;
-    items[changes->count] = make_set(job, from, table, space);
-    items[changes->count].property = property;
-    items[changes->count++].unique = unique;
-    return SLUICE_OK;
-}
-
-/* ---- picking ---- */
-
-static bool ends_by_object(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->reads_object;
-}
-static bool ends_by_property(const mut_object *object, uint32_t column)
-{
-    return object->reads_property[column];
-}
-static bool reads_absent(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->reads_absent;
-}
-static bool reads_row(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->reads_row;
-}
-static bool reads_edges(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->reads_edges || (!object->type->def->edge && object->existed && !object->exists);
-}
-static bool was_inserted(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->named && object->type->key_count > 0 && object->exists && !object->existed;
-}
-static bool was_deleted(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->existed && !object->exists;
-}
-static bool was_replaced(const mut_object *object, uint32_t column)
-{
-    (void)column;
-    return object->changed && object->replaced;
-}
-static bool was_changed(const mut_object *object, uint32_t column)
-{
-    return object->changed && !object->replaced && mut_differs(object, column);
-}
-
-static sluice_status pick(const mut_type *type, pick_fn *picks, uint32_t column, list *into, sluice_error *err)
-{
-    for (uint32_t i = 0; i < type->object_count; i++)
-        if (picks(type->objects[i], column))
-            PF_TRY(push(into, type->objects[i]->hash, err));
-    return SLUICE_OK;
-}
-
-static sluice_status read_picked(mut_job *job, const mut_type *type, pick_fn *picks, co_read_kind kind, st_space space,
-                                 uint32_t column, sluice_error *err)
-{
-    list hashes = {0};
-    uint64_t property = kind == CO_READ_PROPERTY ? type->def->properties[column - type->ends].id : 0;
-    sluice_status status = pick(type, picks, column, &hashes, err);
-    if (status == SLUICE_OK)
-        status = add_read(job, &hashes, kind, type->def->table, space, property, 0, err);
-    free(hashes.hashes);
-    return status;
-}
-
-static sluice_status change_picked(mut_job *job, const mut_type *type, pick_fn *picks, st_space space, uint32_t column,
-                                   uint64_t property, sluice_error *err)
-{
-    list hashes = {0};
-    sluice_status status = pick(type, picks, column, &hashes, err);
-    if (status == SLUICE_OK)
-        status = add_change(job, &hashes, type->def->table, space, property, 0, err);
-    free(hashes.hashes);
-    return status;
-}
-
-/* ---- ends of new edges ---- */
-
-static bool is_new_edge(const mut_object *object)
-{
-    return object->type->def->edge && object->exists && !object->existed;
+    return false;
 }
 
 static uint64_t end_hash(const mut_object *edge, uint32_t end)
 {
     st_column values;
     const st_column *key = &values;
+    if (edge->ends[end])
+        return edge->ends[end]->hash;
     st_builder_view(edge->type->pool[end], &values);
     return st_key_hash_row(&key, 1, edge->values[end]);
 }
 
-static sluice_status add_end(mut_job *job, mut_type *type, uint32_t end, sluice_error *err)
+typedef struct collector {
+    mut_job *job;
+    mut_type *type;
+    mut_hashes hashes; /* has room for one of each object */
+} collector;
+
+/* The hashes at hand. Those of batches are sorted when they have been put together. */
+static ad_keys keys_of(const collector *all, st_run_use use)
 {
-    const mut_type *node = &job->types[end == 0 ? type->def->from : type->def->to];
-    bool limited = (end == 0 ? type->def->max_out : type->def->max_in) != ST_NO_LIMIT;
-    list present = {0}, used = {0}, counted = {0};
-    sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < type->object_count && status == SLUICE_OK; i++) {
-        const mut_object *edge = type->objects[i], *at = edge->ends[end];
-        if (!at && !is_new_edge(edge) && !(edge->exists && edge->replaced)) /* no record inserted it */
-            continue;
-        uint64_t hash = at ? at->hash : end_hash(edge, end);
-        if (!at || at->existed)
-            status = push(&present, hash, err);
-        if (status == SLUICE_OK && is_new_edge(edge))
-            status = push(&used, hash, err);
-        if (status == SLUICE_OK && is_new_edge(edge) && limited)
-            status = push(&counted, hash, err);
-    }
-    if (status == SLUICE_OK)
-        status = add_read(job, &present, CO_READ_KEY_PRESENT, node->def->table, ST_SPACE_KEY_DELETED, 0, 0, err);
-    if (status == SLUICE_OK)
-        status = add_read(job, &counted, CO_READ_COUNT, type->def->table, ST_SPACE_ENDPOINT_USED, 0, 0, err);
-    if (status == SLUICE_OK)
-        status = add_change(job, &used, node->def->table, ST_SPACE_ENDPOINT_USED, 0, 0, err);
-    free(present.hashes);
-    free(used.hashes);
-    free(counted.hashes);
-    return status;
+    return (ad_keys){.type = all->type->def,
+                     .use = use,
+                     .listed_max = AD_LISTED_MAX,
+                     .hashes = all->hashes.items,
+                     .hash_count = all->hashes.count,
+                     .unsorted = all->job->detachments != NULL};
 }
 
-/* ---- unique tuples ---- */
-
-static sluice_status add_unique(mut_job *job, mut_type *type, const st_unique *unique, sluice_error *err)
+/* The keys of the chosen objects, or for edges their endpoint `column`. Valid until the next call. */
+static inline ad_keys choose(collector *all, choice which, uint32_t column)
 {
-    list read = {0}, set = {0}, freed = {0};
-    uint64_t table = type->def->table;
-    sluice_status status = mut_tuple_hashes(job, type, unique, false, &read.hashes, &read.count, err);
-    if (status == SLUICE_OK)
-        status = mut_tuple_hashes(job, type, unique, false, &set.hashes, &set.count, err);
-    if (status == SLUICE_OK)
-        status = mut_tuple_hashes(job, type, unique, true, &freed.hashes, &freed.count, err);
-    if (status == SLUICE_OK)
-        status = add_read(job, &read, CO_READ_UNIQUE_ABSENT, table, ST_SPACE_UNIQUE_SET, 0, unique->id, err);
-    if (status == SLUICE_OK)
-        status = add_change(job, &set, table, ST_SPACE_UNIQUE_SET, 0, unique->id, err);
-    if (status == SLUICE_OK)
-        status = add_change(job, &freed, table, ST_SPACE_UNIQUE_FREED, 0, unique->id, err);
-    free(read.hashes);
-    free(set.hashes);
-    free(freed.hashes);
-    return status;
+    const mut_type *type = all->type;
+    const bool of_ends = which == NEW_EDGE || which == NEEDS_NODE;
+    all->hashes.count = 0;
+    for (mut_object *const *object = type->objects; object < type->objects + type->object_count; object++)
+        if (is_chosen(*object, which, column))
+            all->hashes.items[all->hashes.count++] = of_ends ? end_hash(*object, column) : (*object)->hash;
+    ad_keys keys = keys_of(all, !of_ends ? ST_RUN_KEY : column == 0 ? ST_RUN_FROM : ST_RUN_TO);
+    if (which == READS_PROPERTY || which == UPDATED)
+        keys.property = type->def->properties[column - type->ends].id;
+    return keys;
 }
 
-static sluice_status add_type(mut_job *job, mut_type *type, sluice_error *err)
+static sluice_status add_read(collector *all, co_read_kind kind, choice which, uint32_t column, sluice_error *err)
 {
-    PF_TRY(read_picked(job, type, reads_absent, CO_READ_KEY_ABSENT, ST_SPACE_KEY_INSERTED, 0, err));
-    PF_TRY(read_picked(job, type, reads_row, CO_READ_ROW, ST_SPACE_ROW_UPDATED, 0, err));
-    PF_TRY(read_picked(job, type, reads_edges, CO_READ_EDGES_EMPTY, ST_SPACE_ENDPOINT_USED, 0, err));
-    PF_TRY(change_picked(job, type, was_inserted, ST_SPACE_KEY_INSERTED, 0, 0, err));
-    PF_TRY(change_picked(job, type, was_deleted, ST_SPACE_KEY_DELETED, 0, 0, err));
-    PF_TRY(change_picked(job, type, was_replaced, ST_SPACE_ROW_UPDATED, 0, 0, err));
+    const ad_keys keys = choose(all, which, column);
+    return ad_commit_read(all->job->write, kind, &keys, err);
+}
+
+static sluice_status add_change(collector *all, ad_verb verb, choice which, uint32_t column, sluice_error *err)
+{
+    const ad_keys keys = choose(all, which, column);
+    return ad_commit_change(all->job->write, verb, &keys, err);
+}
+
+static sluice_status add_tuples(collector *all, const st_unique *unique, bool freed, sluice_error *err)
+{
+    co_write *write = all->job->write;
+    all->hashes.count = 0;
+    PF_TRY(mut_tuple_hashes(all->job, all->type, unique, freed, &all->hashes, err));
+    ad_keys keys = keys_of(all, ST_RUN_UNIQUE);
+    keys.unique = unique->id;
+    return freed ? ad_commit_change(write, AD_REMOVE, &keys, err) : ad_commit_claim(write, &keys, err);
+}
+
+static sluice_status add_ending_reads(collector *all, sluice_error *err)
+{
+    PF_TRY(add_read(all, CO_READ_OBJECT, READS_OBJECT, 0, err));
+    for (uint32_t i = all->type->ends; i < all->type->count; i++)
+        PF_TRY(add_read(all, CO_READ_PROPERTY, READS_PROPERTY, i, err));
+    return SLUICE_OK;
+}
+
+static sluice_status add_other_sets(collector *all, sluice_error *err)
+{
+    const mut_type *type = all->type;
+    PF_TRY(add_read(all, CO_READ_KEY_ABSENT, READS_ABSENT, 0, err));
+    PF_TRY(add_read(all, CO_READ_ROW, READS_ROW, 0, err));
+    PF_TRY(add_read(all, CO_READ_EDGES_EMPTY, READS_EDGES, 0, err));
+    PF_TRY(add_change(all, AD_ADD, INSERTED_KEY, 0, err));
+    PF_TRY(add_change(all, AD_REMOVE, DELETED, 0, err));
+    PF_TRY(add_change(all, AD_UPDATE, REPLACED, 0, err));
     for (uint32_t i = type->ends; i < type->count; i++)
-        PF_TRY(change_picked(job, type, was_changed, ST_SPACE_ROW_UPDATED, i, type->def->properties[i - type->ends].id,
-                             err));
-    for (uint32_t end = 0; end < type->ends; end++)
-        PF_TRY(add_end(job, type, end, err));
-    for (uint32_t i = 0; i < type->def->unique_count; i++)
-        PF_TRY(add_unique(job, type, &type->def->uniques[i], err));
+        PF_TRY(add_change(all, AD_UPDATE, UPDATED, i, err));
+    for (uint32_t end = 0; end < type->ends; end++) {
+        PF_TRY(add_read(all, CO_READ_KEY_PRESENT, NEEDS_NODE, end, err));
+        if ((end == 0 ? type->def->max_out : type->def->max_in) != ST_NO_LIMIT)
+            PF_TRY(add_read(all, CO_READ_COUNT, NEW_EDGE, end, err));
+        PF_TRY(add_change(all, AD_ADD, NEW_EDGE, end, err));
+    }
+    for (uint32_t i = 0; i < type->def->unique_count; i++) {
+        PF_TRY(add_tuples(all, &type->def->uniques[i], false, err));
+        PF_TRY(add_tuples(all, &type->def->uniques[i], true, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status each_type(collector *all, sluice_status (*add)(collector *, sluice_error *), sluice_error *err)
+{
+    for (all->type = all->job->types; all->type < all->job->types + all->job->type_count; all->type++) {
+        all->hashes.count = 0;
+        PF_TRY(PF_ARRAY_RESERVE(&all->hashes, all->type->object_count, err));
+        if (all->type->object_count > 0)
+            PF_TRY(add(all, err));
+    }
     return SLUICE_OK;
 }
 
 sluice_status mut_add_sets(mut_job *job, sluice_error *err)
 {
-    for (uint32_t i = 0; i < job->type_count; i++) {
-        const mut_type *type = &job->types[i];
-        PF_TRY(read_picked(job, type, ends_by_object, CO_READ_OBJECT, ST_SPACE_ROW_UPDATED, 0, err));
-        for (uint32_t c = type->ends; c < type->count && type->object_count > 0; c++)
-            PF_TRY(read_picked(job, type, ends_by_property, CO_READ_PROPERTY, ST_SPACE_ROW_UPDATED, c, err));
-    }
-    for (mut_type *type = job->types; type < job->types + job->type_count; type++)
-        if (type->object_count > 0)
-            PF_TRY(add_type(job, type, err));
-    return SLUICE_OK;
+    collector all = {.job = job};
+    sluice_status status = each_type(&all, add_ending_reads, err);
+    if (status == SLUICE_OK)
+        status = each_type(&all, add_other_sets, err);
+    free(all.hashes.items);
+    return status;
 }
 
 /* Shared gates of everything that is written or was asked about. */
 sluice_status mut_add_gates(mut_job *job, sluice_error *err)
 {
-    co_write *write = job->write;
-    uint64_t incarnation = st_snapshot_view(write->base)->incarnation;
-    write->gates = calloc((size_t)job->type_count + 2, sizeof(*write->gates));
-    if (!write->gates)
-        return pf_fail_memory(err);
-    write->gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_SCHEMA, .incarnation = incarnation};
-    write->gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_BRANCH, .incarnation = incarnation};
+    PF_TRY(ad_gate_branch(job->write, err));
     for (uint32_t i = 0; i < job->type_count; i++)
         if (job->types[i].probed || job->types[i].object_count > 0)
-            write->gates[write->gate_count++] =
-                (lk_gate_key){.kind = LK_GATE_TABLE, .incarnation = incarnation, .table = job->types[i].def->table};
+            PF_TRY(ad_gate_table(job->write, job->types[i].def->table, false, err));
     return SLUICE_OK;
 }

@@ -5,7 +5,6 @@
  * own, which index no fragment and go with the attempt. A change set can only name the runs of the commit's fragments;
  * one of deleted rows, which have none, counts as the entire table.
  */
-#include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
@@ -38,16 +37,6 @@ static void drop_hashes(st_change *set)
     set->hash_count = 0;
 }
 
-static sluice_status add_run(st_change *set, struct st_change_run run, sluice_error *err)
-{
-    struct st_change_run *runs = reallocarray(set->runs, (size_t)set->run_count + 1, sizeof *runs);
-    if (!runs)
-        return pf_fail_memory(err);
-    set->runs = runs;
-    runs[set->run_count++] = run;
-    return SLUICE_OK;
-}
-
 static sluice_status write_run(mut_job *job, const st_change *set, st_run_info *ret_info, sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(job->graph);
@@ -73,27 +62,18 @@ static sluice_status store_read(mut_job *job, st_change *set, sluice_error *err)
     sluice_status status = write_run(job, set, &run.run.info, err);
     drop_hashes(set);
     if (status != SLUICE_QUOTA)
-        return status == SLUICE_OK ? add_run(set, run, err) : status;
+        return status == SLUICE_OK ? PF_APPEND(set->runs, set->run_count, err, run) : status;
     pf_error_clear(err);
     set->whole = true;
     return SLUICE_OK;
 }
 
-static bool covers(const mut_job *job, const mut_type *type, const st_edit_add *add, const st_run_ref *run,
+static bool covers(const co_write *write, const st_type_def *type, const st_edit_add *add, const st_run_ref *run,
                    const st_change *set)
 {
-    const bool own = type->def->table == set->table, inserted = !add->fragment.explicit_ids;
-    switch (run->use) {
-    case ST_RUN_KEY:
-        return own && set->space == (inserted ? ST_SPACE_KEY_INSERTED : ST_SPACE_ROW_UPDATED);
-    case ST_RUN_UNIQUE:
-        return own && set->space == ST_SPACE_UNIQUE_SET && set->unique == run->unique;
-    case ST_RUN_FROM:
-    case ST_RUN_TO:
-        break;
-    }
-    return inserted && set->space == ST_SPACE_ENDPOINT_USED &&
-           mut_end_type(job, type, run->use == ST_RUN_TO)->def->table == set->table;
+    const bool updates = add->fragment.explicit_ids && run->use != ST_RUN_UNIQUE;
+    return ad_change_is(write, set, updates ? AD_UPDATE : AD_ADD,
+                        &(ad_keys){.type = type, .use = run->use, .unique = run->unique});
 }
 
 static sluice_status name_runs(const mut_bulk *bulk, st_change *set, sluice_error *err)
@@ -104,8 +84,9 @@ static sluice_status name_runs(const mut_bulk *bulk, st_change *set, sluice_erro
         for (uint32_t i = 0; i < edit->add_count; i++) {
             const st_edit_add *add = &edit->adds[i];
             for (uint32_t k = 0; k < add->run_count; k++)
-                if (covers(bulk->job, type, add, &add->runs[k], set))
-                    PF_TRY(add_run(set, (struct st_change_run){type->def->table, add->runs[k], add->fragment}, err));
+                if (covers(bulk->job->write, type->def, add, &add->runs[k], set))
+                    PF_TRY(PF_APPEND(set->runs, set->run_count, err,
+                                     (struct st_change_run){type->def->table, add->runs[k], add->fragment}));
         }
     }
     set->whole = set->run_count == 0;
@@ -137,13 +118,8 @@ static sluice_status find_set(co_write *write, co_read like, st_change **ret_set
     }
     while (at < changes->count && !is_same_set(&changes->items[at], &like.set))
         at++;
-    if (at == changes->count) {
-        st_change *items = reallocarray(changes->items, (size_t)at + 1, sizeof *items);
-        if (!items)
-            return pf_fail_memory(err);
-        changes->items = items;
-        items[changes->count++] = like.set;
-    }
+    if (at == changes->count)
+        PF_TRY(PF_APPEND(changes->items, changes->count, err, like.set));
     *ret_set = &changes->items[at];
     return SLUICE_OK;
 }
@@ -173,11 +149,8 @@ sluice_status mut_take_sets(mut_job *job, ad_result *result, sluice_error *err)
             drop_hashes(set);
             continue;
         }
-        uint64_t *all = reallocarray(set->hashes, count, sizeof *all);
-        if (!all)
-            return pf_fail_memory(err);
-        memcpy(all + set->hash_count, hashes.data, hashes.length);
-        set->hashes = all;
+        PF_TRY(PF_RESIZE(set->hashes, count, err));
+        memcpy(set->hashes + set->hash_count, hashes.data, hashes.length);
         set->hash_count = count;
         if (count > held_max)
             PF_TRY(store_read(job, set, err));
@@ -201,8 +174,7 @@ sluice_status mut_finish_sets(const mut_bulk *bulk, sluice_error *err)
             PF_TRY(store_read(bulk->job, set, err));
         ad_sort_hashes(set);
     }
-    if (reads->count > 0)
-        qsort(reads->reads, reads->count, sizeof *reads->reads, ends_first);
+    pf_items_sort(reads->reads, reads->count, sizeof *reads->reads, ends_first);
     for (uint32_t i = 0; i < changes->count; i++) {
         if (changes->items[i].whole)
             PF_TRY(name_runs(bulk, &changes->items[i], err));

@@ -5,7 +5,6 @@
  * Small edits are attached to the record, rows and all, so that the commit is one flush and stages nothing. When one of
  * them is too large for that, all are staged like those of a load, and the write arms.
  */
-#include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_job.h"
 #include "coord/pool/job.h"
@@ -61,12 +60,6 @@ static void sort_objects(mut_object **objects, uint32_t count, int (*compare)(co
         sorted++;
     if (sorted < count)
         qsort(objects, count, sizeof(mut_object *), compare);
-}
-
-static int by_value(const void *a, const void *b)
-{
-    const uint64_t *left = a, *right = b;
-    return (*left > *right) - (*left < *right);
 }
 
 static sluice_status gather(table_edit *table, sluice_error *err)
@@ -213,27 +206,7 @@ static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fi
     return SLUICE_OK;
 }
 
-static sluice_status list_gone(table_edit *table, sluice_error *err)
-{
-    if (table->gone_count == 0)
-        return SLUICE_OK;
-    table->edit.delete_rows = malloc(table->gone_count * sizeof(*table->gone));
-    if (!table->edit.delete_rows)
-        return pf_fail_memory(err);
-    memcpy(table->edit.delete_rows, table->gone, table->gone_count * sizeof(*table->gone));
-    qsort(table->edit.delete_rows, table->gone_count, sizeof(*table->gone), by_value);
-    table->edit.delete_count = table->gone_count;
-    return SLUICE_OK;
-}
-
 /* ---- staged ---- */
-
-static void stem_of(const mut_job *job, char ret_stem[64])
-{
-    char id[PF_ID_TEXT];
-    pf_id_text(&job->write->attempt->id, id);
-    (void)snprintf(ret_stem, 64, "%s-m%u", id, (unsigned)job->write->plan_number);
-}
 
 static sluice_status sync_folder(const mut_job *job, uint64_t table, const char *folder, sluice_error *err)
 {
@@ -292,17 +265,12 @@ static sluice_status stage_rows(table_edit *table, sluice_error *err)
 
 sluice_status mut_put_staged(mut_job *job, st_edit *edit, const st_row_set *gone, sluice_error *err)
 {
-    pf_volume *volume = st_graph_volume(job->graph);
-    char stem[64], name[72];
     job->write->arms = true;
     if (edit->add_count > 0) {
         PF_TRY(sync_folder(job, edit->table, "fragments", err));
         PF_TRY(sync_folder(job, edit->table, "keys", err));
     }
-    stem_of(job, stem);
-    (void)snprintf(name, sizeof(name), "%s.dead", stem);
-    PF_TRY(ad_edit_delete(volume, name, gone, edit, err));
-    return st_delta_add_edit(volume, &job->write->delta, edit, stem, err);
+    return ad_commit_edit(job->write, edit, gone, err);
 }
 
 static sluice_status stage_all(table_edit *table, sluice_error *err)
@@ -365,11 +333,13 @@ sluice_status mut_stage_batch(mut_job *job, mut_type *type, st_edit *edit, sluic
 
 static sluice_status put_attached(table_edit *table, sluice_error *err)
 {
-    char stem[64] = "";
-    PF_TRY(list_gone(table, err));
-    if (table->job->write->attempt)
-        stem_of(table->job, stem);
-    return st_delta_add_edit(st_graph_volume(table->job->graph), &table->job->write->delta, &table->edit, stem, err);
+    pf_items_sort(table->gone, table->gone_count, sizeof *table->gone, pf_compare_u64);
+    if (table->gone_count > 0) {
+        table->edit.delete_rows = table->gone;
+        table->edit.delete_count = table->gone_count;
+        table->gone = NULL;
+    }
+    return ad_commit_edit(table->job->write, &table->edit, NULL, err);
 }
 
 static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count, sluice_error *err)

@@ -6,11 +6,11 @@
  * can break: ends, unique values and counts held there. That is so only if nothing else moves, so the head is read.
  */
 #include "adapters/revert/revert.h"
+#include "adapters/common/commit.h"
 #include "adapters/common/unique_ids.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/read/diff.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,19 +51,6 @@ static sluice_status get_list(st_snapshot *snapshot, uint64_t table, const st_ta
     return SLUICE_OK;
 }
 
-static sluice_status add_gate(co_write *write, uint64_t table, sluice_error *err)
-{
-    lk_gate_key *gates = realloc(write->gates, ((size_t)write->gate_count + 1) * sizeof *gates);
-    if (!gates)
-        return pf_fail_memory(err);
-    write->gates = gates;
-    gates[write->gate_count++] = (lk_gate_key){.kind = table ? LK_GATE_TABLE : LK_GATE_SCHEMA,
-                                               .incarnation = st_snapshot_view(write->base)->incarnation,
-                                               .table = table,
-                                               .exclusive = true};
-    return SLUICE_OK;
-}
-
 /* Does the revert bring back a type or a property? Dropping it left its data in the base's list, which a diff does not
  * read. */
 static bool restores(const st_view *base, const st_type_def *after)
@@ -82,8 +69,6 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     const st_schema *schema = st_snapshot_view(job->target)->schema;
     st_commit *commit = &write->delta.commit;
     uint64_t counted = commit->inserted + commit->updated + commit->deleted;
-    st_edit edit = {0};
-    char stem[48], id[PF_ID_TEXT];
     PF_TRY(get_list(write->base, table, &before, err));
     PF_TRY(get_list(job->target, table, &after, err));
     const st_view *base = st_snapshot_view(write->base);
@@ -96,13 +81,7 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     PF_TRY(st_diff_table(write->base, job->target, table, count_change, &count, err));
     if (commit->inserted + commit->updated + commit->deleted == counted && !stale && !(type && restores(base, type)))
         return SLUICE_OK; /* the same rows, written again since */
-    PF_TRY(st_changes_add_whole(&write->delta.changes, table, err));
-    if (!type)
-        return SLUICE_OK;
-    pf_id_text(&write->attempt->id, id);
-    (void)snprintf(stem, sizeof stem, "%s-%ur", id, write->plan_number);
-    PF_TRY(st_edit_adopt(write->graph, table, after, stem, &edit, err));
-    return st_delta_add_edit(st_graph_volume(write->graph), &write->delta, &edit, stem, err);
+    return type ? ad_commit_replace(write, table, after, err) : ad_commit_change_table(write, table, err);
 }
 
 sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
@@ -123,9 +102,9 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
         write->delta.new_schema = target->schema_identity;
     write->reads.reads_head = true;
     write->reads.head = base->head;
-    PF_TRY(add_gate(write, 0, err));
+    PF_TRY(ad_gate_schema(write, err));
     for (uint32_t i = 0; i < write->delta.edit_count; i++)
-        PF_TRY(add_gate(write, write->delta.edits[i].edit.table, err));
+        PF_TRY(ad_gate_table(write, write->delta.edits[i].edit.table, true, err));
     return SLUICE_OK;
 }
 

@@ -7,6 +7,7 @@
  * schema's identity in every read set.
  */
 #include "adapters/schema/schema_change.h"
+#include "adapters/common/commit.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -100,12 +101,6 @@ static sluice_status assign_ids(co_write *write, st_schema *schema, sluice_error
     return SLUICE_OK;
 }
 
-static sluice_status read_whole(co_write *write, uint64_t table, sluice_error *err)
-{
-    co_read read = {.kind = CO_READ_WHOLE_TABLE, .set = {.table = table}};
-    return co_read_set_has_whole(&write->reads, table) ? SLUICE_OK : co_read_set_add(&write->reads, &read, err);
-}
-
 /* What the verdict on a step rests on: every row that is there, or that there is none. */
 static bool depends_on_rows(const st_step *step)
 {
@@ -146,17 +141,17 @@ static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, slui
         const st_step *step = &plan->evolution.steps[i];
         if (!step->before || !depends_on_rows(step))
             continue;
-        PF_TRY(read_whole(write, step->before->table, err));
+        PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, step->before->table, err));
         bool of_edges = step->kind == ST_STEP_KEY || step->kind == ST_STEP_RETYPE_PROPERTY;
         for (uint32_t t = 0; t < older->type_count && of_edges && !step->before->edge; t++) {
             const st_type_def *edge = &older->types[t];
             if (edge->edge && (&older->types[edge->from] == step->before || &older->types[edge->to] == step->before))
-                PF_TRY(read_whole(write, edge->table, err));
+                PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, edge->table, err));
         }
         if (step->kind != ST_STEP_DROP_TYPE)
             continue;
         write->delta.commit.deleted += plan->steps[i].rows;
-        PF_TRY(st_changes_add_whole(&write->delta.changes, step->before->table, err));
+        PF_TRY(ad_commit_change_table(write, step->before->table, err));
     }
     return SLUICE_OK;
 }
@@ -176,14 +171,7 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
     PF_GOTO(status, done, co_schema_check(write->base, &plan, err));
     PF_GOTO(status, done, assign_ids(write, plan.newer, err));
     PF_GOTO(status, done, fill_sets(write, &plan, err));
-    write->gates = calloc(1, sizeof *write->gates);
-    if (!write->gates) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    write->gates[0] = (lk_gate_key){
-        .kind = LK_GATE_SCHEMA, .incarnation = st_snapshot_view(write->base)->incarnation, .exclusive = true};
-    write->gate_count = 1;
+    PF_GOTO(status, done, ad_gate_schema(write, err));
     status = st_graph_store_schema(write->graph, plan.newer, &write->delta.new_schema, err);
 done:
     co_schema_plan_free(&plan);
