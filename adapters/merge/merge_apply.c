@@ -172,12 +172,8 @@ static sluice_status write_fragment(copier *copy, const mrg_change *changes, uin
 {
     st_edit *written = &copy->table->written;
     uint32_t rows = 0;
-    st_edit_add *adds = reallocarray(written->adds, (size_t)written->add_count + 1, sizeof *adds);
-    if (!adds)
-        return pf_fail_memory(err);
-    written->adds = adds;
-    st_edit_add *add = &adds[written->add_count++];
-    *add = (st_edit_add){0};
+    PF_TRY(PF_APPEND(written->adds, written->add_count, err, (st_edit_add){0}));
+    st_edit_add *add = &written->adds[written->add_count - 1];
     PF_TRY(fill_batch(copy, changes, count, &rows, err));
     if (!copy->job->stages && rows == count && ad_may_attach(rows, st_row_set_count(copy->table->gone)))
         PF_TRY(attach(copy, rows, add, err));

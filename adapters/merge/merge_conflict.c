@@ -59,11 +59,8 @@ static sluice_status add(mrg_job *job, co_conflict_kind kind, const char *type, 
     *ret_conflict = NULL;
     if (result->conflicts_found++ >= CO_CONFLICTS_MAX)
         return SLUICE_OK;
-    co_conflict *conflicts = reallocarray(result->conflicts, (size_t)result->conflict_count + 1, sizeof *conflicts);
-    if (!conflicts)
-        return pf_fail_memory(err);
-    result->conflicts = conflicts;
-    co_conflict *conflict = &conflicts[result->conflict_count];
+    PF_TRY(PF_RESIZE(result->conflicts, (size_t)result->conflict_count + 1, err));
+    co_conflict *conflict = &result->conflicts[result->conflict_count];
     *conflict = (co_conflict){.kind = kind,
                               .type = strdup(type),
                               .key = key ? strdup(key) : NULL,

@@ -22,6 +22,7 @@
 
 #include "adapters/common/commit.h"
 #include "adapters/merge/merge.h"
+#include "platform/array.h"
 #include "store/read/diff.h"
 #include "store/read/semi_join.h"
 #include "store/schema/evolve.h"

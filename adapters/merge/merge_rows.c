@@ -71,11 +71,9 @@ sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err)
     table->gated = true;
     table->ends = type->edge ? 2 : 0;
     PF_TRY(st_type_columns(st_snapshot_view(job->merged)->schema, type, &table->specs, &table->count, err));
-    st_column_spec *specs = reallocarray(table->specs, (size_t)table->count + 2, sizeof *specs);
-    table->specs = specs ? specs : table->specs;
-    table->updated = calloc((size_t)type->property_count + 1, sizeof(st_row_set *));
-    if (!specs || !table->updated)
-        return pf_fail_memory(err);
+    PF_TRY(PF_RESIZE(table->specs, (size_t)table->count + 2, err));
+    PF_TRY(PF_NEW(table->updated, (size_t)type->property_count + 1, err));
+    st_column_spec *specs = table->specs;
     specs[table->count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
     specs[table->count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
     for (uint32_t i = 0; i < type->property_count; i++) {

@@ -283,10 +283,7 @@ static sluice_status make_object(mut_job *job, mut_type *type, mut_object **ret_
 {
     if (type->object_count == type->object_room) {
         uint32_t room = type->object_room ? type->object_room * 2 : 16;
-        mut_object **objects = realloc(type->objects, room * sizeof(mut_object *));
-        if (!objects)
-            return pf_fail_memory(err);
-        type->objects = objects;
+        PF_TRY(PF_RESIZE(type->objects, room, err));
         type->object_room = room;
     }
     mut_object *object = allocate(job, sizeof(*object));

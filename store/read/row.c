@@ -1,6 +1,7 @@
 /*
  * Single rows (snapshot.h, reader.h): by position, in the type's current layout; by row id.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/read/reader.h"
 #include "store/state/list.h"
@@ -113,24 +114,18 @@ sluice_status st_reader_append(st_table_reader *reader, const st_edit_add *add, 
 {
     st_table_list *list = &reader->list;
     uint32_t at = list->count;
-    st_edit_add *fragments = reallocarray(list->fragments, at + 1, sizeof *fragments);
-    list->fragments = fragments ? fragments : list->fragments;
-    st_row_set **sets = reallocarray(list->dead, at + 1, sizeof(st_row_set *));
-    list->dead = sets ? sets : list->dead;
-    uint64_t *counts = reallocarray(list->dead_count, at + 1, sizeof *counts);
-    list->dead_count = counts ? counts : list->dead_count;
-    st_opened *opened = reallocarray(reader->opened, at + 1, sizeof *opened);
-    reader->opened = opened ? opened : reader->opened;
-    if (!fragments || !sets || !counts || !opened)
-        return pf_fail_memory(err);
+    PF_TRY(PF_RESIZE(list->fragments, at + 1, err));
+    PF_TRY(PF_RESIZE(list->dead, at + 1, err));
+    PF_TRY(PF_RESIZE(list->dead_count, at + 1, err));
+    PF_TRY(PF_RESIZE(reader->opened, at + 1, err));
     st_table_reader_free_initials(reader); /* they are as long as the largest fragment */
-    PF_TRY(st_add_copy(add, &fragments[at], err));
-    opened[at] = (st_opened){0};
-    sets[at] = NULL;
-    counts[at] = st_row_set_count(dead);
+    PF_TRY(st_add_copy(add, &list->fragments[at], err));
+    reader->opened[at] = (st_opened){0};
+    list->dead[at] = NULL;
+    list->dead_count[at] = st_row_set_count(dead);
     list->count++;
-    PF_TRY(st_row_set_new(&sets[at], err));
-    return st_row_set_add_set(sets[at], dead, err);
+    PF_TRY(st_row_set_new(&list->dead[at], err));
+    return st_row_set_add_set(list->dead[at], dead, err);
 }
 
 sluice_status st_table_row(st_snapshot *snapshot, const st_type_def *type, st_table_reader *reader, uint32_t fragment,

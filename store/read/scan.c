@@ -6,6 +6,7 @@
  * (it was added later) is what it was said to be then, or null. One fragment is open at a time, or they stay open with
  * the snapshot's reader (st_scan_open_kept).
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/mappings.h"
 #include "store/fragment/fragment_format.h"
@@ -311,10 +312,7 @@ static sluice_status fill_row_ids(st_scan *scan, uint32_t batch, const living *r
     const st_edit_add *add = &scan->list->fragments[scan->next_fragment - 1];
     const uint64_t *ids = NULL;
     if (scan->row_room < rows->live) {
-        uint64_t *room = realloc(scan->row_ids, rows->live * sizeof(*room));
-        if (!room)
-            return pf_fail_memory(err);
-        scan->row_ids = room;
+        PF_TRY(PF_RESIZE(scan->row_ids, rows->live, err));
         scan->row_room = rows->live;
     }
     if (add->fragment.explicit_ids) {
@@ -338,10 +336,7 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
 {
     const st_edit_add *add = &scan->list->fragments[scan->next_fragment - 1];
     const pf_id *commits = NULL;
-    pf_id *room = realloc(scan->commits, (rows->live + 1) * sizeof(*room));
-    if (!room)
-        return pf_fail_memory(err);
-    scan->commits = room;
+    PF_TRY(PF_RESIZE(scan->commits, rows->live + 1, err));
     if (add->fragment.explicit_ids) {
         st_column column = {0};
         int at = st_fragment_find_name(scan->fragment, ST_FRAGMENT_COMMIT);

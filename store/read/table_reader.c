@@ -6,6 +6,7 @@
  * an error, since nothing is answered from it. Damaged adjacency is bypassed, also where it serves as a run, and so is a
  * run that may be incomplete (st_run_may_omit_rows).
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/mappings.h"
 #include "store/fragment/adjacency.h"
@@ -135,13 +136,9 @@ sluice_status st_table_reader_get(st_snapshot *snapshot, uint64_t table, st_tabl
             return SLUICE_OK;
         }
     }
-    st_table_reader **readers =
-        realloc(snapshot->readers, ((size_t)snapshot->reader_count + 1) * sizeof(*snapshot->readers));
-    if (!readers)
-        return pf_fail_memory(err);
-    snapshot->readers = readers;
-    PF_TRY(reader_new(snapshot, table, &readers[snapshot->reader_count], err));
-    *ret_reader = readers[snapshot->reader_count++];
+    PF_TRY(PF_RESIZE(snapshot->readers, (size_t)snapshot->reader_count + 1, err));
+    PF_TRY(reader_new(snapshot, table, ret_reader, err));
+    snapshot->readers[snapshot->reader_count++] = *ret_reader;
     return SLUICE_OK;
 }
 

@@ -1,5 +1,6 @@
 #include "worker/maintain/lost_runs.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/read/reader.h"
 #include "store/state/codec.h" /* st_add_copy */
@@ -108,12 +109,7 @@ sluice_status wk_runs_rebuild(st_table_reader *reader, uint32_t i, const char *p
     sluice_status status;
     PF_TRY(wk_run_plans(reader->type, &plans, &count, err));
     PF_GOTO(status, done, st_add_copy(&reader->list.fragments[i], &made, err));
-    st_run_ref *runs = realloc(made.runs, ((size_t)made.run_count + count + 1) * sizeof *runs);
-    if (!runs) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    made.runs = runs;
+    PF_GOTO(status, done, PF_RESIZE(made.runs, (size_t)made.run_count + count + 1, err));
     for (uint32_t k = 0; k < count; k++) {
         bool lost = false;
         PF_GOTO(status, done, is_lost(reader, i, &plans[k], &lost, err));
