@@ -16,6 +16,11 @@ static const char schema_text[] =
 
 pf_sim_disk *mutate_disk(uint64_t seed)
 {
+    return mutate_disk_with(seed, schema_text);
+}
+
+pf_sim_disk *mutate_disk_with(uint64_t seed, const char *text)
+{
     sluice_error err = {0};
     pf_sim_disk *disk = NULL;
     pf_volume *volume = NULL;
@@ -24,7 +29,7 @@ pf_sim_disk *mutate_disk(uint64_t seed)
     pf_sim_world_install(seed);
     ASSERT_OK(pf_sim_disk_new(seed, &disk, &err));
     ASSERT_OK(pf_sim_actor(disk, "g", &volume, &err));
-    ASSERT_OK(st_schema_parse(schema_text, sizeof schema_text - 1, "schema", &schema, &err));
+    ASSERT_OK(st_schema_parse(text, strlen(text), "schema", &schema, &err));
     ASSERT_OK(st_graph_init_on(volume, schema, ST_MODE_OPTIMISTIC, &id, &err));
     pf_volume_close(volume);
     st_schema_free(schema);

@@ -12,6 +12,7 @@
 #include "tests/support/test.h"
 
 pf_sim_disk *mutate_disk(uint64_t seed);
+pf_sim_disk *mutate_disk_with(uint64_t seed, const char *text); /* another schema */
 /* An actor of the disk with the graph open for writing. */
 st_graph *mutate_open(pf_sim_disk *disk);
 
