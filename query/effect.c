@@ -23,45 +23,64 @@ static sluice_status encode_cell(gathering *all, const qy_table *table, uint32_t
 {
     qy_context cx = {.arena = &all->graph->scratch, .err = all->err};
     qy_fit fit = QY_FIT_EXACT;
-    *field = (qy_field){.property = column, .type = table->type->properties[column].type};
+    field->property = column;
     if (value.kind == QY_NULL)
         return SLUICE_OK;
     if ((int)column == table->extra_column) {
         all->room.buffer.length = 0;
         PF_TRY(qy_to_json(&cx, value, QY_JSON_TAGGED, &all->room.buffer));
-        field->datum = (st_datum){all->room.buffer.data, all->room.buffer.length};
+        field->value = (st_datum){all->room.buffer.data, all->room.buffer.length};
     } else {
-        PF_TRY(qy_to_datum(&cx, field->type, value, &all->room, &field->datum, &fit));
+        PF_TRY(qy_to_datum(&cx, table->type->properties[column].type, value, &all->room, &field->value, &fit));
     }
     if (fit == QY_FIT_NONE)
         return pf_fail(all->err, SLUICE_INTERNAL, "a pending value does not fit its column");
-    return keep(all, &field->datum);
+    return keep(all, &field->value);
+}
+
+/* The last members of `key`, which are the key of `type`. Old fragments may hold them in narrower types. */
+static sluice_status keep_key(gathering *all, const qy_key *key, const st_type_def *type, const st_datum **ret_members)
+{
+    const uint32_t count = type->key_count > 0 ? type->key_count : qy_is_keyless(type) && key->count > 0;
+    st_datum *members;
+    PF_TRY(PF_ARENA_NEW(&all->effect->arena, members, count, all->err));
+    for (uint32_t i = 0; i < count; i++) {
+        const st_column *member = key->columns[key->count - count + i];
+        const bool narrow = type->key_count > 0 && member->type != type->properties[type->key[i]].type;
+        const int64_t integer = member->type == ST_INT32 ? *(const int32_t *)member->values : 0;
+        const double real = member->type == ST_FLOAT32 ? (double)*(const float *)member->values : 0;
+        members[i] = !narrow ? st_column_datum(member, 0)
+                             : (st_datum){member->type == ST_INT32 ? (const void *)&integer : &real, sizeof real};
+        PF_TRY(keep(all, &members[i]));
+    }
+    *ret_members = members;
+    return SLUICE_OK;
 }
 
 static sluice_status add_write(gathering *all, const qy_table *table, const qy_pending *row, qy_write_kind kind)
 {
-    qy_key key;
+    qy_write write = {.kind = kind, .type = (uint32_t)(table->type - all->graph->schema->types)};
+    const uint32_t width = kind == QY_WRITE_DELETE ? 0 : row->width;
+    uint32_t written = 0;
     qy_field *fields;
-    uint32_t count = 0, width = kind == QY_WRITE_DELETE ? 0 : row->width;
-    key.count = 0;
+    qy_key key;
     pf_arena_reset(&all->graph->scratch);
-    PF_TRY(qy_key_add_row(all->graph, &key, row->ref, all->err));
-    for (uint32_t end = 0; end < 2 && table->type->edge && kind == QY_WRITE_INSERT; end++)
-        if (table->type->identity == ST_EDGE_PARALLEL)
-            PF_TRY(qy_key_add_end(all->graph, &key, row->ref, end, all->err));
     for (uint32_t i = 0; i < width; i++)
-        count += row->cells[i].kind != QY_KINDS;
-    PF_TRY(PF_ARENA_NEW(&all->effect->arena, fields, key.count + count, all->err));
-    for (count = 0; count < key.count; count++) {
-        fields[count] = (qy_field){.type = key.members[count].type, .datum = st_column_datum(&key.members[count], 0)};
-        PF_TRY(keep(all, &fields[count].datum));
-    }
+        written += row->cells[i].kind != QY_KINDS;
+    PF_TRY(PF_ARENA_NEW(&all->effect->arena, fields, written, all->err));
     for (uint32_t i = 0; i < width; i++)
         if (row->cells[i].kind != QY_KINDS && !st_type_key_has(table->type, i))
-            PF_TRY(encode_cell(all, table, i, row->cells[i], &fields[count++]));
-    if (kind == QY_WRITE_UPDATE && count == key.count)
-        return SLUICE_OK;
-    return PF_ARRAY_PUSH(&all->effect->writes, all->err, (qy_write){kind, table->id, fields, key.count, count});
+            PF_TRY(encode_cell(all, table, i, row->cells[i], &fields[write.field_count++]));
+    write.fields = fields;
+    for (uint32_t end = 0; end < 2 && table->type->edge; end++) {
+        key.count = 0;
+        PF_TRY(qy_key_add_end(all->graph, &key, row->ref, end, all->err));
+        PF_TRY(keep_key(all, &key, table->ends[end].nodes->type, &write.ends[end]));
+    }
+    key.count = 0;
+    PF_TRY(qy_key_add_row(all->graph, &key, row->ref, all->err));
+    PF_TRY(keep_key(all, &key, table->type, &write.key));
+    return PF_ARRAY_PUSH(&all->effect->writes, all->err, write);
 }
 
 static sluice_status add_writes(gathering *all, bool deleted, bool edges)

@@ -28,18 +28,17 @@ typedef struct qy_probe {
 typedef enum qy_write_kind { QY_WRITE_DELETE, QY_WRITE_UPDATE, QY_WRITE_INSERT } qy_write_kind;
 
 typedef struct qy_field {
-    uint32_t property; /* not of a key member */
-    st_type type;      /* the property's; a key member's may be a narrower one */
-    st_datum datum;
+    uint32_t property;
+    st_datum value;
 } qy_field;
 
-typedef struct qy_write {
+typedef struct qy_write { /* every datum has the type of its column */
     qy_write_kind kind;
-    uint64_t table;
-    /* First the key: the members of an edge's endpoints, then its own. Where there is none, a stored row has its row id
-     * and a new edge its endpoints. Then the other properties that are written. */
-    const qy_field *fields;
-    uint32_t key_count, count;
+    uint32_t type;           /* index into the types of the effect's schema */
+    const st_datum *key;     /* the members of the type's own key; of a stored row without one, its row id */
+    const st_datum *ends[2]; /* of an edge: the members of each endpoint's key */
+    const qy_field *fields;  /* the other properties that are written */
+    uint32_t field_count;
 } qy_write;
 
 typedef struct qy_effect {

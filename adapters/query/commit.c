@@ -1,0 +1,90 @@
+/*
+ * Committing statements (adapters/query/statement.h). Every plan runs them again on its own base, with the same clock,
+ * random numbers and hidden keys, so what the caller gets is the outcome of the plan that was committed.
+ */
+#include "adapters/query/statement.h"
+#include "adapters/registry.h"
+#include "platform/bytes.h"
+
+#define REQUEST_FORMAT "sluice-query-request/1"
+
+uint64_t ad_seed_of(const pf_id *operation, uint64_t statement)
+{
+    const uint64_t words[2] = {pf_xxh64_of(operation->bytes, sizeof operation->bytes), statement};
+    return pf_xxh64_of(words, sizeof words);
+}
+
+/* ---- requests: the text and the parameters of each statement, each after its length ---- */
+
+static sluice_status put_part(pf_buffer *request, const char *bytes, size_t length, sluice_error *err)
+{
+    uint8_t head[8];
+    pf_put_u64(head, length);
+    PF_TRY(pf_buffer_append(request, head, sizeof head, err));
+    return length > 0 ? pf_buffer_append(request, bytes, length, err) : SLUICE_OK;
+}
+
+sluice_status ad_request_add(pf_buffer *request, const char *text, size_t length, const co_query_options *options,
+                             sluice_error *err)
+{
+    PF_TRY(put_part(request, text, length, err));
+    return put_part(request, options->parameters, options->parameters ? options->parameters_length : 0, err);
+}
+
+static sluice_status digest_request(st_datum statements, co_request *request, sluice_error *err)
+{
+    pf_sha256_stream *stream = NULL;
+    PF_TRY(pf_sha256_begin(&stream, err));
+    pf_sha256_add(stream, REQUEST_FORMAT, sizeof REQUEST_FORMAT);
+    pf_sha256_add(stream, request->if_head.bytes, sizeof request->if_head.bytes);
+    pf_sha256_add(stream, statements.bytes, statements.length);
+    request->request = pf_sha256_end(stream);
+    return SLUICE_OK;
+}
+
+/* ---- the write ---- */
+
+sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *err)
+{
+    qy_graph *graph = NULL;
+    qy_effect_free(&writer->effect);
+    PF_TRY(qy_graph_open(write->base, &write->request->operation, &graph, err));
+    sluice_status status = writer->run(writer->context, graph, err);
+    qy_graph_begin(graph, (st_watch){ad_limits_step, writer->limits});
+    if (status == SLUICE_OK)
+        status = qy_graph_effect(graph, &writer->effect, err);
+    qy_graph_close(graph);
+    return status;
+}
+
+sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
+{
+    ad_writer *writer = context;
+    PF_TRY(ad_limits_step(writer->limits, 0, err));
+    if (!pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest))
+        PF_TRY(ad_make_effect(writer, write, err));
+    writer->effect_base = (pf_sha256){0};
+    writer->planned = write->delta.commit.id;
+    return ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
+                          err);
+}
+
+sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request, st_datum statements,
+                        co_receipt *ret_receipt, sluice_error *err)
+{
+    const co_commit_options *options = writer->options;
+    wk_executor own = {.workers = 1, .own_epoch = true}, *executor = options->executor ? options->executor : &own;
+    if (!options->executor)
+        own.epoch = st_graph_new_id(handle);
+    request->actor = options->actor;
+    request->message = options->message;
+    request->if_head = options->if_head;
+    request->dry_run = options->dry_run;
+    ad_session_release(handle);
+    writer->limits->executor = executor;
+    sluice_status status = digest_request(statements, request, err);
+    if (status == SLUICE_OK)
+        status = co_write_run(handle, request, NULL, executor, &ad_query, writer, ret_receipt, err);
+    writer->limits->executor = NULL;
+    return status;
+}

@@ -1,0 +1,120 @@
+/*
+ * The plan of a write from the effect of its statements (adapters/query/statement.h).
+ *
+ * The rows go through the mutation model, which checks constraints and adds its own reads. No read ends the write: after
+ * any conflict the statements run again.
+ */
+#include "adapters/common/commit.h"
+#include "adapters/common/record_limits.h"
+#include "adapters/common/schema_check.h"
+#include "adapters/mutate/mutate_typed.h"
+#include "adapters/query/statement.h"
+#include "store/graph/transaction.h"
+
+static sluice_status plan_rows(co_write *write, const qy_effect *effect, const ad_pool *pool, st_watch watch,
+                               sluice_error *err)
+{
+    static const mut_op ops[] = {
+        [QY_WRITE_DELETE] = MUT_DELETE, [QY_WRITE_UPDATE] = MUT_UPDATE, [QY_WRITE_INSERT] = MUT_INSERT};
+    mut_typed *records;
+    if (effect->writes.count == 0)
+        return SLUICE_OK;
+    if (effect->writes.count > INT32_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a commit changes at most %d rows", INT32_MAX);
+    PF_TRY(PF_ARENA_NEW(&write->arena, records, effect->writes.count, err));
+    for (size_t i = 0; i < effect->writes.count; i++) {
+        const qy_write *row = &effect->writes.items[i];
+        mut_cell *cells;
+        PF_TRY(PF_ARENA_NEW(&write->arena, cells, row->field_count, err));
+        for (uint32_t k = 0; k < row->field_count; k++)
+            cells[k] = (mut_cell){row->fields[k].property, row->fields[k].value};
+        records[i] = (mut_typed){.op = ops[row->kind],
+                                 .type = row->type,
+                                 .key = row->key,
+                                 .ends = {row->ends[0], row->ends[1]},
+                                 .set = cells,
+                                 .set_count = row->field_count};
+    }
+    return mut_plan_typed(write, records, (uint32_t)effect->writes.count, pool, watch, err);
+}
+
+static sluice_status add_read(co_write *write, const qy_probe *probe, sluice_error *err)
+{
+    static const co_read_kind kinds[QY_PROBE_KINDS] = {
+        [QY_PROBE_TABLE] = CO_READ_WHOLE_TABLE,   [QY_PROBE_ABSENT] = CO_READ_KEY_ABSENT,
+        [QY_PROBE_PRESENT] = CO_READ_KEY_PRESENT, [QY_PROBE_ROW] = CO_READ_ROW,
+        [QY_PROBE_EDGES] = CO_READ_EDGES_EMPTY,   [QY_PROBE_UNIQUE] = CO_READ_UNIQUE_ABSENT};
+    const ad_keys keys = {.type = st_schema_find_table(st_snapshot_view(write->base)->schema, probe->table),
+                          .use = probe->kind == QY_PROBE_UNIQUE ? ST_RUN_UNIQUE : ST_RUN_KEY,
+                          .unique = probe->unique,
+                          .listed_max = probe->whole ? 0 : AD_LISTED_MAX,
+                          .hashes = probe->hashes.items,
+                          .hash_count = probe->hashes.count};
+    return keys.hash_count > 0 ? ad_commit_read(write, kinds[probe->kind], &keys, err)
+                               : ad_commit_read_table(write, kinds[probe->kind], probe->table, err);
+}
+
+static sluice_status add_reads(co_write *write, const qy_effect *effect, sluice_error *err)
+{
+    for (uint32_t i = 0; i < write->reads.count; i++)
+        if (co_read_kind_ends(write->reads.reads[i].kind)) {
+            write->reads.reads[i].kind = CO_READ_ROW;
+            write->reads.reads[i].set.property = 0;
+        }
+    for (size_t i = 0; i < effect->probes.count; i++)
+        PF_TRY(add_read(write, &effect->probes.items[i], err));
+    return SLUICE_OK;
+}
+
+/* ---- a grown schema ---- */
+
+/* Growth demands nothing of stored rows, except for new unique constraints. */
+static sluice_status check_stored_rows(st_snapshot *base, st_schema *grown, sluice_error *err)
+{
+    co_schema_plan plan = {.newer = grown};
+    PF_TRY(st_schema_compare(st_snapshot_view(base)->schema, grown, &plan.evolution, err));
+    sluice_status status = PF_NEW(plan.steps, plan.evolution.count, err);
+    for (uint32_t i = 0; i < plan.evolution.count && status == SLUICE_OK; i++)
+        if (plan.evolution.steps[i].kind == ST_STEP_ADD_UNIQUE)
+            plan.steps[i].cost = CO_COST_CHECKS;
+    if (status == SLUICE_OK)
+        status = co_schema_check(base, &plan, err);
+    free(plan.steps);
+    st_evolution_free(&plan.evolution);
+    return status;
+}
+
+static sluice_status stage_schema(co_write *write, st_schema *grown, sluice_error *err)
+{
+    const st_schema *stored = st_snapshot_view(write->base)->schema;
+    write->arms = true;
+    write->row_records = false;
+    for (uint32_t i = 0; i < grown->type_count; i++)
+        if (!st_schema_find_table(stored, grown->types[i].table))
+            PF_TRY(st_table_make_folders(st_graph_volume(write->graph), grown->types[i].table, err));
+    if (write->request->dry_run)
+        return st_schema_identity(grown, &write->delta.new_schema, err);
+    return st_graph_store_schema(write->graph, grown, &write->delta.new_schema, err);
+}
+
+/* Workers would open the base under its own schema, so this process does all the work. */
+static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, st_watch watch, sluice_error *err)
+{
+    st_snapshot *base = write->base, *recast = NULL;
+    PF_TRY(check_stored_rows(base, effect->schema, err));
+    PF_TRY(stage_schema(write, effect->schema, err));
+    PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
+    write->base = recast;
+    sluice_status status = plan_rows(write, effect, &(ad_pool){0}, watch, err);
+    write->base = base;
+    st_snapshot_close(recast);
+    PF_TRY(status);
+    return ad_gate_schema(write, err);
+}
+
+sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const ad_pool *pool, st_watch watch,
+                             sluice_error *err)
+{
+    PF_TRY(effect->schema ? plan_with_schema(write, effect, watch, err) : plan_rows(write, effect, pool, watch, err));
+    return add_reads(write, effect, err);
+}

@@ -1,0 +1,153 @@
+/*
+ * Compiling one statement, and running it on a graph (adapters/query/statement.h).
+ */
+#include "adapters/query/statement.h"
+#include "query/convert.h"
+
+static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
+{
+    PF_TRY(pf_buffer_append(buffer, "[", 1, cx->err));
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0)
+            PF_TRY(pf_buffer_append(buffer, ",", 1, cx->err));
+        PF_TRY(qy_to_json(cx, row[i], QY_JSON_TAGGED, buffer));
+    }
+    return pf_buffer_append(buffer, "]\n", 2, cx->err);
+}
+
+static sluice_status read_parameters(ad_statement *statement, const co_query_options *options, sluice_error *err)
+{
+    qy_context cx = {.arena = &statement->arena, .err = err};
+    qy_value *parameters = &statement->options.parameters;
+    const char *text = pf_arena_copy(cx.arena, options->parameters, options->parameters_length); /* values borrow it */
+    sluice_status status =
+        text ? qy_from_json(&cx, text, options->parameters_length, QY_JSON_TAGGED, parameters) : pf_fail_memory(err);
+    qy_context_free(&cx);
+    if (status == SLUICE_OK && parameters->kind != QY_MAP && parameters->kind != QY_NULL)
+        return pf_fail(err, SLUICE_USAGE, "the parameters must be a JSON object of names and values");
+    return status;
+}
+
+sluice_status ad_statement_make(st_graph *handle, const char *text, size_t length, const co_query_options *options,
+                                ad_statement *ret_statement, sluice_error *err)
+{
+    ad_session *session = NULL;
+    *ret_statement = (ad_statement){.encode = options->encode ? options->encode : encode_json};
+    PF_TRY(ad_session_of(handle, &session, err));
+    ret_statement->options = (qy_options){.memory_bytes = options->memory,
+                                          .now_ns = pf_wall_us() * 1000,
+                                          .seed = pf_xxh64_of(&session->seed, sizeof session->seed)};
+    session->seed++;
+    PF_TRY(qy_prepare(session->statements, text, length, &ret_statement->compiled, err));
+    return options->parameters ? read_parameters(ret_statement, options, err) : SLUICE_OK;
+}
+
+void ad_statement_free(ad_statement *statement)
+{
+    qy_release(statement->compiled);
+    pf_arena_free(&statement->arena);
+}
+
+void ad_outcome_free(ad_outcome *outcome)
+{
+    pf_buffer_free(&outcome->rows);
+    pf_arena_free(&outcome->arena);
+    *outcome = (ad_outcome){0};
+}
+
+sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
+{
+    const ad_limits *limits = context;
+    const wk_executor *executor = limits->executor;
+    PF_TRY(st_watch_step(limits->watch, rows, err));
+    if (executor && executor->cancelled && executor->cancelled(executor->context))
+        return pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
+    if (!pf_deadline_passed(limits->deadline))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_TIMEOUT, "the query exceeded its time limit");
+    pf_hint(err, "raise --timeout, or narrow the pattern; EXPLAIN shows the plan");
+    return SLUICE_TIMEOUT;
+}
+
+static sluice_status check_limits(void *limits, sluice_error *err)
+{
+    return ad_limits_step(limits, 0, err);
+}
+
+sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
+{
+    const qy_description *description = qy_describe(run->statement->compiled);
+    qy_options options = run->statement->options;
+    options.check = check_limits;
+    options.context = limits;
+    run->outcome->summary = (co_query_summary){
+        .columns = description->columns, .column_count = description->column_count, .writes = description->writes};
+    qy_graph_limit_caches(run->graph, (options.memory_bytes + 3) / 4);
+    return qy_start(run->statement->compiled, run->graph, &options, &run->run, err);
+}
+
+static sluice_status summarize(ad_run *run, sluice_error *err)
+{
+    co_query_summary *summary = &run->outcome->summary;
+    size_t count = 0;
+    const char *const *warnings = qy_warnings(run->run, &count), **copies = NULL;
+    if (count > 0)
+        PF_TRY(PF_ARENA_NEW(&run->outcome->arena, copies, count, err));
+    for (size_t i = 0; i < count; i++)
+        if (!(copies[i] = pf_arena_copy(&run->outcome->arena, warnings[i], strlen(warnings[i]))))
+            return pf_fail_memory(err);
+    summary->warnings = copies;
+    summary->warning_count = count;
+    return qy_graph_end(run->graph, &summary->changes, err);
+}
+
+static sluice_status encode_row(ad_run *run, const qy_value *row, pf_buffer *buffer, sluice_error *err)
+{
+    qy_context cx = {.arena = &run->arena, .graph = run->graph, .err = err};
+    const size_t start = buffer->length;
+    sluice_status status = run->statement->encode(&cx, row, run->outcome->summary.column_count, buffer);
+    qy_context_free(&cx);
+    pf_arena_reset(&run->arena);
+    if (status != SLUICE_OK)
+        buffer->length = start;
+    else if (buffer == &run->outcome->rows)
+        run->outcome->digest += pf_xxh64_of(buffer->data + start, buffer->length - start);
+    return status;
+}
+
+sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err)
+{
+    const qy_value *row = NULL;
+    do {
+        PF_TRY(qy_next(run->run, &row, err));
+        if (row && run->outcome->summary.column_count > 0)
+            PF_TRY(encode_row(run, row, buffer, err));
+    } while (row && buffer->length < bytes);
+    *ret_done = !row;
+    return row ? SLUICE_OK : summarize(run, err);
+}
+
+void ad_run_end(ad_run *run)
+{
+    qy_finish(run->run);
+    run->run = NULL;
+    pf_arena_free(&run->arena);
+}
+
+sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limits *limits, ad_outcome *outcome,
+                         sluice_error *err)
+{
+    const uint64_t memory = statement->options.memory_bytes;
+    ad_run run = {.statement = statement, .outcome = outcome, .graph = graph};
+    bool done = false;
+    ad_outcome_free(outcome);
+    sluice_status status = ad_run_begin(&run, limits, err);
+    if (status == SLUICE_OK)
+        status = ad_run_fetch(&run, memory > 0 ? (size_t)memory : SIZE_MAX, &outcome->rows, &done, err);
+    ad_run_end(&run);
+    if (status != SLUICE_OK || done)
+        return status;
+    pf_fail(err, SLUICE_RESOURCE_LIMIT, "the result exceeds the memory limit");
+    pf_hint(err, "results of writes and transactions are held in memory: return less, or raise --memory");
+    return SLUICE_RESOURCE_LIMIT;
+}

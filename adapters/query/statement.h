@@ -1,0 +1,128 @@
+/*
+ * The inside of adapters/query.
+ *
+ *   statement.c    compiling a statement and running it on a qy_graph
+ *   query.c        results; reads, and what a handle keeps for them
+ *   commit.c       writes: the plan, and the write that runs it
+ *   offer.c        one statement that commits by itself, perhaps through the commit queue
+ *   effect.c       an effect as a mutation, a new schema and a read set
+ *   transaction.c  several statements in one commit
+ */
+#ifndef ADAPTERS_QUERY_STATEMENT_H
+#define ADAPTERS_QUERY_STATEMENT_H
+
+#include "adapters/query/query.h"
+#include "platform/clock.h"
+#include "query/effect.h"
+
+typedef struct ad_limits {
+    pf_deadline deadline;
+    st_watch watch;
+    const wk_executor *executor; /* NULL: none */
+} ad_limits;
+
+typedef struct ad_outcome { /* of one run of a statement; zeroed at first */
+    co_query_summary summary;
+    pf_buffer rows;
+    uint64_t digest; /* of the rows, in any order */
+    pf_arena arena;  /* warnings */
+} ad_outcome;
+
+typedef struct ad_statement { /* all that decides an outcome, beside the graph */
+    qy_statement *compiled;
+    qy_options options;
+    co_row_fn *encode;
+    pf_arena arena; /* parameters */
+} ad_statement;
+
+typedef struct ad_run { /* a statement that is running */
+    const ad_statement *statement;
+    ad_outcome *outcome;
+    qy_graph *graph;
+    qy_run *run;
+    pf_arena arena; /* of one row */
+} ad_run;
+
+struct co_query_result {
+    st_graph *handle;
+    ad_statement statement;
+    ad_limits limits;
+    ad_outcome outcome;
+    ad_run run;            /* of a read that streams; it owns its graph */
+    st_snapshot *snapshot; /* under that graph; NULL if it is the caller's */
+    bool at_head;
+    unsigned shares; /* owners beyond the first: a transaction */
+};
+
+/* ---- statement.c; `limits` must outlive the run ---- */
+
+/* Uses the handle's cache. The caller frees the statement, also after a failure. */
+sluice_status ad_statement_make(st_graph *handle, const char *text, size_t length, const co_query_options *options,
+                                ad_statement *ret_statement, sluice_error *err);
+void ad_statement_free(ad_statement *statement);
+void ad_outcome_free(ad_outcome *outcome); /* leaves it zeroed */
+/* A st_watch step over ad_limits. */
+sluice_status ad_limits_step(void *limits, uint64_t rows, sluice_error *err);
+/* Needs `statement`, `outcome` and `graph` of the run. Call ad_run_end also after a failure. */
+sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err);
+/* As co_query_fetch. */
+sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err);
+void ad_run_end(ad_run *run);
+/* All three, with the rows in the outcome, which is replaced. */
+sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limits *limits, ad_outcome *outcome,
+                         sluice_error *err);
+
+/* ---- query.c ---- */
+
+typedef struct ad_session { /* kept with a handle */
+    qy_cache *statements;
+    uint64_t seed;
+    uint64_t slow[16]; /* hashes of texts that a leader of the commit queue would decline */
+    /* Of the last read at a head; suspended. NULL: none. */
+    st_snapshot *snapshot;
+    qy_graph *graph;
+} ad_session;
+sluice_status ad_session_of(st_graph *handle, ad_session **ret_session, sluice_error *err);
+/* Gives the table readers of the last read back to the handle, for another snapshot. */
+void ad_session_release(st_graph *handle);
+
+/* ---- commit.c ---- */
+
+typedef struct ad_writer {
+    /* Runs the statements on a writable graph over a base. */
+    sluice_status (*run)(void *context, qy_graph *graph, sluice_error *err);
+    void *context;
+    ad_limits *limits;
+    const co_commit_options *options;
+    qy_effect effect;      /* the caller frees it */
+    pf_id planned;         /* the commit of the last plan */
+    pf_sha256 effect_base; /* the digest of a view on which `effect` was already made; zero: none */
+} ad_writer;
+/* Appends the text and the parameters of a statement, each after its length. */
+sluice_status ad_request_add(pf_buffer *request, const char *text, size_t length, const co_query_options *options,
+                             sluice_error *err);
+/* Fills the rest of the request from the writer's options. `statements`: by ad_request_add. */
+sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request, st_datum statements,
+                        co_receipt *ret_receipt, sluice_error *err);
+/* Replaces the writer's effect with that of a run on the base. */
+sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *err);
+co_step_fn ad_query_plan; /* its context is an ad_writer */
+uint64_t ad_seed_of(const pf_id *operation, uint64_t statement);
+
+/* ---- offer.c ---- */
+
+sluice_status ad_commit_statement(co_query_result *result, const char *text, size_t length,
+                                  const co_query_options *options, sluice_error *err);
+sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
+
+/* ---- effect.c ---- */
+
+sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const ad_pool *pool, st_watch watch,
+                             sluice_error *err);
+
+/* ---- transaction.c ---- */
+
+sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
+                                 const co_query_options *options, sluice_error *err);
+
+#endif

@@ -1,0 +1,145 @@
+/*
+ * Transactions (adapters/query/query.h): statements on one snapshot with one overlay, committed as one write.
+ *
+ * Nothing is locked or written before the commit. If the head has moved by then, the plan runs all statements again, the
+ * reading ones too, and requires the outcomes that the client has seen. So the commit is what the same client would have
+ * made on the new base, and its read set is that of all its statements there.
+ */
+#include "adapters/query/statement.h"
+
+struct co_transaction {
+    st_graph *handle;
+    char *branch;
+    pf_id operation;
+    bool operation_given, writes;
+    st_snapshot *snapshot;
+    qy_graph *graph; /* NULL after a failure or the commit */
+    PF_ARRAY(co_query_result *) results;
+    pf_buffer request;
+    ad_limits limits; /* of the commit */
+};
+
+static void end(co_transaction *transaction)
+{
+    qy_graph_close(transaction->graph);
+    st_snapshot_close(transaction->snapshot);
+    transaction->graph = NULL;
+    transaction->snapshot = NULL;
+}
+
+void co_transaction_close(co_transaction *transaction)
+{
+    if (!transaction)
+        return;
+    end(transaction);
+    for (size_t i = 0; i < transaction->results.count; i++)
+        co_query_close(transaction->results.items[i]);
+    PF_ARRAY_FREE(&transaction->results);
+    pf_buffer_free(&transaction->request);
+    free(transaction->branch);
+    free(transaction);
+}
+
+static sluice_status begin(co_transaction *transaction, const char *branch, sluice_error *err)
+{
+    if (branch && !(transaction->branch = strdup(branch)))
+        return pf_fail_memory(err);
+    ad_session_release(transaction->handle);
+    PF_TRY(st_snapshot_open(transaction->handle, branch, NULL, &transaction->snapshot, err));
+    return qy_graph_open(transaction->snapshot, &transaction->operation, &transaction->graph, err);
+}
+
+sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
+                                   co_transaction **ret_transaction, sluice_error *err)
+{
+    co_transaction *transaction;
+    PF_TRY(PF_NEW(transaction, 1, err));
+    transaction->handle = graph;
+    transaction->operation_given = operation && !pf_id_is_nil(operation);
+    transaction->operation = transaction->operation_given ? *operation : st_graph_new_id(graph);
+    transaction->limits.deadline = PF_FOREVER;
+    sluice_status status = begin(transaction, branch, err);
+    if (status == SLUICE_OK)
+        *ret_transaction = transaction;
+    else
+        co_transaction_close(transaction);
+    return status;
+}
+
+static sluice_status check_active(const co_transaction *transaction, sluice_error *err)
+{
+    if (transaction->graph)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the transaction has ended: it was committed, or a statement in it failed");
+    pf_hint(err, "begin a new one");
+    return SLUICE_USAGE;
+}
+
+sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
+                                 const co_query_options *options, sluice_error *err)
+{
+    sluice_status status;
+    PF_TRY(check_active(transaction, err));
+    result->statement.options.seed = ad_seed_of(&transaction->operation, transaction->results.count);
+    PF_GOTO(status, failed, ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err));
+    PF_GOTO(status, failed, ad_request_add(&transaction->request, text, length, options, err));
+    PF_GOTO(status, failed, PF_ARRAY_PUSH(&transaction->results, err, result));
+    result->shares++;
+    transaction->writes = transaction->writes || result->outcome.summary.writes;
+    return SLUICE_OK;
+failed:
+    end(transaction);
+    return status;
+}
+
+/* Did the statement fail because of the rows that it met? */
+static bool depends_on_rows(sluice_status status)
+{
+    return status == SLUICE_INPUT_SYNTAX || status == SLUICE_NOT_FOUND || status == SLUICE_ALREADY_EXISTS ||
+           status == SLUICE_CONSTRAINT_TYPE || status == SLUICE_CONSTRAINT_NULL || status == SLUICE_CONSTRAINT_CHECK ||
+           status == SLUICE_CONSTRAINT_ENDPOINT;
+}
+
+static sluice_status run_again(void *context, qy_graph *graph, sluice_error *err)
+{
+    co_transaction *transaction = context;
+    for (size_t i = 0; i < transaction->results.count; i++) {
+        const co_query_result *first = transaction->results.items[i];
+        ad_outcome again = {0};
+        sluice_status status = ad_execute(&first->statement, graph, &transaction->limits, &again, err);
+        const bool same = again.digest == first->outcome.digest &&
+                          memcmp(&again.summary.changes, &first->outcome.summary.changes, sizeof(qy_changes)) == 0;
+        ad_outcome_free(&again);
+        if (status == SLUICE_OK && same)
+            continue;
+        if (status != SLUICE_OK && !depends_on_rows(status))
+            return status;
+        pf_error_clear(err);
+        pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit changed the result of statement %zu of the transaction",
+                i + 1);
+        pf_details(err, "{\"statement\":%zu}", i + 1);
+        pf_hint(err, "nothing was written; run the transaction again");
+        return SLUICE_WRITE_CONFLICT;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status co_transaction_commit(co_transaction *transaction, const co_commit_options *options,
+                                    co_receipt *ret_receipt, sluice_error *err)
+{
+    ad_writer writer = {.run = run_again, .context = transaction, .limits = &transaction->limits, .options = options};
+    co_request request = {.branch = transaction->branch,
+                          .operation = transaction->operation,
+                          .operation_given = transaction->operation_given};
+    PF_TRY(check_active(transaction, err));
+    *ret_receipt = (co_receipt){.operation = transaction->operation, .acknowledged = true};
+    writer.effect_base = qy_graph_view(transaction->graph)->digest;
+    qy_graph_begin(transaction->graph, (st_watch){0});
+    sluice_status status = qy_graph_effect(transaction->graph, &writer.effect, err);
+    end(transaction);
+    if (status == SLUICE_OK && transaction->writes)
+        status = ad_commit(transaction->handle, &writer, &request,
+                           (st_datum){transaction->request.data, transaction->request.length}, ret_receipt, err);
+    qy_effect_free(&writer.effect);
+    return status;
+}
