@@ -3,6 +3,7 @@
  */
 #include "cli/render.h"
 #include "ops/query/sql.h"
+#include "ops/query/statement.h"
 
 static sluice_status render_count(cli_run *run, const st_node *counts, sluice_error *err)
 {
@@ -52,6 +53,22 @@ const cli_command cli_sql = {.name = "sql",
                              .most = 2,
                              .forms = {{.op = &op_sql_def}},
                              .run = read_query};
+
+static sluice_status read_statement(cli_run *run, sluice_error *err)
+{
+    PF_TRY(read_query(run, err));
+    if (!run->hosted) /* there the supervisor has decided */
+        op_query_route(&run->call);
+    return SLUICE_OK;
+}
+
+const cli_command cli_query = {.name = "query",
+                               .operands = "GRAPH [QUERY]",
+                               .summary = "Run an openCypher statement, given as an argument or on standard input.",
+                               .least = 1,
+                               .most = 2,
+                               .forms = {{.op = &op_query_def}},
+                               .run = read_statement};
 
 const cli_command cli_path = {.name = "path",
                               .operands = "GRAPH TYPE KEY TYPE KEY",

@@ -1,4 +1,5 @@
 #include "lib/call.h"
+#include "ops/query/statement.h"
 #include "platform/interruption.h"
 #include <errno.h>
 #include <stdio.h>
@@ -191,6 +192,7 @@ static sluice_status run_request(sluice_graph *graph, op_call *call, const char 
     if (options->snapshot && options->snapshot->graph != graph)
         return pf_fail(err, SLUICE_USAGE, "the snapshot belongs to another graph handle");
     PF_GOTO(status, done, decode_request(call, operation, request, &tree, err));
+    op_query_route(call);
     if (graph && options->cancelled && is_traversal(call)) {
         result->guard = &graph->guard;
         call->context = result;

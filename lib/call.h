@@ -26,4 +26,9 @@ typedef bool lib_each_fn(void *context, const st_node *document);
 sluice_status lib_each(sluice_graph *graph, op_call *call, lib_each_fn *each, void *context, sluice_error *err);
 void lib_copy_id(const st_node *id, char ret_id[SLUICE_ID_TEXT]); /* NULL or null: empty */
 
+/* Checks the handle, zeroes *ret_receipt and copies the options into the call. Both may be NULL. */
+sluice_status lib_begin_write(sluice_graph *graph, const sluice_write_options *options, op_call *call,
+                              sluice_receipt *ret_receipt, sluice_error *err);
+void lib_fill_receipt(const op_call *call, sluice_receipt *ret_receipt); /* NULL allowed */
+
 #endif

@@ -5,16 +5,16 @@
 #include "lib/batch.h"
 #include "lib/call.h"
 
-/* Checks the handle, zeroes *ret_receipt and copies the options into the call. Both may be NULL. */
-static sluice_status begin_write(sluice_graph *graph, const sluice_write_options *options, op_call *call,
-                                 sluice_receipt *ret_receipt, sluice_error *err)
+sluice_status lib_begin_write(sluice_graph *graph, const sluice_write_options *options, op_call *call,
+                              sluice_receipt *ret_receipt, sluice_error *err)
 {
     if (ret_receipt)
         *ret_receipt = (sluice_receipt){0};
     PF_TRY(lib_check(graph, err));
     if (!options)
         return SLUICE_OK;
-    if (options->dry_run && call->op != &op_mutate_def && call->op != &op_load_def)
+    if (options->dry_run && call->op != &op_mutate_def && call->op != &op_load_def &&
+        call->op->fields != op_query_def.fields)
         return pf_fail(err, SLUICE_USAGE, "this operation does not support a dry run");
     call->actor = options->actor;
     call->context = options->context;
@@ -28,7 +28,7 @@ static sluice_status begin_write(sluice_graph *graph, const sluice_write_options
     return options->if_head ? lib_id(options->if_head, "if_head", &op_set(call, "if-head")->id, err) : SLUICE_OK;
 }
 
-static void fill_receipt(const op_call *call, sluice_receipt *ret_receipt)
+void lib_fill_receipt(const op_call *call, sluice_receipt *ret_receipt)
 {
     const co_receipt *from = &call->receipt;
     if (!ret_receipt)
@@ -51,7 +51,7 @@ static void fill_receipt(const op_call *call, sluice_receipt *ret_receipt)
 static sluice_status run_write(sluice_graph *graph, op_call *call, sluice_receipt *ret_receipt, sluice_error *err)
 {
     PF_TRY(lib_run(graph, call, err));
-    fill_receipt(call, ret_receipt);
+    lib_fill_receipt(call, ret_receipt);
     return SLUICE_OK;
 }
 
@@ -61,7 +61,7 @@ sluice_status sluice_commit(sluice_graph *graph, const sluice_batch *batch, cons
     op_call call = {.op = &op_mutate_def};
     const char *text;
     size_t length;
-    PF_TRY(begin_write(graph, options, &call, ret_receipt, err));
+    PF_TRY(lib_begin_write(graph, options, &call, ret_receipt, err));
     PF_TRY(lib_need(batch, "the batch", err));
     LIB_GUARD(in_batch, lib_batch_guard(batch), true, err);
     PF_TRY(lib_batch_text(batch, &text, &length, err));
@@ -73,7 +73,7 @@ sluice_status sluice_schema_apply(sluice_graph *graph, const char *schema, size_
                                   const sluice_write_options *options, sluice_receipt *ret_receipt, sluice_error *err)
 {
     op_call call = {.op = &op_schema_apply_def};
-    PF_TRY(begin_write(graph, options, &call, ret_receipt, err));
+    PF_TRY(lib_begin_write(graph, options, &call, ret_receipt, err));
     PF_TRY(lib_need(schema, "the schema", err));
     op_set_content(&call, schema, length);
     op_set_number(&call, "allow-data-loss", allow_data_loss);
@@ -84,7 +84,7 @@ sluice_status sluice_revert(sluice_graph *graph, const char *to, const sluice_wr
                             sluice_receipt *ret_receipt, sluice_error *err)
 {
     op_call call = {.op = &op_revert_def};
-    PF_TRY(begin_write(graph, options, &call, ret_receipt, err));
+    PF_TRY(lib_begin_write(graph, options, &call, ret_receipt, err));
     PF_TRY(lib_need(to, "the place", err));
     op_set_text(&call, "to", to);
     return run_write(graph, &call, ret_receipt, err);
@@ -132,11 +132,11 @@ sluice_status sluice_load_with(sluice_graph *graph, const sluice_input *inputs, 
 {
     op_call call = {.op = &op_load_def};
     sluice_status status;
-    PF_GOTO(status, done, begin_write(graph, options, &call, ret_receipt, err));
+    PF_GOTO(status, done, lib_begin_write(graph, options, &call, ret_receipt, err));
     if (how)
         PF_GOTO(status, done, set_load_options(&call, how, err));
     PF_GOTO(status, done, lib_run_with(graph, &call, inputs, input_count, err));
-    fill_receipt(&call, ret_receipt);
+    lib_fill_receipt(&call, ret_receipt);
 done:
     lib_release_inputs(inputs, input_count);
     return status;
@@ -171,7 +171,7 @@ sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge
     op_call call = {.op = &op_merge_def, .merge = &result};
     if (ret_receipt)
         *ret_receipt = (sluice_merge_receipt){0};
-    PF_TRY(begin_write(graph, options, &call, NULL, err));
+    PF_TRY(lib_begin_write(graph, options, &call, NULL, err));
     PF_TRY(lib_need(source, "the source", err));
     if ((unsigned)rule > SLUICE_MERGE_THEIRS)
         return pf_fail(err, SLUICE_USAGE, "there is no such rule");

@@ -32,7 +32,8 @@ enum op_field_trait {
     OP_POSITIVE = 1 << 2,
     OP_BRANCH = 1 << 3, /* names an existing branch: NOT_FOUND suggests the nearest one */
     OP_INPUT = 1 << 4,  /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
-    OP_OUTPUT = 1 << 5  /* a file to write; for other users, a host receives it as a descriptor */
+    OP_OUTPUT = 1 << 5, /* a file to write; for other users, a host receives it as a descriptor */
+    OP_OBJECT = 1 << 6  /* the text of a JSON object, which a JSON request may also hold as an object */
 };
 
 typedef struct op_field {
@@ -48,7 +49,7 @@ typedef struct op_field {
 typedef struct op_value {
     bool given;
     const char *text;
-    const char **items; /* LIST */
+    const char **items; /* LIST; OP_OBJECT: the memory of a text that was made from an object */
     uint64_t number;    /* NUMBER, SIZE, BYTE; CHOICE: its index; LIST: items; CONTENT: bytes */
     pf_id id;
 } op_value;

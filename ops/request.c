@@ -73,8 +73,24 @@ static bool is_scalar(const st_node *node)
     return node->kind == ST_NODE_STRING || node->kind == ST_NODE_NUMBER;
 }
 
+static sluice_status decode_object(const st_node *node, op_value *value, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = st_node_write(node, ST_JSON_DEPTH, &text, err);
+    if (status == SLUICE_OK)
+        status = pf_buffer_append(&text, "", 1, err);
+    if (status == SLUICE_OK && !(value->items = (void *)strdup((const char *)text.data)))
+        status = pf_fail_memory(err);
+    pf_buffer_free(&text);
+    value->text = (const char *)value->items;
+    value->given = status == SLUICE_OK;
+    return status;
+}
+
 static sluice_status decode_value(const op_field *field, const st_node *node, op_value *value, sluice_error *err)
 {
+    if (field->traits & OP_OBJECT && node->kind == ST_NODE_OBJECT)
+        return decode_object(node, value, err);
     if (field->kind == OP_FLAG) {
         value->given = node->boolean;
         return node->kind == ST_NODE_BOOL ? SLUICE_OK

@@ -34,6 +34,7 @@
     X(operations)                                                                                                      \
     X(optimize)                                                                                                        \
     X(path)                                                                                                            \
+    X(query)                                                                                                           \
     X(recover)                                                                                                         \
     X(revert)                                                                                                          \
     X(salvage)                                                                                                         \

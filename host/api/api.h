@@ -74,10 +74,11 @@ typedef struct api_request {
     int socket;
     api_route route;
     char graph[API_NAME_BYTES], token[PF_SHA256_TEXT];
-    op_call call;        /* only its fields, `detail` and `progress` */
-    const char *type;    /* of a single input */
-    const char *media;   /* of the response */
-    const char *allow;   /* for a 405 */
+    op_call call;      /* only its fields, `detail` and `progress` */
+    const char *type;  /* of a single input */
+    const char *media; /* of the response */
+    const char *allow; /* for a 405 */
+    bool posted;
     bool framed, chunks; /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
     bool closes;         /* the connection ends with this request */
     sluice_error error;  /* code OK: none yet */

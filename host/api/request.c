@@ -2,6 +2,7 @@
  * The path, query and headers of a request. Texts are borrowed from libmicrohttpd, which keeps them until it has ended.
  */
 #include "host/api/api.h"
+#include "ops/query/statement.h"
 #include "store/format/utf8.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
@@ -44,6 +45,7 @@ sluice_status api_find_route(api_request *request, const char *verb, const char 
         if (strcmp(verb, route.verb) == 0 || (reads && strcmp(verb, "POST") == 0)) {
             request->route = route;
             request->call.op = route.op;
+            request->posted = strcmp(verb, "POST") == 0;
             return SLUICE_OK;
         }
         request->allow = route.role == HOST_OPERATOR ? "PUT, DELETE" : reads ? "GET, POST" : "POST";
@@ -247,6 +249,11 @@ sluice_status api_negotiate(api_request *request)
         if (field->traits & OP_REQUIRED && !request->call.values[i].given)
             return pf_fail(&request->error, SLUICE_USAGE, "the parameter \"%s\" is missing: %s",
                            op_member_name(field, name), field->help);
+    }
+    op_query_route(&request->call);
+    if (request->call.op == &op_query_write_def && !request->posted) {
+        request->allow = "POST";
+        return api_refuse(request, MHD_HTTP_METHOD_NOT_ALLOWED, SLUICE_USAGE, "a statement that writes needs POST");
     }
     PF_TRY(read_idempotency_key(request));
     request->framed = api_type_is(accept, OP_EVENTS_TYPE);

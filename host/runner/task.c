@@ -4,8 +4,10 @@
 #include "coord/recovery/fate.h"
 #include "host/runner/files.h"
 #include "host/serve.h"
+#include "host/socket/socket.h"
 #include "ops/document.h"
 #include "ops/operation.h"
+#include "ops/query/statement.h"
 #include "ops/table.h"
 #include "platform/allowance.h"
 #include "platform/failpoint.h"
@@ -29,6 +31,8 @@ static bool has_field(const op_call *call, const char *name)
 static void apply_task(const co_host_task *task, op_call *call)
 {
     const st_node *text = op_member(task->params, "text");
+    if (call->op == &op_query_def) /* from words: it may write only if the supervisor has admitted it as a write */
+        call->op = host_find_operation(call->op->name, task->params);
     call->path = task->graph_path;
     call->graph = task->graph;
     co_set_default_actor(task->actor);

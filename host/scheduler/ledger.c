@@ -12,6 +12,7 @@
  */
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
+#include "ops/query/statement.h"
 #include "store/format/document.h"
 #include <stdlib.h>
 #include <string.h>
@@ -125,6 +126,8 @@ static bool read_id(const st_node *root, const char *name, pf_id *ret_id)
 static bool fill(host_job *job, const st_node *root)
 {
     job->command = host_find_operation(op_member_text(root, "command"), op_member(root, "params"));
+    if (job->command == &op_query_def) /* only writes are recorded, but without their statements */
+        job->command = &op_query_write_def;
     job->user = (uint32_t)op_member_number(root, "user");
     return job->command && op_member_text(root, "user") && read_id(root, "job", &job->id) &&
            read_id(root, "operation", &job->operation);

@@ -523,8 +523,8 @@ void host_runners_tick(host_server *host, int64_t now)
             finish_death(host, runner);
         if (runner->state == HOST_RUNNER_NONE || runner->state == HOST_RUNNER_DEAD)
             continue;
-        if (runner->job && runner->job->command == &op_sql_def && !runner->demoted &&
-            pf_child_cpu_ns(&runner->child) > QUERY_CPU_NS)
+        if (runner->job && (runner->job->command == &op_sql_def || runner->job->command == &op_query_def) &&
+            !runner->demoted && pf_child_cpu_ns(&runner->child) > QUERY_CPU_NS)
             runner->demoted = pf_child_demote(&runner->child);
         if (!pf_child_is_stopped(&runner->child))
             runner->stopped_since_ns = 0;

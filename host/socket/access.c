@@ -6,6 +6,7 @@
 #include "host/catalog/catalog.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
+#include "ops/query/statement.h"
 #include "ops/table.h"
 #include <string.h>
 
@@ -17,6 +18,7 @@ host_role host_role_of(const op_def *op)
     /* Any other write can discard history or change the schema, so a new one needs admin until it is listed. */
     static const op_def *const of_writers[] = {&op_load_def,
                                                &op_mutate_def,
+                                               &op_query_write_def,
                                                &op_merge_def,
                                                &op_revert_def,
                                                &op_branch_create_def,

@@ -12,6 +12,7 @@
 #include "host/scheduler/scheduler.h"
 #include "host/socket/access.h"
 #include "host/socket/rpc.h"
+#include "ops/query/statement.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include <stdlib.h>
@@ -137,6 +138,16 @@ static const op_def *find_command(const char *command, const st_node *first)
     return found;
 }
 
+static bool statement_may_write(const st_node *params)
+{
+    const st_node *request = op_member(params, "request");
+    const char *text = op_member_text(request, "query");
+    bool writes = text && !op_member_text(request, "at") && op_query_may_write(text);
+    for (const st_node *word = op_member_first(params, "words"); word; word = word->next)
+        writes |= op_query_may_write(word->text);
+    return writes;
+}
+
 const op_def *host_find_operation(const char *command, const st_node *params)
 {
     const st_node *words = op_member(params, "words");
@@ -146,6 +157,8 @@ const op_def *host_find_operation(const char *command, const st_node *params)
     if (!words && strcmp(name, host_copy_def.name) == 0)
         return &host_copy_def;
     const op_def *op = words ? find_command(name, words->first) : op_find(name);
+    if (op == &op_query_def && statement_may_write(params))
+        return &op_query_write_def;
     return op && !(op->traits & OP_LOCAL) ? op : NULL;
 }
 

@@ -288,4 +288,5 @@ sluice_status sluice_load(sluice_graph *graph, const sluice_input *inputs, size_
 #include <sluice/lookup.h>
 #include <sluice/manage.h>
 #include <sluice/parts.h>
+#include <sluice/query.h>
 #endif

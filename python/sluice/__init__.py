@@ -12,8 +12,10 @@ Failures raise SluiceError. Threads may share all objects; a forked child must o
 
 from ._library import version
 from ._sources import Source
+from ._statements import Transaction
 from ._values import Place, Schema
 from .copies import salvage
+from .elements import Duration, Node, Path, Relationship, Temporal, temporal
 from .errors import GapError, MergeConflict, SluiceError
 from .errors import _unpickled as _unpickled  # pickles of version 0.1.0 name it here
 from .feed import Feed
@@ -21,6 +23,7 @@ from .graph import Graph, import_graph, infer_schema
 from .parquet import to_parquet
 from .parts import DistributedLoad, stage
 from .remote import connect
+from .result import Changes, Result, Row
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Finding, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject, Salvaged)
 from .snapshot import Snapshot
@@ -29,4 +32,5 @@ from .table import Table
 __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", "Copied", "Feed", "Finding", "GapError",
            "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
-           "infer_schema", "salvage", "stage", "to_parquet", "version"]
+           "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path",
+           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal"]

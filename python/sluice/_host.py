@@ -65,7 +65,7 @@ class Host(abc.ABC):
         """The output in pieces. Closing the generator early cancels a read."""
         if operation.request.get("workers") == 0:
             del operation.request["workers"]
-        if operation.name in WITH_ID:
+        if operation.name in WITH_ID or (operation.name == "query" and operation.writes):
             operation.request.setdefault("op_id", _new_id())
         with rows_in_files(operation), contextlib.ExitStack() as files:
             last = yield from self._exchange(operation, files)

@@ -51,6 +51,13 @@ class Local:
         self.writer.close()
         self.reader.close()
 
+    def open_another(self) -> Handle:
+        if not self._is_at_path():
+            raise refusal("USAGE", "statements need a graph that this process opened, and that has not moved since",
+                          "open the graph again")
+        access = lib.SLUICE_WRITE if self._writable else lib.SLUICE_READ
+        return Handle("graph").open(lib.sluice_open, c_text(self._path), access)
+
     def id(self) -> str:
         text = ffi.new("char[37]")
         lib.sluice_graph_id(self.reader.pointer(), text)

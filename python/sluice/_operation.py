@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import re
 from typing import IO, Any, Callable, Sequence
 
 from ._sources import Input
@@ -13,6 +14,7 @@ from .results import Receipt, Reject
 Progress = Callable[[int, int], Any]
 WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
            "checkpoint_create", "checkpoint_delete")
+_MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b", re.IGNORECASE)
 
 
 @dataclasses.dataclass
@@ -45,6 +47,8 @@ class Operation:
 
     @property
     def writes(self) -> bool:
+        if self.name == "query":  # the host decides; this errs only towards caution
+            return bool(_MAY_WRITE.search(self.request["query"]))
         return self.name in (*WITH_ID, "gc", "recover")
 
     @property

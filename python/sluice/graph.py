@@ -11,9 +11,11 @@ from ._library import lib
 from ._local import Local, call_library, rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
+from ._statements import Sessions, Transaction
 from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
+from .result import Result
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Hop, MergeReceipt, Neighbor,
                       Receipt, Reject)
 from .snapshot import Snapshot, joined, read_through_file
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
     import polars
     import pyarrow
 
+_NO_OPTIONS = (*[None] * 8, False)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
 
 
@@ -82,6 +85,7 @@ class Graph:
 
     def __init__(self, handle: Local, path: str) -> None:
         self._local = handle
+        self._sessions = Sessions(handle.open_another)
         self.path = path
 
     @classmethod
@@ -102,6 +106,7 @@ class Graph:
     def close(self) -> None:
         """Closes the graph. Its snapshots, scans and feeds stay valid, and calls in progress complete."""
         self._local.close()
+        self._sessions.close()
 
     def __enter__(self) -> Graph:
         return self
@@ -122,6 +127,27 @@ class Graph:
     def _environment(self) -> dict[str, str] | None:
         """What the command needs, besides `path`, to reach the graph."""
         return None
+
+    # ---- statements ----
+
+    def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, branch: str | None = None,
+              at: Place | None = None, memory: int | str | None = None, timeout: float | None = None,
+              message: str | None = None, actor: str | None = None, operation: str | None = None,
+              if_head: str | None = None, dry_run: bool = False) -> Result:
+        """Runs one openCypher statement. `parameters` bind $name. A write is one commit, durable when this returns."""
+        if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run) == _NO_OPTIONS:
+            return self._query(text, parameters, None)
+        return self._query(text, parameters, {
+            "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message, "actor": actor,
+            "operation": operation, "if_head": if_head, "dry_run": bool(dry_run)})
+
+    def _query(self, text: str, parameters: Mapping[str, Any] | None, options: Document | None) -> Result:
+        return self._sessions.run(text, parameters, options)
+
+    def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
+                    operation: str | None = None) -> Transaction:
+        """Starts a transaction, whose statements commit together. It blocks nobody meanwhile."""
+        return Transaction(self._sessions, branch, operation, message=message, actor=actor)
 
     # ---- reading ----
 

@@ -9,19 +9,21 @@ import json
 import os
 import tempfile
 import time
-from typing import IO, TYPE_CHECKING, Any, Callable, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
 
 from . import _command
 from ._call import Lock
 from ._local import rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Sources, resolve
+from ._statements import Transaction
 from ._values import Document, Path, Place, choice, from_timestamp, place
 from .errors import SluiceError, refusal
 from .feed import Feed, change_from_json
 from .graph import Graph
+from .result import Result, from_pieces
 from .results import Change, Copied, Neighbor, Reject
-from .snapshot import Snapshot, _key_text, joined, read_through_file
+from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
 from .table import Table
 
 if TYPE_CHECKING:
@@ -122,6 +124,15 @@ class RemoteGraph(Graph):
                progress: Callable[[Copied], Any] | None = None) -> Copied:
         return self._backup_by_command(destination, workers, memory, progress)
 
+    def _query(self, text: str, parameters: Mapping[str, Any] | None, options: Document | None) -> Result:
+        fields = {name: value for name, value in (options or {}).items() if name != "actor"}  # the token names it
+        return from_pieces(self._open_host().stream(Operation("query", query_request(text, parameters, **fields))))
+
+    def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
+                    operation: str | None = None) -> Transaction:
+        raise refusal("USAGE", "a host does not keep transactions open",
+                      "combine the statements into one, or open the graph's directory")
+
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
         return RemoteSnapshot(self._open_host(), branch, at).pin()
 
@@ -204,6 +215,11 @@ class RemoteSnapshot(Snapshot):
 
     def _sql(self, request: Document) -> Operation:
         return self._run("sql", **request)
+
+    def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
+              timeout: float | None = None) -> Result:
+        request = query_request(text, parameters, memory=memory, timeout=timeout)
+        return from_pieces(self._host.stream(self._operation("query", **request)))
 
     def table(self, type: str, **choice: Any) -> Table:
         pinned = copy.copy(self)

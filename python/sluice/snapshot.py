@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import datetime
 import json
+import math
 import mmap
 import tempfile
 import weakref
@@ -16,8 +17,10 @@ from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
 from ._values import Document, Place, choice, from_json, from_microseconds, place, sql_parameter, to_json
+from .elements import parameters_text
 from .errors import SluiceError, batches
 from .feed import change_from_c
+from .result import Result
 from .results import Change, Hop, Neighbor
 from .table import Table, to_networkx
 
@@ -55,6 +58,14 @@ def read_through_file(write: Callable[[IO[bytes]], Any]) -> pyarrow.RecordBatchR
         return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)))
 
 
+def query_request(text: str, parameters: Mapping[str, Any] | None, *, timeout: float | None = None,
+                  operation: str | None = None, **fields: Any) -> Document:
+    """The request of the operation `query`."""
+    request = {"query": text, "params": None if parameters is None else parameters_text(parameters), "format": "typed",
+               "timeout": timeout and math.ceil(timeout), "op_id": operation, **fields}
+    return {name: value for name, value in request.items() if value is not None}
+
+
 class Snapshot:
     """One state of one branch, pinned until it is closed. A context manager."""
 
@@ -62,6 +73,7 @@ class Snapshot:
         self._handle = Handle("snapshot", graph._local.reader.lock).open(
             lib.sluice_snapshot_open, graph._local.reader, c_text(branch), c_text(place(at)))
         self._local, self._branch = weakref.ref(graph._local), branch
+        self._graph = weakref.ref(graph)
         position = ffi.new("sluice_place *")
         lib.sluice_snapshot_place(self._handle.pointer(), position)
         self.commit: str = string(position.commit)
@@ -166,6 +178,21 @@ class Snapshot:
         local = self._local()
         done = local and local.run_apart(Operation("sql", {**request, "branch": self._branch, "at": self.commit}))
         return done or self._run("sql", **request)
+
+    def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
+              timeout: float | None = None) -> Result:
+        """Runs one openCypher statement that only reads. `parameters` bind $name."""
+        self._handle.pointer()
+        graph = self._graph()
+        try:  # on a handle of its own, which blocks no other read and can be interrupted
+            if graph and graph._local._is_at_path():
+                return graph.query(text, parameters, branch=self._branch, at=self.commit, memory=memory, timeout=timeout)
+        except SluiceError as error:
+            if error.code != "NOT_FOUND" or "class" in error.details:
+                raise
+        except ValueError:
+            pass  # the graph is closed; any other cause comes back below
+        return Result(self._run("query", **query_request(text, parameters, memory=memory, timeout=timeout)).output)
 
     def table(self, type: str, **choice: Any) -> Table:
         """Like scan, but readable repeatedly. It keeps this state pinned until it is deleted."""

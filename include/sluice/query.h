@@ -1,0 +1,63 @@
+/*
+ * openCypher statements and transactions (docs/cypher.md). Included by sluice/sluice.h, whose rules for errors,
+ * ownership, threads and forks apply. Results and transactions belong to their graph's handle, as snapshots do.
+ *
+ *   sluice_query(graph, "MATCH (p:Person {id: $id}) RETURN p.name", "{\"id\": 7}", NULL, &result, &err);
+ *   while (sluice_result_read(result, &lines, &length, &err) == SLUICE_OK && length > 0)
+ *       fwrite(lines, 1, length, stdout);
+ *   sluice_result_close(result);
+ *
+ * For a table, CSV or Arrow, or a graph at a URL, use sluice_call with the operation "query".
+ */
+#ifndef SLUICE_QUERY_H
+#define SLUICE_QUERY_H
+
+#include <sluice/sluice.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct sluice_result sluice_result;
+typedef struct sluice_transaction sluice_transaction;
+
+typedef struct sluice_query_options {
+    size_t size; /* sizeof(sluice_query_options) */
+    /* `branch` and `cancelled` apply to reads too. The callback may be called until the result is closed. */
+    sluice_write_options write;
+    /* At most one of these three; without any, the head of the branch. The first two cannot be written to. */
+    const char *at;
+    sluice_snapshot *snapshot;
+    sluice_transaction *transaction; /* its commit takes the other members of `write` */
+    uint64_t memory;                 /* RESOURCE_LIMIT beyond so many bytes; 0: half of RAM */
+    int64_t timeout_ms;              /* TIMEOUT after so long; 0: never */
+} sluice_query_options;
+
+/* Runs one statement. `parameters` is a JSON object or NULL; `options` may be NULL. A statement that writes outside a
+ * transaction is one commit, which is durable when this returns; a conflict runs it again. A read is evaluated as its
+ * result is read, and pins its snapshot until the result is closed. Compiled statements are cached by their text. */
+sluice_status sluice_query(sluice_graph *graph, const char *text, const char *parameters,
+                           const sluice_query_options *options, sluice_result **ret_result, sluice_error *err);
+/* The next complete lines of the result in the format "typed": an array of the column names, an array for each row,
+ * then an object with the summary. *ret_length is 0 at the end. The text is not terminated, and is valid until the next
+ * call. After an error the result can only be closed. */
+sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, size_t *ret_length, sluice_error *err);
+/* What the statement committed; all zero for a read or within a transaction. */
+void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_receipt);
+void sluice_result_close(sluice_result *result); /* at any time; NULL allowed */
+
+/* Starts a transaction at the head of a branch (NULL: main). Its statements see that state and their own writes. It
+ * blocks nobody. `operation` is as in sluice_write_options. After a statement has failed, it can only be closed. */
+sluice_status sluice_transaction_begin(sluice_graph *graph, const char *branch, const char *operation,
+                                       sluice_transaction **ret_transaction, sluice_error *err);
+/* Commits its writes as one commit; `branch` and `operation` of the options are ignored. WRITE_CONFLICT if a concurrent
+ * commit has changed what one of its statements returned: then run the whole transaction again. */
+sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,
+                                        sluice_receipt *ret_receipt, sluice_error *err);
+/* Discards whatever is not committed. Its results stay valid. NULL allowed. */
+void sluice_transaction_close(sluice_transaction *transaction);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,117 @@
+/*
+ * query: one openCypher statement, which reads a snapshot or writes one commit.
+ */
+#include "ops/output/rows.h"
+#include "ops/query/statement.h"
+#include "platform/watch.h"
+#include <inttypes.h>
+
+static const op_field fields[] = {
+    {"query", 0, OP_TEXT, "QUERY", "one openCypher statement", OP_OPERAND | OP_REQUIRED},
+    {"param", 0, OP_LIST, "NAME=VALUE",
+     "binds $NAME to a JSON value, or else to the text; NAME:TYPE=VALUE sets the type", 0},
+    {"params", 0, OP_TEXT, "JSON", "all parameters, as one object", OP_OBJECT},
+    {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow|typed", "output format (default: table; with --json: jsonl)", 0},
+    {"timeout", 0, OP_NUMBER, "SECONDS", "fail if the statement takes longer (on a host at most 60)", OP_POSITIVE},
+    OP_MEMORY_FIELD,
+    OP_SPREADSHEET_FIELD,
+    {"branch", 0, OP_TEXT, "B", "the branch to read or write (default: main)", OP_BRANCH},
+    {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time or checkpoint", 0},
+    OP_DRY_RUN_FIELD,
+    OP_COMMIT_FIELDS,
+    {0},
+};
+
+#define TYPED          4 /* among the choices */
+#define HOSTED_SECONDS 60u
+#define SECONDS_MAX    (UINT64_C(1) << 32)
+
+static sluice_status print_typed(op_call *call, op_statement *statement, sluice_error *err)
+{
+    while (!statement->done) {
+        PF_TRY(op_statement_read(statement, err));
+        PF_TRY(pf_output_write(call->out, statement->text.data, statement->text.length, err));
+    }
+    return SLUICE_OK;
+}
+
+/* "nodes created: 2, properties set: 3; commit ID" */
+static sluice_status describe_write(void *context, const st_node *summary, sluice_error *err)
+{
+    pf_buffer *line = context;
+    const char *commit = op_member_text(op_member(summary, "commit"), "id");
+    for (const st_node *count = op_member_first(summary, "changes"); count; count = count->next) {
+        int first = (int)strcspn(count->name, "_");
+        if (strcmp(count->text, "0") != 0)
+            PF_TRY(pf_buffer_append_format(line, err, "%s%.*s %s: %s", line->length ? ", " : "", first, count->name,
+                                           count->name + first + 1, count->text));
+    }
+    PF_TRY(pf_buffer_append_text(line, line->length ? "; " : "", err));
+    if (op_member_bool(summary, "repeated"))
+        PF_TRY(pf_buffer_append_text(line, "already committed, and its rows are not kept; ", err));
+    if (commit)
+        return pf_buffer_append_format(line, err, "commit %s", commit);
+    return pf_buffer_append_text(
+        line, op_member_bool(summary, "dry_run") ? "dry run: nothing was changed" : "nothing was changed", err);
+}
+
+/* The summary is the result of a statement without columns. Beside rows it would break their format, so it is an event. */
+static sluice_status report_write(op_call *call, const op_statement *statement, uint64_t format, sluice_error *err)
+{
+    const bool alone = co_query_summary_of(statement->result)->column_count == 0;
+    pf_buffer line = {0};
+    sluice_status status;
+    if (alone && format == OP_FORMAT_JSONL)
+        return pf_output_write(call->out, statement->summary.data, statement->summary.length, err);
+    PF_GOTO(status, done,
+            op_with_document(statement->summary.data, statement->summary.length, describe_write, &line, err));
+    PF_GOTO(status, done, pf_buffer_append(&line, alone && format == OP_FORMAT_TABLE ? "\n" : "", 1, err));
+    if (alone && format == OP_FORMAT_TABLE)
+        status = pf_output_write(call->out, line.data, line.length, err);
+    else if ((status = pf_output_flush(call->out, err)) == SLUICE_OK)
+        op_on_info(call, (const char *)line.data);
+done:
+    pf_buffer_free(&line);
+    return status;
+}
+
+static sluice_status print_result(op_call *call, op_statement *statement, uint64_t format, sluice_error *err)
+{
+    const co_query_summary *summary = co_query_summary_of(statement->result);
+    if (format == TYPED)
+        return print_typed(call, statement, err);
+    PF_TRY(op_query_print(call, statement, format, err));
+    for (size_t i = 0; i < summary->warning_count; i++)
+        op_note(call, "warning: %s", summary->warnings[i]);
+    return summary->writes ? report_write(call, statement, format, err) : SLUICE_OK;
+}
+
+static sluice_status run_query(op_call *call, sluice_error *err)
+{
+    const uint64_t format = call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL;
+    const uint64_t most = call->hosted ? HOSTED_SECONDS : SECONDS_MAX;
+    const uint64_t seconds = op_given(call, "timeout") ? op_number(call, "timeout") : most;
+    op_statement statement = {.encode = format == TYPED ? NULL : op_query_encoder(format),
+                              .timeout_ms = (int64_t)(seconds < most ? seconds : most) * 1000};
+    pf_buffer storage = {0};
+    const char *parameters = NULL;
+    sluice_status status;
+    if (op_given(call, "spreadsheet") && format != OP_FORMAT_CSV)
+        return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
+    if (call->hosted && call->op->traits & OP_WRITES && format == OP_FORMAT_ARROW) /* it is relayed as text */
+        return pf_fail(err, SLUICE_USAGE, "a host returns the rows of a write only as text: choose another --format");
+    PF_TRY(op_limit_memory(call, err));
+    if (call->owns_process && !call->hosted && call->op->traits & OP_WRITES)
+        pf_hold_interrupts();
+    PF_GOTO(status, done, op_query_parameters(call, &storage, &parameters, err));
+    PF_GOTO(status, done, op_statement_start(call, parameters, &statement, err));
+    status = print_result(call, &statement, format, err);
+done:
+    op_statement_close(&statement);
+    pf_buffer_free(&storage);
+    return op_hint_at_memory(status, "narrow the statement, or increase --memory", err);
+}
+
+const op_def op_query_def = {.name = "query", .fields = fields, .run = run_query};
+const op_def op_query_write_def = {
+    .name = "query", .traits = OP_WRITES | OP_COMMITS, .fields = fields, .run = run_query};

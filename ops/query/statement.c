@@ -1,0 +1,224 @@
+/*
+ * Starting a statement from a request, and its result in the format "typed" (statement.h).
+ */
+#include "ops/query/statement.h"
+#include "platform/interruption.h"
+#include "platform/memory.h"
+#include <ctype.h>
+#include <stdatomic.h>
+#include <strings.h>
+
+#define READ_BYTES ((size_t)64 << 10)
+
+/* ---- routing ---- */
+
+static bool is_word_byte(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || (unsigned char)c >= 0x80;
+}
+
+/* The end of the string, quoted name or comment that starts at `at`; `at` itself if none does. */
+static const char *skip_quoted(const char *at)
+{
+    if (at[0] == '/' && at[1] == '/')
+        return at + strcspn(at, "\r\n");
+    if (at[0] == '/' && at[1] == '*') {
+        const char *end = strstr(at + 2, "*/");
+        return end ? end + 2 : at + strlen(at);
+    }
+    if (*at != '\'' && *at != '"' && *at != '`')
+        return at;
+    const char quote = *at++;
+    while (*at && *at != quote)
+        at += *at == '\\' && quote != '`' && at[1] ? 2 : 1;
+    return at + (*at != '\0');
+}
+
+static bool is_keyword(const char *word, size_t length, const char *keyword)
+{
+    return length == strlen(keyword) && strncasecmp(word, keyword, length) == 0;
+}
+
+bool op_query_may_write(const char *text)
+{
+    static const char *const keywords[] = {"CREATE", "MERGE", "SET", "DELETE", "REMOVE", "DROP"};
+    char before = '\0'; /* the last byte that is no space or comment */
+    for (const char *at = text, *end; *at; at = end) {
+        end = skip_quoted(at);
+        if (end > at) {
+            before = *at == '/' ? before : *at;
+            continue;
+        }
+        while (is_word_byte(*end))
+            end++;
+        size_t length = (size_t)(end - at);
+        if (!before && is_keyword(at, length, "EXPLAIN"))
+            return false;
+        bool is_name = before == '.' || before == ':' || before == '$' || *end == ':';
+        for (size_t i = 0; length > 0 && !is_name && i < sizeof keywords / sizeof *keywords; i++)
+            if (is_keyword(at, length, keywords[i]))
+                return true;
+        end += length == 0;
+        before = isspace((unsigned char)*at) ? before : *at;
+    }
+    return false;
+}
+
+void op_query_route(op_call *call)
+{
+    if (call->op == &op_query_def && op_given(call, "query") && !call->snapshot && !op_given(call, "at") &&
+        op_query_may_write(op_text(call, "query")))
+        call->op = &op_query_write_def;
+}
+
+/* ---- the summary ---- */
+
+static void put_warnings(st_json *json, const co_query_summary *summary)
+{
+    if (summary->warning_count == 0)
+        return;
+    op_put_array(json, "warnings");
+    for (size_t i = 0; i < summary->warning_count; i++)
+        st_json_lossy_text(json, summary->warnings[i], strlen(summary->warnings[i]));
+    st_json_array_end(json);
+}
+
+static sluice_status summarize_write(op_call *call, op_statement *statement, sluice_error *err)
+{
+    const co_query_summary *summary = co_query_summary_of(statement->result);
+    st_json *json = &call->json;
+    st_json_begin(json, &statement->summary);
+    st_json_object(json);
+    op_put_object(json, "changes");
+#define PUT(name) op_put_number(json, #name, summary->changes.name)
+    PUT(nodes_created), PUT(nodes_deleted), PUT(relationships_created), PUT(relationships_deleted);
+    PUT(properties_set), PUT(labels_added), PUT(labels_removed), PUT(constraints_added), PUT(constraints_removed);
+#undef PUT
+    st_json_object_end(json);
+    if (!statement->transaction) {
+        op_put_commit(call);
+        op_put_changes(call);
+        op_put_bool(json, "dry_run", op_given(call, "dry-run"));
+        op_put_operation(call);
+        op_put_bool(json, "acknowledged", call->receipt.acknowledged);
+        op_put_number(json, "time_us", (uint64_t)call->receipt.time_us);
+        op_put_number(json, "restarts", call->receipt.restarts);
+    }
+    put_warnings(json, summary);
+    st_json_object_end(json);
+    return st_json_end(json, true, err);
+}
+
+/* ---- starting ---- */
+
+static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error *err)
+{
+    const op_statement *statement = context;
+    (void)rows;
+    if (statement->cancelled ? statement->cancelled(statement->context) : pf_is_interrupted())
+        return pf_fail(err, SLUICE_CANCELLED, "the statement was cancelled");
+    return SLUICE_OK;
+}
+
+uint64_t op_query_memory(const op_call *call)
+{
+    static _Atomic uint64_t half; /* finding it reads files, which would cost more than a lookup */
+    if (op_given(call, "memory"))
+        return op_number(call, "memory");
+    if (half == 0)
+        half = pf_memory_available() / 2;
+    return half;
+}
+
+static co_commit_options commit_options(op_call *call, wk_executor *executor)
+{
+    *executor = op_executor(call);
+    executor->own_epoch &= !call->owns_process; /* as for mutate */
+    return (co_commit_options){.branch = op_text(call, "branch"),
+                               .operation = op_arg(call, "op-id")->id,
+                               .if_head = op_arg(call, "if-head")->id,
+                               .dry_run = op_given(call, "dry-run"),
+                               .message = op_text(call, "message"),
+                               .actor = call->actor,
+                               .executor = executor};
+}
+
+sluice_status op_statement_start(op_call *call, const char *parameters, op_statement *statement, sluice_error *err)
+{
+    const char *text = op_text(call, "query");
+    const bool writes = call->op->traits & OP_WRITES, pinned = call->snapshot || op_given(call, "at");
+    wk_executor executor;
+    PF_TRY(op_open(call, writes ? PF_WRITE : PF_READ, err));
+    statement->cancelled = call->cancelled;
+    statement->context = call->context;
+    const co_query_options options = {.parameters = parameters,
+                                      .parameters_length = parameters ? strlen(parameters) : 0,
+                                      .encode = statement->encode,
+                                      .memory = op_query_memory(call),
+                                      .timeout_ms = statement->timeout_ms,
+                                      .watch = {check_cancelled, statement},
+                                      .read_only = !writes && !pinned, /* those have their own refusal */
+                                      .at = op_text(call, "at"),
+                                      .snapshot = call->snapshot,
+                                      .transaction = statement->transaction,
+                                      .commit = commit_options(call, &executor)};
+    PF_TRY(co_query_start(call->graph, text, strlen(text), &options, &statement->result, err));
+    const co_query_summary *summary = co_query_summary_of(statement->result);
+    call->receipt = summary->receipt;
+    return summary->writes ? summarize_write(call, statement, err) : SLUICE_OK;
+}
+
+sluice_status op_statement_read(op_statement *statement, sluice_error *err)
+{
+    const co_query_summary *summary = co_query_summary_of(statement->result);
+    st_json json;
+    statement->text.length = 0;
+    if (statement->done)
+        return SLUICE_OK;
+    if (!statement->began) {
+        statement->began = true;
+        st_json_begin(&json, &statement->text);
+        st_json_array(&json);
+        for (size_t i = 0; i < summary->column_count; i++)
+            st_json_text(&json, summary->columns[i]);
+        st_json_array_end(&json);
+        PF_TRY(st_json_end(&json, true, err));
+    }
+    PF_TRY(co_query_fetch(statement->result, statement->text.length + READ_BYTES, &statement->text, &statement->done,
+                          err));
+    if (!statement->done)
+        return SLUICE_OK;
+    if (summary->writes)
+        return pf_buffer_append(&statement->text, statement->summary.data, statement->summary.length, err);
+    st_json_begin(&json, &statement->text);
+    st_json_object(&json);
+    put_warnings(&json, summary);
+    st_json_object_end(&json);
+    return st_json_end(&json, true, err);
+}
+
+void op_statement_close(op_statement *statement)
+{
+    co_query_close(statement->result);
+    pf_buffer_free(&statement->text);
+    pf_buffer_free(&statement->summary);
+}
+
+/* ---- transactions ---- */
+
+sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err)
+{
+    return co_transaction_begin(call->graph, op_text(call, "branch"), &op_arg(call, "op-id")->id, ret_transaction, err);
+}
+
+sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err)
+{
+    wk_executor executor;
+    const co_commit_options options = commit_options(call, &executor);
+    return co_transaction_commit(transaction, &options, &call->receipt, err);
+}
+
+void op_transaction_close(co_transaction *transaction)
+{
+    co_transaction_close(transaction);
+}

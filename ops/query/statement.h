@@ -1,0 +1,55 @@
+/*
+ * A running statement of the query language: what the operation `query` and the library's sluice_query share.
+ *
+ * Hosts, guards and error messages decide by an operation's traits whether it writes, but for `query` that depends on
+ * the text. So it has two definitions with one name and the same fields. op_query_def is in the table and refuses every
+ * write. A front end calls op_query_route to replace it with op_query_write_def; a mistake there can only refuse.
+ */
+#ifndef OPS_QUERY_STATEMENT_H
+#define OPS_QUERY_STATEMENT_H
+
+#include "adapters/query/query.h"
+#include "ops/operation.h"
+#include "ops/table.h"
+
+extern const op_def op_query_write_def;
+
+/* Whether the text has the keyword of a clause that writes. It only scans, so a host's supervisor may call it. */
+bool op_query_may_write(const char *text);
+/* No effect on other operations, or on a read of a snapshot. */
+void op_query_route(op_call *call);
+
+typedef struct op_statement {
+    /* Set by the caller; zero otherwise */
+    co_transaction *transaction;
+    co_row_fn *encode;  /* NULL: tagged JSON, for op_statement_read */
+    int64_t timeout_ms; /* 0: none */
+
+    co_query_result *result;
+    bool (*cancelled)(void *context);
+    void *context;
+    pf_buffer text;    /* what op_statement_read last returned */
+    pf_buffer summary; /* of a write: a JSON object and a newline */
+    bool began, done;
+} op_statement;
+
+/* Starts the statement of a call with the fields of `query`; a write is committed when this returns. The statement
+ * needs call->graph, but not the call, until op_statement_close, which must follow a failure too. It must not move. */
+sluice_status op_statement_start(op_call *call, const char *parameters, op_statement *statement, sluice_error *err);
+/* Puts the next lines of the format "typed" (docs/cypher.md) into statement->text; none at the end. */
+sluice_status op_statement_read(op_statement *statement, sluice_error *err);
+void op_statement_close(op_statement *statement);
+
+uint64_t op_query_memory(const op_call *call); /* the field "memory", or its default */
+/* The field "params" or "param" as one JSON object in `storage`, or NULL. */
+sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const char **ret_json, sluice_error *err);
+/* Prints the rows as a table, CSV, JSON Lines or Arrow. They must come from op_query_encoder of the same format. */
+co_row_fn *op_query_encoder(uint64_t format);
+sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t format, sluice_error *err);
+
+/* Transactions on call->graph, by the fields "branch" and "op-id", and "message", "if-head" and "dry-run". */
+sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err);
+sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
+void op_transaction_close(co_transaction *transaction);
+
+#endif

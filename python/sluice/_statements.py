@@ -1,0 +1,187 @@
+"""Runs openCypher statements on a graph of this machine.
+
+Each running statement and each transaction has a C handle to itself, taken from a pool, so threads share no lock. An
+idle handle keeps its compiled statements and open indexes. A lookup by key takes microseconds in C, so this path
+bypasses _call.Call and allocates nothing in cffi.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Callable, Generator, Mapping
+
+from ._call import Call, Handle, c_text
+from ._library import ffi, lib, string
+from ._values import from_microseconds
+from .elements import parameters_text
+from .errors import from_c
+from .result import Result
+from .results import Receipt
+
+_WRITE_OPTIONS = ("branch", "message", "actor", "operation", "if_head")
+
+
+def _bytes_of(size: int | str) -> int:
+    parts = re.fullmatch(r"(\d+) ?(?:([KMGT])(?:iB)?)?", str(size), re.IGNORECASE)
+    if not parts or int(parts[1]) == 0:
+        raise ValueError(f"memory is a positive number of bytes, or a size such as '512M', not {size!r}")
+    return int(parts[1]) * 1024 ** int(" KMGT".index((parts[2] or " ").upper()))
+
+
+class Session:
+    """A C handle, with the memory that a call needs. One thread uses it at a time."""
+
+    def __init__(self, handle: Handle) -> None:
+        self.graph = handle.pointer()
+        self._err = ffi.new("sluice_error *")
+        self._result, self._lines = ffi.new("sluice_result **"), ffi.new("char **")
+        self._length = ffi.new("size_t *")
+        self._actor = c_text("python")
+        self._interrupt: Any = Exception()  # receives what the callback raises, as in Call
+        self._poll = ffi.callback("bool(void *)", lambda _context: False, error=True, onerror=self._interrupt.__init__)
+        self._defaults = self.options([])
+
+    def options(self, kept: list[Any], *, at: str | None = None, memory: int | str | None = None,
+                timeout: float | None = None, dry_run: bool = False, transaction: Any = ffi.NULL,
+                **texts: str | None) -> Any:
+        """sluice_query_options, whose strings live as long as `kept`."""
+        if timeout is not None and not 0 < timeout < 2**32:
+            raise ValueError("timeout is a positive number of seconds")
+        options = ffi.new("sluice_query_options *", {
+            "size": ffi.sizeof("sluice_query_options"), "transaction": transaction,
+            "memory": 0 if memory is None else _bytes_of(memory), "timeout_ms": max(round(timeout * 1000), 1) if timeout else 0,
+            "write": {"actor": self._actor, "dry_run": bool(dry_run), "cancelled": self._poll}})
+        for name, text in {**texts, "at": at}.items():
+            if text is not None:
+                kept.append(c_text(text))
+                setattr(options.write if name in _WRITE_OPTIONS else options, name, kept[-1])
+        return options
+
+    def check(self, status: int) -> None:
+        if self._interrupt.args:
+            try:
+                raise self._interrupt.args[1]
+            finally:
+                self._interrupt.args = ()
+        if status:
+            raise from_c(self._err)
+
+    def _read(self, result: Any) -> bytes:
+        status = lib.sluice_result_read(result, self._lines, self._length, self._err)
+        if status or self._interrupt.args:
+            self.check(status)
+        lines: bytes = ffi.unpack(self._lines[0], self._length[0])
+        return lines
+
+    def run(self, text: str, parameters: Mapping[str, Any] | None, options: Any, idle: list[Session] | None) -> Result:
+        """Appends this session to `idle` once the statement has ended."""
+        self._result[0] = ffi.NULL
+        streams = False
+        try:
+            if "\0" in text:
+                raise ValueError("the statement contains U+0000; write \\u0000, or pass the string as a parameter")
+            status = lib.sluice_query(self.graph, text.encode(),
+                                      ffi.NULL if parameters is None else parameters_text(parameters).encode(),
+                                      options or self._defaults, self._result, self._err)
+            if status or self._interrupt.args:
+                self.check(status)
+            first = self._read(self._result[0])
+            if first.endswith(b"}\n"):  # the summary
+                return Result(first)
+            rest = self._rest(self._result[0], idle)
+            next(rest)  # from here on it closes the result
+            streams = True
+            return Result(first, rest)
+        finally:
+            if not streams:
+                lib.sluice_result_close(self._result[0])
+                if idle is not None:
+                    idle.append(self)
+
+    def _rest(self, result: Any, idle: list[Session] | None) -> Generator[bytes, None, None]:
+        try:
+            yield b""
+            while lines := self._read(result):
+                yield lines
+        finally:
+            lib.sluice_result_close(result)
+            if idle is not None:
+                idle.append(self)
+
+
+class Sessions:
+    """The pool of a graph."""
+
+    def __init__(self, open_handle: Callable[[], Handle]) -> None:
+        self._open_handle = open_handle
+        self.idle: list[Session] = []
+
+    def close(self) -> None:
+        self.idle = []  # sessions in use return to the old list, and are closed with it
+
+    def take(self) -> Session:
+        try:
+            return self.idle.pop()
+        except IndexError:
+            return Session(self._open_handle())
+
+    def run(self, text: str, parameters: Mapping[str, Any] | None, options: dict[str, Any] | None) -> Result:
+        idle, session = self.idle, self.take()
+        kept: list[Any] = []
+        return session.run(text, parameters, options and session.options(kept, **options), idle)
+
+
+class Transaction:
+    """Statements that commit together, made by Graph.transaction. Only one thread may use it at a time.
+
+    As a context manager, it commits when its block ends, and rolls back at an exception.
+    """
+
+    def __init__(self, sessions: Sessions, branch: str | None, operation: str | None, **commit: Any) -> None:
+        self._idle, self._session, self._commit = sessions.idle, sessions.take(), commit
+        self._handle = Handle("transaction").open(lib.sluice_transaction_begin, self._session.graph, c_text(branch),
+                                                  c_text(operation))
+        self._open = True
+        self.receipt: Receipt | None = None
+
+    def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
+              timeout: float | None = None) -> Result:
+        """Runs a statement, which sees the earlier ones' writes. If it fails, the transaction can only roll back."""
+        transaction = self._handle.pointer()
+        options = self._session.options([], memory=memory, timeout=timeout, transaction=transaction)
+        result = self._session.run(text, parameters, options, None)
+        result.all()  # so that it outlives this use of the session
+        return result
+
+    def commit(self) -> Receipt:
+        """Commits the writes as one commit. After WRITE_CONFLICT, run the whole transaction again."""
+        kept: list[Any] = []
+        self._handle.pointer()
+        done = ffi.new("sluice_receipt *")
+        try:
+            options = self._session.options(kept, **self._commit)
+            try:
+                Call().run(lib.sluice_transaction_commit, self._handle, ffi.addressof(options, "write"), done)
+            finally:
+                self._session.check(0)
+        finally:
+            self.rollback()
+        self.receipt = Receipt(string(done.commit) or None, string(done.operation) or None, done.generation, done.index,
+                               from_microseconds(done.time_us), done.inserted, done.updated, done.deleted, done.skipped,
+                               done.repeated, done.acknowledged, done.restarts)
+        return self.receipt
+
+    def rollback(self) -> None:
+        """Discards the writes, unless they are committed."""
+        self._handle.close()
+        if self._open:
+            self._open = False
+            self._idle.append(self._session)
+
+    def __enter__(self) -> Transaction:
+        return self
+
+    def __exit__(self, kind: Any, *exception: Any) -> None:
+        if kind is None and self._open:
+            self.commit()
+        self.rollback()
