@@ -56,6 +56,7 @@ static sluice_status make_type(mut_job *job, mut_type *type, sluice_error *err)
         PF_TRY(st_column_builder_new(&type->specs[i], &type->pool[i], err));
         PF_TRY(wk_check_make(property, type->specs[i].type, property == NULL || is_key_column(type, i),
                              &type->checks[i], err));
+        wk_check_hidden(&type->checks[i], type->def);
     }
     type->ready = true;
     return SLUICE_OK;

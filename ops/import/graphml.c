@@ -513,6 +513,8 @@ sluice_status imp_graphml_plan(imp_job *job, imp_table *table, sluice_error *err
     st_json_object_end(&json);
     st_json_array_end(&json);
     op_put_object(&json, "schema");
+    if (table->schema->open)
+        op_put_bool(&json, "open", true);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");
         for (uint32_t i = 0; i < table->schema->type_count; i++)

@@ -84,6 +84,7 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     imp_condition *where;
     uint32_t where_count;
     bool distinct, if_missing, by_endpoints;
+    bool has_labels;    /* the last heading is _labels, made from a label column */
     uint32_t keys[2];   /* the column of a node's key, or those of the endpoints */
     imp_stream *stream; /* NULL: the loader reads the table itself */
 } imp_mapping;

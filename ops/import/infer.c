@@ -2,6 +2,7 @@
  * Runs the steps of inference, writes their result as a plan, and reports it.
  */
 #include "ops/import/infer.h"
+#include "store/schema/labels.h"
 #include <inttypes.h>
 
 #define SAMPLE_ROWS     10000
@@ -55,6 +56,8 @@ static void put_properties(imp_inference *in, st_json *json, const imp_type *typ
             op_put_text(json, property->name,
                         imp_format(in->job, "%s%s", st_type_name(property->type), nullable ? "?" : ""));
     }
+    if (type && type->has_row_labels)
+        op_put_text(json, ST_PROPERTY_LABELS, "list<string>?");
     st_json_object_end(json);
     st_json_object_end(json);
 }
@@ -70,6 +73,8 @@ static sluice_status put_edge_type(imp_inference *in, st_json *json, const char 
     op_put_object(json, name);
     op_put_text(json, "from", from);
     op_put_text(json, "to", to);
+    if (type && strcmp(name, type->name) != 0 && !in->job->schema_only)
+        op_put_text(json, "label", type->name);
     put_properties(in, json, type);
     return SLUICE_OK;
 }
@@ -78,10 +83,11 @@ static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *
 {
     op_put_object(json, "schema");
     op_put_object(json, "nodes");
-    IMP_EACH (const imp_type, type, in->types) {
+    IMP_EACH (imp_type, type, in->types) {
         if (type->edge || type->known)
             continue;
         op_put_object(json, type->name);
+        PF_TRY(imp_find_labels(in, type, json, err));
         if (has_key(in, type)) {
             op_put_array(json, "key");
             for (uint32_t i = 0; i < type->key_count; i++)
@@ -141,6 +147,8 @@ static void begin_mapping(st_json *json, const imp_group *group, const char *typ
     }
     if (flag)
         op_put_bool(json, flag, true);
+    if (group->type->has_row_labels && type == group->type->name && source->layout.labels[0] != IMP_NONE)
+        op_put_text(json, "labels", columns[source->layout.labels[0]].name);
     op_put_object(json, "columns");
 }
 
@@ -416,6 +424,8 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     IMP_EACH (imp_group, group, in->groups)
         IMP_EACH (imp_pair, pair, group->pairs)
             name_pair(in, group->type, pair);
+    IMP_EACH (imp_type, type, in->types)
+        PF_TRY(imp_find_labels(in, type, NULL, err));
     job->plan.length = 0;
     st_json_begin(&json, &job->plan);
     st_json_object(&json);

@@ -5,6 +5,7 @@
  *   headers.c    which files have a header row or an envelope
  *   survey.c     rows -> groups -> types with properties (values.c)
  *   nodes.c      keys; tables that turn out to be edges
+ *   labels.c     the labels of node types and of their rows
  *   endpoints.c  the node types that edges join
  *   infer.c      the plan's text, and the report
  *
@@ -53,6 +54,7 @@ typedef struct imp_type {
     bool undecided; /* no name says whether it is nodes, or what its key is */
     bool implied;   /* endpoints that no input lists become its nodes */
     bool referenced, keeps_label, label_lists;
+    bool has_row_labels; /* its mappings fill _labels */
     uint64_t rows;
     imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
     uint32_t property_count, key_count;
@@ -89,12 +91,19 @@ typedef struct imp_field { /* a column within a group */
     const char *suffix; /* of its heading in the plan; NULL: it is not loaded */
 } imp_field;
 
+typedef struct imp_text {
+    struct imp_text *next;
+    const char *text;
+} imp_text;
+
 typedef struct imp_group {
     struct imp_group *next;
     imp_source *source;
     imp_type *type;
     bool edge;
     wk_cell label;
+    imp_text *label_texts; /* of nodes: the different texts in its label column, unless it has many */
+    bool has_many_labels;
     uint32_t ends[2]; /* the endpoint columns */
     uint64_t rows;
     imp_field *fields;
@@ -160,6 +169,13 @@ sluice_status imp_find_nodes(imp_inference *in, sluice_error *err);
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
 sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err); /* adds them to its set */
 bool imp_names_type(const imp_property *property, const imp_type *node);
+
+/* labels.c */
+sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cell, sluice_error *err);
+/* Sets type->has_row_labels. With `json`, it also writes the labels of a new type as members of its object. */
+sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err);
+/* Appends the JSON of a row's _labels, from its label column; nothing if it has only those of its type. */
+sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, pf_buffer *text, sluice_error *err);
 
 /* endpoints.c */
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);

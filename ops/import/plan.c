@@ -2,6 +2,7 @@
  * Reads a plan (docs/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
  */
 #include "ops/import/infer.h"
+#include "store/schema/labels.h"
 #include <inttypes.h>
 
 typedef enum option_kind { OPTION_BYTE, OPTION_FLAG, OPTION_TEXT, OPTION_COUNT } option_kind;
@@ -124,7 +125,8 @@ static sluice_status parse(imp_job *job, sluice_error *err)
 {
     static const member of_plan[] = {
         {"format", ST_NODE_STRING, false}, {"inputs", ST_NODE_ARRAY, true}, {"schema", ST_NODE_OBJECT, false}, {0}};
-    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false}, {"edges", ST_NODE_OBJECT, false}, {0}};
+    static const member of_schema[] = {
+        {"nodes", ST_NODE_OBJECT, false}, {"edges", ST_NODE_OBJECT, false}, {"open", ST_NODE_BOOL, false}, {0}};
     static const member of_input[] = {{"file", ST_NODE_STRING, true},           {"options", ST_NODE_OBJECT, false},
                                       {"envelope", ST_NODE_BOOL, false},        {"as_text", ST_NODE_BOOL, false},
                                       {"skip_other_rows", ST_NODE_BOOL, false}, {"ignore", ST_NODE_ARRAY, false},
@@ -244,6 +246,8 @@ static sluice_status make_schema(imp_job *job, const st_node *planned, sluice_er
     job->schema_text.length = 0;
     st_json_begin(&json, &job->schema_text);
     st_json_object(&json);
+    if (job->base ? job->base->open : op_member_bool(planned, "open"))
+        op_put_bool(&json, "open", true);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");
         for (uint32_t i = 0; job->base && i < job->base->type_count; i++)
@@ -285,9 +289,9 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
     const st_type_def *type = mapping->type;
     const char *key = type->edge ? "from" : type->key_count == 1 ? type->properties[type->key[0]].name : "_row_id";
 
-    IMP_NEW(job, mapping->headings, columns->count + 1);
-    IMP_NEW(job, mapping->sources, columns->count);
-    IMP_NEW(job, mapping->types, columns->count);
+    IMP_NEW(job, mapping->headings, columns->count + 2);
+    IMP_NEW(job, mapping->sources, columns->count + 1);
+    IMP_NEW(job, mapping->types, columns->count + 1);
     IMP_EACH (const st_node, node, columns->first) {
         const char *name = imp_format(job, "%.*s", (int)strcspn(node->name, ":"), node->name);
         int property = st_type_find_property(type, name);
@@ -306,13 +310,10 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
 static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node *node, imp_mapping *mapping,
                                   sluice_error *err)
 {
-    static const member members[] = {{"type", ST_NODE_STRING, true},
-                                     {"columns", ST_NODE_OBJECT, true},
-                                     {"where", ST_NODE_OBJECT, false},
-                                     {"distinct", ST_NODE_BOOL, false},
-                                     {"if_missing", ST_NODE_BOOL, false},
-                                     {"by_endpoints", ST_NODE_BOOL, false},
-                                     {0}};
+    static const member members[] = {{"type", ST_NODE_STRING, true},        {"columns", ST_NODE_OBJECT, true},
+                                     {"where", ST_NODE_OBJECT, false},      {"labels", ST_NODE_STRING, false},
+                                     {"distinct", ST_NODE_BOOL, false},     {"if_missing", ST_NODE_BOOL, false},
+                                     {"by_endpoints", ST_NODE_BOOL, false}, {0}};
 
     PF_TRY(check_object(job, node, members, err));
     *mapping =
@@ -322,6 +323,14 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
     if (!mapping->type)
         return refuse(job, op_member(node, "type"), "neither the graph nor the plan's schema has this type", err);
     PF_TRY(bind_columns(job, table, op_member(node, "columns"), mapping, err));
+    const st_node *labels = op_member(node, "labels");
+    if (labels && st_type_find_property(mapping->type, ST_PROPERTY_LABELS) < 0)
+        return refuse(job, labels, "the type has no property _labels", err);
+    if (labels) {
+        mapping->has_labels = true;
+        mapping->headings[mapping->count] = (wk_name){ST_PROPERTY_LABELS, strlen(ST_PROPERTY_LABELS)};
+        PF_TRY(bind_column(job, table, labels, NULL, &mapping->sources[mapping->count++], err));
+    }
     if (mapping->if_missing && (mapping->type->edge || mapping->keys[0] == IMP_NONE))
         return refuse(job, node, "if_missing is for nodes with one key column", err);
     if (mapping->by_endpoints && (!mapping->type->edge || mapping->keys[0] == IMP_NONE || mapping->keys[1] == IMP_NONE))

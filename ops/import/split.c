@@ -52,8 +52,8 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
     bool understood = !table->dialect.no_header || table->dialect.columns;
     wk_name *headings;
 
-    if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints || table->document ||
-        table->envelope || table->as_text)
+    if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints ||
+        mapping->has_labels || table->document || table->envelope || table->as_text)
         return SLUICE_OK;
     IMP_NEW(job, headings, table->count + 1);
     for (uint32_t i = 0; i < mapping->count; i++) {
@@ -113,6 +113,14 @@ static sluice_status put_cell(imp_job *job, const wk_cell *cell, st_type type, s
     return imp_put_field(&job->key, (const char *)text->data, text->length, true, err);
 }
 
+static sluice_status put_labels(imp_job *job, const st_type_def *type, const wk_cell *cell, sluice_error *err)
+{
+    pf_buffer *text = &job->datum.buffer;
+    text->length = 0;
+    PF_TRY(imp_put_row_labels(type, cell, text, err));
+    return imp_put_field(&job->key, (const char *)text->data, text->length, text->length > 0, err);
+}
+
 /* The row is built in job->key, where it can be looked up among the distinct rows. */
 static sluice_status end_row(imp_job *job, imp_stream *stream, uint64_t line, sluice_error *err)
 {
@@ -143,7 +151,10 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
                             "give it a value or null, or use flat JSON Lines of one type", err,
                             "column %s is absent, and an upsert through a mapping would erase its value",
                             table->columns[mapping->sources[i]].name);
-        PF_TRY(put_cell(job, cell, table->graphml ? ST_STRING : mapping->types[i], err)); /* its json is text */
+        if (mapping->has_labels && i + 1 == mapping->count)
+            PF_TRY(put_labels(job, mapping->type, cell, err));
+        else
+            PF_TRY(put_cell(job, cell, table->graphml ? ST_STRING : mapping->types[i], err)); /* its json is text */
     }
     if (mapping->distinct) {
         size_t length = job->key.length;

@@ -208,6 +208,8 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
     for (uint32_t i = 0; i < table->count; i++)
         imp_values_add(s->in->job, &group->fields[i].values, table, &table->cells[i]);
     uint32_t label = s->source->layout.labels[group->edge];
+    if (label != IMP_NONE && !group->edge)
+        PF_TRY(imp_note_labels(s->in->job, group, &table->cells[label], err));
     if (imp_has_value(table, label)) {
         const wk_cell *cell = &table->cells[label];
         s->source->other_labels |= s->source->type && !imp_equals((wk_name){cell->text, cell->length}, s->source->type);

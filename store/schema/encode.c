@@ -122,7 +122,8 @@ static void write_limit(st_json *json, const char *name, uint64_t limit)
 
 void st_labels_write(st_json *json, const char *name, const st_labels *labels)
 {
-    st_json_name(json, name);
+    if (name)
+        st_json_name(json, name);
     st_json_array(json);
     for (uint32_t i = 0; i < labels->count; i++)
         st_json_text(json, labels->names[i]);

@@ -1,6 +1,8 @@
 #include "worker/ingest/check.h"
 
+#include "store/arrow/list.h"
 #include "store/schema/constant.h"
+#include "store/schema/labels.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
 #include <math.h>
@@ -46,6 +48,14 @@ sluice_status wk_check_make(const st_property *property, st_type type, bool is_k
     if (property->pattern != NULL)
         PF_TRY(st_pattern_compile(property->pattern, &ret_check->pattern, err));
     return SLUICE_OK;
+}
+
+void wk_check_hidden(wk_check *check, const st_type_def *owner)
+{
+    if (check->property && check->property->nullable && st_property_is_hidden(check->property)) {
+        check->owner = owner;
+        check->any = true;
+    }
 }
 
 void wk_check_free(wk_check *check)
@@ -141,10 +151,33 @@ static bool check_property(const wk_check *check, const char *name, const st_val
     return false;
 }
 
+static bool check_hidden(const wk_check *check, const char *name, const st_value *value, wk_fault *fault)
+{
+    st_datum rest = {value->bytes, value->length}, item;
+    char label[256], shown[WK_SHOWN_ROOM];
+
+    if (value->type == ST_JSON)
+        return value->bytes[0] == '{' || refuse(fault, name, value, "not a JSON object", NULL);
+    while (st_items_next(value->type, &rest, &item)) {
+        if (!item.bytes || !st_label_is_valid(item.bytes, item.length))
+            return refuse(fault, name, value, "not a list of labels", NULL);
+        *(char *)mempcpy(label, item.bytes, item.length) = '\0';
+        if (st_type_may_have_label(check->owner, label))
+            continue;
+        wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: type %s does not have the label %s", name,
+                     check->owner->name, wk_shown(item.bytes, item.length, shown));
+        wk_hint(fault, "add it to the type's \"other_labels\" with `sluice schema apply`");
+        return false;
+    }
+    return true;
+}
+
 bool wk_check_value(const wk_check *check, const char *name, const st_column *column, uint64_t row, wk_fault *fault)
 {
     st_value value = st_constant_view(column->type, st_column_datum(column, row));
 
+    if (check->owner)
+        return check_hidden(check, name, &value, fault);
     if (check->is_key && !isfinite(value.f64))
         return refuse(fault, name, &value, "not a valid key value", NULL);
     return check->property == NULL || check_property(check, name, &value, fault);

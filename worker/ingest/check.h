@@ -15,11 +15,14 @@ typedef struct wk_check {
     bool any;                    /* false: nothing to check */
     st_pattern *pattern;
     const st_value **members; /* of the enumeration, sorted */
+    const st_type_def *owner; /* of the hidden property _labels or _extra; else NULL */
 } wk_check;
 
 /* `property` NULL for an end of an edge; `type` is the column's. */
 sluice_status wk_check_make(const st_property *property, st_type type, bool is_key, wk_check *ret_check,
                             sluice_error *err);
+/* Adds the rules of _labels and _extra (store/schema/labels.h), if the check is of one of these. */
+void wk_check_hidden(wk_check *check, const st_type_def *owner);
 void wk_check_free(wk_check *check); /* safe on a zeroed one */
 /* Checks row `row` (not null) of a column; false: *fault has code and text, named after `name`. */
 bool wk_check_value(const wk_check *check, const char *name, const st_column *column, uint64_t row, wk_fault *fault);

@@ -3,6 +3,7 @@
 
 #include "platform/check.h"
 #include "store/format/utf8.h"
+#include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include "store/schema/scalar.h"
 #include <stdio.h>
@@ -350,7 +351,8 @@ static bool take_loosely(resolver *r, uint32_t field, const wk_name *name)
             column = i < 3 * ends ? i % 2 : i - 2 * ends;
             matches++;
         }
-    if (matches != 1 || r->filled_by[column] != UNFILLED)
+    if (matches != 1 || r->filled_by[column] != UNFILLED ||
+        (column >= ends && st_property_is_hidden(&r->type->properties[column - ends])))
         return false;
     take_column(r, field, column, name);
     return true;
@@ -460,6 +462,8 @@ static void check_missing(resolver *r, bool partial)
         if (i < first || r->mapping->present[i])
             continue;
         const st_property *property = &r->type->properties[i - first];
+        if (!partial && st_property_is_hidden(property)) /* _id is generated */
+            continue;
         if (!property->nullable && !property->default_value.present && (!partial || is_of_key(r->type, i - first)))
             missing(r, property->name, NULL);
     }

@@ -1,9 +1,11 @@
 #include "worker/ingest/rows_build.h"
 
 #include "platform/check.h"
+#include "platform/ids.h"
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
+#include "store/schema/labels.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/quick.h"
@@ -42,6 +44,7 @@ static sluice_status make_checks(wk_rows *rows, sluice_error *err)
         const st_property *property = end ? NULL : &type->properties[i - rows->ends];
         bool key = end || is_key_property(type, i - rows->ends);
         PF_TRY(wk_check_make(property, rows->specs[i].type, key, &rows->checks[i], err));
+        wk_check_hidden(&rows->checks[i], type);
         for (uint32_t m = 0; end && m < rows->specs[i].child_count; m++)
             PF_TRY(wk_check_make(NULL, rows->specs[i].children[m].type, true, &rows->member_checks[i][m], err));
     }
@@ -375,7 +378,18 @@ static bool has_members(const wk_mapping *mapping, uint32_t column)
     return false;
 }
 
-/* Ends given by members are closed; what no input column fills gets its default, or null. */
+/* Consecutive from a random start of 62 bits. Like any key it is checked, so a collision would be a duplicate key. */
+static sluice_status add_generated_id(wk_rows *rows, uint32_t column, sluice_error *err)
+{
+    if (rows->next_id == 0) {
+        pf_id random = pf_id_new();
+        for (unsigned i = 8; i < sizeof random.bytes; i++)
+            rows->next_id = (rows->next_id << 8 | random.bytes[i]) & (UINT64_MAX >> 2);
+    }
+    return st_append_i64(rows->builders[column], (int64_t)rows->next_id++, err);
+}
+
+/* Ends given by members are closed; what no input column fills gets its default, a generated key, or null. */
 static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, sluice_error *err)
 {
     for (uint32_t i = 0; i < rows->count; i++) {
@@ -389,6 +403,8 @@ static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, sluice_e
         const st_property *property = &rows->columns->type->properties[i - rows->ends];
         if (property->default_value.present)
             PF_TRY(add_default(rows, i, property, err));
+        else if (!property->nullable && st_property_is_hidden(property))
+            PF_TRY(add_generated_id(rows, i, err));
         else
             PF_TRY(st_append_null(rows->builders[i], err));
     }

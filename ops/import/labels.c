@@ -1,0 +1,138 @@
+/*
+ * The labels of imported nodes (store/schema/labels.h).
+ *
+ * A new type gets its name and the labels that all of its rows have. If rows have further ones, the type lists those as
+ * other_labels, and its mappings fill `_labels`. Texts that are no labels, or too many, remain only a property.
+ */
+#include "store/schema/labels.h"
+#include "ops/import/infer.h"
+
+#define TEXTS_MAX 256u /* different ones in the label column of a group */
+
+/* Takes the next label off "A;B", ":A:B", "biolink:A|biolink:B" or ["A","B"]; false at the end. */
+static bool next_label(wk_name text, size_t *at, wk_name *ret_label)
+{
+    const bool list = text.length > 0 && text.text[0] == '[';
+    const char *between = list ? "[]\", \t\r\n" : text.length > 0 && text.text[0] == ':' ? ":" : ";| ";
+    const char *stops = list ? "\"" : between[0] == ':' ? ":" : ";|";
+    while (*at < text.length && strchr(between, text.text[*at]))
+        ++*at;
+    if (text.length - *at > 8 && memcmp(text.text + *at, "biolink:", 8) == 0)
+        *at += 8;
+    size_t start = *at;
+    while (*at < text.length && !strchr(stops, text.text[*at]))
+        ++*at;
+    *ret_label = (wk_name){text.text + start, *at - start};
+    return *at > start;
+}
+
+/* *ret_fits becomes false at a text that is no label. */
+static sluice_status add_labels(wk_name text, st_labels *labels, bool *ret_fits, sluice_error *err)
+{
+    char copy[256];
+    wk_name label;
+    for (size_t at = 0; *ret_fits && next_label(text, &at, &label);) {
+        *ret_fits = st_label_is_valid(label.text, label.length) && labels->count < ST_LABELS_MAX;
+        if (*ret_fits) {
+            *(char *)mempcpy(copy, label.text, label.length) = '\0';
+            PF_TRY(st_labels_add(labels, copy, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cell, sluice_error *err)
+{
+    const wk_name text = cell->kind > WK_CELL_NULL ? (wk_name){cell->text, cell->length} : (wk_name){"", 0};
+    imp_text **at = &group->label_texts;
+    uint32_t count = 0;
+    if (group->has_many_labels)
+        return SLUICE_OK;
+    for (; *at; at = &(*at)->next, count++)
+        if (imp_equals(text, (*at)->text))
+            return SLUICE_OK;
+    group->has_many_labels = count == TEXTS_MAX || text.length > 4096;
+    if (group->has_many_labels)
+        return SLUICE_OK;
+    IMP_NEW(job, *at, 1);
+    (*at)->text = imp_format(job, "%.*s", (int)text.length, text.text);
+    return SLUICE_OK;
+}
+
+static bool text_has(const char *text, const char *label)
+{
+    wk_name found;
+    for (size_t at = 0; next_label((wk_name){text, strlen(text)}, &at, &found);)
+        if (imp_equals(found, label))
+            return true;
+    return false;
+}
+
+static bool all_rows_have(const imp_inference *in, const imp_type *type, const char *label)
+{
+    bool all = !type->implied;
+    IMP_EACH (const imp_group, group, in->groups) {
+        all &= group->type != type || group->label_texts || group->rows == 0;
+        IMP_EACH (const imp_text, text, group->type == type ? group->label_texts : NULL)
+            all &= text_has(text->text, label);
+    }
+    return all;
+}
+
+static void put_labels(const imp_inference *in, st_json *json, const imp_type *type, const st_labels *labels, bool own)
+{
+    op_put_array(json, own ? "labels" : "other_labels");
+    for (uint32_t i = 0; i < labels->count; i++)
+        if (own == (strcmp(labels->names[i], type->name) == 0 || all_rows_have(in, type, labels->names[i])))
+            st_json_text(json, labels->names[i]);
+    st_json_array_end(json);
+}
+
+sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err)
+{
+    st_labels labels = {0};
+    bool fits = !type->edge && type->keeps_label && !in->job->schema_only;
+    sluice_status status;
+    if (!fits || type->known) {
+        type->has_row_labels = fits && st_type_find_property(type->known, ST_PROPERTY_LABELS) >= 0;
+        return SLUICE_OK;
+    }
+    PF_TRY(imp_need_all_rows(in->job, err));
+    PF_GOTO(status, done, st_labels_add(&labels, type->name, err));
+    IMP_EACH (const imp_group, group, in->groups) {
+        fits &= group->type != type || !group->has_many_labels;
+        IMP_EACH (const imp_text, text, group->type == type ? group->label_texts : NULL)
+            PF_GOTO(status, done, add_labels((wk_name){text->text, strlen(text->text)}, &labels, &fits, err));
+    }
+    for (uint32_t i = 0; fits && i < labels.count; i++)
+        type->has_row_labels |= strcmp(labels.names[i], type->name) != 0 && !all_rows_have(in, type, labels.names[i]);
+    if (json && fits && labels.count > 1)
+        put_labels(in, json, type, &labels, true);
+    if (json && type->has_row_labels)
+        put_labels(in, json, type, &labels, false);
+done:
+    st_labels_free(&labels);
+    return status;
+}
+
+sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, pf_buffer *text, sluice_error *err)
+{
+    st_labels labels = {0};
+    bool fits = true;
+    st_json json;
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; i < st_type_label_count(type); i++)
+        PF_GOTO(status, done, st_labels_add(&labels, st_type_label(type, i), err));
+    if (cell->kind > WK_CELL_NULL)
+        PF_GOTO(status, done, add_labels((wk_name){cell->text, cell->length}, &labels, &fits, err));
+    if (!fits) { /* for the loader to refuse, with its line */
+        status = pf_buffer_append_text(text, "[\"\"]", err);
+    } else if (labels.count > st_type_label_count(type)) {
+        st_json_begin(&json, text);
+        st_labels_write(&json, NULL, &labels);
+        status = st_json_end(&json, false, err);
+    }
+done:
+    st_labels_free(&labels);
+    return status;
+}
