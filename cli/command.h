@@ -56,6 +56,7 @@ struct cli_run {
     cli_progress progress;
     bool rendered;               /* a document has arrived */
     bool served;                 /* a host has run the operation successfully */
+    int exit_status;             /* of a command that succeeded, but ran another that failed and said so */
     const char *graph;           /* as the user named it; NULL: none */
     pf_buffer text;              /* an input that was read for a host */
     struct co_host_task *hosted; /* this is a host's runner, with this task; NULL: a command line */
@@ -66,7 +67,7 @@ extern const cli_command cli_init, cli_import, cli_load, cli_mutate, cli_scan, c
     cli_branch, cli_merge, cli_schema, cli_serve, cli_jobs, cli_cancel, cli_top, cli_optimize, cli_index, cli_version,
     cli_help;
 extern const cli_command cli_backup, cli_salvage, cli_completion, cli_describe, cli_changes, cli_sql, cli_path,
-    cli_token, cli_upgrade, cli_query;
+    cli_token, cli_upgrade, cli_query, cli_shell;
 /* All of them, in the order of the help; ends with NULL. */
 extern const cli_command *const cli_commands[];
 const cli_command *cli_find_command(const char *name);                  /* NULL when absent */

@@ -64,6 +64,11 @@ bool op_query_may_write(const char *text)
     return false;
 }
 
+size_t op_query_length(const char *text)
+{
+    return qy_statement_length(text, strlen(text));
+}
+
 void op_query_route(op_call *call)
 {
     if (call->op == &op_query_def && op_given(call, "query") && !call->snapshot && !op_given(call, "at") &&

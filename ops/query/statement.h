@@ -16,6 +16,8 @@ extern const op_def op_query_write_def;
 
 /* Whether the text has the keyword of a clause that writes. It only scans, so a host's supervisor may call it. */
 bool op_query_may_write(const char *text);
+/* The length of the first statement with its semicolon; 0 if there is none yet. */
+size_t op_query_length(const char *text);
 /* No effect on other operations, or on a read of a snapshot. */
 void op_query_route(op_call *call);
 

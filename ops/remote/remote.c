@@ -6,6 +6,7 @@
 #include "ops/operation.h"
 #include "ops/remote/response.h"
 #include "ops/remote/upload.h"
+#include "platform/interruption.h"
 #include "platform/watch.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -171,7 +172,7 @@ static bool is_cancelled(void *context)
 {
     remote_call *remote = context;
     pf_event event = {0};
-    return op_on_cancelled(remote->call) ||
+    return op_on_cancelled(remote->call) || (remote->call->owns_process && pf_is_interrupted()) ||
            (remote->watch && pf_watch_next(remote->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
             event.kind == PF_EVENT_INTERRUPT);
 }
