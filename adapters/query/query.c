@@ -5,6 +5,7 @@
  * the same time opens its own, and an idle handle keeps nothing from gc.
  */
 #include "adapters/query/statement.h"
+#include "query/test_procedures.h"
 
 /* ---- the session ---- */
 
@@ -21,6 +22,7 @@ static void free_session(void *data)
     ad_session *session = data;
     drop_graph(session);
     qy_cache_free(session->statements);
+    pf_arena_free(&session->procedures);
     free(session);
 }
 
@@ -33,7 +35,10 @@ sluice_status ad_session_of(st_graph *handle, ad_session **ret_session, sluice_e
     if (session->statements)
         return SLUICE_OK;
     session->seed = pf_random_u64();
-    return qy_cache_create(NULL, 0, &session->statements, err);
+    qy_procedure *procedures;
+    size_t count;
+    PF_TRY(qy_test_procedures(&session->procedures, &procedures, &count, err));
+    return qy_cache_create(procedures, count, &session->statements, err);
 }
 
 void ad_session_release(st_graph *handle)

@@ -76,6 +76,7 @@ sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limi
 
 typedef struct ad_session { /* kept with a handle */
     qy_cache *statements;
+    pf_arena procedures;
     uint64_t seed;
     uint64_t slow[16]; /* hashes of texts that a leader of the commit queue would decline */
     /* Of the last read at a head; suspended. NULL: none. */
