@@ -117,8 +117,9 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
         PF_TRY(print_chain(x, op->input, indent));
     PRINT(x, "%*s%s%s", indent, "", op->type->name, op->counts ? "Count" : "");
     PF_TRY(print_details(x, op));
-    QY_EACH (filter, op->filters)
-        PF_TRY(print_expr(x, filter == op->filters.items ? " where " : " and ", *filter));
+    for (size_t i = 0, first = op->comparisons.count; i < first + op->filters.count; i++)
+        PF_TRY(print_expr(x, i ? " and " : " where ",
+                          i < first ? op->comparisons.items[i] : op->filters.items[i - first]));
     PRINT(x, "  (~%.3g rows)", op->rows);
     PF_TRY(end_line(x));
     QY_EACH (chain, op->inner)

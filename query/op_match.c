@@ -45,7 +45,7 @@ static sluice_status scan_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 
 static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    if (op->counts) {
+    if (op->counts && !op->comparisons.count) {
         run->weight = 0;
         if (!s->scan.done)
             PF_TRY(qy_graph_count_nodes(run->graph, &op->labels, &run->weight, run->cx.err));
@@ -57,8 +57,19 @@ static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
         s->next = s->nodes.count = 0;
         PF_TRY(qy_tick(run, 1));
         PF_TRY(qy_graph_scan(run->graph, &op->labels, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err));
+        for (size_t i = 0; i < op->comparisons.count && s->nodes.count; i++) {
+            const qy_expr *e = op->comparisons.items[i];
+            qy_value value;
+            PF_TRY(qy_eval(run, e->args.items[1], &value));
+            PF_TRY(qy_graph_filter(run->graph, &e->args.items[0]->name, e->variant, value, &s->nodes, run->cx.err));
+        }
     }
-    return next_node(run, op, s, found);
+    if (!op->counts)
+        return next_node(run, op, s, found);
+    run->weight = s->nodes.count - s->next;
+    s->next = s->nodes.count;
+    *found = run->weight > 0;
+    return SLUICE_OK;
 }
 
 const qy_op_type qy_op_scan = {"Scan", .row = scan_row, .step = scan_step};
@@ -118,7 +129,9 @@ static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     if (!*keep)
         return SLUICE_OK;
     qy_ref far = qy_ref_of(run->frame[op->slot]);
-    s->next = s->hops.count = 0;
+    s->next = s->hops.count = s->limit = 0;
+    if (op->counts && !op->slots.count)
+        return qy_graph_degree(run->graph, qy_ref_of(run->frame[op->from]), &op->step, &s->limit, run->cx.err);
     PF_TRY(qy_graph_expand(run->graph, qy_ref_of(run->frame[op->from]), &op->step, op->into ? &far : NULL, &s->hops,
                            run->cx.err));
     *keep = s->hops.count > 0;
@@ -127,7 +140,8 @@ static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 
 static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    run->weight = 0;
+    run->weight = s->limit; /* counted without hops */
+    s->limit = 0;
     while (s->next < s->hops.count) {
         const qy_hop *hop = &s->hops.items[s->next++];
         if (op->slots.count && qy_is_used(run, op, hop->relationship))

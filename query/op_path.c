@@ -60,6 +60,14 @@ static sluice_status check_ends(qy_run *run, const qy_op *op, bool *keep)
     return status;
 }
 
+static sluice_status accept_end(qy_run *run, qy_op *op, qy_ref node, bool *found)
+{
+    if (!op->into)
+        run->frame[op->slot] = qy_node(node);
+    *found = qy_is_element(run->frame[op->slot], node);
+    return op->labels.count ? qy_graph_has_labels(run->graph, node, &op->labels, found, run->cx.err) : SLUICE_OK;
+}
+
 /* ---- all trails, depth first ----
  * s->values is the trail. s->hops is a stack of the hops not yet tried, and s->numbers has its height on arrival at
  * each node of the trail. s->value is the node just reached, or null. Lengths from s->skip to s->limit are returned. */
@@ -90,11 +98,8 @@ static sluice_status arrive(qy_run *run, qy_op *op, qy_state *s, bool *found)
         PF_TRY(qy_graph_expand(run->graph, node, &op->step, NULL, &s->hops, run->cx.err));
     else
         s->flag = true;
-    *found = s->values.count >= s->skip && (!op->into || qy_is_element(run->frame[op->slot], node));
-    if (*found && op->labels.count)
-        PF_TRY(qy_graph_has_labels(run->graph, node, &op->labels, found, run->cx.err));
-    if (*found && !op->into)
-        run->frame[op->slot] = qy_node(node);
+    if (s->values.count >= s->skip)
+        PF_TRY(accept_end(run, op, node, found));
     return *found ? return_path(run, op, s) : SLUICE_OK;
 }
 
@@ -140,6 +145,72 @@ static sluice_status shortest_trails_step(qy_run *run, qy_op *op, qy_state *s, b
 }
 
 const qy_op_type qy_op_shortest_trails = {"ShortestTrails", .row = trails_row, .step = shortest_trails_step};
+
+/* ---- the ends of trails, each once, breadth first ----
+ * s->sets[0] has the nodes in order of distance, s->numbers their distances, and s->nodes the first relationship on the
+ * way to each. s->next is the next to return and s->count the next to expand. The start ends a trail if the length may
+ * be 0, or if it lies on a cycle; s->flag says that this is not known yet, s->value that it is still to be returned. */
+
+static sluice_status reach_node(qy_run *run, qy_state *s, qy_ref node, size_t distance, qy_ref first, uint32_t *index)
+{
+    PF_TRY(qy_set_add(&s->sets[0], (qy_value[]){qy_node(node)}, index, run->cx.err));
+    if (*index < s->numbers.count)
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(&s->numbers, run->cx.err, distance));
+    return PF_ARRAY_PUSH(&s->nodes, run->cx.err, first);
+}
+
+static sluice_status reach_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    uint32_t index;
+    PF_TRY(check_ends(run, op, keep));
+    s->sets[0] = (qy_set){.arena = &s->row, .width = 1};
+    s->numbers.count = s->nodes.count = s->count = s->returned = 0;
+    s->next = 1;
+    s->flag = op->relationship->least > 0;
+    s->value = s->flag ? qy_null() : run->frame[op->from];
+    return *keep ? reach_node(run, s, qy_ref_of(run->frame[op->from]), 0, (qy_ref){0}, &index) : SLUICE_OK;
+}
+
+static sluice_status reach_further(qy_run *run, const qy_op *op, qy_state *s)
+{
+    size_t from = s->count++, distance = s->numbers.items[from] + 1;
+    s->hops.count = 0;
+    PF_TRY(qy_graph_expand(run->graph, qy_ref_of(s->sets[0].tuples[from]), &op->step, NULL, &s->hops, run->cx.err));
+    QY_EACH (hop, s->hops) {
+        qy_ref first = from ? s->nodes.items[from] : hop->relationship;
+        uint32_t to;
+        PF_TRY(reach_node(run, s, hop->node, distance, first, &to));
+        if (!s->flag || (to && op->step.direction != ST_BOTH))
+            continue;
+        /* Two ways that leave the start by different relationships and meet form a cycle. */
+        bool differ = !qy_is_element(qy_relationship(first), to ? s->nodes.items[to] : hop->relationship);
+        if ((differ || (!from && !to)) && distance + s->numbers.items[to] <= op->relationship->most) {
+            s->flag = false;
+            s->value = s->sets[0].tuples[0];
+        }
+    }
+    return qy_tick(run, 1 + s->hops.count);
+}
+
+static sluice_status reach_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    for (*found = false; !*found && !(op->into && s->returned);) {
+        qy_value node = s->value;
+        s->value = qy_null();
+        if (node.kind == QY_NULL && s->next < s->numbers.count)
+            node = s->sets[0].tuples[s->next++];
+        if (node.kind == QY_NODE)
+            PF_TRY(accept_end(run, op, qy_ref_of(node), found));
+        else if (s->count < s->numbers.count && s->numbers.items[s->count] < op->relationship->most)
+            PF_TRY(reach_further(run, op, s));
+        else
+            break;
+    }
+    return SLUICE_OK;
+}
+
+const qy_op_type qy_op_reach = {"ExpandReachable", .row = reach_row, .step = reach_step};
 
 /* ---- shortest paths, breadth first from both ends ----
  * Each round extends the smaller frontier by one level. The first level that touches the other side holds the middle

@@ -145,6 +145,7 @@ static sluice_status plan_clause(qy_planner *p, const qy_clause *clause, uint32_
 {
     qy_planner inner = *p;
     inner.last = NULL;
+    inner.existence = false;
     switch (clause->kind) {
     case QY_C_MATCH:
         if (!clause->optional)
@@ -183,6 +184,26 @@ static bool may_read_graph(const qy_clause *clause)
     return !list || (list->flags & QY_HAS_SUBQUERY) || qy_expr_reads(list, 0, clause->first_slot);
 }
 
+/* Would the clauses after `clause` give the same result if its rows had no repeats? */
+static bool ignores_repeats(const qy_planner *p, const qy_branch *branch, qy_clause *const *clause)
+{
+    qy_clause *const *end = branch->clauses.items + branch->clauses.count;
+    for (; clause < end && (*clause)->kind == QY_C_MATCH; clause++)
+        QY_EACH (condition, (*clause)->conditions)
+            if ((*condition)->flags & QY_HAS_RANDOM)
+                return false;
+    if (clause == end)
+        return p->existence;
+    QY_EACH (key, (*clause)->keys)
+        if (key->expr->flags & QY_HAS_RANDOM)
+            return false;
+    QY_EACH (aggregate, (*clause)->aggregates)
+        if (!aggregate->expr->variant && !qy_expr_calls(aggregate->expr, "min") &&
+            !qy_expr_calls(aggregate->expr, "max"))
+            return false;
+    return (*clause)->distinct || (*clause)->aggregates.count;
+}
+
 static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
 {
     uint32_t base = branch->clauses.items[0]->first_slot;
@@ -194,6 +215,7 @@ static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
             PF_TRY(keep_live(p, base, clause->first_slot, clause->time));
             reads = false;
         }
+        p->distinct = clause->kind == QY_C_MATCH && ignores_repeats(p, branch, each);
         PF_TRY(plan_clause(p, clause, base));
         reads = reads || may_read_graph(clause);
         writes = clause->writes;
@@ -242,6 +264,7 @@ sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, qy_plan *plan, sl
     for (size_t i = 0; i < ast->subqueries.count; i++) {
         p = start;
         p.rows = SUBQUERY_RUNS;
+        p.existence = ast->subqueries.items[i]->variant <= QY_S_PATTERN;
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
         plan->subqueries[i] = p.last;
     }

@@ -14,7 +14,7 @@ typedef struct qy_op qy_op;
 /* op_match.c */
 extern const qy_op_type qy_op_scan, qy_op_seek, qy_op_seek_element, qy_op_seek_value, qy_op_expand, qy_op_expand_into;
 /* op_path.c */
-extern const qy_op_type qy_op_trails, qy_op_shortest, qy_op_shortest_trails;
+extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortest_trails;
 /* op_rows.c */
 extern const qy_op_type qy_op_filter, qy_op_project, qy_op_unwind, qy_op_unwind_distinct, qy_op_distinct, qy_op_slice,
     qy_op_procedure, qy_op_apply, qy_op_optional, qy_op_for_each, qy_op_union;
@@ -38,8 +38,9 @@ struct qy_op {
     qy_slots slots;  /* to keep or compare; of an expansion, the relationships that it must not use again */
     uint32_t base;   /* the slots below it belong to an enclosing query */
     qy_names labels, keys;
-    bool unwinds_range; /* its value is a call of range() */
-    bool counts;        /* nothing reads what it finds, so a row stands for run->weight of them */
+    qy_exprs comparisons; /* of a scan: `node.key op value`, tested for many nodes at once */
+    bool unwinds_range;   /* its value is a call of range() */
+    bool counts;          /* nothing reads what it finds, so a row stands for run->weight of them */
 
     /* Expansions. */
     const qy_pattern *pattern;
@@ -68,8 +69,10 @@ typedef struct qy_planner {
     pf_arena *arena;
     sluice_error *err;
     const qy_clause *clause;
-    qy_op *last; /* of the chain being built */
-    double rows; /* that it is estimated to return */
+    qy_op *last;    /* of the chain being built */
+    double rows;    /* that it is estimated to return */
+    bool existence; /* only whether the query has a row matters */
+    bool distinct;  /* repeats of the clause's rows change no result */
 } qy_planner;
 
 /* Fills a zeroed plan. After an error too, the caller frees its arena. */

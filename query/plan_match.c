@@ -38,6 +38,7 @@ typedef struct vertex {
     qy_names labels;
     double count; /* of nodes with the labels */
     PF_ARRAY(lookup) lookups;
+    uint32_t bound_by; /* 1 + the id of its operator; 0 for an earlier clause */
 } vertex;
 
 typedef struct edge {
@@ -465,6 +466,9 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
 {
     const edge *e = step->edge;
     bool into = has_slot(m, bound, step->to->slot), shortest = e->pattern->selector != QY_EVERY_PATH;
+    int side = step->side;
+    if (into && !e->element->variable_length) /* the end that was bound first changes least, so its edges are at hand */
+        side = e->ends[1]->bound_by < e->ends[0]->bound_by;
     PF_TRY(qy_add_op(m->p, shortest                      ? &qy_op_shortest
                            : e->element->variable_length ? &qy_op_trails
                            : into                        ? &qy_op_expand_into
@@ -472,20 +476,37 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
     qy_op *op = m->p->last;
     op->pattern = e->pattern;
     op->relationship = e->element;
-    op->from = e->ends[step->side]->slot;
-    op->slot = step->to->slot;
-    op->reversed = step->side == 1;
+    op->from = e->ends[side]->slot;
+    op->slot = e->ends[!side]->slot;
+    op->reversed = side == 1;
     op->into = into;
     op->labels = into ? (qy_names){0} : step->to->labels;
-    op->step = (qy_step){.types = e->element->names, .direction = direction_from(e, step->side)};
-    QY_EACH (other, m->edges)
-        if (!shortest && has_slot(m, bound, other->element->slot) &&
-            may_share_type(&e->element->names, &other->element->names))
+    op->step = (qy_step){.types = e->element->names, .direction = direction_from(e, side)};
+    bool alone = true; /* no other part of the pattern can use its relationships */
+    QY_EACH (other, m->edges) {
+        if (shortest || other == e || !may_share_type(&e->element->names, &other->element->names))
+            continue;
+        alone = false;
+        if (has_slot(m, bound, other->element->slot))
             PF_TRY(QY_PUSH(m, &op->slots, other->element->slot));
+    }
+    if (op->type == &qy_op_trails && m->p->distinct && alone && e->element->least <= 1 &&
+        e->element->least <= e->element->most && !m->p->ast->variables.items[e->element->slot].last_read)
+        op->type = &qy_op_reach;
     if (e->element->variable_length)
         return add_path_conditions(m, bound, op);
     op->step.far_labels = op->labels;
     return SLUICE_OK;
+}
+
+/* Is it `node.key op value`, for the node of a scan? */
+static bool is_scan_comparison(const qy_op *op, const qy_expr *e)
+{
+    if (!op || op->type != &qy_op_scan || e->kind != QY_X_BINARY || e->variant > QY_GREATER_EQUAL || e->flags)
+        return false;
+    const qy_expr *left = e->args.items[0];
+    return left->kind == QY_X_PROPERTY && left->args.items[0]->kind == QY_X_VARIABLE &&
+           left->args.items[0]->slot == op->slot && !qy_expr_reads(e->args.items[1], op->slot, op->slot + 1);
 }
 
 /* Those with subqueries come last. */
@@ -495,7 +516,9 @@ static sluice_status add_conditions(matcher *m, const slot_set *bound)
         QY_EACH (c, m->conditions)
             if (!c->planned && includes(bound, &c->needs) && (costly || !(c->expr->flags & QY_HAS_SUBQUERY))) {
                 c->planned = true;
-                PF_TRY(qy_add_filter(m->p, c->expr));
+                qy_op *op = m->p->last;
+                bool batched = is_scan_comparison(op, c->expr) && !op->filters.count; /* a filter may guard it */
+                PF_TRY(batched ? QY_PUSH(m, &op->comparisons, c->expr) : qy_add_filter(m->p, c->expr));
             }
     return SLUICE_OK;
 }
@@ -535,6 +558,8 @@ sluice_status qy_plan_match(qy_planner *p)
             return p->last && p->last->type == &qy_op_shortest_trails ? qy_add_op(p, &qy_op_filter) : SLUICE_OK;
         p->rows = fmin(p->rows * step.kept, MAX_ESTIMATE);
         PF_TRY(step.edge ? add_expansion(&m, &bound, &step) : add_anchor(&m, &step));
+        if (!has_slot(&m, &bound, step.to->slot))
+            step.to->bound_by = p->last->id + 1;
         bound = after_move(&m, bound, &step);
     }
 }
