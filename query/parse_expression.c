@@ -342,6 +342,7 @@ static sluice_status parse_map(qy_parser *p, qy_expr *subject, qy_expr **ret)
             PF_TRY(add_entry(p, map, subject, &all));
         while (qy_accept(p, ','));
     PF_TRY(qy_expect(p, '}'));
+    map->end = p->token[-1].end;
     *ret = subject ? subject : map;
     return subject ? wrap(p, QY_X_PROJECTION, all, ret, map) : SLUICE_OK;
 }
