@@ -335,7 +335,7 @@ static sluice_status parse_procedure(qy_parser *p, qy_clause *clause)
         return QY_INVALID(p, at, "InvalidArgumentPassingMode", "inside a query, give the arguments in parentheses");
     for (size_t i = 0; implicit && i < inputs; i++) {
         qy_expr *parameter;
-        PF_TRY(qy_parameter(p, clause->procedure->inputs[i].name, &parameter));
+        PF_TRY(qy_parameter(p, at, clause->procedure->inputs[i].name, &parameter));
         PF_TRY(QY_PUSH(p, &clause->arguments, parameter));
     }
     if (clause->arguments.count != inputs)

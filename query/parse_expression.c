@@ -513,7 +513,7 @@ static sluice_status parse_parameter(qy_parser *p, qy_expr **ret)
         name.text = pf_arena_copy(p->arena, p->ast->text + t->at, t->end - t->at);
     else
         PF_TRY(qy_parse_name(p, "the name of a parameter", &name));
-    return name.text ? qy_parameter(p, name.text, ret) : pf_fail_memory(p->err);
+    return name.text ? qy_parameter(p, t[-1].at, name.text, ret) : pf_fail_memory(p->err);
 }
 
 static bool is_number(const qy_token *t)

@@ -149,14 +149,14 @@ sluice_status qy_parse_symbol(qy_parser *p, uint32_t *ret)
     return qy_intern(p, name.text, name.length, ret);
 }
 
-sluice_status qy_parameter(qy_parser *p, const char *name, qy_expr **ret)
+sluice_status qy_parameter(qy_parser *p, uint32_t at, const char *name, qy_expr **ret)
 {
     qy_value key = qy_cstring(name);
     PF_TRY(qy_begin_expr(p, QY_X_PARAMETER, ret));
     PF_TRY(qy_set_add(&p->parameters, &key, &(*ret)->slot, p->err));
     if ((*ret)->slot < p->ast->parameters.count)
         return SLUICE_OK;
-    PF_TRY(QY_PUSH(p, &p->ast->parameter_places, p->token[-1].at));
+    PF_TRY(QY_PUSH(p, &p->ast->parameter_places, at));
     return QY_PUSH(p, &p->ast->parameters, name);
 }
 

@@ -54,7 +54,7 @@ sluice_status qy_parse_name(qy_parser *p, const char *what, qy_name *ret);
 sluice_status qy_parse_dotted_name(qy_parser *p, const char *what, qy_name *ret);
 sluice_status qy_parse_symbol(qy_parser *p, uint32_t *ret);
 sluice_status qy_intern(qy_parser *p, const char *text, size_t length, uint32_t *ret_symbol);
-sluice_status qy_parameter(qy_parser *p, const char *name, qy_expr **ret);
+sluice_status qy_parameter(qy_parser *p, uint32_t at, const char *name, qy_expr **ret);
 sluice_status qy_parse_number(qy_parser *p, bool negative, qy_value *ret);
 sluice_status qy_parse_string(qy_parser *p, qy_value *ret);
 

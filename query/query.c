@@ -172,7 +172,7 @@ static sluice_status bind_parameters(qy_run *run)
                 qy_fail(run->cx.err, QY_PARAMETER_MISSING, "MissingParameter", "the parameter $%s has no value", name);
             qy_locate(run->cx.err, run->ast->text, run->ast->length, run->ast->parameter_places.items[i]);
             qy_mark_compile_time(run->cx.err);
-            pf_hint(run->cx.err, "pass it with the statement, as in --param %s=VALUE", name);
+            pf_hint(run->cx.err, "pass a value for %s with the statement's parameters", name);
             return status;
         }
         run->frame[i] = *value;

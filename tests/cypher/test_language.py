@@ -163,7 +163,7 @@ class Language(unittest.TestCase):
                      "RETURN reduce(s = 'a', x IN range(1, 40) | s + s)"):
             with self.subTest(text):
                 error = self.failure(text, memory=4 << 20)
-                self.assertEqual((error.code, "--memory" in error.hint), ("RESOURCE_LIMIT", True), error)
+                self.assertEqual((error.code, "add LIMIT" in error.hint), ("RESOURCE_LIMIT", True), error)
         for text in ("MATCH ()-[*]-(:Missing) RETURN 1 UNION MATCH ()-[*1000]-() RETURN 1", endless + "RETURN x ORDER BY -x LIMIT 1",
                      "WITH range(1, 9999) AS l RETURN any(x IN l WHERE any(y IN l WHERE any(z IN l WHERE z < 0)))"):
             with self.subTest(text):
