@@ -120,7 +120,7 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
     for (size_t i = 0, first = op->comparisons.count; i < first + op->filters.count; i++)
         PF_TRY(print_expr(x, i ? " and " : " where ",
                           i < first ? op->comparisons.items[i] : op->filters.items[i - first]));
-    PRINT(x, "  (~%.3g rows)", op->rows);
+    PRINT(x, "  (~%.0f rows)", op->rows < 1 ? 1 : op->rows);
     PF_TRY(end_line(x));
     QY_EACH (chain, op->inner)
         PF_TRY(print_chain(x, *chain, indent + 2));

@@ -421,13 +421,19 @@ double qy_graph_estimate_nodes(qy_graph *graph, const qy_names *labels)
 double qy_graph_estimate_degree(qy_graph *graph, const qy_names *labels, const qy_names *types, st_direction direction,
                                 const qy_names *far_labels)
 {
-    double edges = 0, nodes = qy_graph_estimate_nodes(graph, labels);
+    double edges = 0, nodes = 0;
     for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *table = graph->tables.items[i];
-        for (uint32_t end = 0; end < 2 && table->type->edge && qy_table_may_match(table, types); end++)
-            if (qy_follows(direction, end) && qy_table_may_match(table->ends[end].nodes, labels) &&
-                qy_table_may_match(table->ends[!end].nodes, far_labels))
-                edges += estimate_rows(table);
+        const qy_table *near = graph->tables.items[i];
+        const double before = edges;
+        if (near->type->edge || !qy_table_may_match(near, labels))
+            continue;
+        for (uint32_t end = 0; end < 2; end++)
+            for (const qy_table *table = near->edges[end]; table; table = table->ends[end].next)
+                if (qy_follows(direction, end) && qy_table_may_match(table, types) &&
+                    qy_table_may_match(table->ends[!end].nodes, far_labels))
+                    edges += estimate_rows(table);
+        if (edges > before || (labels && labels->count > 0)) /* else the pattern is hardly about this type */
+            nodes += estimate_rows(near);
     }
     return nodes > 0 ? edges / nodes : 0;
 }

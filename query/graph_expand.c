@@ -8,6 +8,7 @@
 #include "store/read/attached_index.h"
 
 #define SHORT_LIST   32u /* between two bound nodes, a longer one makes it worth trying the other */
+#define PAGE_NODES   16u /* neighbouring rows share an entry of the cache, which keeps its hash table small */
 #define WRITE_PROBES 64u /* before a write opens adjacency; the runs stay open from one write to the next */
 
 typedef struct link_list {
@@ -119,7 +120,8 @@ static sluice_status stored_links(qy_graph *graph, qy_table *edges, uint32_t end
                                   link_list *ret_list, sluice_error *err)
 {
     static const qy_link none;
-    link_list *kept = qy_lookup_get(&edges->ends[end].stored, node.id);
+    qy_lookup *pages = &edges->ends[end].stored;
+    link_list *page = qy_lookup_get(pages, node.id / PAGE_NODES), *kept = page ? &page[node.id % PAGE_NODES] : NULL;
     if (kept && (kept->items || kept->count > limit)) {
         *ret_list = (link_list){kept->count, kept->count <= limit ? kept->items : NULL};
         return SLUICE_OK;
@@ -136,10 +138,15 @@ static sluice_status stored_links(qy_graph *graph, qy_table *edges, uint32_t end
     *ret_list = (link_list){count, count > limit ? NULL : count > 0 ? graph->links.items : &none};
     if (!qy_may_cache(graph, bytes))
         return SLUICE_OK;
-    if (!(kept = pf_arena_alloc(&graph->cache, 1, sizeof *kept + bytes)))
+    if (!page) {
+        PF_TRY(PF_ARENA_NEW(&graph->cache, page, PAGE_NODES, err));
+        PF_TRY(qy_lookup_put(pages, &graph->cache, node.id / PAGE_NODES, page, err));
+    }
+    void *copy = pf_arena_alloc(&graph->cache, 1, bytes);
+    if (!copy)
         return pf_fail_memory(err);
-    *kept = (link_list){count, ret_list->items ? memcpy(kept + 1, ret_list->items, bytes) : NULL};
-    return qy_lookup_put(&edges->ends[end].stored, &graph->cache, node.id, kept, err);
+    page[node.id % PAGE_NODES] = (link_list){count, ret_list->items ? memcpy(copy, ret_list->items, bytes) : NULL};
+    return SLUICE_OK;
 }
 
 /* ---- one edge table in one direction ---- */

@@ -63,7 +63,7 @@ typedef struct qy_end { /* of an edge table: 0 is `from`, 1 is `to` */
     st_nearby *adjacency;
     bool covered; /* by adjacency, entirely */
     uint64_t probes;
-    qy_lookup stored, added; /* by node: its stored edges, as far as they are cached; its last new one */
+    qy_lookup stored, added; /* by page of nodes: their cached edges; by node: its last new edge */
 } qy_end;
 
 typedef struct qy_table {

@@ -14,8 +14,8 @@ sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node)
 
 bool qy_is_used(const qy_run *run, const qy_op *op, qy_ref relationship)
 {
-    for (size_t i = 0; i < op->slots.count; i++) {
-        const qy_value *used = &run->frame[op->slots.items[i]];
+    for (size_t i = 0; i < op->used.count; i++) {
+        const qy_value *used = &run->frame[op->used.items[i]->slot];
         if (used->kind != QY_LIST && qy_is_element(*used, relationship))
             return true;
         for (size_t j = 0; used->kind == QY_LIST && j < used->length; j++)
@@ -121,6 +121,21 @@ const qy_op_type qy_op_seek_value = {"SeekNode", .row = seek_value_row};
 
 /* ---- relationships ---- */
 
+/* Might a relationship that is already used be among those of the expansion? Not if its endpoints rule that out. */
+static bool may_repeat(const qy_run *run, const qy_op *op)
+{
+    qy_ref from = qy_ref_of(run->frame[op->from]);
+    for (size_t i = 0; i < op->used.count; i++) {
+        const qy_element *used = op->used.items[i];
+        bool directed = used->direction != ST_BOTH && op->step.direction != ST_BOTH;
+        bool from_left = !directed || used->direction == op->step.direction, from_right = !directed || !from_left;
+        if (used->variable_length || (from_left && qy_is_element(run->frame[used[-1].slot], from)) ||
+            (from_right && qy_is_element(run->frame[used[1].slot], from)))
+            return true;
+    }
+    return false;
+}
+
 static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     PF_TRY(qy_bound_node(run, op->from, keep));
@@ -130,7 +145,7 @@ static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
         return SLUICE_OK;
     qy_ref far = qy_ref_of(run->frame[op->slot]);
     s->next = s->hops.count = s->limit = 0;
-    if (op->counts && !op->slots.count)
+    if (op->counts && !may_repeat(run, op))
         return qy_graph_degree(run->graph, qy_ref_of(run->frame[op->from]), &op->step, &s->limit, run->cx.err);
     PF_TRY(qy_graph_expand(run->graph, qy_ref_of(run->frame[op->from]), &op->step, op->into ? &far : NULL, &s->hops,
                            run->cx.err));
@@ -144,7 +159,7 @@ static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     s->limit = 0;
     while (s->next < s->hops.count) {
         const qy_hop *hop = &s->hops.items[s->next++];
-        if (op->slots.count && qy_is_used(run, op, hop->relationship))
+        if (op->used.count && qy_is_used(run, op, hop->relationship))
             continue;
         run->weight++;
         if (op->counts)

@@ -35,7 +35,7 @@ struct qy_op {
     uint32_t slot;   /* of the node or value that it finds */
     qy_exprs values; /* to seek or unwind */
     qy_items items;  /* to project */
-    qy_slots slots;  /* to keep or compare; of an expansion, the relationships that it must not use again */
+    qy_slots slots;  /* to keep or compare */
     uint32_t base;   /* the slots below it belong to an enclosing query */
     qy_names labels, keys;
     qy_exprs comparisons; /* of a scan: `node.key op value`, tested for many nodes at once */
@@ -45,6 +45,7 @@ struct qy_op {
     /* Expansions. */
     const qy_pattern *pattern;
     const qy_element *relationship;
+    PF_ARRAY(const qy_element *) used; /* earlier parts of the pattern, whose relationships it must not repeat */
     uint32_t from;
     qy_step step;
     bool reversed;                         /* it goes from right to left in the pattern */

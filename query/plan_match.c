@@ -488,7 +488,7 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
             continue;
         alone = false;
         if (has_slot(m, bound, other->element->slot))
-            PF_TRY(QY_PUSH(m, &op->slots, other->element->slot));
+            PF_TRY(QY_PUSH(m, &op->used, other->element));
     }
     if (op->type == &qy_op_trails && m->p->distinct && alone && e->element->least <= 1 &&
         e->element->least <= e->element->most && !m->p->ast->variables.items[e->element->slot].last_read)

@@ -69,6 +69,9 @@ class Patterns(unittest.TestCase):
             self.check(f"MATCH ()-[r0]->() WITH r0 MATCH (a){hops}(b) RETURN a.id, b.id, [{edges}]", found)
             self.check(f"MATCH (a){hops}(b) WHERE a.id > 1 RETURN a.id, count(b)",
                        list(collections.Counter(a for a, _, _ in found if a > 1).items()))
+        for second in ("-{}->", "<-{}-", "-{}-"):
+            pattern = f"MATCH (a {{id: 1}}){arrow.format('')}(){second.format('')}(b)"
+            self.check(pattern + " RETURN count(*)", [(len(self.rows(pattern + " RETURN b.id")),)])
 
     def check_limits(self, chance: random.Random) -> None:
         keys = [chance.randrange(20) for _ in range(100)]
