@@ -14,7 +14,7 @@ import tempfile
 from matrix.writers import FILES, SCHEMA, WIDER, WRITERS
 
 KINDS = {"load": "load", "load-branch": "load-branch", "mutate": "mutate-staged", "merge": "merge-delete", "schema": "schema",
-         "optimize": "optimize", "index": "index", "revert": "revert"}
+         "optimize": "optimize", "index": "index", "revert": "revert", "query": "query-schema"}
 
 
 def main():

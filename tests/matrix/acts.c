@@ -6,6 +6,7 @@
 #include "adapters/maintain/maintain.h"
 #include "adapters/merge/merge.h"
 #include "adapters/mutate/mutate.h"
+#include "adapters/query/query.h"
 #include "adapters/revert/revert.h"
 #include "adapters/schema/schema_change.h"
 #include "coord/branch/branch.h"
@@ -57,6 +58,18 @@ static sluice_status mutate_staged(load_fixture *f, st_graph *graph, const pf_id
     sluice_status status = matrix_mutate(f, graph, operation, err);
     assert_int_equal(unsetenv("SLUICE_NO_ATTACH"), 0);
     return status;
+}
+
+static sluice_status query(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
+{
+    static const char text[] =
+        "MATCH (a:P {id: 1}), (b:P {id: 2}) SET a.name = 'y' CREATE (a)-[:K]->(:P {id: 20}) DETACH DELETE b";
+    co_query_result *result = NULL;
+    (void)f;
+    PF_TRY(co_query_start(graph, text, sizeof text - 1, &(co_query_options){.commit.operation = *operation}, &result,
+                          err));
+    co_query_close(result);
+    return SLUICE_OK;
 }
 
 static sluice_status load_as(load_fixture *f, st_graph *graph, const char *inputs, co_load_options options,
@@ -220,6 +233,7 @@ const matrix_writer matrix_writers[MATRIX_WRITERS] = {
     {.name = "checkpoint-delete", .run = checkpoint_delete},
     {.name = "gc", .run = matrix_collect, .after_dead = true, .dead_at = PF_FP_LOAD_AFTER_EDITS, .unseen = true},
     {.name = "recover", .run = matrix_recover, .after_dead = true, .dead_at = PF_FP_ARM_AFTER, .settles = true},
+    {.name = "query", .run = query},
 };
 
 static void kill_at(void *context, pf_failpoint point)

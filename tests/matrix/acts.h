@@ -25,7 +25,7 @@ typedef struct matrix_writer {
     bool blocks;                      /* something is set aside, which blocks until it is taken away by hand */
 } matrix_writer;
 
-#define MATRIX_WRITERS 18u
+#define MATRIX_WRITERS 19u
 extern const matrix_writer matrix_writers[MATRIX_WRITERS];
 /* Too dear, or too special, for every window. */
 #define MATRIX_MORE 19u

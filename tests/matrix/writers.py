@@ -5,6 +5,7 @@ names of all checkpoints. `does` changes a copy of such a state as the command m
 """
 
 import copy
+import json
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?", "note": "string?"}, "unique": [["name"]]}},
           "edges": {"K": {"from": "P", "to": "P", "properties": {}, "key": []}}}
@@ -138,6 +139,10 @@ FILES["main.jsonl"] = '{"op":"insert","node":"P","set":{"id":40,"name":"forty"}}
 FRAGMENTS = (("load", "G", "P=one.csv", "K=one-k.csv"), ("load", "G", "P=two.csv"))
 FILES.update({"one.csv": "id,name\n61,a\n62,b\n", "one-k.csv": "from,to\n61,62\n", "two.csv": "id,name\n63,c\n"})
 
+FILES["open.json"] = json.dumps({**SCHEMA, "open": True})
+STATEMENT = ("MATCH (a:P {id: 1}), (b:P {id: 2}), (c:P {id: 4}) CREATE (:P {id: 20, name: 'twenty'})-[:K]->(a) "
+             "SET b.name = 'two' DETACH DELETE c")
+
 WRITERS = [
     Writer("load", LOAD, insert, pool=True, env=MANY),
     Writer("load-skip", ("load", "G", "P=bad.csv.gz", "K=edges.csv", "--workers", "2", "--on-error", "skip", "--rejects", "r.jsonl", "--index"),
@@ -150,6 +155,9 @@ WRITERS = [
     Writer("mutate-staged", ("mutate", "G", "m.jsonl"), change, env={"SLUICE_NO_ATTACH": "1"}),
     Writer("mutate-large", ("mutate", "G", "many.jsonl"), insert_many, env={"SLUICE_NO_ATTACH": "1"}),  # its plan in a side file
     Writer("mutate-segment", ("mutate", "G", "big.jsonl"), insert_big, full=True),
+    Writer("query", ("query", "G", STATEMENT), change),
+    Writer("query-schema", ("query", "G", STATEMENT + " SET b.age = 7"), lambda state: (change(state), widen(state)),
+           prepare=(("schema", "apply", "G", "open.json"),)),
     Writer("fast-forward", ("merge", "G", "b"), merge, prepare=BRANCH, branches=("main", "b")),
     Writer("three-way", ("merge", "G", "b"), merge, prepare=BRANCH + MAIN_MOVES, branches=("main", "b")),
     Writer("merge-delete", ("merge", "G", "b", "--delete-source"), merge_and_delete, prepare=BRANCH + MAIN_MOVES,

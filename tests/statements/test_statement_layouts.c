@@ -1,0 +1,144 @@
+/*
+ * What a statement sees does not depend on how rows are stored. Random writes are applied to a model and to graphs with
+ * each kind of key, and every way of finding nodes and edges must agree with the model: on pending rows, rows in the log,
+ * staged rows, and with adjacency over some of them.
+ */
+#include "adapters/maintain/maintain.h"
+#include "statement_fixture.h"
+#include "tests/support/graph_fixture.h"
+#include <stdio.h>
+
+#define NODES 7
+
+typedef struct model {
+    bool exists[NODES];
+    int edges[NODES][NODES], weight[NODES][NODES]; /* how many, and their sum */
+} model;
+
+static const char *const keys[] = {"\"key\":\"n\",", "\"key\":\"s\",", "\"key\":[\"s\",\"n\"],",
+                                   "\"unique\":[[\"n\"]],"};
+
+#define NODE(name, number) "(" name ":P {n: " number ", s: 'k' + " number "})"
+
+static void change(st_graph *graph, const co_query_options *options, model *want, uint64_t *seed, bool keyless)
+{
+    const int a = (int)fixture_below(seed, NODES), b = (int)fixture_below(seed, NODES),
+              kind = (int)fixture_below(seed, 12);
+    const int weight = (int)fixture_below(seed, 100);
+    const char *action = "CREATE (a)-[:E {w: w}]->(b)";
+    char text[512];
+    if (!want->exists[a] && keyless && options->transaction) /* it could have no edges yet */
+        return;
+    if (!want->exists[a]) {
+        want->exists[a] = true;
+        (void)snprintf(text, sizeof text, "WITH %d AS x MERGE " NODE("a", "x"), a);
+        assert_int_equal(expect_rows(graph, text, options, "").changes.nodes_created, 1);
+        return;
+    }
+    if (!want->exists[b])
+        return;
+    if (kind == 0) {
+        action = "DETACH DELETE a";
+        want->exists[a] = false;
+        for (int i = 0; i < NODES; i++)
+            want->edges[a][i] = want->edges[i][a] = want->weight[a][i] = want->weight[i][a] = 0;
+    } else if (kind == 1) {
+        action = "MATCH (a)-[e]->(b) DELETE e";
+        want->edges[a][b] = want->weight[a][b] = 0;
+    } else if (kind == 2) {
+        action = "MATCH (b)<-[e]-(a) SET e.w = w";
+        want->weight[a][b] = want->edges[a][b] * weight;
+    } else if (kind == 3) {
+        action = "SET a.v = w"; /* moves the row */
+    } else {
+        want->edges[a][b]++;
+        want->weight[a][b] += weight;
+    }
+    (void)snprintf(
+        text, sizeof text,
+        "WITH %d AS x, %d AS y, %d AS w MATCH " NODE("a", "x") ", " NODE("b", "y") " WITH a, b, w LIMIT 1 %s", a, b,
+        weight, action);
+    (void)expect_rows(graph, text, options, "");
+}
+
+static void compare(st_graph *graph, const co_query_options *options, const model *want)
+{
+    static const char *const ways[] = {
+        "MATCH (a:P) WITH a LIMIT 99 MATCH (a)-[e]->(b)",
+        "UNWIND range(0, 9) AS x MATCH " NODE("b", "x") " WITH b LIMIT 99 MATCH (b)<-[e:E]-(a)",
+        "MATCH (a), (b) WITH a, b LIMIT 99 MATCH (a)-[e]->(b)",
+        "UNWIND range(0, 9) AS x MATCH (c:P {n: x})-[e]-() WITH DISTINCT e WITH e, startNode(e) AS a, endNode(e) AS b",
+        "MATCH (c) WITH elementId(c) AS id MATCH (a) WHERE elementId(a) = id MATCH (a)-[e]->(b) WHERE b.n >= 0",
+    };
+    char rows[2048] = "", text[512];
+    size_t length = 0;
+    int nodes = 0, ends = 0;
+    for (int a = 0; a < NODES; a++) {
+        nodes += want->exists[a];
+        for (int b = 0; b < NODES; b++) {
+            ends += want->edges[a][b] * (a == b ? 1 : 2);
+            if (want->edges[a][b] > 0)
+                length += (size_t)snprintf(rows + length, sizeof rows - length, "%s[%d,%d,%d,%d]", length ? "\n" : "",
+                                           a, b, want->edges[a][b], want->weight[a][b]);
+        }
+    }
+    for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
+        (void)snprintf(text, sizeof text, "%s RETURN a.n AS x, b.n AS y, count(e), sum(e.w) ORDER BY x, y", ways[i]);
+        (void)expect_rows(graph, text, options, rows);
+    }
+    (void)snprintf(rows, sizeof rows, "[%d,%d]", nodes, ends);
+    (void)expect_rows(graph, "RETURN COUNT { MATCH (:P) }, COUNT { MATCH ()--() }", options, rows);
+}
+
+static void build_adjacency(st_graph *graph)
+{
+    sluice_error err = {0};
+    co_maintain_result result = {0};
+    ASSERT_OK(
+        co_maintain_inline(graph, &(co_maintain_options){.kind = CO_INDEX, .operation = pf_id_new()}, &result, &err));
+    co_maintain_result_free(&result);
+}
+
+static void run_layout(const char *key, bool edge_key, uint64_t seed)
+{
+    sluice_error err = {0};
+    char schema[512];
+    model want = {0};
+    (void)snprintf(schema, sizeof schema,
+                   "{\"nodes\":{\"P\":{%s\"properties\":{\"n\":\"int32\",\"s\":\"string\",\"v\":\"int64?\"}}},"
+                   "\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\",%s\"w\":\"int64\"}}}}",
+                   key, edge_key ? "\"key\":[\"_id\"],\"properties\":{\"_id\":\"int64\"," : "\"properties\":{");
+    pf_sim_disk *disk = statement_disk(schema, NULL);
+    st_graph *graph = statement_open(disk);
+    for (int round = 0; round < 8; round++) {
+        co_query_options options = {0};
+        assert_int_equal(setenv("SLUICE_NO_ATTACH", round % 4 == 1 || round % 4 == 2 ? "1" : "0", 1), 0);
+        if (round % 2 == 1)
+            ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &options.transaction, &err));
+        for (int i = 0; i < 14; i++)
+            change(graph, &options, &want, &seed, strstr(key, "unique"));
+        compare(graph, &options, &want);
+        if (options.transaction)
+            ASSERT_OK(co_transaction_commit(options.transaction, &(co_commit_options){0}, &(co_receipt){0}, &err));
+        co_transaction_close(options.transaction);
+        if (round % 3 == 2)
+            build_adjacency(graph);
+        compare(graph, NULL, &want);
+    }
+    expect_intact(graph);
+    st_graph_close(graph);
+    pf_sim_disk_free(disk);
+}
+
+static void every_layout_agrees_with_the_model(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < (getenv("SLUICE_LONG") ? 800 : 8); seed++)
+        run_layout(keys[seed % 4], seed / 4 % 2, seed + 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_layout_agrees_with_the_model)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,286 @@
+/*
+ * What statements store: declared constraints, schema growth, constraints of their own, operation ids and transactions.
+ */
+#include "statement_fixture.h"
+
+static const char declared[] =
+    "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int32\",\"name\":{\"type\":\"string\",\"default\":"
+    "\"anon\"},"
+    "\"age\":\"int64?\",\"score\":\"float64?\",\"mail\":\"string?\",\"doc\":\"json?\"},"
+    "\"unique\":[[\"mail\"]],\"checks\":{\"age\":{\"min\":0}}},"
+    "\"Note\":{\"properties\":{\"text\":\"string?\"}},\"Pair\":{\"key\":[\"a\",\"b\"],\"properties\":{\"a\":\"string\","
+    "\"b\":\"int64\"}}},"
+    "\"edges\":{\"BOSS\":{\"from\":\"P\",\"to\":\"P\",\"key\":[],\"cardinality\":{\"out\":\"0..1\"}},"
+    "\"WROTE\":{\"from\":\"Pair\",\"to\":\"Note\",\"properties\":{\"n\":\"int64?\"}}}}";
+
+typedef struct scene {
+    pf_sim_disk *disk;
+    st_graph *graph, *other;
+} scene;
+
+static scene begin(const char *schema, const char *setup)
+{
+    pf_sim_disk *disk = statement_disk(schema, setup);
+    return (scene){disk, statement_open(disk), statement_open(disk)};
+}
+
+static void end(scene *at)
+{
+    expect_intact(at->graph);
+    st_graph_close(at->graph);
+    st_graph_close(at->other);
+    pf_sim_disk_free(at->disk);
+}
+
+static void check(const scene *at, const char *text, const char *rows)
+{
+    (void)expect_rows(at->graph, text, NULL, rows);
+}
+
+static void declared_constraints_hold(void **state)
+{
+    static const struct {
+        const char *text;
+        sluice_status code;
+        const char *words;
+    } refused[] = {
+        {"CREATE (:P {id: 1})", SLUICE_KEY_CONFLICT, "already exists"},
+        {"CREATE (:P {id: 7}), (:P {id: 7})", SLUICE_KEY_CONFLICT, "already exists"},
+        {"CREATE (:P {name: 'x'})", SLUICE_CONSTRAINT_NULL, "P.id"},
+        {"CREATE (:P {id: 3000000000})", SLUICE_CONSTRAINT_TYPE, "int32"},
+        {"CREATE (:P {id: 7, mail: 'a@x'})", SLUICE_CONSTRAINT_UNIQUE, "mail"},
+        {"MATCH (n:P {id: 2}) SET n.mail = 'a@x'", SLUICE_CONSTRAINT_UNIQUE, "mail"},
+        {"MATCH (n:P {id: 1}) SET n.age = -1", SLUICE_CONSTRAINT_CHECK, "age"},
+        {"MATCH (n:P {id: 1}) SET n.age = 'old'", SLUICE_CONSTRAINT_TYPE, "P.age"},
+        {"MATCH (n:P {id: 1}) REMOVE n.name", SLUICE_CONSTRAINT_NULL, "name"},
+        {"MATCH (n:P {id: 1}) SET n.id = 8", SLUICE_CONSTRAINT_CHECK, "a key cannot be changed"},
+        {"MATCH (n:P {id: 1}) SET n.nmae = 'x'", SLUICE_INPUT_SYNTAX, "P has no property nmae"},
+        {"MATCH (n:P {id: 1}) SET n:Note", SLUICE_INPUT_SYNTAX, "no type for the labels"},
+        {"CREATE (:Q)", SLUICE_INPUT_SYNTAX, "no type for the labels"},
+        {"MATCH (n:P {id: 1}) CREATE (n)-[:WROTE]->(n)", SLUICE_INPUT_SYNTAX, "no relationship WROTE from P to P"},
+        {"MATCH (n:P {id: 1}) CREATE (n)-[:BOSS]->(n)", SLUICE_CONSTRAINT_CARDINALITY, "BOSS"},
+        {"MATCH (n:P {id: 2}) DELETE n", SLUICE_CONSTRAINT_ENDPOINT, "still has relationships"},
+        {"CREATE (:Pair {a: 'x', b: 1})-[:WROTE]->(:Note)", SLUICE_INPUT_SYNTAX, "Note has no key"},
+    };
+    (void)state;
+    scene at = begin(declared, "CREATE (:P {id: 1, mail: 'a@x'})-[:BOSS]->(:P {id: 2})");
+    const answer before = expect_rows(at.graph, "MATCH (n) RETURN n", NULL, NULL);
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        expect_failure(at.graph, refused[i].text, refused[i].code, refused[i].words);
+    check(&at, "MATCH (n) RETURN n", before.rows);
+    end(&at);
+}
+
+static void declared_types_are_written_as_they_are_read(void **state)
+{
+    (void)state;
+    scene at = begin(declared, "CREATE (:P {id: 1, mail: 'a'}), (:P {id: 2, mail: 'b'}), (:Note {text: 't'})");
+    check(&at,
+          "CREATE (n:P) SET n = {id: 3.0, name: n.name, score: 2, doc: {a: [1, 'x']}} RETURN n.id, n.name, n.score",
+          "[3,\"anon\",2.0]");
+    check(&at, "MATCH (n:P {id: 3.0}) RETURN n.name, n.score, n.doc", "[\"anon\",2.0,{\"a\":[1,\"x\"]}]");
+    check(&at, "MATCH (n:P {id: 3}) SET n.doc = '[1]'", "");
+    check(&at, "MATCH (n:P {id: 3}) RETURN n.doc", "[\"[1]\"]");
+    check(&at, "UNWIND ['3', 3.5, [3], null] AS id MATCH (n:P {id: id}) RETURN n", "");
+    check(&at,
+          "MATCH (a:P {mail: 'a'}), (b:P {mail: 'b'}) SET a.mail = 'b', b.mail = 'a' "
+          "WITH 1 AS one MATCH (n:P {mail: 'a'}) RETURN n.id",
+          "[2]");
+    check(&at, "MATCH (n:P {id: 1}) DELETE n CREATE (m:P {id: 1, age: 5}) RETURN m = n", "[false]");
+    check(&at, "MATCH (n:P {id: 1}) RETURN n.age, n.mail", "[5,null]");
+    check(&at, "MATCH (n:Note) CREATE (:Pair {a: 'x,y', b: 1})-[:WROTE {n: 1}]->(n)", "");
+    check(&at, "MATCH (p:Pair {b: 1, a: 'x,y'})-[w]->(n) SET w.n = 2, n.text = 'u' RETURN elementId(p)",
+          "[\"Pair:[\\\"x,y\\\",1]\"]");
+    check(&at,
+          "MATCH (n) WITH n, elementId(n) AS id MATCH (m) WHERE elementId(m) = id RETURN count(*), collect(DISTINCT m "
+          "= n)",
+          "[5,[true]]");
+    check(&at, "MATCH (n:Note)<-[w]-(p) WITH n, w.n AS was, n.text AS text, p DETACH DELETE n RETURN was, text, p.a",
+          "[2,\"u\",\"x,y\"]");
+    check(&at, "MATCH (:Pair)-[w]-() RETURN w", "");
+    end(&at);
+}
+
+static void an_open_schema_grows_in_the_commit_of_its_rows(void **state)
+{
+    (void)state;
+    scene at = begin(OPEN_SCHEMA, NULL);
+    const answer made = expect_rows(
+        at.graph,
+        "CREATE (:A {x: 1, _id: 'mine'})-[:T {from: 2}]->(:A:B {x: 1.5}), (:A {x: 1.0, d: duration('P1D'), e: []}), ()",
+        NULL, "");
+    assert_int_equal(made.receipt.generation, 2);
+    assert_int_equal(made.receipt.inserted, 5);
+    assert_int_equal(made.changes.properties_set, 7);
+    (void)expect_rows(
+        at.other, "MATCH (n:A) RETURN properties(n) ORDER BY n.x, n._id", NULL,
+        "[{\"_id\":\"mine\",\"x\":1}]\n[{\"d\":{\"$duration\":\"P1D\"},\"e\":[],\"x\":1.0}]\n[{\"x\":1.5}]");
+    check(&at, "MATCH (n:A {x: 1}) SET n.x = 2, n:C REMOVE n:A, n.d, n.e", "");
+    check(&at, "MATCH (n:C) RETURN DISTINCT labels(n), n.x, n.d", "[[\"C\"],2,null]");
+    check(&at, "MATCH (n:A)<-[t]-(:C) RETURN labels(n), t.from", "[[\"A\",\"B\"],2]");
+    check(&at, "CALL db.labels()", "[\"A\"]\n[\"B\"]\n[\"C\"]");
+    expect_failure(at.graph, "CREATE (:Never {y: 1}) WITH 0 AS zero RETURN 1 / zero", SLUICE_CONSTRAINT_TYPE, "zero");
+    check(&at, "CALL db.propertyKeys()", "[\"_id\"]\n[\"from\"]\n[\"x\"]");
+    end(&at);
+}
+
+static void large_writes_are_staged_with_their_schema(void **state)
+{
+    (void)state;
+    scene at = begin(OPEN_SCHEMA, NULL);
+    static const char merge[] =
+        "UNWIND range(0, 11999) AS i MERGE (a:A {n: i % 6000}) MERGE (h:Hub) MERGE (a)-[:T]->(h)";
+    const answer planned = expect_rows(at.graph, merge, &(co_query_options){.commit.dry_run = true}, "");
+    assert_int_equal(planned.receipt.inserted, 12001);
+    check(&at, "MATCH (n) RETURN count(n)", "[0]");
+    assert_int_equal(expect_rows(at.graph, merge, NULL, "").receipt.inserted, 12001);
+    assert_false(expect_rows(at.graph, merge, NULL, "").receipt.committed);
+    assert_int_equal(expect_rows(at.graph, "MATCH (a:A)-[t]->() SET a.m = a.n, t.w = 1", NULL, "").receipt.updated,
+                     12000);
+    check(&at, "MATCH (a)-[t]->(:Hub) RETURN sum(a.m), sum(t.w)", "[17997000,6000]");
+    assert_int_equal(expect_rows(at.graph, "MATCH (n) DETACH DELETE n", NULL, "").receipt.deleted, 12001);
+    end(&at);
+}
+
+static void a_constraint_holds_for_its_label(void **state)
+{
+    (void)state;
+    scene at =
+        begin(OPEN_SCHEMA, "CREATE (:Twin {x: 1}), (:Twin {x: 1}), (:Mixed {x: 1}), (:Mixed {x: 'a'}), (:Two:Types)");
+    assert_int_equal(
+        expect_rows(at.graph, "CREATE CONSTRAINT FOR (u:U) REQUIRE u.id IS UNIQUE", NULL, "").changes.constraints_added,
+        1);
+    expect_failure(at.graph, "CREATE CONSTRAINT FOR (u:U) REQUIRE u.id IS UNIQUE", SLUICE_ALREADY_EXISTS, "U");
+    assert_false(expect_rows(at.graph, "CREATE CONSTRAINT c IF NOT EXISTS FOR (u:U) REQUIRE u.id IS UNIQUE", NULL, "")
+                     .receipt.committed);
+    check(&at, "CREATE (:U {name: 'without'})", "");
+    check(&at, "UNWIND [1, 2, 1] AS id MERGE (:U {id: id})", "");
+    check(&at, "CREATE (:Admin:U {id: 3})", "");
+    check(&at, "MATCH (u:U {id: 3}) RETURN labels(u)", "[[\"Admin\",\"U\"]]");
+    expect_failure(at.graph, "CREATE (:U {id: 1.0})", SLUICE_CONSTRAINT_UNIQUE, "id");
+    expect_failure(at.graph, "CREATE (:Other:U {id: 3})", SLUICE_CONSTRAINT_UNIQUE, "id");
+    expect_failure(at.graph, "CREATE (:U {id: 'a'})", SLUICE_CONSTRAINT_TYPE, "int64");
+    expect_failure(at.graph, "MATCH (n:Twin) SET n:U", SLUICE_INPUT_SYNTAX, "has a key or a constraint");
+    expect_failure(at.graph, "CREATE CONSTRAINT FOR (n:Twin) REQUIRE n.x IS UNIQUE", SLUICE_CONSTRAINT_UNIQUE,
+                   "unique");
+    expect_failure(at.graph, "CREATE CONSTRAINT FOR (n:Mixed) REQUIRE n.x IS UNIQUE", SLUICE_INPUT_SYNTAX,
+                   "do not fit");
+    expect_failure(at.graph, "CREATE CONSTRAINT FOR (n:Two) REQUIRE n.x IS UNIQUE", SLUICE_INPUT_SYNTAX, "one type");
+    check(&at, "SHOW CONSTRAINTS", "[\"U_id\",\"UNIQUENESS\",\"NODE\",[\"U\"],[\"id\"]]");
+    end(&at);
+}
+
+static void an_operation_id_commits_once(void **state)
+{
+    (void)state;
+    scene at = begin(OPEN_SCHEMA, NULL);
+    co_query_options options = {.parameters = "{\"x\":1}", .parameters_length = 7, .commit.operation = pf_id_new()};
+    const answer first = expect_rows(at.graph, "CREATE (n {x: $x}) RETURN n.x", &options, "[1]");
+    const answer again = expect_rows(at.other, "CREATE (n {x: $x}) RETURN n.x", &options, "");
+    assert_true(again.receipt.repeated && pf_id_equal(&again.receipt.commit, &first.receipt.commit));
+    assert_int_equal(attempt_statement(at.graph, "CREATE (n {x: $x})", &options).status, SLUICE_IDEMPOTENCY_CONFLICT);
+    options.parameters = "{\"x\":2}";
+    assert_int_equal(attempt_statement(at.graph, "CREATE (n {x: $x}) RETURN n.x", &options).status,
+                     SLUICE_IDEMPOTENCY_CONFLICT);
+    check(&at, "MATCH (n) RETURN n.x", "[1]");
+    end(&at);
+}
+
+static void reads_follow_the_head_and_never_write(void **state)
+{
+    (void)state;
+    scene at = begin(OPEN_SCHEMA, "CREATE (:A {x: 1})");
+    check(&at, "MATCH (n:A) RETURN n.x", "[1]");
+    (void)expect_rows(at.other, "MATCH (n:A) SET n.x = 2", NULL, "");
+    check(&at, "MATCH (n:A) RETURN n.x", "[2]");
+    (void)expect_rows(at.graph, "MATCH (n:A) RETURN n.x", &(co_query_options){.at = "2"}, "[1]");
+    assert_int_equal(attempt_statement(at.graph, "CREATE ()", &(co_query_options){.at = "2"}).status, SLUICE_USAGE);
+    assert_int_equal(attempt_statement(at.graph, "CREATE ()", &(co_query_options){.read_only = true}).status,
+                     SLUICE_PERMISSION);
+    assert_int_equal(attempt_statement(at.graph, "RETURN 1", &(co_query_options){.commit.branch = "none"}).status,
+                     SLUICE_NOT_FOUND);
+    check(&at, "MATCH (n) RETURN n.x", "[2]");
+    end(&at);
+}
+
+/* Reads account 1, moves 10 from it to a new account, lets `rival` commit, and commits. */
+static sluice_status transfer(scene *at, const char *rival)
+{
+    sluice_error err = {0};
+    co_query_options in = {0};
+    co_receipt receipt = {0};
+    ASSERT_OK(co_transaction_begin(at->graph, NULL, NULL, &in.transaction, &err));
+    (void)expect_rows(at->graph, "MATCH (a:P {id: 1}) RETURN a.name", &in, "[\"anon\"]");
+    (void)expect_rows(at->graph, "CREATE (:P {id: 3, age: 10})", &in, "");
+    (void)expect_rows(at->graph, "MATCH (a:P {id: 1}), (b:P {id: 3}) SET a.age = a.age - b.age RETURN 1 / a.score", &in,
+                      "[1.0]");
+    (void)expect_rows(at->graph, "MATCH (b:P {id: 3}) RETURN b.age", NULL, "");
+    if (rival)
+        (void)expect_rows(at->other, rival, NULL, "");
+    (void)expect_rows(at->graph, "MATCH (a:P) WHERE a.id <> 2 RETURN sum(a.age) > 0", &in, "[true]");
+    sluice_status status = co_transaction_commit(in.transaction, &(co_commit_options){0}, &receipt, &err);
+    assert_int_equal(receipt.committed, status == SLUICE_OK);
+    assert_int_equal(attempt_statement(at->graph, "RETURN 1", &in).status, SLUICE_USAGE);
+    co_transaction_close(in.transaction);
+    return status;
+}
+
+static void a_transaction_commits_if_its_results_still_hold(void **state)
+{
+    static const struct {
+        const char *rival;
+        sluice_status status;
+        const char *ages;
+    } cells[] = {
+        {NULL, SLUICE_OK, "[[90,100,10]]"},
+        {"MATCH (a:P {id: 2}) SET a.age = 5", SLUICE_OK, "[[90,5,10]]"},
+        {"MATCH (a:P {id: 1}) SET a.age = 50", SLUICE_OK, "[[40,100,10]]"}, /* the client never saw it */
+        {"MATCH (a:P {id: 1}) SET a.age = 5", SLUICE_CONSTRAINT_CHECK, "[[5,100]]"},
+        {"MATCH (a:P {id: 1}) SET a.name = 'x'", SLUICE_WRITE_CONFLICT, "[[100,100]]"},
+        {"MATCH (a:P {id: 1}) SET a.score = null", SLUICE_WRITE_CONFLICT, "[[100,100]]"},
+        {"MATCH (a:P {id: 1}) DELETE a", SLUICE_WRITE_CONFLICT, "[[100]]"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cells / sizeof *cells; i++) {
+        scene at = begin(declared, "CREATE (:P {id: 1, age: 100, score: 1}), (:P {id: 2, age: 100})");
+        assert_int_equal(transfer(&at, cells[i].rival), cells[i].status);
+        check(&at, "MATCH (a:P) WITH a ORDER BY a.id RETURN collect(a.age)", cells[i].ages);
+        end(&at);
+    }
+}
+
+static void a_failed_or_abandoned_transaction_writes_nothing(void **state)
+{
+    sluice_error err = {0};
+    co_query_options in = {0};
+    co_receipt receipt = {0};
+    (void)state;
+    scene at = begin(OPEN_SCHEMA, NULL);
+    ASSERT_OK(co_transaction_begin(at.graph, NULL, NULL, &in.transaction, &err));
+    (void)expect_rows(at.graph, "CREATE (:A)", &in, "");
+    co_transaction_close(in.transaction);
+    ASSERT_OK(co_transaction_begin(at.graph, NULL, NULL, &in.transaction, &err));
+    assert_int_equal(attempt_statement(at.graph, "CRATE", &in).status, SLUICE_INPUT_SYNTAX);
+    (void)expect_rows(at.graph, "CREATE (:A)", &in, "");
+    assert_int_equal(attempt_statement(at.graph, "CREATE (:B {x: {}})", &in).status, SLUICE_CONSTRAINT_TYPE);
+    ASSERT_FAILS(SLUICE_USAGE, co_transaction_commit(in.transaction, &(co_commit_options){0}, &receipt, &err));
+    co_transaction_close(in.transaction);
+    check(&at, "MATCH (n) RETURN count(n)", "[0]");
+    end(&at);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(declared_constraints_hold),
+        cmocka_unit_test(declared_types_are_written_as_they_are_read),
+        cmocka_unit_test(an_open_schema_grows_in_the_commit_of_its_rows),
+        cmocka_unit_test(large_writes_are_staged_with_their_schema),
+        cmocka_unit_test(a_constraint_holds_for_its_label),
+        cmocka_unit_test(an_operation_id_commits_once),
+        cmocka_unit_test(reads_follow_the_head_and_never_write),
+        cmocka_unit_test(a_transaction_commits_if_its_results_still_hold),
+        cmocka_unit_test(a_failed_or_abandoned_transaction_writes_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
