@@ -10,6 +10,7 @@
  * |-----------|---------------------------|---------------|--------------------------------------------------------|
  * | none      | its commit                | -             | nothing: it is done (a small one, or retired)          |
  * | none      | not                       | -             | nothing: what was staged is orphaned (gc)              |
+ * | armed     | not                       | -             | discard (never left by this adapter)                   |
  * | confirmed | its commit, equal delta   | -             | published: acknowledge, audit, retire                  |
  * | confirmed | its commit, another delta | -             | CORRUPT: everything is kept                            |
  * | confirmed | not                       | still valid   | roll forward the exact delta, with its schema          |
