@@ -1,16 +1,14 @@
 /*
- * Reads, and steps of a write, that run as independent tasks in a pool of workers (coord/pool/pool.h).
- *
- * Workers inherit the caller's memory but not its handles, so each opens the graph and the call's snapshot again. The
- * task of a dead worker runs again, and must not depend on what an earlier try left behind.
+ * An operation's use of workers (coord/pool/fork.h). The tasks of a read get a copy of the call, and return results of a
+ * fixed size in shared memory.
  */
 #ifndef OPS_POOL_H
 #define OPS_POOL_H
 
-#include "adapters/common/tasks.h"
+#include "coord/pool/fork.h"
 #include "ops/operation.h"
 
-#define OP_POOL_WORKERS_MAX 16u
+#define OP_POOL_WORKERS_MAX CO_FORK_WORKERS_MAX
 /* clang-format off */
 #define OP_POOL_WORKERS_FIELD \
     {"workers", 0, OP_NUMBER, "N", "the most worker processes for a large graph (default: as for load)", OP_POSITIVE}
@@ -28,7 +26,6 @@ typedef struct op_pool {
     void *context;
     uint32_t tasks;
     unsigned workers;
-    bool writes;            /* workers open the graph for writing */
     void *results;          /* gets those of all tasks */
     size_t result_size;     /* may be 0 */
     op_work work;           /* the unit and total of what the watches count */
@@ -36,11 +33,10 @@ typedef struct op_pool {
     uint32_t descriptor_count;
 } op_pool;
 
+co_caller op_caller(const op_call *call);
 /* How many workers the call may have for `amount` of work, of which one is worth `each`. 1: use no pool. */
 sluice_status op_pool_workers(const op_call *call, uint64_t amount, uint64_t each, unsigned *ret_workers,
                               sluice_error *err);
 sluice_status op_pool_run(op_call *call, const op_pool *pool, sluice_error *err);
-/* For the tasks of a mutation or merge, whose graph is call->graph. */
-ad_pool op_write_pool(op_call *call);
 
 #endif

@@ -16,9 +16,52 @@
  * | confirmed | not                          | met by others | undo, discard; the winners are untouched               |
  * | any       | branch incarnation gone      | -             | undo, discard                                          |
  */
-#include "adapters/load/load_job.h"
+#include "adapters/load/load_mode.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
+
+static sluice_status stage_payload(void *context, co_write *write, sluice_error *err)
+{
+    load_job *job = context;
+    bool done = false;
+
+    load_plan_drop(job);
+    if (job->spec->payload)
+        return job->spec->payload(job, write, err);
+    PF_TRY(load_boundaries_run(job, err));
+    PF_TRY(load_request_digest(job, &job->request, err));
+    PF_TRY(co_write_set_request(write, &job->request, &done, err));
+    if (done)
+        return SLUICE_OK;
+    PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
+    PF_TRY(load_rows_run(job, err));
+    write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        write->attempt->litter |= job->catalogue.items[i].tries > 0;
+    return SLUICE_OK;
+}
+
+/* Runs again after each conflict, over the same staged rows. */
+static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
+{
+    load_job *job = context;
+    const load_mode *mode = job->spec->mode;
+    const co_load_options *options = job->spec->options;
+
+    PF_TRY(load_plan_begin(job, write->base, &write->delta.commit.id, err));
+    PF_TRY(options->skip_bad_rows ? load_skip_run(job, err) : load_strict_run(job, err));
+    if (mode->after)
+        PF_TRY(mode->after(job, write, err));
+    if (mode->added)
+        PF_TRY(mode->added(job, err));
+    write->delta.commit.rejected = job->plan.rejected;
+    if (options->dry_run)
+        return SLUICE_OK;
+    if (options->index)
+        PF_TRY(load_index_run(job, err));
+    PF_TRY(load_declare(job, write, err));
+    return write->delta.edit_count > 0 ? PF_FAILPOINT(LOAD_AFTER_EDITS, err) : SLUICE_OK;
+}
 
 const co_adapter ad_load = {
     .kind = "load",
@@ -26,7 +69,7 @@ const co_adapter ad_load = {
     .arms = true,
     .replays = true,
     .retry_budget = 16,
-    .payload = load_payload_make,
-    .plan = load_plan_make,
+    .payload = stage_payload,
+    .plan = make_plan,
     .effects = &co_effects,
 };

@@ -2,9 +2,8 @@
  * Loads as the command line calls them: inputs are opened and everything that is wrong with the request itself is said
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
-#include "adapters/load/load_job.h"
+#include "adapters/load/load_mode.h"
 #include "adapters/registry.h"
-#include "platform/check.h"
 #include "worker/ingest/tidy.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -125,8 +124,31 @@ static sluice_status check_flags(const load_spec *spec, sluice_error *err)
                    "input is CSV");
 }
 
-co_job load_job_of(const co_load_options *options)
+#define MODE_ROW(identifier, name, strict, skipping) {name, {&(strict), &(skipping)}},
+static const struct {
+    const char *name;
+    const load_mode *modes[2];
+} modes[] = {CO_LOAD_MODES(MODE_ROW)};
+
+static void list_phases(load_spec *spec)
 {
+    static const co_task_phase *const common[] = {&load_spool_phase, &load_boundaries_phase, &load_named_phase,
+                                                  &load_rows_phase,  &load_strict_phase,     &load_rejects_phase,
+                                                  &load_index_phase};
+    size_t count = sizeof common / sizeof(co_task_phase *);
+
+    memcpy(spec->phases, common, sizeof common);
+    for (wk_rule rule = WK_RULE_KEY; rule <= WK_RULE_STRANDED; rule++)
+        spec->phases[count++] = &load_rule_phases[rule];
+    for (const co_task_phase *const *phase = spec->mode->phases; phase && *phase; phase++) {
+        PF_ALWAYS(count < LOAD_PHASES_MAX);
+        spec->phases[count++] = *phase;
+    }
+}
+
+void load_spec_init(const co_load_options *options, load_spec *ret_spec)
+{
+    const load_mode *mode = modes[options->mode].modes[options->skip_bad_rows];
     co_request request = co_job_request(options->branch, &options->operation);
 
     request.creates = options->create_branch;
@@ -135,14 +157,21 @@ co_job load_job_of(const co_load_options *options)
     request.message = options->message;
     request.if_head = options->if_head;
     request.dry_run = options->dry_run;
-    request.once = options->mode == CO_LOAD_OVERWRITE;
-    return (co_job){.request = request,
-                    .memory = options->memory,
-                    .pool = {.workers = options->workers,
-                             .stopped_seconds = options->stopped_seconds,
-                             .progress_context = options->progress_context,
-                             .progress = options->progress},
-                    .cancelled = options->cancelled};
+    request.once = mode->once;
+    *ret_spec = (load_spec){.options = options,
+                            .mode = mode,
+                            .mode_name = options->detach ? "detach" : modes[options->mode].name,
+                            .job = {.type = &load_job_type,
+                                    .spec = ret_spec,
+                                    .phases = ret_spec->phases,
+                                    .request = request,
+                                    .memory = options->memory,
+                                    .pool = {.workers = options->workers,
+                                             .stopped_seconds = options->stopped_seconds,
+                                             .progress_context = options->progress_context,
+                                             .progress = options->progress},
+                                    .cancelled = options->cancelled}};
+    list_phases(ret_spec);
 }
 
 /* Unless the user chose their number, starts only as many workers as the memory limit lets decode Parquet. */
@@ -164,39 +193,23 @@ static sluice_status fit_workers(load_spec *spec, sluice_error *err)
 
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err)
 {
-    *spec = (load_spec){.options = options, .job = load_job_of(options)};
+    load_spec_init(options, spec);
     if (options->input_count == 0)
         return pf_fail(err, SLUICE_USAGE, "there is no input to load");
     PF_TRY(find_piece(&spec->piece, err));
-    spec->inputs = calloc(options->input_count, sizeof *spec->inputs);
-    spec->descriptors = calloc(options->input_count, sizeof *spec->descriptors);
-    if (spec->inputs == NULL || spec->descriptors == NULL)
-        return pf_fail_memory(err);
-    spec->input_count = options->input_count;
+    PF_TRY(PF_NEW(spec->inputs, options->input_count, err));
+    PF_TRY(PF_NEW(spec->descriptors, options->input_count, err));
+    spec->job.descriptors = spec->descriptors;
+    spec->job.descriptor_count = spec->input_count = options->input_count;
     for (uint32_t i = 0; i < options->input_count; i++)
         PF_TRY(open_input(spec, i, err));
     PF_TRY(fit_workers(spec, err));
     return check_flags(spec, err);
 }
 
-/* Upserts and deletes go by keys. */
-static sluice_status check_mode(const load_spec *spec, const st_type_def *type, sluice_error *err)
+static bool has_key(const st_type_def *type)
 {
-    co_load_mode mode = spec->options->mode;
-
-    if (mode == CO_LOAD_INSERT || mode == CO_LOAD_OVERWRITE ||
-        (type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0))
-        return SLUICE_OK;
-    if (mode == CO_LOAD_DELETE) {
-        (void)pf_fail_private(err, SLUICE_USAGE, "delete requires a type with a key",
-                              "type %s has no key: --mode delete cannot identify its rows", type->name);
-        pf_hint(err, "`sluice mutate GRAPH FILE` deletes rows by _row_id");
-        return SLUICE_USAGE;
-    }
-    (void)pf_fail_private(err, SLUICE_USAGE, "upsert requires a type with a key",
-                          "type %s has no key: --mode upsert cannot identify existing rows", type->name);
-    pf_hint(err, "--mode insert adds the rows, --mode overwrite replaces them all");
-    return SLUICE_USAGE;
+    return type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
 }
 
 /* What is read before the load writes: its branch, or the place where a new one begins. */
@@ -236,8 +249,8 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
         spec->inputs[i].table = status == SLUICE_OK ? type->table : 0;
         if (status == SLUICE_OK && takes_blank_rows(type))
             spec->inputs[i].dialect.skip_blank_rows = false;
-        if (status == SLUICE_OK)
-            status = check_mode(spec, type, err);
+        if (status == SLUICE_OK && spec->mode->refuse_keyless && !has_key(type))
+            status = spec->mode->refuse_keyless(type, err);
     }
     st_snapshot_close(snapshot);
     return status;
@@ -255,9 +268,7 @@ static void add_rows(co_load_result *result, uint64_t table, uint64_t rows)
 /* Every type of the command, once, with no rows yet. */
 static sluice_status list_types(const load_spec *spec, co_load_result *result, sluice_error *err)
 {
-    result->types = calloc(spec->input_count, sizeof *result->types);
-    if (result->types == NULL)
-        return pf_fail_memory(err);
+    PF_TRY(PF_NEW(result->types, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         uint32_t known = 0;
         while (known < result->type_count && result->types[known].table != spec->inputs[i].table)
@@ -313,17 +324,14 @@ done:
 static sluice_status rows_of_dry_run(const load_spec *spec, const wk_spool *spool, co_load_result *result,
                                      sluice_error *err)
 {
-    pf_buffer buffer = {0};
+    uint64_t *rows = NULL;
     bool found = false;
-    sluice_status status;
 
-    status = wk_spool_get(spool, LOAD_RESULT_NAME, &buffer, &found, err);
-    for (uint32_t i = 0; status == SLUICE_OK && found && (i + 1) * sizeof(uint64_t) <= buffer.length; i++) {
-        uint64_t rows;
-        memcpy(&rows, buffer.data + i * sizeof rows, sizeof rows);
-        add_rows(result, spec->inputs[i].table, rows);
-    }
-    pf_buffer_free(&buffer);
+    PF_TRY(PF_NEW(rows, spec->input_count, err));
+    sluice_status status = co_note_get(spool, LOAD_DRY_ROWS, 0, rows, spec->input_count * sizeof *rows, &found, err);
+    for (uint32_t i = 0; i < spec->input_count; i++)
+        add_rows(result, spec->inputs[i].table, rows[i]);
+    free(rows);
     return status;
 }
 
@@ -336,7 +344,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
     ret_result->receipt = answer->job.receipt;
     sluice_status status = list_types(spec, ret_result, err);
     if (status == SLUICE_OK && answer->job.receipt.committed)
-        status = rows_of_commit(graph, spec->options->mode == CO_LOAD_DELETE, ret_result, err);
+        status = rows_of_commit(graph, spec->mode->counts_deleted, ret_result, err);
     /* A branch that it made may be deleted since, and collected: its receipt stays, the numbers of rows are gone. */
     if (status != SLUICE_OK && spec->options->create_branch && answer->job.receipt.repeated) {
         pf_error_clear(err);
@@ -377,19 +385,15 @@ static sluice_status make_empty_branch(st_graph *graph, const load_spec *spec, c
 sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err)
 {
     load_answer answer = {0};
-    wk_job tasks = load_job_template;
     sluice_error error = {0};
     pf_output *rejects = NULL;
     sluice_status status;
 
     *ret_result = (co_load_result){0};
     spec->job.graph = graph;
-    tasks.spec = spec;
-    tasks.descriptors = spec->descriptors;
-    tasks.descriptor_count = spec->input_count;
     PF_GOTO(status, done, load_find_types(graph, spec, &error));
     PF_GOTO(status, done, load_rejects_open(spec, &rejects, &error));
-    status = co_job_run(&spec->job, &tasks, &answer.job, &error);
+    status = co_job_run(&spec->job, &answer.job, &error);
     if (status == SLUICE_OK)
         status = tell(graph, spec, &answer, rejects, ret_result, &error);
     else

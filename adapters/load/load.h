@@ -1,5 +1,5 @@
 /*
- * Loading files: the load job, from open inputs to a receipt. Flow and phases: DECISIONS "Who does what in a job".
+ * Loading files: the load job, from open inputs to a receipt. load_job.h lists its phases.
  */
 #ifndef ADAPTERS_LOAD_LOAD_H
 #define ADAPTERS_LOAD_LOAD_H
@@ -9,7 +9,17 @@
 #include "platform/user_file.h"
 #include "worker/ingest/format.h"
 
-typedef enum co_load_mode { CO_LOAD_INSERT, CO_LOAD_UPSERT, CO_LOAD_OVERWRITE, CO_LOAD_DELETE } co_load_mode;
+/* X(identifier, name, its load_mode in a strict load, in a skipping one). Requests hold the position: add rows last. */
+#define CO_LOAD_MODES(X)                                                                                               \
+    X(INSERT, "insert", load_insert, load_insert)                                                                      \
+    X(UPSERT, "upsert", load_upsert, load_upsert_skipping)                                                             \
+    X(OVERWRITE, "overwrite", load_overwrite, load_overwrite)                                                          \
+    X(DELETE, "delete", load_delete, load_delete)
+
+#define CO_LOAD_ENUM(identifier, ...) CO_LOAD_##identifier,
+typedef enum co_load_mode { CO_LOAD_MODES(CO_LOAD_ENUM) } co_load_mode;
+#define CO_LOAD_CHOICE(identifier, name, ...) "|" name
+#define CO_LOAD_CHOICES                       (&CO_LOAD_MODES(CO_LOAD_CHOICE)[1]) /* "insert|upsert|..." */
 
 typedef struct co_load_input {
     const char *type;          /* as named in the command */

@@ -2,7 +2,6 @@
  * Inputs as chunks: how many there are, where the records in them begin, and the digest of the request.
  */
 #include "adapters/load/load_job.h"
-#include "platform/check.h"
 #include "platform/memory.h"
 #include "store/format/json.h"
 #include <inttypes.h>
@@ -31,9 +30,7 @@ sluice_status load_files_open(load_job *job, sluice_error *err)
 {
     const load_spec *spec = job->spec;
 
-    job->files = calloc((size_t)spec->input_count + 1, sizeof *job->files);
-    if (job->files == NULL)
-        return pf_fail_memory(err);
+    PF_TRY(PF_NEW(job->files, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         wk_input *input = &job->files[i].input;
         input->remap = spec->options->inputs[i].remap;
@@ -44,7 +41,7 @@ sluice_status load_files_open(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status open_source(load_job *job, uint32_t input, sluice_error *err)
+static sluice_status open_source(load_job *job, uint32_t input, uint32_t *spooled, sluice_error *err)
 {
     const load_input *from = &job->spec->inputs[input];
     load_file *file = &job->files[input];
@@ -52,7 +49,7 @@ static sluice_status open_source(load_job *job, uint32_t input, sluice_error *er
     if (!from->file)
         file->input.source = *job->spec->options->inputs[input].source;
     else if (from->spooled)
-        PF_TRY(load_spool_open(job, input, err));
+        PF_TRY(load_spool_open(job, (*spooled)++, file, err));
     else
         file->input.source = load_file_source(from);
     /* A mark that is none of ours is the header's fault to report; the boundary pass reads bytes. */
@@ -61,14 +58,16 @@ static sluice_status open_source(load_job *job, uint32_t input, sluice_error *er
     return SLUICE_OK;
 }
 
-sluice_status load_chunks_get(load_job *job, sluice_error *err)
+/* Once all inputs are spooled. */
+static sluice_status chunks_get(load_job *job, sluice_error *err)
 {
     uint64_t chunks = 0, total = 0;
+    uint32_t spooled = 0;
 
-    if (job->has_chunks)
+    if (job->chunk_count > 0)
         return SLUICE_OK;
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        PF_TRY(open_source(job, i, err));
+        PF_TRY(open_source(job, i, &spooled, err));
         uint64_t size = job->files[i].input.source.size;
         total = size < UINT64_MAX - total ? total + size : UINT64_MAX;
     }
@@ -85,7 +84,6 @@ sluice_status load_chunks_get(load_job *job, sluice_error *err)
                            (unsigned long long)(CHUNKS_MAX * job->chunk));
     }
     job->chunk_count = (uint32_t)chunks;
-    job->has_chunks = true;
     return SLUICE_OK;
 }
 
@@ -129,11 +127,6 @@ wk_chunk_view load_chunk_view(const load_job *job, uint32_t input, uint32_t chun
 
 /* ---- boundaries ---- */
 
-static void boundary_name(uint32_t task, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "task-%u-%u.json", LOAD_BOUNDARIES, task);
-}
-
 static sluice_status scan_chunk(load_job *job, const load_file *file, uint32_t chunk, wk_boundaries *ret_boundaries,
                                 sluice_error *err)
 {
@@ -157,69 +150,58 @@ static sluice_status scan_chunk(load_job *job, const load_file *file, uint32_t c
     return status;
 }
 
-sluice_status load_boundary_task(load_job *job, uint32_t task, sluice_error *err)
+static sluice_status find_boundaries(void *context, co_task *task, sluice_error *err)
 {
+    load_job *job = context;
+    wk_boundaries boundaries = {0};
     uint32_t input, chunk;
-    char name[WK_SPOOL_NAME];
-    bool done = false;
-    wk_boundaries boundaries;
-    pf_buffer buffer = {0};
-    sluice_status status;
 
-    boundary_name(task, name);
-    PF_TRY(wk_spool_has(&job->spool, name, &done, err));
-    if (done)
-        return SLUICE_OK;
-    load_find_chunk(job, task, &input, &chunk);
+    PF_TRY(chunks_get(job, err));
+    load_find_chunk(job, task->index, &input, &chunk);
     PF_TRY(scan_chunk(job, &job->files[input], chunk, &boundaries, err));
-    status = wk_boundaries_encode(&boundaries, &buffer, err);
-    if (status == SLUICE_OK)
-        status = wk_spool_put(&job->spool, name, buffer.data, buffer.length, NULL, err);
-    pf_buffer_free(&buffer);
-    return status;
+    return co_put(&task->result, &boundaries, sizeof boundaries, err);
 }
 
-static sluice_status read_boundaries(load_job *job, uint32_t task, pf_buffer *buffer, wk_boundaries *ret_boundaries,
-                                     sluice_error *err)
-{
-    char name[WK_SPOOL_NAME];
-    bool found = false;
+const co_task_phase load_boundaries_phase = {"boundaries", find_boundaries, .id = 1, .lasting = true};
 
-    boundary_name(task, name);
-    PF_TRY(wk_spool_get(&job->spool, name, buffer, &found, err));
-    if (!found)
-        return pf_fail(err, SLUICE_INTERNAL, "the result of boundary task %u is missing", task);
-    return wk_boundaries_decode(buffer->data, buffer->length, ret_boundaries, err);
+static sluice_status read_boundaries(load_job *job, uint32_t task, wk_boundaries *ret_boundaries, sluice_error *err)
+{
+    return co_result_copy(&job->runner, &load_boundaries_phase, task, ret_boundaries, sizeof *ret_boundaries, err);
+}
+
+static sluice_status join_chunks(load_job *job, load_file *file, sluice_error *err)
+{
+    wk_boundaries *boundaries = NULL;
+    sluice_status status = SLUICE_OK;
+
+    if (!file->places)
+        PF_TRY(PF_NEW(file->places, file->chunks, err));
+    PF_TRY(PF_NEW(boundaries, file->chunks, err));
+    for (uint32_t c = 0; c < file->chunks && status == SLUICE_OK; c++)
+        status = read_boundaries(job, file->first_task + c, &boundaries[c], err);
+    if (status == SLUICE_OK)
+        status = file->input.format->join(&file->input, boundaries, file->chunks, file->places, &file->shape, err);
+    free(boundaries);
+    return status;
 }
 
 sluice_status load_places_get(load_job *job, sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    wk_boundaries *boundaries = NULL;
-    pf_buffer buffer = {0};
-
-    if (job->has_places)
-        return SLUICE_OK;
-    for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        load_file *file = &job->files[i];
-        free(file->places);
-        file->places = calloc(file->chunks, sizeof *file->places);
-        free(boundaries);
-        boundaries = calloc(file->chunks, sizeof *boundaries);
-        if (file->places == NULL || boundaries == NULL) {
-            status = pf_fail_memory(err);
-            goto done;
-        }
-        for (uint32_t c = 0; c < file->chunks; c++)
-            PF_GOTO(status, done, read_boundaries(job, file->first_task + c, &buffer, &boundaries[c], err));
-        PF_GOTO(status, done,
-                file->input.format->join(&file->input, boundaries, file->chunks, file->places, &file->shape, err));
-    }
+    PF_TRY(chunks_get(job, err));
+    for (uint32_t i = 0; !job->has_places && i < job->spec->input_count; i++)
+        PF_TRY(join_chunks(job, &job->files[i], err));
     job->has_places = true;
-done:
-    free(boundaries);
-    pf_buffer_free(&buffer);
-    return status;
+    return SLUICE_OK;
+}
+
+sluice_status load_boundaries_run(load_job *job, sluice_error *err)
+{
+    PF_TRY(co_phase_run(&job->runner, &load_spool_phase, job->spec->spooled_count, err));
+    PF_TRY(chunks_get(job, err));
+    PF_TRY(co_phase_run(&job->runner, &load_boundaries_phase, job->chunk_count, err));
+    PF_TRY(PF_FAILPOINT(LOAD_AFTER_BOUNDARIES, err));
+    PF_TRY(load_inputs_check(job, err));
+    return load_places_get(job, err);
 }
 
 sluice_status load_inputs_check(load_job *job, sluice_error *err)
@@ -236,7 +218,6 @@ sluice_status load_inputs_check(load_job *job, sluice_error *err)
  */
 static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sluice_error *err)
 {
-    static const char *const modes[] = {"insert", "upsert", "overwrite", "delete"};
     const co_load_options *options = job->spec->options;
     st_json json;
 
@@ -245,7 +226,7 @@ static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sl
     st_json_name(&json, "format");
     st_json_text(&json, "sluice-load-request/1");
     st_json_name(&json, "mode");
-    st_json_text(&json, options->detach ? "detach" : modes[options->mode]);
+    st_json_text(&json, job->spec->mode_name);
     st_json_name(&json, "skip");
     st_json_bool(&json, options->skip_bad_rows);
     st_json_name(&json, "max_errors");
@@ -305,7 +286,7 @@ static sluice_status describe_input(const load_input *input, pf_buffer *buffer, 
 sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_error *err)
 {
     pf_sha256_stream *stream = NULL;
-    pf_buffer text = {0}, buffer = {0};
+    pf_buffer text = {0};
     sluice_status status;
 
     PF_TRY(pf_sha256_begin(&stream, err));
@@ -319,7 +300,7 @@ sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_e
         }
         for (uint32_t c = 0; c < file->chunks; c++) {
             wk_boundaries boundaries = {0};
-            PF_GOTO(status, done, read_boundaries(job, file->first_task + c, &buffer, &boundaries, err));
+            PF_GOTO(status, done, read_boundaries(job, file->first_task + c, &boundaries, err));
             for (unsigned d = 0; d < boundaries.digest_count; d++) {
                 uint64_t left = boundaries.bytes - d * WK_DIGESTED;
                 char digest[PF_XXH128_TEXT + 24];
@@ -335,6 +316,5 @@ sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_e
 done:
     *ret_digest = pf_sha256_end(stream);
     pf_buffer_free(&text);
-    pf_buffer_free(&buffer);
     return status;
 }

@@ -5,41 +5,40 @@
  * the base lacks. Then the probes of WK_RULE_DELETE list the rows of the base that hold a staged key: as their own, or
  * as an endpoint. Without --detach, an edge that is found only by an endpoint fails the load.
  */
-#include "adapters/common/commit.h"
-#include "adapters/common/deletes.h"
-#include "adapters/load/load_job.h"
-#include "platform/check.h"
-#include "worker/load/events.h"
-#include <stdio.h>
-#include <stdlib.h>
+#include "adapters/load/load_mode.h"
+#include "store/read/key_pass.h"
 
-bool load_deletes(const load_job *job)
+typedef struct deletes { /* the leader's */
+    st_row_set **places; /* in the base, per type of the schema */
+    bool orphans;
+    wk_event orphan; /* the first in input order */
+} deletes;
+
+static sluice_status refuse_keyless(const st_type_def *type, sluice_error *err)
 {
-    return job->spec->options->mode == CO_LOAD_DELETE;
+    (void)pf_fail_private(err, SLUICE_USAGE, "delete requires a type with a key",
+                          "type %s has no key: --mode delete cannot identify its rows", type->name);
+    pf_hint(err, "`sluice mutate GRAPH FILE` deletes rows by _row_id");
+    return SLUICE_USAGE;
 }
 
 static sluice_status add_join(load_plan *plan, uint32_t key, const st_type_def *type, st_run_use use, sluice_error *err)
 {
-    wk_probe *probes = realloc(plan->probes, ((size_t)plan->probe_count + 1) * sizeof *probes);
-    if (!probes)
-        return pf_fail_memory(err);
-    plan->probes = probes;
-    probes[plan->probe_count++] = (wk_probe){.rule = WK_RULE_DELETE,
-                                             .type = probes[key].type,
-                                             .plan = probes[key].plan,
-                                             .entries = probes[key].entries,
-                                             .joined = type,
-                                             .joined_use = use};
-    return SLUICE_OK;
+    const wk_probe join = {.rule = WK_RULE_DELETE,
+                           .type = plan->probes[key].type,
+                           .plan = plan->probes[key].plan,
+                           .entries = plan->probes[key].entries,
+                           .joined = type,
+                           .joined_use = use};
+    return PF_APPEND(plan->probes, plan->probe_count, err, join);
 }
 
-sluice_status load_delete_probes(load_job *job, sluice_error *err)
+static sluice_status make_probes(load_job *job, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
     load_plan *plan = &job->plan;
     uint32_t keys = 0;
-    if (!load_deletes(job))
-        return SLUICE_OK;
+    PF_TRY(load_probes_of(job, &job->catalogue, err));
     for (uint32_t i = 0; i < plan->probe_count; i++)
         if (plan->probes[i].plan.use == ST_RUN_KEY) {
             plan->probes[i].must_exist = true;
@@ -58,26 +57,33 @@ sluice_status load_delete_probes(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-typedef struct collector {
-    load_job *job;
-    bool orphans;
-    wk_event orphan; /* the first in input order */
-} collector;
+/* Skipped keys match nothing, so the joins need no dead rows. */
+static sluice_status run_join(void *context, co_task *task, sluice_error *err)
+{
+    wk_probe_run run;
+    PF_TRY(load_probe_of_task(context, WK_RULE_DELETE, task->index, &run, err));
+    return load_list_write(context, run, task->name, err);
+}
+
+static const co_task_phase join_phase = {"join",
+                                         run_join,
+                                         .id = LOAD_PROBE_ID + WK_RULE_DELETE,
+                                         .input = &load_plan_input,
+                                         .streams = true,
+                                         .after = load_after_result};
 
 static sluice_status collect(void *context, const wk_event *event, sluice_error *err)
 {
-    collector *found = context;
-    load_job *job = found->job;
+    load_job *job = context;
+    deletes *found = job->plan.state;
     if (event->probe >= job->plan.probe_count || !job->plan.probes[event->probe].joined)
         return pf_fail(err, SLUICE_CORRUPT, "a task's result names no row");
     const wk_probe *probe = &job->plan.probes[event->probe];
-    st_row_set **rows = &job->plan.deleted[probe->joined - job->payload.schema->types];
-    uint64_t place = ST_PLACE(event->other_item, event->other_position);
-    if (!*rows)
-        PF_TRY(st_row_set_new(rows, err));
+    const uint32_t type = (uint32_t)(probe->joined - job->payload.schema->types);
+    const uint64_t place = ST_PLACE(event->other_item, event->other_position);
     if (probe->joined_use == ST_RUN_KEY || job->spec->options->detach)
-        return st_row_set_add(*rows, place, err);
-    if (st_row_set_contains(*rows, place))
+        return load_row_sets_add(found->places, type, &place, 1, err);
+    if (load_row_sets_has(found->places, type, place))
         return SLUICE_OK;
     if (!found->orphans ||
         ST_PLACE(event->item, event->position) < ST_PLACE(found->orphan.item, found->orphan.position))
@@ -86,58 +92,54 @@ static sluice_status collect(void *context, const wk_event *event, sluice_error 
     return SLUICE_OK;
 }
 
-sluice_status load_delete_run(load_job *job, co_write *write, sluice_error *err)
+static sluice_status find_rows(load_job *job, co_write *write, sluice_error *err)
 {
-    const uint32_t phase = LOAD_PROBES + WK_RULE_DELETE, tasks = load_probe_tasks(job, phase);
-    collector found = {.job = job};
+    const uint32_t tasks = load_probe_tasks(job, WK_RULE_DELETE), types = job->payload.schema->type_count;
+    deletes *found = job->plan.state;
     wk_fault fault;
     write->attempt->litter = true; /* the staged keys */
-    job->plan.deleted_count = job->payload.schema->type_count;
-    PF_TRY(load_row_sets_new(job->plan.deleted_count, &job->plan.deleted, err));
-    if (tasks > 0)
-        PF_TRY(job->executor->run(job->executor->context, phase | WK_PHASE_ANEW, tasks, err));
-    for (uint32_t task = 0; task < tasks; task++) {
-        char name[WK_SPOOL_NAME];
-        bool exists = false;
-        load_events_name(job->plan.number, phase, task, name);
-        PF_TRY(wk_events_each(&job->spool, name, collect, &found, &exists, err));
-        if (!exists)
-            return pf_fail(err, SLUICE_INTERNAL, "the result of probe task %u is missing", task);
-    }
-    if (found.orphans) {
-        PF_TRY(load_fault_of_event(job, &found.orphan, &fault, err));
+    PF_TRY(PF_NEW(found->places, types, err));
+    PF_TRY(co_phase_run(&job->runner, &join_phase, tasks, err));
+    PF_TRY(load_lists_each(job, &join_phase, tasks, collect, job, err));
+    if (found->orphans) {
+        PF_TRY(load_fault_of_event(job, &found->orphan, &fault, err));
         return load_fail(job, &fault, err);
     }
-    for (uint32_t i = 0; i < job->plan.deleted_count; i++)
-        write->delta.commit.deleted += st_row_set_count(job->plan.deleted[i]);
+    for (uint32_t i = 0; i < types; i++)
+        write->delta.commit.deleted += load_row_sets_count(found->places, i);
     return SLUICE_OK;
 }
 
-sluice_status load_delete_edit(const load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+static const st_row_set *places_of(const load_job *job, const st_type_def *type)
 {
-    const st_row_set *places = job->plan.deleted[type - job->payload.schema->types];
-    st_edit edit = {.table = type->table};
-    st_table_reader *reader = NULL;
-    st_row_set *ids = NULL;
-    sluice_status status;
-    if (st_row_set_count(places) == 0)
-        return SLUICE_OK;
-    PF_TRY(st_table_reader_get(write->base, type->table, &reader, err));
-    PF_TRY(ad_commit_delete(write, reader, places, ST_LISTED_HASHES_MAX, err));
-    PF_TRY(st_row_set_new(&ids, err));
-    PF_GOTO(status, done, ad_row_ids(reader, places, ids, err));
-    PF_GOTO(status, done, load_delete_ids(job, write, ids, &edit, err));
-    status = load_add_edit(job, write, &edit, err);
-done:
-    st_row_set_free(ids);
-    return status;
+    return ((const deletes *)job->plan.state)->places[type - job->payload.schema->types];
 }
 
-sluice_status load_delete_ids(const load_job *job, const co_write *write, const st_row_set *ids, st_edit *edit,
-                              sluice_error *err)
+static uint64_t count(const load_job *job, const st_type_def *type)
 {
-    char attempt[PF_ID_TEXT], name[72];
-    pf_id_text(&job->spool.attempt, attempt);
-    (void)snprintf(name, sizeof name, "%s-p%u.gone", attempt, write->plan_number);
-    return ad_edit_delete(job->spool.volume, name, ids, edit, err);
+    return st_row_set_count(places_of(job, type));
 }
+
+/* A delete reads every key, found or not, and that its nodes get no new edges. */
+static sluice_status declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+{
+    PF_TRY(load_declare_delete(job, type, places_of(job, type), write, err));
+    PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
+    return type->edge ? SLUICE_OK : load_declare_keys(job, type, CO_READ_EDGES_EMPTY, write, err);
+}
+
+static void drop(load_job *job)
+{
+    load_row_sets_free(((deletes *)job->plan.state)->places, job->payload.schema->type_count);
+}
+
+const load_mode load_delete = {.refuse_keyless = refuse_keyless,
+                               .partial = true,
+                               .counts_deleted = true,
+                               .phases = (const co_task_phase *const[]){&join_phase, NULL},
+                               .state_size = sizeof(deletes),
+                               .drop = drop,
+                               .probes = make_probes,
+                               .after = find_rows,
+                               .count = count,
+                               .declare = declare};

@@ -2,8 +2,7 @@
  * A row that a probe refuses, as a fault with its place and its words: the record is read again, since a message shows
  * the key as it stands in the file.
  */
-#include "adapters/load/load_job.h"
-#include "platform/check.h"
+#include "adapters/load/load_checks.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -69,7 +68,6 @@ static sluice_status visit(load_job *job, const wk_catalogue *rows, uint32_t ite
     uint64_t record;
     wk_chunk_view view;
 
-    PF_TRY(load_places_get(job, err));
     PF_TRY(wk_catalogue_record(rows, item, position, &record, err));
     view = load_chunk_view(job, staged->argument, staged->chunk);
     return wk_chunk_visit(&view, &record, 1, each, context, err);
@@ -84,6 +82,35 @@ static sluice_status take_line(void *context, wk_record *record, sluice_error *e
     return SLUICE_OK;
 }
 
+sluice_status load_fault_locate(load_job *job, const wk_staged *item, wk_fault *fault, sluice_error *err)
+{
+    const wk_chunk_view view = load_chunk_view(job, item->argument, item->chunk);
+    return wk_chunk_visit(&view, &fault->record, 1, take_line, &fault->line, err);
+}
+
+/* The line on which a staged row of a skipping load began. */
+static sluice_status read_line(load_job *job, uint32_t item, uint64_t position, uint64_t *ret_line, sluice_error *err)
+{
+    const wk_staged *staged = &job->catalogue.items[item];
+    uint64_t number = wk_staged_record(staged, position) - staged->first_record;
+    uint32_t line = (uint32_t)number;
+
+    if (staged->lines_listed) {
+        if (job->lines.file == NULL || job->lines.item != item) {
+            char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
+            (void)pf_close(job->lines.file, NULL); /* only read */
+            job->lines.file = NULL;
+            load_side_file(job, "lines", item, name);
+            wk_spool_path(&job->runner.spool, name, path);
+            PF_TRY(pf_open(job->runner.spool.volume, path, PF_READ, &job->lines.file, err));
+            job->lines.item = item;
+        }
+        PF_TRY(pf_read_exact(job->lines.file, number * sizeof line, &line, sizeof line, err));
+    }
+    *ret_line = staged->first_line + line;
+    return SLUICE_OK;
+}
+
 /* "line 5", "line 5 of other.csv". */
 static sluice_status other_place(load_job *job, const wk_event *event, char *ret_text, size_t room, sluice_error *err)
 {
@@ -92,7 +119,7 @@ static sluice_status other_place(load_job *job, const wk_event *event, char *ret
     uint64_t line = 0;
 
     if (job->spec->options->skip_bad_rows) /* there may be many: the row tasks have kept the lines */
-        PF_TRY(load_line_get(job, event->other_item, event->other_position, &line, err));
+        PF_TRY(read_line(job, event->other_item, event->other_position, &line, err));
     else
         PF_TRY(visit(job, rows, event->other_item, event->other_position, take_line, &line, err));
     bool same = other->argument == rows->items[event->item].argument;
@@ -228,7 +255,7 @@ static sluice_status take_stored_words(key_words *words, const wk_probe *probe, 
     for (uint32_t i = 0; i < probe->plan.count; i++)
         add_word(words->names, sizeof words->names, specs[probe->plan.columns[i]].name);
     words->fields = probe->plan.count;
-    PF_GOTO(status, done, wk_side_of_load(job->spool.volume, probe->type, &job->catalogue, &side, err));
+    PF_GOTO(status, done, wk_side_of_load(job->runner.spool.volume, probe->type, &job->catalogue, &side, err));
     while (wk_side_item(side, fragment) != event->item)
         fragment++;
     PF_GOTO(status, done, wk_side_key(side, &probe->plan, fragment, event->position, &key, err));
@@ -264,13 +291,63 @@ static sluice_status fault_of_part(const load_job *job, const wk_event *event, w
     return SLUICE_OK;
 }
 
+/* ---- an edge that would be stranded ---- */
+
+static sluice_status show_key(wk_side *side, st_run_use use, const wk_event *event, char *text, size_t room,
+                              sluice_error *err)
+{
+    wk_run_plan plan = {.use = use, .columns = {use == ST_RUN_TO}, .count = 1};
+    pf_buffer buffer = {0};
+    wk_key key;
+    sluice_status status;
+
+    text[0] = '\0';
+    PF_GOTO(status, done, wk_side_key(side, &plan, event->other_item, event->other_position, &key, err));
+    for (uint32_t i = 0; i < key.count; i++) {
+        char shown[WK_SHOWN_ROOM];
+        size_t used = strlen(text);
+        buffer.length = 0;
+        PF_GOTO(status, done, st_value_text(key.columns[i], key.row, &buffer, err));
+        (void)snprintf(text + used, room - used, "%s%s", i ? ", " : "", wk_shown(buffer.data, buffer.length, shown));
+    }
+done:
+    pf_buffer_free(&buffer);
+    return status;
+}
+
+/* As a fault of the first input of its node's type. */
+static sluice_status fault_of_stranded(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
+{
+    const wk_probe *probe = &job->plan.probes[event->probe];
+    char from[160], to[160];
+    wk_side *side = NULL;
+    sluice_status status;
+
+    PF_GOTO(status, done, wk_side_of_base(job->plan.base, probe->type, &side, err));
+    PF_GOTO(status, done, show_key(side, ST_RUN_FROM, event, from, sizeof from, err));
+    PF_GOTO(status, done, show_key(side, ST_RUN_TO, event, to, sizeof to, err));
+    wk_fault_set(ret_fault, SLUICE_CONSTRAINT_ENDPOINT,
+                 "edge %s from %s to %s would lose an endpoint: %s %s is not in the input", probe->type->name, from, to,
+                 probe->node->name, probe->plan.use == ST_RUN_FROM ? from : to);
+    (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "overwrite %.200s in the same load, too",
+                   probe->type->name);
+    ret_fault->rule = probe->rule;
+    ret_fault->record = UINT64_MAX; /* behind all rows of its input */
+    for (uint32_t i = job->spec->input_count; i-- > 0;)
+        if (job->files[i].columns.type == probe->node)
+            ret_fault->argument = i;
+done:
+    wk_side_close(side);
+    return status;
+}
+
 sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
 {
     event_visit at = {.job = job, .event = event, .fault = ret_fault};
 
     *ret_fault = (wk_fault){0};
     if (job->plan.probes[event->probe].rule == WK_RULE_STRANDED)
-        return load_fault_of_stranded(job, event, ret_fault, err);
+        return fault_of_stranded(job, event, ret_fault, err);
     if (job->spec->parts)
         return fault_of_part(job, event, ret_fault, err);
     return visit(job, load_probe_rows(job, &job->plan.probes[event->probe]), event->item, event->position, take_fault,

@@ -1,7 +1,6 @@
 #include "adapters/load/load_parts.h"
-#include "adapters/load/load_job.h"
+#include "adapters/load/load_checks.h"
 #include "coord/lease.h"
-#include "platform/failpoint.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,7 +181,7 @@ static sluice_status begin_payload(load_job *job, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
 
-    PF_TRY(st_snapshot_open(job->graph, job->spec->parts->branch, NULL, &snapshot, err));
+    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->parts->branch, NULL, &snapshot, err));
     sluice_status status = check_base(job->spec->parts, st_snapshot_view(snapshot), err);
     if (status == SLUICE_OK)
         status = load_payload_begin(job, st_snapshot_view(snapshot), err);
@@ -198,17 +197,16 @@ static sluice_status begin_payload(load_job *job, sluice_error *err)
 }
 
 /* The job's own attempt only holds its task results; the files for the graph are named after the ticket's. */
-static sluice_status conduct_stage(void *context, wk_executor *executor, void *answer, sluice_error *err)
+static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
 {
     load_job *job = context;
     wk_fault fault;
 
     (void)answer;
-    job->executor = executor;
-    job->spool.attempt = job->spec->parts->attempt;
-    PF_TRY(load_boundaries_run(job, executor, err));
+    job->runner.spool.attempt = job->spec->parts->attempt;
+    PF_TRY(load_boundaries_run(job, err));
     PF_TRY(begin_payload(job, err));
-    PF_TRY(load_rows_run(job, executor, err));
+    PF_TRY(load_rows_run(job, err));
     load_rows_least(job, &fault);
     return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
 }
@@ -237,7 +235,7 @@ static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_loa
                                 sluice_error *err)
 {
     load_answer answer = {0};
-    wk_job tasks = load_job_template;
+    co_job_type type = load_job_type;
 
     if (parts->part >= parts->count)
         return pf_fail(err, SLUICE_USAGE, "the load's parts are numbered from 0 to %" PRIu64, parts->count - 1);
@@ -247,9 +245,9 @@ static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_loa
     spec->parts = parts;
     spec->first_number = pf_random_u64() >> (64 - NUMBER_BITS);
     spec->job.graph = graph;
-    tasks.spec = spec;
-    tasks.conduct = conduct_stage;
-    sluice_status status = co_job_run(&spec->job, &tasks, &answer.job, err);
+    type.lead = lead_stage;
+    spec->job.type = &type;
+    sluice_status status = co_job_run(&spec->job, &answer.job, err);
     (void)co_attempt_finish(graph, &spec->job.attempt, NULL); /* gc removes what this leaves */
     return status;
 }
@@ -362,39 +360,6 @@ static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluic
     return SLUICE_FENCED;
 }
 
-sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
-                              const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
-                              sluice_error *err)
-{
-    static const char invalid[] = "this is not the result of staging a part";
-    load_parts parts = {0};
-    co_load_options own = *options;
-    co_load_input *given = NULL;
-    load_spec spec = {.options = &own, .parts = &parts};
-    sluice_status status;
-
-    PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
-    PF_GOTO(status, done, blame_caller(read_results(&parts, results, count, err), invalid, err));
-    PF_GOTO(status, done, blame_caller(list_inputs(&parts, names, &given, &spec, err), invalid, err));
-    if (strcmp(options->branch, parts.branch) != 0)
-        PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
-    own.inputs = given;
-    own.operation = parts.operation;
-    spec.job = load_job_of(&own);
-    spec.job.borrowed = &parts.attempt;
-    PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
-    PF_GOTO(status, done, blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err));
-    (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
-done:
-    load_spec_close(&spec);
-    for (uint64_t part = 0; parts.results && part < parts.count; part++)
-        st_json_free(parts.results[part]);
-    free(parts.results);
-    free(given);
-    st_json_free(parts.document);
-    return status;
-}
-
 /* The inputs' digests and the options that decide the outcome; not the files' names, which differ in every try. */
 static sluice_status request_digest(const load_job *job, pf_sha256 *ret_digest, sluice_error *err)
 {
@@ -423,7 +388,7 @@ static sluice_status check_fragment(const load_job *job, const wk_staged *staged
     bool there = false;
 
     (void)snprintf(path, sizeof path, "tables/%" PRIu64 "/fragments/%s", staged->table, staged->add.fragment.name);
-    PF_TRY(pf_is_there(job->spool.volume, path, &there, err));
+    PF_TRY(pf_is_there(job->runner.spool.volume, path, &there, err));
     if (there)
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_NOT_FOUND, "a staged file is not in the graph", "%s: its file %s is not in the graph",
@@ -458,20 +423,18 @@ static sluice_status make_catalogue(load_job *job, sluice_error *err)
     job->chunk_count = 0;
     for (uint64_t part = 0; part < parts->count; part++)
         job->chunk_count += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "chunks"));
-    job->catalogue.items = calloc((size_t)job->chunk_count + 1, sizeof *job->catalogue.items);
-    if (!job->catalogue.items)
-        return pf_fail_memory(err);
+    PF_TRY(PF_NEW(job->catalogue.items, job->chunk_count, err));
     for (uint32_t part = 0, first_input = 0; part < parts->count; part++) {
         PF_TRY(add_chunks(job, parts->results[part], first_input, err));
         first_input += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "inputs"));
     }
-    job->has_chunks = job->has_catalogue = true;
     return SLUICE_OK;
 }
 
 /* The commit's tasks run in this process, so they find the payload and the catalogue in the job. */
-sluice_status load_parts_payload(load_job *job, co_write *write, sluice_error *err)
+static sluice_status adopt_parts(void *context, co_write *write, sluice_error *err)
 {
+    load_job *job = context;
     const load_parts *parts = job->spec->parts;
     bool done = false;
 
@@ -481,12 +444,46 @@ sluice_status load_parts_payload(load_job *job, co_write *write, sluice_error *e
         return SLUICE_OK;
     PF_TRY(check_base(parts, st_snapshot_view(write->base), err));
     load_payload_drop(job);
-    job->payload = (load_payload){
-        .ready = true, .identity = parts->schema, .schema = st_schema_share(st_snapshot_view(write->base)->schema)};
+    job->payload.schema = st_schema_share(st_snapshot_view(write->base)->schema);
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
         if (!job->files[i].columns.type)
             return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
     }
     return make_catalogue(job, err);
+}
+
+sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
+                              const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
+                              sluice_error *err)
+{
+    static const char invalid[] = "this is not the result of staging a part";
+    load_parts parts = {0};
+    co_load_options own = *options;
+    co_load_input *given = NULL;
+    load_spec spec = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
+    own.operation = parts.operation;
+    load_spec_init(&own, &spec);
+    spec.parts = &parts;
+    spec.payload = adopt_parts;
+    spec.job.borrowed = &parts.attempt;
+    PF_GOTO(status, done, blame_caller(read_results(&parts, results, count, err), invalid, err));
+    PF_GOTO(status, done, blame_caller(list_inputs(&parts, names, &given, &spec, err), invalid, err));
+    if (strcmp(options->branch, parts.branch) != 0)
+        PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
+    own.inputs = given;
+    PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
+    PF_GOTO(status, done, blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err));
+    (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
+done:
+    load_spec_close(&spec);
+    for (uint64_t part = 0; parts.results && part < parts.count; part++)
+        st_json_free(parts.results[part]);
+    free(parts.results);
+    free(given);
+    st_json_free(parts.document);
+    return status;
 }

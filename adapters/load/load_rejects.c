@@ -2,55 +2,14 @@
  * The rows that a skipping load leaves out, in words: chunk by chunk, each read once more. A row that is bad by itself
  * is judged again, which gives the same fault; what the later rules refuse stands in their lists.
  */
-#include "adapters/load/load_job.h"
-#include "platform/check.h"
-#include "platform/failpoint.h"
+#include "adapters/load/load_mode.h"
 #include "store/format/json.h"
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
-#include "worker/load/events.h"
 #include "worker/load/whole.h"
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #define WINDOW ((uint64_t)1 << 15) /* rows whose refusals are in memory at once */
 #define FLUSH  ((size_t)1 << 20)
-
-/* ---- lines of rows ---- */
-
-void load_lines_name(uint32_t payload, uint32_t task, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "lines-%u-%u", payload, task);
-}
-
-void load_lines_close(load_job *job)
-{
-    (void)pf_close(job->lines.file, NULL); /* only read */
-    job->lines = (load_lines){0};
-}
-
-sluice_status load_line_get(load_job *job, uint32_t item, uint64_t position, uint64_t *ret_line, sluice_error *err)
-{
-    const wk_staged *staged = &job->catalogue.items[item];
-    uint64_t number = wk_staged_record(staged, position) - staged->first_record;
-    uint32_t line = (uint32_t)number;
-
-    if (staged->lines_listed) {
-        if (job->lines.file == NULL || job->lines.item != item) {
-            char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
-            load_lines_close(job);
-            load_lines_name(job->payload.number, item, name);
-            wk_spool_path(&job->spool, name, path);
-            PF_TRY(pf_open(job->spool.volume, path, PF_READ, &job->lines.file, err));
-            job->lines.item = item;
-        }
-        PF_TRY(pf_read_exact(job->lines.file, number * sizeof line, &line, sizeof line, err));
-    }
-    *ret_line = staged->first_line + line;
-    return SLUICE_OK;
-}
 
 /* ---- the rows of one chunk ---- */
 
@@ -75,29 +34,17 @@ static int by_position(const void *a, const void *b)
 
 static sluice_status read_window(walk *w, uint64_t position, sluice_error *err)
 {
-    const load_job *job = w->job;
+    load_job *job = w->job;
 
     w->low = position - position % WINDOW;
     w->high = w->low + WINDOW;
     w->events.count = 0;
     w->event_at = 0;
-    for (uint32_t rule = WK_RULE_KEY; rule < job->plan.dead_below; rule++) {
-        uint32_t tasks = load_rule_lists(job, rule);
-        for (uint32_t task = 0; task < tasks; task++) {
-            char name[WK_SPOOL_NAME];
-            bool found;
-            load_events_name(job->plan.number, LOAD_PROBES + rule, task, name);
-            PF_TRY(wk_events_find(&job->spool, name, w->item, w->low, w->high, &w->events, &found, err));
-            if (!found)
-                return pf_fail(err, SLUICE_INTERNAL, "the result of a probe task is missing");
-        }
-    }
-    if (load_judges_whole(job)) { /* rows that cannot stand: the list of their chunk */
-        char name[WK_SPOOL_NAME];
-        bool found;
-        load_events_name(job->plan.number, LOAD_WHOLE, w->item, name);
-        PF_TRY(wk_events_find(&job->spool, name, w->item, w->low, w->high, &w->events, &found, err));
-    }
+    for (wk_rule rule = WK_RULE_KEY; rule < job->plan.dead_below; rule++)
+        for (uint32_t task = 0, tasks = load_probe_tasks(job, rule); task < tasks; task++)
+            PF_TRY(load_list_find(job, &load_rule_phases[rule], task, w->item, w->low, w->high, &w->events, err));
+    if (job->spec->mode->rules)
+        PF_TRY(job->spec->mode->rules->find(job, w->item, w->low, w->high, &w->events, err));
     if (w->events.count > 0)
         qsort(w->events.items, w->events.count, sizeof *w->events.items, by_position);
     return SLUICE_OK;
@@ -168,7 +115,8 @@ static sluice_status take(walk *w, wk_record *record, wk_fault *ret_fault, sluic
         PF_TRY(keep_text(w, record, err));
         return judge_bad(w, record, ret_fault, err);
     }
-    if (!load_is_left_out(w->job, w->item, position))
+    if (!load_row_sets_has(w->job->catalogue.dead, w->item, position) ||
+        load_row_sets_has(w->job->plan.superseded, w->item, position))
         return SLUICE_OK;
     PF_TRY(keep_text(w, record, err));
     return judge_refused(w, position, record, ret_fault, err);
@@ -213,7 +161,6 @@ sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *ea
 
     if (left == 0)
         return SLUICE_OK;
-    PF_TRY(load_places_get(job, err));
     status = walk_records(&w, left, each, context, err);
     wk_rows_free(w.rows);
     wk_event_array_free(&w.events);
@@ -222,11 +169,6 @@ sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *ea
 }
 
 /* ---- as lines of JSON ---- */
-
-void load_rejects_name(uint32_t plan, uint32_t item, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "task-%u-%u-%u.json", LOAD_REJECTS, plan, item);
-}
 
 typedef struct writing {
     const load_job *job;
@@ -286,7 +228,7 @@ static sluice_status write_rejects(load_job *job, uint32_t item, const char *nam
     writing to = {.job = job};
     sluice_status status;
 
-    PF_TRY(wk_spool_begin(&job->spool, name, &to.file, err));
+    PF_TRY(wk_spool_begin(&job->runner.spool, name, &to.file, err));
     status = load_rejects_each(job, item, on_reject, &to, err);
     if (status == SLUICE_OK)
         status = wk_spool_append(&to.file, to.lines.data, to.lines.length, err);
@@ -297,18 +239,16 @@ static sluice_status write_rejects(load_job *job, uint32_t item, const char *nam
     return status;
 }
 
-sluice_status load_reject_task(load_job *job, uint32_t task, sluice_error *err)
+static sluice_status list_rejects(void *context, co_task *task, sluice_error *err)
 {
-    char name[WK_SPOOL_NAME];
-    bool whole = false, done = false;
+    load_job *job = context;
 
-    PF_TRY(load_plan_get(job, err));
-    PF_TRY(load_dead_get(job, WK_RULE_STRANDED, &whole, err));
-    if (!whole || task >= job->catalogue.count || load_left_out(job, task) == 0)
+    PF_TRY(load_dead_get(job, WK_RULE_STRANDED, err));
+    if (load_left_out(job, task->index) == 0)
         return SLUICE_OK;
-    load_rejects_name(job->plan.number, task, name);
-    PF_TRY(wk_spool_has(&job->spool, name, &done, err));
-    if (!done)
-        PF_TRY(write_rejects(job, task, name, err));
-    return PF_FAILPOINT(LOAD_AFTER_TASK_RESULT, err);
+    PF_TRY(write_rejects(job, task->index, task->name, err));
+    return load_after_result(err);
 }
+
+const co_task_phase load_rejects_phase = {"rejects", list_rejects, .id = 80, .input = &load_plan_input,
+                                          .streams = true};

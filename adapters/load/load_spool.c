@@ -1,17 +1,13 @@
 /*
  * Inputs that cannot be read by ranges where they are: compressed ones, and streams (standard input, pipes, devices).
- * One task each copies their plain bytes into the attempt's folder, "input-<n>", whole or absent; all later phases read
- * that file.
+ * One task each copies their plain bytes into the attempt's folder, as its result; all later phases read that file.
  *
- * A compressed file is read again when its worker dies. A stream gives its bytes once, so the mark "input-<n>.begun" is
+ * A compressed file is read again when its worker dies. A stream gives its bytes once, so a note is
  * left before the first of them is taken; who finds it without the finished file ends the load.
  */
 #include "adapters/load/load_job.h"
-#include "platform/check.h"
-#include "platform/failpoint.h"
 #include "worker/ingest/tidy.h"
 #include <inttypes.h>
-#include <stdio.h>
 
 #define CANCEL_SLICE_MS 100 /* how long a waiting reader does not look whether the job was taken back */
 
@@ -22,14 +18,9 @@ typedef struct spooling {
     uint64_t taken;
 } spooling;
 
-static void input_name(uint32_t input, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "input-%u", input);
-}
-
 static sluice_status check_cancelled(const load_job *job, sluice_error *err)
 {
-    const wk_executor *executor = job->executor;
+    const wk_executor *executor = job->runner.executor;
 
     if (executor->cancelled && executor->cancelled(executor->context))
         return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write's intent was written");
@@ -74,15 +65,13 @@ static sluice_status give(void *context, const void *bytes, size_t length, sluic
     return PF_FAILPOINT(LOAD_WHILE_SPOOLING, err);
 }
 
-static sluice_status begin_stream(load_job *job, const char *name, const load_input *input, sluice_error *err)
+static sluice_status begin_stream(load_job *job, uint32_t task, const load_input *input, sluice_error *err)
 {
-    char mark[WK_SPOOL_NAME + 8];
     bool first = false;
 
     if (pf_input_is_regular(input->file))
         return SLUICE_OK;
-    (void)snprintf(mark, sizeof mark, "%s.begun", name);
-    PF_TRY(wk_spool_put(&job->spool, mark, "", 0, &first, err));
+    PF_TRY(co_note_put(&job->runner.spool, "begun", task, "", 0, &first, err));
     if (first)
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_IO, "the worker reading a stream exited early",
@@ -118,21 +107,15 @@ static uint32_t find_input(const load_spec *spec, uint32_t task)
     return 0;
 }
 
-sluice_status load_spool_task(load_job *job, uint32_t task, sluice_error *err)
+static sluice_status spool_input(void *context, co_task *task, sluice_error *err)
 {
-    uint32_t number = find_input(job->spec, task);
-    char name[WK_SPOOL_NAME];
-    spooling s = {.job = job, .input = &job->spec->inputs[number]};
-    bool done = false;
+    load_job *job = context;
+    spooling s = {.job = job, .input = &job->spec->inputs[find_input(job->spec, task->index)]};
 
-    input_name(number, name);
-    PF_TRY(wk_spool_has(&job->spool, name, &done, err));
-    if (done)
-        return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(LOAD_BEFORE_SPOOLING, err));
-    PF_TRY(begin_stream(job, name, s.input, err));
-    PF_TRY(wk_spool_clean(&job->spool, name, err));
-    PF_TRY(wk_spool_begin(&job->spool, name, &s.file, err));
+    PF_TRY(begin_stream(job, task->index, s.input, err));
+    PF_TRY(wk_spool_clean(&job->runner.spool, task->name, err));
+    PF_TRY(wk_spool_begin(&job->runner.spool, task->name, &s.file, err));
     sluice_status status = spool(&s, err);
     if (status != SLUICE_OK) {
         wk_spool_abandon(&s.file);
@@ -141,6 +124,8 @@ sluice_status load_spool_task(load_job *job, uint32_t task, sluice_error *err)
     PF_TRY(wk_spool_end(&s.file, NULL, err));
     return PF_FAILPOINT(LOAD_AFTER_SPOOLING, err);
 }
+
+const co_task_phase load_spool_phase = {"input", spool_input, .id = 48, .lasting = true, .streams = true};
 
 static sluice_status read_spool(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                 sluice_error *err)
@@ -154,15 +139,14 @@ static sluice_status read_spool(void *context, uint64_t offset, void *bytes, siz
     return status;
 }
 
-sluice_status load_spool_open(load_job *job, uint32_t input, sluice_error *err)
+sluice_status load_spool_open(load_job *job, uint32_t task, load_file *file, sluice_error *err)
 {
-    load_file *file = &job->files[input];
     char name[WK_SPOOL_NAME];
     pf_stat stat = {0};
 
-    input_name(input, name);
-    file->volume = job->spool.volume;
-    wk_spool_path(&job->spool, name, file->spool);
+    co_result_name(&job->runner, &load_spool_phase, task, name);
+    file->volume = job->runner.spool.volume;
+    wk_spool_path(&job->runner.spool, name, file->spool);
     PF_TRY(pf_stat_path(file->volume, file->spool, &stat, err));
     file->input.source = (wk_source){.context = file, .size = stat.size, .read = read_spool};
     return SLUICE_OK;

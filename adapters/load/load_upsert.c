@@ -1,50 +1,93 @@
 /*
- * Loads that add rows or update them by key (--mode upsert): the plan half that completes what the rows staged.
+ * Loads that add rows or update them by key (--mode upsert), and the strict mode of them.
  *
- * Under each plan every chunk is completed from its base (worker/load/complete.h): the catalogue of the plan has, per
- * chunk, the rows that are added and the rows that are updated. Of rows with one key the last one alone is completed
- * (load_last.c). Rules are then checked on what the rows became. Base rows that are written anew give up their unique
- * tuples, so that rows may swap them.
+ * Under each plan every chunk is completed from the base (worker/load/complete.h), into rows that are added and rows that
+ * are updated. Of rows with one key only the last is completed. The probes then check the completed rows. Updated rows of
+ * the base give up their unique tuples, so that rows may swap them.
  *
- *   | of the load                | read           | change                                         |
- *   | every key, found or not    | ROW            | KEY_INSERTED of the added, ROW_UPDATED of the  |
- *   |                            |                | updated                                        |
- *   | unique tuples of these     | UNIQUE_ABSENT  | UNIQUE_SET; of the updated those that they did |
- *   |                            |                | not have; UNIQUE_FREED of those that they had  |
- *   | ends of added edges        | as in an insert| as in an insert                                |
- *
- * So whatever somebody else does to one of these keys has the plan made again, and it decides anew what is an update.
+ * Every key is read, found or not. So any concurrent write to one of them restarts the plan, which decides again what is
+ * an update.
  */
-#include "adapters/load/load_job.h"
-#include "platform/check.h"
-#include "platform/failpoint.h"
+#include "adapters/load/load_upsert.h"
 #include "store/arrow/bits.h"
 #include "worker/load/complete.h"
 #include "worker/load/match.h"
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-bool load_completes(const load_job *job)
-{
-    return job->spec->options->mode == CO_LOAD_UPSERT;
-}
-
-const wk_catalogue *load_plan_rows(const load_job *job)
-{
-    PF_ASSERT(!load_completes(job) || job->plan.has_rows);
-    return load_completes(job) ? &job->plan.rows : &job->catalogue;
-}
-
-/* ---- the tasks ---- */
 
 #define STEM_ROOM      40u
 #define NAMES_PER_TASK (UINT64_C(1) << 20) /* of fragments: more slices than a chunk has rows for */
 
-/* A chunk is completed slice by slice. */
-typedef struct slice {
-    uint32_t item, number;
-} slice;
+sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *err)
+{
+    (void)pf_fail_private(err, SLUICE_USAGE, "upsert requires a type with a key",
+                          "type %s has no key: --mode upsert cannot identify existing rows", type->name);
+    pf_hint(err, "--mode insert adds the rows, --mode overwrite replaces them all");
+    return SLUICE_USAGE;
+}
+
+/* ---- in a strict upsert, rows that a later one with their key supersedes are dead ---- */
+
+static sluice_status keys_get(load_job *job, sluice_error *err)
+{
+    load_upsert_state *state = job->plan.state;
+    uint32_t count = 0;
+
+    if (state->keys)
+        return SLUICE_OK;
+    PF_TRY(wk_probes_make(job->payload.schema, &job->catalogue, &state->keys, &count, err));
+    for (wk_probe *probe = state->keys; count-- > 0; probe++)
+        if (load_is_key_probe(probe)) {
+            probe->alone = probe->last_counts = true;
+            state->key_tasks += wk_probe_ranges(probe);
+            state->keys[state->key_count++] = *probe;
+        }
+    return SLUICE_OK;
+}
+
+static sluice_status list_superseded(void *context, co_task *task, sluice_error *err)
+{
+    load_job *job = context;
+    const load_upsert_state *state = job->plan.state;
+    wk_probe_run run = {.volume = job->runner.spool.volume,
+                        .spool = &job->runner.spool,
+                        .base = job->plan.base,
+                        .catalogue = &job->catalogue};
+    uint32_t range = task->index;
+
+    PF_TRY(keys_get(job, err));
+    PF_ALWAYS(range < state->key_tasks && !job->catalogue.dead);
+    while (range >= wk_probe_ranges(&state->keys[run.number]))
+        range -= wk_probe_ranges(&state->keys[run.number++]);
+    run.probe = &state->keys[run.number];
+    run.range = wk_probe_range(wk_probe_ranges(run.probe), range);
+    return load_list_write(job, run, task->name, err);
+}
+
+/* The lists depend only on the staged rows, so all plans share them. */
+static uint32_t scope_of_payload(const void *context)
+{
+    return ((const load_job *)context)->payload.number;
+}
+
+static const co_task_phase last_phase = {
+    "last",          list_superseded,           .id = 50, .input = &load_plan_input, .scope = scope_of_payload,
+    .streams = true, .after = load_after_result};
+
+static sluice_status superseded_get(load_job *job, sluice_error *err)
+{
+    const load_upsert_state *state = job->plan.state;
+
+    if (job->catalogue.dead)
+        return SLUICE_OK;
+    PF_TRY(keys_get(job, err));
+    PF_TRY(PF_NEW(job->catalogue.dead, job->catalogue.count, err));
+    sluice_status status = load_lists_add(job, &last_phase, state->key_tasks, job->catalogue.dead, NULL, err);
+    if (status != SLUICE_OK)
+        load_dead_drop(job); /* never a part of them */
+    return status;
+}
+
+/* ---- completing a chunk, slice by slice ---- */
 
 /* Builds with failpoints know SLUICE_TEST_SLICE: rows of a slice. */
 uint64_t load_slice_rows(void)
@@ -61,9 +104,9 @@ uint64_t load_slice_rows(void)
 sluice_status load_complete_prepare(load_job *job, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
-    wk_match keys = {.spool = &job->spool, .plan = job->plan.number, .base = job->plan.base};
+    wk_match keys = {.spool = &job->runner.spool, .plan = job->plan.number, .base = job->plan.base};
 
-    for (uint32_t i = 0; load_completes(job) && i < schema->type_count; i++) {
+    for (uint32_t i = 0; i < schema->type_count; i++) {
         keys.type = &schema->types[i];
         PF_TRY(wk_match_prepare(&keys, &job->catalogue, load_slice_rows(), err));
     }
@@ -76,362 +119,224 @@ static uint32_t slices_of(const wk_staged *staged)
     return rows == 0 ? 1 : (uint32_t)((rows - 1) / load_slice_rows() + 1);
 }
 
-static bool next_slice(const load_job *job, slice *at)
+static void stem_of(const load_job *job, uint32_t item, uint32_t slice, char ret_stem[STEM_ROOM])
 {
-    if (++at->number >= slices_of(&job->catalogue.items[at->item])) {
-        at->number = 0;
-        at->item++;
-    }
-    return at->item < job->catalogue.count;
+    (void)snprintf(ret_stem, STEM_ROOM, "plan-%u-%u-%u", job->plan.number, item, slice);
 }
 
-static void stem_of(const load_job *job, slice at, char ret_stem[STEM_ROOM])
+static sluice_status complete_slice(load_job *job, co_task *task, uint32_t slice, wk_complete request,
+                                    sluice_error *err)
 {
-    (void)snprintf(ret_stem, STEM_ROOM, "plan-%u-%u-%u", job->plan.number, at.item, at.number);
-}
-
-static void result_name(const load_job *job, slice at, const char *what, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "task-%u-%u-%u-%u-%s.json", LOAD_COMPLETE, job->plan.number, at.item,
-                   at.number, what);
-}
-
-void load_absent_name(const load_job *job, uint32_t task, char ret_name[WK_SPOOL_NAME])
-{
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "absent-%u-%u", job->payload.number, task);
-}
-
-static sluice_status put_result(const load_job *job, slice at, const char *what, const wk_staged *staged,
-                                sluice_error *err)
-{
-    pf_buffer buffer = {0};
-    char name[WK_SPOOL_NAME];
-    sluice_status status = wk_staged_encode(staged, &buffer, err);
-
-    result_name(job, at, what, name);
-    if (status == SLUICE_OK)
-        status = wk_spool_put(&job->spool, name, buffer.data, buffer.length, NULL, err);
-    pf_buffer_free(&buffer);
-    return status;
-}
-
-static sluice_status complete_slice(load_job *job, slice at, const wk_complete *chunk, bool all_new, sluice_error *err)
-{
-    wk_complete request = *chunk;
     wk_completed completed = {0};
     char stem[STEM_ROOM];
-    sluice_status status = SLUICE_OK;
 
-    stem_of(job, at, stem);
+    stem_of(job, task->index, slice, stem);
     request.stem = stem;
-    request.number += (uint64_t)at.number * 2 * WK_SINK_NAMES;
-    request.all_new = all_new;
-    if (!all_new) {
-        request.low = at.number * load_slice_rows();
+    request.number += (uint64_t)slice * 2 * WK_SINK_NAMES;
+    if (!request.all_new) {
+        request.low = slice * load_slice_rows();
         request.high = request.high - request.low > load_slice_rows() ? request.low + load_slice_rows() : request.high;
     }
-    if (!all_new || at.number == 0) /* the first slice stands for the whole chunk */
+    if (!request.all_new || slice == 0) /* the first slice stands for the whole chunk */
         PF_TRY(wk_complete_slice(&request, &completed, err));
-    PF_GOTO(status, done, put_result(job, at, "added", &completed.added, err));
-    PF_GOTO(status, done, put_result(job, at, "updated", &completed.updated, err));
-done:
+    sluice_status status = co_put_staged(&task->result, &completed.added, err);
+    if (status == SLUICE_OK)
+        status = co_put_staged(&task->result, &completed.updated, err);
     wk_completed_free(&completed);
     return status;
 }
 
-sluice_status load_complete_task(load_job *job, uint32_t task, sluice_error *err)
+static sluice_status complete_chunk(void *context, co_task *task, sluice_error *err)
 {
-    char absent[WK_SPOOL_NAME], attempt[PF_ID_TEXT], prefix[48], name[WK_SPOOL_NAME];
-    const wk_staged *staged;
-    slice at = {.item = task};
-    bool done = false, known = true, whole = false;
+    load_job *job = context;
+    char absent[WK_SPOOL_NAME], attempt[PF_ID_TEXT], prefix[48];
+    const wk_staged *staged = &job->catalogue.items[task->index];
+    const uint32_t slices = slices_of(staged);
+    bool known = true;
 
-    PF_TRY(load_plan_get(job, err));
-    if (task >= job->catalogue.count)
-        return SLUICE_OK;
-    staged = &job->catalogue.items[task];
-    uint32_t slices = slices_of(staged);
-    result_name(job, (slice){task, slices - 1}, "updated", name);
-    PF_TRY(wk_spool_has(&job->spool, name, &done, err));
-    if (done)
-        return SLUICE_OK;
-    if (load_judges_whole(job))
-        PF_TRY(load_dead_get(job, WK_RULE_STRANDED, &whole, err));
-    else
-        PF_TRY(load_last_get(job, &whole, err));
-    if (!whole) /* a task of a plan that died, met by the next one */
-        return SLUICE_OK;
-    load_absent_name(job, task, absent);
-    pf_id_text(&job->spool.attempt, attempt);
+    PF_TRY(job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err));
+    load_side_file(job, "absent", task->index, absent);
+    pf_id_text(&job->runner.spool.attempt, attempt);
     (void)snprintf(prefix, sizeof prefix, "%s-p%u-", attempt, job->plan.number);
-    wk_complete request = {.spool = &job->spool,
+    wk_complete request = {.spool = &job->runner.spool,
                            .schema = job->payload.schema,
                            .type = job->files[staged->argument].columns.type,
                            .base = job->plan.base,
                            .plan = job->plan.number,
                            .staged = staged,
-                           .dead = job->catalogue.dead ? job->catalogue.dead[task] : NULL,
+                           .dead = job->catalogue.dead[task->index],
                            .absent = absent,
                            .prefix = prefix,
-                           .number = (uint64_t)task * NAMES_PER_TASK,
-                           .commit = job->plan.write,
+                           .number = (uint64_t)task->index * NAMES_PER_TASK,
+                           .commit = job->plan.commit,
                            .high = staged->add.fragment.rows,
                            .compress = job->spec->options->compress};
     PF_ALWAYS((uint64_t)slices * 2 * WK_SINK_NAMES <= NAMES_PER_TASK);
     if (slices > 1 && request.dead == NULL)
         PF_TRY(wk_complete_any_known(&request, &known, err));
-    for (; at.number < slices; at.number++)
-        PF_TRY(complete_slice(job, at, &request, !known, err));
-    return PF_FAILPOINT(LOAD_AFTER_TASK_RESULT, err);
+    request.all_new = !known;
+    for (uint32_t slice = 0; slice < slices; slice++)
+        PF_TRY(complete_slice(job, task, slice, request, err));
+    return SLUICE_OK;
 }
 
-/* ---- the plan's catalogue ---- */
+const co_task_phase load_complete_phase = {"complete", complete_chunk, .id = 49, .input = &load_plan_input,
+                                           .after = load_after_result};
 
-void load_plan_rows_drop(load_job *job)
+/* ---- the completed rows ---- */
+
+typedef sluice_status gone_fn(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err);
+
+/* What the slices of a type take out of the base. */
+static sluice_status each_gone(const load_job *job, const st_type_def *type, gone_fn *each, void *context,
+                               sluice_error *err)
 {
-    wk_catalogue *rows = &job->plan.rows;
-
-    for (uint32_t i = 0; i < rows->count; i++)
-        wk_staged_free(&rows->items[i]);
-    for (uint32_t i = 0; i < rows->hidden_count; i++)
-        st_row_set_free(rows->hidden[i].rows);
-    free(rows->items);
-    free(rows->hidden);
-    *rows = (wk_catalogue){0};
-    job->plan.has_rows = false;
-}
-
-static sluice_status get_result(const load_job *job, slice at, const char *what, pf_buffer *buffer,
-                                wk_staged *ret_staged, bool *ret_found, sluice_error *err)
-{
-    char name[WK_SPOOL_NAME];
-
-    result_name(job, at, what, name);
-    PF_TRY(wk_spool_get(&job->spool, name, buffer, ret_found, err));
-    if (!*ret_found)
-        return SLUICE_OK;
-    return wk_staged_decode(buffer->data, buffer->length, ret_staged, err);
-}
-
-/* The rows of the base that the chunks of a type write anew. */
-static sluice_status add_hidden(load_job *job, const st_type_def *type, sluice_error *err)
-{
-    wk_catalogue *rows = &job->plan.rows;
-    struct wk_hidden *hidden = &rows->hidden[rows->hidden_count];
-
-    *hidden = (struct wk_hidden){.table = type->table};
-    PF_TRY(st_row_set_new(&hidden->rows, err));
-    rows->hidden_count++;
-    for (slice at = {0}; at.item < job->catalogue.count; (void)next_slice(job, &at)) {
-        char stem[STEM_ROOM];
-        wk_gone gone = {0};
-        if (job->catalogue.items[at.item].table != type->table)
-            continue;
-        stem_of(job, at, stem);
-        sluice_status status = wk_gone_get(&job->spool, stem, type, &gone, err);
-        if (status == SLUICE_OK)
-            status = st_row_set_add_many(hidden->rows, gone.places, gone.count, err);
-        wk_gone_free(&gone);
-        PF_TRY(status);
+    for (uint32_t item = 0; item < job->catalogue.count; item++) {
+        const wk_staged *staged = &job->catalogue.items[item];
+        for (uint32_t slice = 0; staged->table == type->table && slice < slices_of(staged); slice++) {
+            char stem[STEM_ROOM];
+            wk_gone gone = {0};
+            stem_of(job, item, slice, stem);
+            sluice_status status = wk_gone_get(&job->runner.spool, stem, type, &gone, err);
+            if (status == SLUICE_OK)
+                status = each(context, type, &gone, err);
+            wk_gone_free(&gone);
+            PF_TRY(status);
+        }
     }
     return SLUICE_OK;
 }
 
-sluice_status load_plan_rows_get(load_job *job, bool *ret_ready, sluice_error *err)
+static sluice_status hide_gone(void *hidden, const st_type_def *type, const wk_gone *gone, sluice_error *err)
+{
+    (void)type;
+    return st_row_set_add_many(hidden, gone->places, gone->count, err);
+}
+
+/* The probes of unique tuples pass over the updated rows of the base. */
+static sluice_status add_hidden(const load_job *job, wk_catalogue *rows, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
-    wk_catalogue *rows = &job->plan.rows;
-    pf_buffer buffer = {0};
-    bool found = true;
-    size_t room = 0;
-    sluice_status status = SLUICE_OK;
 
-    *ret_ready = true;
-    if (!load_completes(job) || job->plan.has_rows)
-        return SLUICE_OK;
-    rows->spool = &job->spool;
-    for (uint32_t i = 0; i < job->catalogue.count; i++)
-        room += 2 * (size_t)slices_of(&job->catalogue.items[i]);
-    rows->items = calloc(room + 1, sizeof *rows->items);
-    rows->hidden = calloc((size_t)schema->type_count + 1, sizeof *rows->hidden);
-    if (rows->items == NULL || rows->hidden == NULL) {
-        status = pf_fail_memory(err);
-        goto done;
+    PF_TRY(PF_NEW(rows->hidden, schema->type_count, err));
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        if (type->unique_count == 0)
+            continue;
+        struct wk_hidden *hidden = &rows->hidden[rows->hidden_count++];
+        hidden->table = type->table;
+        PF_TRY(st_row_set_new(&hidden->rows, err));
+        PF_TRY(each_gone(job, type, hide_gone, hidden->rows, err));
     }
-    slice at = {0};
-    do {
-        PF_GOTO(status, done, get_result(job, at, "added", &buffer, &rows->items[rows->count], &found, err));
-        rows->count += found;
-        if (found)
-            PF_GOTO(status, done, get_result(job, at, "updated", &buffer, &rows->items[rows->count], &found, err));
-        rows->count += found;
-    } while (found && next_slice(job, &at));
-    *ret_ready = found;
-    if (!found)
-        goto done;
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (schema->types[i].unique_count > 0)
-            PF_GOTO(status, done, add_hidden(job, &schema->types[i], err));
-    job->plan.has_rows = true;
-done:
-    pf_buffer_free(&buffer);
-    if (status != SLUICE_OK || !*ret_ready)
-        load_plan_rows_drop(job);
+    return SLUICE_OK;
+}
+
+sluice_status load_upsert_added(load_job *job, sluice_error *err)
+{
+    wk_catalogue *rows = &((load_upsert_state *)job->plan.state)->rows;
+    size_t items = 0;
+
+    if (rows->items)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        items += 2 * (size_t)slices_of(&job->catalogue.items[i]);
+    PF_TRY(load_catalogue_read(job, &load_complete_phase, job->catalogue.count, items, rows, err));
+    rows->spool = &job->runner.spool;
+    job->plan.added = rows;
+    sluice_status status = add_hidden(job, rows, err);
+    if (status != SLUICE_OK)
+        load_catalogue_free(rows);
     return status;
 }
 
-sluice_status load_complete_run(load_job *job, co_write *write, sluice_error *err)
+sluice_status load_complete_run(load_job *job, sluice_error *err)
 {
-    bool ready = false;
-
-    if (!load_completes(job))
-        return SLUICE_OK;
-    write->attempt->litter = true; /* what is completed stands in for what was staged */
-    if (!load_judges_whole(job))
-        PF_TRY(load_last_run(job, err));
-    PF_TRY(job->executor->run(job->executor->context, LOAD_COMPLETE | WK_PHASE_ANEW, job->catalogue.count, err));
-    PF_TRY(load_plan_rows_get(job, &ready, err));
-    if (!ready)
-        return pf_fail(err, SLUICE_INTERNAL, "the result of completing a chunk is missing");
-    return load_sync_folders(job, &job->plan.rows, err);
+    job->runner.attempt.litter = true; /* the completed rows replace the staged ones */
+    PF_TRY(co_phase_run(&job->runner, &load_complete_phase, job->catalogue.count, err));
+    PF_TRY(load_upsert_added(job, err));
+    return load_sync_folders(job, job->plan.added, err);
 }
 
-/* Of one key one row is left, and what became of it went by what the base has: there is nothing more to check. Where
- * bad rows are skipped, a rule says which one that is; else load_last.c has said it. */
-void load_upsert_probes(load_job *job)
+/* ---- the commit ---- */
+
+static sluice_status add_hashes(load_hashes *hashes, const uint64_t *more, uint64_t count, sluice_error *err)
+{
+    hashes->many |= count > ST_LISTED_HASHES_MAX - hashes->count;
+    return hashes->many ? SLUICE_OK : PF_ARRAY_EXTEND(hashes, more, count, err);
+}
+
+static sluice_status add_updates(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err)
+{
+    load_updates *updates = context;
+
+    for (uint32_t p = 0; gone->changed && p < type->property_count; p++)
+        updates->changed[p] |= st_bit(gone->changed, p + (type->edge ? 2 : 0));
+    for (uint32_t u = 0; u < gone->unique_count; u++) {
+        PF_TRY(add_hashes(&updates->freed[u], gone->tuples[u].freed, gone->tuples[u].freed_count, err));
+        PF_TRY(add_hashes(&updates->set[u], gone->tuples[u].set, gone->tuples[u].set_count, err));
+    }
+    return st_row_set_add_many(updates->ids, gone->rows, gone->count, err);
+}
+
+sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+{
+    load_updates updates = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, st_row_set_new(&updates.ids, err));
+    PF_GOTO(status, done, PF_NEW(updates.changed, type->property_count, err));
+    PF_GOTO(status, done, each_gone(job, type, add_updates, &updates, err));
+    status = load_declare_upsert(job, type, &updates, write, err);
+done:
+    for (uint32_t u = 0; u < type->unique_count; u++) {
+        free(updates.freed[u].items);
+        free(updates.set[u].items);
+    }
+    free(updates.changed);
+    st_row_set_free(updates.ids);
+    return status;
+}
+
+/* ---- the strict mode ---- */
+
+static sluice_status complete_last_rows(load_job *job, sluice_error *err)
+{
+    const load_upsert_state *state = job->plan.state;
+
+    PF_TRY(load_complete_prepare(job, err));
+    PF_TRY(keys_get(job, err));
+    PF_TRY(co_phase_run(&job->runner, &last_phase, state->key_tasks, err));
+    return load_complete_run(job, err);
+}
+
+/* One row is left of each key, and completing it has looked the key up. So keys need no probe. */
+static sluice_status make_probes(load_job *job, sluice_error *err)
 {
     uint32_t kept = 0;
 
-    if (!load_completes(job))
-        return;
-    for (uint32_t i = 0; i < job->plan.probe_count; i++) {
-        wk_probe *probe = &job->plan.probes[i];
-        bool of_key = probe->rule == WK_RULE_KEY || probe->rule == WK_RULE_IDENTITY;
-        if (of_key && !load_judges_whole(job))
-            continue;
-        if (of_key) {
-            probe->rule = WK_RULE_KEY; /* also of edges: which row counts comes before what it collides with */
-            probe->alone = probe->last_counts = true;
-        }
-        job->plan.probes[kept++] = *probe;
-    }
+    PF_TRY(load_upsert_added(job, err));
+    PF_TRY(load_probes_of(job, job->plan.added, err));
+    for (uint32_t i = 0; i < job->plan.probe_count; i++)
+        if (!load_is_key_probe(&job->plan.probes[i]))
+            job->plan.probes[kept++] = job->plan.probes[i];
     job->plan.probe_count = kept;
-}
-
-/* ---- a row that cannot be completed ---- */
-
-static sluice_status take_line(void *context, wk_record *record, sluice_error *err)
-{
-    (void)err;
-    *(uint64_t *)context = record->line;
     return SLUICE_OK;
 }
 
-sluice_status load_complete_least(load_job *job, wk_fault *ret_fault, sluice_error *err)
+static void drop(load_job *job)
 {
-    const wk_catalogue *rows = &job->plan.rows;
-    uint32_t item = 0;
+    load_upsert_state *state = job->plan.state;
 
-    *ret_fault = (wk_fault){0};
-    for (uint32_t i = 0; i < rows->count; i++) {
-        const wk_fault *fault = &rows->items[i].least;
-        if (fault->present && (!ret_fault->present || wk_fault_before(fault, ret_fault))) {
-            *ret_fault = *fault;
-            item = i;
-        }
-    }
-    if (!ret_fault->present)
-        return SLUICE_OK;
-    PF_TRY(load_places_get(job, err));
-    wk_chunk_view view = load_chunk_view(job, rows->items[item].argument, rows->items[item].chunk);
-    return wk_chunk_visit(&view, &ret_fault->record, 1, take_line, &ret_fault->line, err);
+    load_catalogue_free(&state->rows);
+    free(state->keys);
 }
 
-/* ---- the edit: what is deleted for being added again ---- */
-
-static int by_value(const void *a, const void *b)
-{
-    const uint64_t *left = a, *right = b;
-    return (*left > *right) - (*left < *right);
-}
-
-sluice_status load_upsert_deletes(const load_job *job, const st_type_def *type, co_write *write, st_edit *edit,
-                                  sluice_error *err)
-{
-    st_row_set *set = NULL;
-    sluice_status status = SLUICE_OK;
-
-    if (!load_completes(job))
-        return SLUICE_OK;
-    PF_TRY(st_row_set_new(&set, err));
-    for (slice at = {0}; at.item < job->catalogue.count && status == SLUICE_OK; (void)next_slice(job, &at)) {
-        char stem[STEM_ROOM];
-        wk_gone gone = {0};
-        if (job->catalogue.items[at.item].table != type->table)
-            continue;
-        stem_of(job, at, stem);
-        status = wk_gone_get(&job->spool, stem, type, &gone, err);
-        if (status == SLUICE_OK)
-            status = st_row_set_add_many(set, gone.rows, gone.count, err);
-        wk_gone_free(&gone);
-    }
-    if (status == SLUICE_OK)
-        status = load_delete_ids(job, write, set, edit, err);
-    st_row_set_free(set);
-    return status;
-}
-
-/* ---- unique tuples, properties ---- */
-
-sluice_status load_upsert_tuples(const load_job *job, const st_type_def *type, uint32_t unique, bool freed,
-                                 uint64_t limit, load_hashes *ret_hashes, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-
-    *ret_hashes = (load_hashes){0};
-    for (slice at = {0}; at.item < job->catalogue.count && status == SLUICE_OK && !ret_hashes->many;
-         (void)next_slice(job, &at)) {
-        char stem[STEM_ROOM];
-        wk_gone gone = {0};
-        if (job->catalogue.items[at.item].table != type->table)
-            continue;
-        stem_of(job, at, stem);
-        status = wk_gone_get(&job->spool, stem, type, &gone, err);
-        const struct wk_gone_tuples *tuples = status == SLUICE_OK ? &gone.tuples[unique] : NULL;
-        uint64_t more = tuples ? (freed ? tuples->freed_count : tuples->set_count) : 0;
-        ret_hashes->many = more > limit - ret_hashes->count;
-        if (more > 0 && !ret_hashes->many) {
-            uint64_t *items = realloc(ret_hashes->items, (ret_hashes->count + more) * sizeof *items);
-            if (items == NULL) {
-                status = pf_fail_memory(err);
-            } else {
-                memcpy(items + ret_hashes->count, freed ? tuples->freed : tuples->set, more * sizeof *items);
-                ret_hashes->items = items;
-                ret_hashes->count += more;
-            }
-        }
-        wk_gone_free(&gone);
-    }
-    if (ret_hashes->count > 0)
-        qsort(ret_hashes->items, ret_hashes->count, sizeof *ret_hashes->items, by_value);
-    return status;
-}
-
-sluice_status load_upsert_changed(const load_job *job, const st_type_def *type, bool *changed, sluice_error *err)
-{
-    uint32_t ends = type->edge ? 2 : 0;
-    sluice_status status = SLUICE_OK;
-
-    for (slice at = {0}; at.item < job->catalogue.count && status == SLUICE_OK; (void)next_slice(job, &at)) {
-        char stem[STEM_ROOM];
-        wk_gone gone = {0};
-        if (job->catalogue.items[at.item].table != type->table)
-            continue;
-        stem_of(job, at, stem);
-        status = wk_gone_get(&job->spool, stem, type, &gone, err);
-        for (uint32_t p = 0; status == SLUICE_OK && gone.changed && p < type->property_count; p++)
-            changed[p] |= st_bit(gone.changed, p + ends);
-        wk_gone_free(&gone);
-    }
-    return status;
-}
+const load_mode load_upsert = {.refuse_keyless = load_upsert_refuse_keyless,
+                               .partial = true,
+                               .lists_absent = true,
+                               .phases = (const co_task_phase *const[]){&last_phase, &load_complete_phase, NULL},
+                               .state_size = sizeof(load_upsert_state),
+                               .drop = drop,
+                               .before = complete_last_rows,
+                               .probes = make_probes,
+                               .added = load_upsert_added,
+                               .declare = load_upsert_declare};

@@ -55,7 +55,7 @@ static sluice_status is_readable(const choosing *c, const st_index_ref *ref, boo
     for (int i = 0; i < 2 && *ret_readable; i++) {
         st_adjacency *adjacency = NULL;
         sluice_error error = {0};
-        sluice_status status = st_adjacency_open(c->job->spool.volume, c->type->table, files[i],
+        sluice_status status = st_adjacency_open(c->job->runner.spool.volume, c->type->table, files[i],
                                                  i == 0 ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN, &adjacency, &error);
         st_adjacency_close(adjacency);
         *ret_readable = status == SLUICE_OK;
@@ -165,112 +165,88 @@ done:
 
 /* ---- the tasks ---- */
 
-static sluice_status rebuild_runs(maintain_job *job, uint32_t number, st_table_reader *reader, sluice_error *err)
+static sluice_status rebuild_runs(maintain_job *job, co_task *task, st_table_reader *reader, sluice_error *err)
 {
-    const maintain_item *item = &job->work.items[number];
+    const maintain_item *item = &job->work.list.items[task->index];
     char prefix[48];
     uint64_t first = 0;
     st_edit_add made = {0};
-    maintain_names(job, number, prefix, &first);
-    PF_TRY(wk_runs_rebuild(reader, job->work.fragments[item->first], prefix, first, NAMES, &made, err));
+    maintain_names(job, task->index, prefix, &first);
+    PF_TRY(wk_runs_rebuild(reader, job->work.fragments.items[item->first], prefix, first, NAMES, &made, err));
     made.dead = (st_dead_ref){0}; /* the list keeps its own */
     st_edit edit = {.table = item->table, .adds = &made, .add_count = 1};
-    sluice_status status = maintain_put_edit(job, number, &edit, err);
+    sluice_status status = st_edit_encode(&edit, &task->result, err);
     st_add_free(&made);
     return status;
 }
 
-static sluice_status build_adjacency(maintain_job *job, uint32_t number, const st_table_list *list, sluice_error *err)
+static sluice_status build_adjacency(maintain_job *job, co_task *task, const st_table_list *list, sluice_error *err)
 {
-    const maintain_item *item = &job->work.items[number];
-    char name[WK_SPOOL_NAME];
+    const maintain_item *item = &job->work.list.items[task->index];
     st_run_info info = {0};
     const st_edit_add **fragments = calloc((size_t)item->count + 1, sizeof *fragments);
-    wk_neighbourhood work = {.volume = job->spool.volume,
-                             .graph_format = st_graph_format(job->graph),
-                             .spool = &job->spool,
+    wk_neighbourhood work = {.volume = job->runner.spool.volume,
+                             .graph_format = st_graph_format(job->runner.graph),
+                             .spool = &job->runner.spool,
                              .table = item->table,
                              .fragments = fragments,
                              .count = item->count,
                              .direction = item->task == MAINTAIN_OUT ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN,
                              .tries = NAMES,
-                             .advance = maintain_advance,
-                             .advance_context = job};
+                             .advance = job->runner.executor->advance,
+                             .advance_context = job->runner.executor->context};
     if (!fragments)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < item->count; i++)
-        fragments[i] = &list->fragments[job->work.fragments[item->first + i]];
-    maintain_names(job, number, work.prefix, &work.number);
-    maintain_item_name(job->work.number, number, name);
+        fragments[i] = &list->fragments[job->work.fragments.items[item->first + i]];
+    maintain_names(job, task->index, work.prefix, &work.number);
     sluice_status status = wk_neighbourhood_write(&work, &info, err);
     if (status == SLUICE_OK)
-        status = wk_spool_put(&job->spool, name, &info, sizeof info, NULL, err);
+        status = co_put(&task->result, &info, sizeof info, err);
     free(fragments);
     return status;
 }
 
-sluice_status index_task(maintain_job *job, uint32_t number, sluice_error *err)
+sluice_status index_task(maintain_job *job, co_task *task, sluice_error *err)
 {
-    const maintain_item *item = &job->work.items[number];
+    const maintain_item *item = &job->work.list.items[task->index];
     st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(job->base, item->table, &reader, err));
+    PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
     const st_table_list *list = st_table_reader_list(reader);
     for (uint32_t i = 0; i < item->count; i++)
-        if (job->work.fragments[item->first + i] >= list->count)
+        if (job->work.fragments.items[item->first + i] >= list->count)
             return pf_fail(err, SLUICE_INTERNAL, "a work list names a fragment that its base does not have");
     if (item->task == MAINTAIN_RUNS)
-        return rebuild_runs(job, number, reader, err);
-    return build_adjacency(job, number, list, err);
+        return rebuild_runs(job, task, reader, err);
+    return build_adjacency(job, task, list, err);
 }
 
 /* ---- the edit ---- */
 
 typedef struct renewal { /* what a fragment of the base gets */
     bool present;
-    st_edit runs; /* of one add, or none */
+    const st_edit_add *runs; /* the fragment with its new runs; NULL: they stay */
     st_index_ref index;
 } renewal;
 
-static sluice_status read_info(maintain_job *job, uint32_t number, st_run_info *ret_info, sluice_error *err)
-{
-    char name[WK_SPOOL_NAME];
-    pf_buffer bytes = {0};
-    bool found = false;
-    maintain_item_name(job->work.number, number, name);
-    sluice_status status = wk_spool_get(&job->spool, name, &bytes, &found, err);
-    if (status == SLUICE_OK && (!found || bytes.length != sizeof *ret_info))
-        status = pf_fail(err, SLUICE_INTERNAL, "the result of item %u is missing", number);
-    if (status == SLUICE_OK)
-        memcpy(ret_info, bytes.data, sizeof *ret_info);
-    pf_buffer_free(&bytes);
-    return status;
-}
-
 /* Per fragment of the list's base: what the items [first, end) made for it. */
-static sluice_status read_results(maintain_job *job, uint32_t first, uint32_t end, renewal *renewals, sluice_error *err)
+static void list_renewals(const maintain_work *work, uint32_t first, uint32_t end, renewal *renewals)
 {
-    const maintain_work *work = &job->work;
     for (uint32_t number = first; number < end; number++) {
-        const maintain_item *item = &work->items[number];
-        st_run_info info = {0};
-        if (item->task == MAINTAIN_RUNS) {
-            renewal *into = &renewals[work->fragments[item->first]];
-            PF_TRY(maintain_get_edit(job, number, &into->runs, err));
-            into->present = into->runs.add_count == 1;
-            continue;
-        }
-        PF_TRY(read_info(job, number, &info, err));
+        const maintain_item *item = &work->list.items[number];
+        const maintain_result *result = &work->results[number];
         for (uint32_t i = 0; i < item->count; i++) {
-            renewal *into = &renewals[work->fragments[item->first + i]];
-            into->present = into->index.present = true;
+            renewal *into = &renewals[work->fragments.items[item->first + i]];
+            into->present = true;
+            if (item->task == MAINTAIN_RUNS) {
+                into->runs = result->edit.adds;
+                continue;
+            }
+            into->index.present = true;
             into->index.ordinal = i;
-            if (item->task == MAINTAIN_OUT)
-                into->index.out = info;
-            else
-                into->index.in = info;
+            *(item->task == MAINTAIN_OUT ? &into->index.out : &into->index.in) = result->adjacency;
         }
     }
-    return SLUICE_OK;
 }
 
 /* The fragment by itself, with what is new. */
@@ -278,7 +254,7 @@ static sluice_status renew(pf_volume *volume, const st_edit_add *listed, const r
                            sluice_error *err)
 {
     st_edit_out *out = &edit->out[edit->out_count++];
-    const st_edit_add *with_runs = fresh->runs.add_count ? &fresh->runs.adds[0] : listed;
+    const st_edit_add *with_runs = fresh->runs ? fresh->runs : listed;
     memcpy(out->fragment, listed->fragment.name, sizeof out->fragment);
     out->bytes = listed->fragment.bytes;
     st_edit_add *add = &edit->adds[edit->add_count];
@@ -333,25 +309,23 @@ static sluice_status make_edit(pf_volume *volume, const st_table_list *base, con
 sluice_status index_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                          sluice_error *err)
 {
-    st_edit edit = {.table = job->work.items[first].table};
+    st_edit edit = {.table = job->work.list.items[first].table};
     st_table_reader *base = NULL, *now = NULL;
     sluice_status status;
-    PF_TRY(st_table_reader_get(job->base, edit.table, &base, err));
+    PF_TRY(st_table_reader_get(job->work.base, edit.table, &base, err));
     PF_TRY(st_table_reader_get(write->base, edit.table, &now, err));
     uint32_t count = st_table_reader_fragments(base);
     renewal *renewals = calloc((size_t)count + 1, sizeof *renewals);
     if (!renewals)
         return pf_fail_memory(err);
-    PF_GOTO(status, done, read_results(job, first, end, renewals, err));
-    bool same = st_snapshot_view(write->base)->generation == job->work.generation;
+    list_renewals(&job->work, first, end, renewals);
+    bool same = st_snapshot_view(write->base)->generation == st_snapshot_view(job->work.base)->generation;
     PF_GOTO(status, done,
-            make_edit(job->spool.volume, st_table_reader_list(base), st_table_reader_list(now), same, renewals, &edit,
-                      err));
+            make_edit(job->runner.spool.volume, st_table_reader_list(base), st_table_reader_list(now), same, renewals,
+                      &edit, err));
     *ret_edit = edit;
     edit = (st_edit){0};
 done:
-    for (uint32_t i = 0; i < count; i++)
-        st_edit_free(&renewals[i].runs);
     free(renewals);
     st_edit_free(&edit);
     return status;

@@ -145,7 +145,11 @@ static sluice_status run(st_graph *graph, const char *graph_path, const co_maint
                          co_maintain_result *ret_result, sluice_error *err)
 {
     maintain_spec spec = {.options = options,
-                          .job = {.graph = graph,
+                          .adapter = options->kind == CO_OPTIMIZE ? &ad_optimize : &ad_index,
+                          .job = {.type = &maintain_job_type,
+                                  .spec = &spec,
+                                  .phases = maintain_phases,
+                                  .graph = graph,
                                   .graph_path = graph_path,
                                   .request = co_job_request(options->branch, &options->operation),
                                   .memory = options->memory,
@@ -155,16 +159,14 @@ static sluice_status run(st_graph *graph, const char *graph_path, const co_maint
                                            .progress = options->progress},
                                   .cancelled = options->cancelled}};
     co_job_answer answer = {0};
-    wk_job tasks = maintain_job_template;
     sluice_error error = {0};
     sluice_status status;
     *ret_result = (co_maintain_result){0};
-    tasks.spec = &spec;
     spec.job.request.message = options->message;
     spec.job.request.if_head = options->if_head;
     PF_GOTO(status, done, digest_request(options, &spec.job.request.request, &error));
     PF_GOTO(status, done, check_types(graph, &spec, &error));
-    PF_GOTO(status, done, co_job_run(&spec.job, &tasks, &answer, &error));
+    PF_GOTO(status, done, co_job_run(&spec.job, &answer, &error));
     ret_result->receipt = answer.receipt;
     ret_result->seconds = spec.job.seconds;
     ret_result->memory_peak = spec.job.memory_peak;

@@ -3,7 +3,6 @@
  * choice to the receipt (adapters/maintain/maintain_job.h).
  */
 #include "adapters/maintain/maintain_job.h"
-#include "adapters/registry.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <inttypes.h>
@@ -11,53 +10,34 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void close_job(void *context)
+static sluice_status run_item(void *context, co_task *task, sluice_error *err)
 {
     maintain_job *job = context;
-    if (!job)
-        return;
-    maintain_work_drop(job);
-    lk_lockfile_close(job->folders);
-    free(job->tables);
-    co_job_leave(&job->spec->job, job->graph, &job->attempt);
-    free(job);
+    PF_ASSERT(task->index < job->work.list.count);
+    bool compacts = job->work.list.items[task->index].task == MAINTAIN_COMPACT;
+    return compacts ? optimize_task(job, task, err) : index_task(job, task, err);
 }
 
-static sluice_status open_job(const void *spec, wk_executor *executor, void **ret_context, sluice_error *err)
+static sluice_status collect_item(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    maintain_job *job = calloc(1, sizeof *job);
-    if (!job)
-        return pf_fail_memory(err);
-    job->spec = spec;
-    job->executor = executor;
-    PF_GOTO(status, failed, co_job_join(&job->spec->job, &job->graph, &job->attempt, &job->spool, err));
-    *ret_context = job;
+    maintain_job *job = context;
+    maintain_result *into = &job->work.results[index];
+    if (job->work.list.items[index].task < MAINTAIN_OUT)
+        return st_edit_decode(result->data, result->length, &into->edit, err);
+    co_take_copy(result, &into->adjacency, sizeof into->adjacency);
     return SLUICE_OK;
-failed:
-    close_job(job);
-    return status;
 }
 
-static sluice_status run_task(void *context, uint32_t phase, uint32_t index, sluice_error *err)
+static sluice_status after_item(sluice_error *err)
 {
-    maintain_job *job = context;
-    bool found = false;
-    PF_TRY(maintain_work_get(job, phase - MAINTAIN_WORK, &found, err));
-    if (!found || index >= job->work.item_count)
-        return pf_fail(err, SLUICE_INTERNAL, "work list %u has no item %u", phase - MAINTAIN_WORK, index);
-    bool compacts = job->work.items[index].task == MAINTAIN_COMPACT;
-    PF_TRY(compacts ? optimize_task(job, index, err) : index_task(job, index, err));
     return PF_FAILPOINT(MAINTAIN_AFTER_TASK_RESULT, err);
 }
 
-/* ---- the folder bytes ---- */
+static const co_task_phase work_phase = {
+    "item", run_item, collect_item, .id = 2, .input = &maintain_work_input, .lasting = true, .after = after_item};
+const co_task_phase *const maintain_phases[] = {&work_phase, NULL};
 
-static int by_value(const void *a, const void *b)
-{
-    const uint64_t *left = a, *right = b;
-    return (*left > *right) - (*left < *right);
-}
+/* ---- the folder bytes ---- */
 
 /* The tables of the command, by the schema at hand. */
 static sluice_status find_tables(maintain_job *job, st_snapshot *snapshot, sluice_error *err)
@@ -65,10 +45,8 @@ static sluice_status find_tables(maintain_job *job, st_snapshot *snapshot, sluic
     const co_maintain_options *options = job->spec->options;
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
     uint32_t count = 0;
-    uint64_t *tables = realloc(job->tables, ((size_t)schema->type_count + options->type_count + 1) * sizeof *tables);
-    if (!tables)
-        return pf_fail_memory(err);
-    job->tables = tables;
+    PF_TRY(PF_RESIZE(job->tables, (size_t)schema->type_count + options->type_count, err));
+    uint64_t *tables = job->tables;
     for (uint32_t i = 0; i < options->type_count; i++) {
         const st_type_def *type = NULL;
         PF_TRY(st_snapshot_type(snapshot, options->types[i], &type, err));
@@ -76,7 +54,7 @@ static sluice_status find_tables(maintain_job *job, st_snapshot *snapshot, sluic
     }
     for (uint32_t i = 0; options->type_count == 0 && i < schema->type_count; i++)
         tables[count++] = schema->types[i].table;
-    qsort(tables, count, sizeof *tables, by_value);
+    qsort(tables, count, sizeof *tables, pf_compare_u64);
     job->table_count = 0;
     for (uint32_t i = 0; i < count; i++)
         if (job->table_count == 0 || tables[job->table_count - 1] != tables[i])
@@ -94,7 +72,7 @@ static sluice_status take_folders(maintain_job *job, const st_schema *schema, sl
     pf_deadline deadline = pf_deadline_in_ms(CO_WAIT_MS);
     st_branch_folder(job->incarnation, folder);
     (void)snprintf(path, sizeof path, "%s/locks", folder);
-    PF_TRY(lk_lockfile_open(job->spool.volume, path, &job->folders, err));
+    PF_TRY(lk_lockfile_open(job->runner.spool.volume, path, &job->folders, err));
     for (uint32_t i = 0; i < job->table_count; i++) {
         sluice_error busy = {0};
         sluice_status status = lk_take(job->folders, LK_FOLDER + job->tables[i], PF_LOCK_EXCLUSIVE, deadline, &busy);
@@ -119,22 +97,16 @@ static sluice_status take_folders(maintain_job *job, const st_schema *schema, sl
 /* The list of a conductor that died, if it can be gone on with. */
 static sluice_status find_list(maintain_job *job, const st_view *base, sluice_error *err)
 {
-    bool found = true;
     uint32_t lists = 0;
     sluice_error error = {0};
-    for (; lists < MAINTAIN_LISTS; lists++) {
-        char name[WK_SPOOL_NAME];
-        maintain_list_name(lists, name);
-        PF_TRY(wk_spool_has(&job->spool, name, &found, err));
-        if (!found)
-            break;
-    }
+    PF_TRY(co_input_count(&job->runner, &maintain_work_input, &lists, err));
     if (lists == 0)
         return SLUICE_OK;
-    sluice_status status = maintain_work_get(job, lists - 1, &found, &error);
-    if (status == SLUICE_OK && pf_sha256_equal(&job->work.schema_identity, &base->schema_identity))
+    sluice_status status = co_input_open(&job->runner, &maintain_work_input, lists - 1, &error);
+    if (status == SLUICE_OK &&
+        pf_sha256_equal(&st_snapshot_view(job->work.base)->schema_identity, &base->schema_identity))
         return SLUICE_OK;
-    maintain_work_drop(job);
+    maintain_work_drop(&job->work);
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && err) /* not found: its base is collected */
         *err = error;
     return status == SLUICE_NOT_FOUND ? SLUICE_OK : status;
@@ -143,9 +115,9 @@ static sluice_status find_list(maintain_job *job, const st_view *base, sluice_er
 static sluice_status choose(maintain_job *job, co_write *write, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(write->base);
-    bool optimizes = job->spec->options->kind == CO_OPTIMIZE, found = false;
+    bool optimizes = job->spec->options->kind == CO_OPTIMIZE;
     PF_TRY(find_list(job, base, err));
-    if (job->work.ready)
+    if (job->work.base)
         return SLUICE_OK;
     for (uint32_t i = 0; i < job->table_count; i++) {
         const st_type_def *type = st_schema_find_table(base->schema, job->tables[i]);
@@ -158,24 +130,20 @@ static sluice_status choose(maintain_job *job, co_write *write, sluice_error *er
             PF_TRY(optimizes ? optimize_choose(job, write->base, type, err)
                              : index_choose(job, write->base, type, err));
     }
-    job->work.schema_identity = base->schema_identity;
-    job->work.commit = base->head;
-    job->work.generation = base->generation;
-    PF_TRY(maintain_work_put(job, err));
-    return maintain_work_get(job, job->work.number, &found, err);
+    return maintain_work_begin(job, &base->head, err);
 }
 
 /* Every name that the tasks made is durable before anything names it. */
 static sluice_status sync_folders(const maintain_job *job, sluice_error *err)
 {
     static const char *const folders[] = {"fragments", "keys", "deletions", "indexes"};
-    for (uint32_t i = 0; i < job->work.item_count; i++) {
-        if (i > 0 && job->work.items[i].table == job->work.items[i - 1].table)
+    for (uint32_t i = 0; i < job->work.list.count; i++) {
+        if (i > 0 && job->work.list.items[i].table == job->work.list.items[i - 1].table)
             continue;
         for (size_t f = 0; f < sizeof folders / sizeof *folders; f++) {
             char path[64];
-            (void)snprintf(path, sizeof path, "tables/%" PRIu64 "/%s", job->work.items[i].table, folders[f]);
-            PF_TRY(pf_sync_dir(job->spool.volume, path, err));
+            (void)snprintf(path, sizeof path, "tables/%" PRIu64 "/%s", job->work.list.items[i].table, folders[f]);
+            PF_TRY(pf_sync_dir(job->runner.spool.volume, path, err));
         }
     }
     return SLUICE_OK;
@@ -184,15 +152,17 @@ static sluice_status sync_folders(const maintain_job *job, sluice_error *err)
 sluice_status maintain_payload(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
-    wk_executor *executor = write->executor;
     if (st_snapshot_view(write->base)->incarnation != job->incarnation)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     PF_TRY(choose(job, write, err));
     PF_TRY(PF_FAILPOINT(MAINTAIN_AFTER_LIST, err));
-    if (job->work.item_count == 0)
+    if (job->work.list.count == 0)
         return SLUICE_OK;
     st_snapshot_close_readers(write->base); /* tasks have a snapshot of their own, and deleted rows take memory */
-    PF_TRY(executor->run(executor->context, MAINTAIN_WORK + job->work.number, job->work.item_count, err));
+    PF_TRY(co_phase_run(&job->runner, &work_phase, (uint32_t)job->work.list.count, err));
+    PF_ASSERT(!job->work.results); /* the payload runs again only under another schema */
+    PF_TRY(PF_NEW(job->work.results, job->work.list.count, err));
+    PF_TRY(co_phase_collect(&job->runner, &work_phase, (uint32_t)job->work.list.count, err));
     write->attempt->litter = true; /* a task that was tried twice, a list that was given up */
     PF_TRY(optimize_check_disk(job, err));
     return sync_folders(job, err);
@@ -211,7 +181,7 @@ static sluice_status add_read(const st_edit *edit, co_write *write, sluice_error
         for (uint32_t i = 0; i < edit->out_count; i++)
             read.set.hashes[i] = pf_xxh64_of(edit->out[i].fragment, strlen(edit->out[i].fragment));
         read.set.hash_count = edit->out_count;
-        qsort(read.set.hashes, edit->out_count, sizeof *read.set.hashes, by_value);
+        qsort(read.set.hashes, edit->out_count, sizeof *read.set.hashes, pf_compare_u64);
     }
     sluice_status status = co_read_set_add(&write->reads, &read, err);
     if (status != SLUICE_OK)
@@ -227,13 +197,11 @@ static sluice_status add_fold(const maintain_job *job, co_write *write, uint64_t
     char attempt[PF_ID_TEXT], stem[56];
     if (!entry || entry->edit_count == 0)
         return SLUICE_OK;
-    st_fold *folds = realloc(write->delta.folds, ((size_t)write->delta.fold_count + 1) * sizeof *folds);
-    if (!folds)
-        return pf_fail_memory(err);
-    write->delta.folds = folds;
-    pf_id_text(&job->spool.attempt, attempt);
+    PF_TRY(PF_RESIZE(write->delta.folds, (size_t)write->delta.fold_count + 1, err));
+    pf_id_text(&job->runner.spool.attempt, attempt);
     (void)snprintf(stem, sizeof stem, "%s-%um", attempt, write->plan_number);
-    PF_TRY(st_fold_stage(job->graph, view, table, false, stem, &folds[write->delta.fold_count], err));
+    PF_TRY(
+        st_fold_stage(job->runner.graph, view, table, false, stem, &write->delta.folds[write->delta.fold_count], err));
     write->delta.fold_count++;
     return SLUICE_OK;
 }
@@ -242,7 +210,7 @@ static sluice_status add_edit(maintain_job *job, co_write *write, uint32_t first
 {
     st_edit edit = {0};
     char attempt[PF_ID_TEXT], stem[64];
-    uint64_t table = job->work.items[first].table;
+    uint64_t table = job->work.list.items[first].table;
     bool optimizes = job->spec->options->kind == CO_OPTIMIZE;
     PF_TRY(optimizes ? optimize_edit(job, write, first, end, &edit, err)
                      : index_edit(job, write, first, end, &edit, err));
@@ -255,9 +223,9 @@ static sluice_status add_edit(maintain_job *job, co_write *write, uint32_t first
         st_edit_free(&edit);
         return status;
     }
-    pf_id_text(&job->spool.attempt, attempt);
+    pf_id_text(&job->runner.spool.attempt, attempt);
     (void)snprintf(stem, sizeof stem, "%s-p%u", attempt, write->plan_number);
-    PF_TRY(st_delta_add_edit(job->spool.volume, &write->delta, &edit, stem, err));
+    PF_TRY(st_delta_add_edit(job->runner.spool.volume, &write->delta, &edit, stem, err));
     return add_fold(job, write, table, err);
 }
 
@@ -314,14 +282,15 @@ static sluice_status add_gates(co_write *write, sluice_error *err)
 sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
-    for (uint32_t first = 0, end; first < job->work.item_count; first = end) {
-        for (end = first; end < job->work.item_count && job->work.items[end].table == job->work.items[first].table;)
+    for (uint32_t first = 0, end; first < job->work.list.count; first = end) {
+        for (end = first;
+             end < job->work.list.count && job->work.list.items[end].table == job->work.list.items[first].table;)
             end++;
         PF_TRY(add_edit(job, write, first, end, err));
     }
     if (job->spec->options->kind == CO_OPTIMIZE)
         PF_TRY(fold_records(job, write, err));
-    if (job->work.item_count == 0 && write->delta.fold_count == 0)
+    if (job->work.list.count == 0 && write->delta.fold_count == 0)
         return SLUICE_OK;
     if (write->delta.edit_count + write->delta.fold_count == 0) {
         pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit removed all the fragments to be rewritten");
@@ -334,14 +303,12 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
 
 /* ---- conducting ---- */
 
-static sluice_status conduct(void *context, wk_executor *executor, void *result, sluice_error *err)
+static sluice_status lead(void *context, void *answer, sluice_error *err)
 {
     maintain_job *job = context;
-    const co_maintain_options *options = job->spec->options;
     st_snapshot *snapshot = NULL;
     co_request request = job->spec->job.request;
-    job->executor = executor;
-    PF_TRY(st_snapshot_open(job->graph, job->spec->job.request.branch, NULL, &snapshot, err));
+    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->job.request.branch, NULL, &snapshot, err));
     job->incarnation = st_snapshot_view(snapshot)->incarnation;
     sluice_status status = find_tables(job, snapshot, err);
     if (status == SLUICE_OK)
@@ -351,13 +318,25 @@ static sluice_status conduct(void *context, wk_executor *executor, void *result,
         goto done;
     request.tables = job->tables;
     request.table_count = job->table_count;
-    status = co_job_write(job->graph, &request, &job->attempt, executor,
-                          options->kind == CO_OPTIMIZE ? &ad_optimize : &ad_index, job, result, err);
+    status = co_job_write(&job->runner, &request, job->spec->adapter, answer, err);
 done:
     lk_lockfile_close(job->folders);
     job->folders = NULL;
     return status;
 }
 
-const wk_job maintain_job_template = {
-    .result_size = sizeof(co_job_answer), .open = open_job, .close = close_job, .task = run_task, .conduct = conduct};
+static sluice_status open_job(void *context, const void *spec, sluice_error *err)
+{
+    (void)err;
+    ((maintain_job *)context)->spec = spec;
+    return SLUICE_OK;
+}
+
+static void close_job(void *context)
+{
+    maintain_job *job = context;
+    maintain_work_drop(&job->work);
+    free(job->tables);
+}
+
+const co_job_type maintain_job_type = {sizeof(maintain_job), sizeof(co_job_answer), open_job, close_job, lead};

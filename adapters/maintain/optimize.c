@@ -54,7 +54,7 @@ static sluice_status is_due(choosing *c, uint32_t i, bool *ret_due, sluice_error
     *ret_due = c->list->dead_count[i] > 0 && c->list->dead_count[i] >= info->rows / DEAD_SHARE;
     if (*ret_due || !c->job->spec->options->compress)
         return SLUICE_OK;
-    PF_TRY(is_compressed(c->job->spool.volume, c->type->table, info, &compressed, err));
+    PF_TRY(is_compressed(c->job->runner.spool.volume, c->type->table, info, &compressed, err));
     *ret_due = !compressed;
     return SLUICE_OK;
 }
@@ -166,13 +166,13 @@ done:
 static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluice_error *err)
 {
     uint64_t bytes = 0, dead = 0;
-    for (const maintain_item *item = job->work.items; item < job->work.items + job->work.item_count; item++) {
+    for (const maintain_item *item = job->work.list.items; item < job->work.list.items + job->work.list.count; item++) {
         st_table_reader *reader = NULL;
-        PF_TRY(st_table_reader_get(job->base, item->table, &reader, err));
+        PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
         const st_table_list *list = st_table_reader_list(reader);
         for (uint32_t i = item->first; i < item->first + item->count; i++) {
-            bytes += list->fragments[job->work.fragments[i]].fragment.bytes;
-            dead += dead_bytes(list, job->work.fragments[i]);
+            bytes += list->fragments[job->work.fragments.items[i]].fragment.bytes;
+            dead += dead_bytes(list, job->work.fragments.items[i]);
         }
     }
     *ret_reclaims = job->spec->options->compress || dead >= bytes / DEAD_SHARE;
@@ -209,15 +209,16 @@ static sluice_status look_at_inputs(maintain_job *job, const maintain_item *item
                                     sluice_error *err)
 {
     st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(job->base, item->table, &reader, err));
+    PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
     const st_table_list *list = st_table_reader_list(reader);
     for (uint32_t i = 0; i < item->count; i++) {
-        uint32_t fragment = job->work.fragments[item->first + i];
+        uint32_t fragment = job->work.fragments.items[item->first + i];
         if (fragment >= list->count)
             return pf_fail(err, SLUICE_INTERNAL, "a work list names a fragment that its base does not have");
         *indexed |= list->fragments[fragment].index.present;
         if (!*compress)
-            PF_TRY(is_compressed(job->spool.volume, item->table, &list->fragments[fragment].fragment, compress, err));
+            PF_TRY(is_compressed(job->runner.spool.volume, item->table, &list->fragments[fragment].fragment, compress,
+                                 err));
     }
     return SLUICE_OK;
 }
@@ -248,29 +249,29 @@ static sluice_status cover(const wk_compaction *compaction, st_edit_add *add, sl
     return wk_neighbourhood_replace_runs(work.volume, work.table, add, err);
 }
 
-sluice_status optimize_task(maintain_job *job, uint32_t number, sluice_error *err)
+sluice_status optimize_task(maintain_job *job, co_task *task, sluice_error *err)
 {
-    const maintain_item *item = &job->work.items[number];
-    const st_schema *schema = st_snapshot_view(job->base)->schema;
-    wk_compaction compaction = {.volume = job->spool.volume,
-                                .graph_format = st_graph_format(job->graph),
-                                .base = job->base,
+    const maintain_item *item = &job->work.list.items[task->index];
+    const st_schema *schema = st_snapshot_view(job->work.base)->schema;
+    wk_compaction compaction = {.volume = job->runner.spool.volume,
+                                .graph_format = st_graph_format(job->runner.graph),
+                                .base = job->work.base,
                                 .type = st_schema_find_table(schema, item->table),
-                                .fragments = job->work.fragments + item->first,
+                                .fragments = job->work.fragments.items + item->first,
                                 .count = item->count,
                                 .compress = job->spec->options->compress,
-                                .spool = &job->spool,
-                                .advance = maintain_advance,
-                                .advance_context = job};
+                                .spool = &job->runner.spool,
+                                .advance = job->runner.executor->advance,
+                                .advance_context = job->runner.executor->context};
     st_edit edit = {0};
     bool tried = false, indexed = false;
     sluice_status status;
     PF_TRY(look_at_inputs(job, item, &compaction.compress, &indexed, err));
-    maintain_names(job, number, compaction.prefix, &compaction.number);
+    maintain_names(job, task->index, compaction.prefix, &compaction.number);
     PF_TRY(wk_compact(&compaction, &edit, &tried, err));
     if (indexed && edit.add_count > 0)
         PF_GOTO(status, done, cover(&compaction, edit.adds, err));
-    status = maintain_put_edit(job, number, &edit, err);
+    status = st_edit_encode(&edit, &task->result, err);
 done:
     st_edit_free(&edit);
     return status;
@@ -281,18 +282,12 @@ done:
 /* Behind what *edit has: takes the insides of `more` over. */
 static sluice_status append_edit(st_edit *edit, st_edit *more, sluice_error *err)
 {
-    st_edit_out *out = realloc(edit->out, ((size_t)edit->out_count + more->out_count + 1) * sizeof *out);
-    if (!out)
-        return pf_fail_memory(err);
-    edit->out = out;
-    st_edit_add *adds = realloc(edit->adds, ((size_t)edit->add_count + more->add_count + 1) * sizeof *adds);
-    if (!adds)
-        return pf_fail_memory(err);
-    edit->adds = adds;
+    PF_TRY(PF_RESIZE(edit->out, (size_t)edit->out_count + more->out_count, err));
+    PF_TRY(PF_RESIZE(edit->adds, (size_t)edit->add_count + more->add_count, err));
     for (uint32_t i = 0; i < more->add_count; i++)
-        PF_TRY(st_add_copy(&more->adds[i], &adds[edit->add_count++], err));
+        PF_TRY(st_add_copy(&more->adds[i], &edit->adds[edit->add_count++], err));
     if (more->out_count > 0)
-        memcpy(out + edit->out_count, more->out, more->out_count * sizeof *out);
+        memcpy(edit->out + edit->out_count, more->out, more->out_count * sizeof *edit->out);
     edit->out_count += more->out_count;
     return SLUICE_OK;
 }
@@ -305,9 +300,9 @@ static sluice_status holds(const maintain_job *job, const co_write *write, const
     st_table_list list = {0};
     sluice_error error = {0};
     *ret_holds = true;
-    if (view->generation == job->work.generation)
+    if (view->generation == st_snapshot_view(job->work.base)->generation)
         return SLUICE_OK;
-    sluice_status status = st_table_try_edit(job->graph, view, edit, &list, &error);
+    sluice_status status = st_table_try_edit(job->runner.graph, view, edit, &list, &error);
     st_table_list_free(&list);
     *ret_holds = status == SLUICE_OK;
     if (status != SLUICE_OK && status != SLUICE_WRITE_CONFLICT && err)
@@ -315,35 +310,22 @@ static sluice_status holds(const maintain_job *job, const co_write *write, const
     return status == SLUICE_WRITE_CONFLICT ? SLUICE_OK : status;
 }
 
-static sluice_status read_results(maintain_job *job, sluice_error *err)
-{
-    if (job->results)
-        return SLUICE_OK;
-    job->results = calloc((size_t)job->work.item_count + 1, sizeof *job->results);
-    if (!job->results)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < job->work.item_count; i++)
-        PF_TRY(maintain_get_edit(job, i, &job->results[i], err));
-    return SLUICE_OK;
-}
-
 sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                             sluice_error *err)
 {
-    st_edit edit = {.table = job->work.items[first].table};
+    st_edit edit = {.table = job->work.list.items[first].table};
     bool hold = false;
     sluice_status status;
-    PF_TRY(read_results(job, err));
     for (uint32_t i = first; i < end; i++)
-        PF_GOTO(status, done, append_edit(&edit, &job->results[i], err));
+        PF_GOTO(status, done, append_edit(&edit, &job->work.results[i].edit, err));
     PF_GOTO(status, done, holds(job, write, &edit, &hold, err));
     if (!hold) { /* something was taken away: the rest may still hold */
         st_edit_free(&edit);
-        edit.table = job->work.items[first].table;
+        edit.table = job->work.list.items[first].table;
         for (uint32_t i = first; i < end; i++) {
-            PF_GOTO(status, done, holds(job, write, &job->results[i], &hold, err));
+            PF_GOTO(status, done, holds(job, write, &job->work.results[i].edit, &hold, err));
             if (hold)
-                PF_GOTO(status, done, append_edit(&edit, &job->results[i], err));
+                PF_GOTO(status, done, append_edit(&edit, &job->work.results[i].edit, err));
         }
     }
     *ret_edit = edit;

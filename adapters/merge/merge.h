@@ -8,7 +8,7 @@
 #ifndef ADAPTERS_MERGE_MERGE_H
 #define ADAPTERS_MERGE_MERGE_H
 
-#include "adapters/common/tasks.h"
+#include "coord/pool/fork.h"
 
 typedef enum co_merge_outcome { CO_MERGE_UP_TO_DATE, CO_MERGE_FAST_FORWARD, CO_MERGE_MERGED } co_merge_outcome;
 const char *co_merge_outcome_name(co_merge_outcome outcome); /* static storage */
@@ -49,7 +49,7 @@ typedef struct co_merge_options {
     pf_id if_head;
     const char *message;
     st_watch watch;
-    ad_pool pool;
+    co_caller pool;
 } co_merge_options;
 
 typedef struct co_merge_result {

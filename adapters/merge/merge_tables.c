@@ -46,7 +46,7 @@ static sluice_status reopen_side(const mrg_job *job, const mrg_side *like, mrg_s
                       : SLUICE_OK;
 }
 
-static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t index, ad_task *task, sluice_error *err)
+static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t index, co_task *task, sluice_error *err)
 {
     if (owner->cast)
         PF_TRY(st_snapshot_recast(job->write->base, owner->schema, &job->cast, err));
@@ -57,13 +57,13 @@ static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t in
     PF_TRY(mrg_compare_table(job, table, err));
     const co_merge_result *counts = job->result;
     const outcome done = {counts->conflicts_found, counts->inserted, counts->updated, counts->deleted, table->combines};
-    PF_TRY(ad_put(task, &done, sizeof done, err));
+    PF_TRY(co_put(&task->result, &done, sizeof done, err));
     for (uint32_t i = 0; set_of(table, i); i++)
-        PF_TRY(ad_put_rows(task, set_of(table, i), err));
-    return ad_put_adds(task, &table->written, err);
+        PF_TRY(co_put_rows(&task->result, set_of(table, i), err));
+    return co_put_adds(&task->result, &table->written, err);
 }
 
-static sluice_status run_task(const void *context, ad_task *task, sluice_error *err)
+static sluice_status run_task(void *context, co_task *task, sluice_error *err)
 {
     const changed_tables *changed = context;
     co_merge_options options = *changed->job->options;
@@ -87,12 +87,12 @@ static sluice_status run_task(const void *context, ad_task *task, sluice_error *
     return status;
 }
 
-static sluice_status collect_table(void *context, uint32_t task, ad_result *result, sluice_error *err)
+static sluice_status collect_table(void *context, uint32_t task, co_result *result, sluice_error *err)
 {
     const changed_tables *changed = context;
     mrg_job *job = changed->job;
     mrg_table *table = &job->tables[changed->indexes[task]];
-    const outcome *done = (const void *)ad_take(result).data;
+    const outcome *done = (const void *)co_take(result).data;
     if (done->conflicts > 0)
         return mrg_merge_table(job, table, err);
     if (job->result->conflicts_found > 0)
@@ -103,8 +103,8 @@ static sluice_status collect_table(void *context, uint32_t task, ad_result *resu
     job->result->deleted += done->deleted;
     table->combines = done->combines;
     for (uint32_t i = 0; set_of(table, i); i++)
-        PF_TRY(ad_take_rows(result, set_of(table, i), err));
-    PF_TRY(ad_take_adds(result, &table->written, err));
+        PF_TRY(co_take_rows(result, set_of(table, i), err));
+    PF_TRY(co_take_adds(result, &table->written, err));
     if (table->written.add_count > 0)
         PF_TRY(mrg_begin_staging(job, err));
     return mrg_apply_table(job, table, err);
@@ -115,20 +115,20 @@ static sluice_status collect_table(void *context, uint32_t task, ad_result *resu
 static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *err)
 {
     changed_tables changed = {job, calloc(job->table_count, sizeof *changed.indexes)};
-    ad_tasks tasks = {0, work, WORKER_ROWS, run_task, collect_table, &changed};
+    static const co_task_phase merging = {"table", run_task, collect_table, .worker_work = WORKER_ROWS};
+    co_tasks tasks = {&merging, &changed, 0, work};
     if (!changed.indexes)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < job->table_count; i++)
         if (count_changes(&job->tables[i]) > 0)
             changed.indexes[tasks.count++] = i;
-    sluice_status status = ad_run_tasks(job->write, &job->options->pool, job->options->watch, &tasks, err);
+    sluice_status status = co_write_tasks(job->write, &job->options->pool, job->options->watch, &tasks, err);
     free(changed.indexes);
     return status;
 }
 
 sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
 {
-    const ad_pool *pool = &job->options->pool;
     uint64_t rows = 0, largest = 0, memory = 0;
     unsigned workers = 1;
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
@@ -138,8 +138,8 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     }
     job->large = rows > mrg_many_rows();
     const uint64_t work = 2 * (rows - largest); /* the largest table takes one worker in any case */
-    if (pool->workers && job->large && job->base_count == 1)
-        PF_TRY(pool->workers(pool->owner, work, WORKER_ROWS, &workers, &memory, err));
+    if (job->large && job->base_count == 1)
+        PF_TRY(co_write_workers(&job->options->pool, work, WORKER_ROWS, &workers, &memory, err));
     if (workers > 1)
         return merge_in_pool(job, work, err);
     for (uint32_t i = 0; i < job->table_count; i++)

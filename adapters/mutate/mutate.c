@@ -60,7 +60,8 @@ static sluice_status plan_in_one_model(mut_job *job, sluice_error *err)
     return job->write->delta.edit_count > 0 ? mut_add_sets(job, err) : SLUICE_OK;
 }
 
-sluice_status mut_plan_records(mut_job *job, co_write *write, const ad_pool *pool, const char *name, sluice_error *err)
+sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *pool, const char *name,
+                               sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
     const bool large = mut_is_large(job->text);

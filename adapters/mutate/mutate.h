@@ -8,7 +8,7 @@
 #ifndef ADAPTERS_MUTATE_MUTATE_H
 #define ADAPTERS_MUTATE_MUTATE_H
 
-#include "adapters/common/tasks.h"
+#include "coord/pool/fork.h"
 
 #define CO_MUTATE_BYTES_MAX   (UINT64_C(1) << 30)
 #define CO_MUTATE_RECORDS_MAX 1000000u
@@ -22,7 +22,7 @@ typedef struct co_mutate_options {
     const char *message;
     const char *actor; /* NULL: "cli" */
     st_watch watch;    /* of the records and rows that it reads */
-    ad_pool pool;
+    co_caller pool;
 } co_mutate_options;
 
 typedef struct co_mutate_result {

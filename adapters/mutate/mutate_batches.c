@@ -31,7 +31,7 @@ static const mut_batch *batch_of(const phase *now, uint32_t task)
     return (const mut_batch *)(const void *)now->bulk->batches.data + now->batches[task];
 }
 
-sluice_status mut_begin_task(const mut_bulk *bulk, const ad_task *task, mut_job *ret_job, sluice_error *err)
+sluice_status mut_begin_task(const mut_bulk *bulk, const co_task *task, mut_job *ret_job, sluice_error *err)
 {
     *ret_job = (mut_job){.graph = task->write->graph,
                          .text = bulk->job->text,
@@ -42,14 +42,14 @@ sluice_status mut_begin_task(const mut_bulk *bulk, const ad_task *task, mut_job 
     return mut_model_make(ret_job, NULL, err);
 }
 
-void mut_take_fault(ad_result *result, wk_fault *least)
+void mut_take_fault(co_result *result, wk_fault *least)
 {
-    wk_fault_least(least, (const void *)ad_take(result).data);
+    wk_fault_least(least, (const void *)co_take(result).data);
 }
 
 /* ---- one batch ---- */
 
-static sluice_status put_places(ad_task *task, const mut_type *type, sluice_error *err)
+static sluice_status put_places(co_task *task, const mut_type *type, sluice_error *err)
 {
     st_row_set *sets[MUT_SETS] = {0};
     pf_buffer deletions = {0};
@@ -71,8 +71,8 @@ static sluice_status put_places(ad_task *task, const mut_type *type, sluice_erro
                                      err));
     }
     for (unsigned k = 0; k < MUT_SETS; k++)
-        PF_GOTO(status, done, ad_put_rows(task, sets[k], err));
-    status = ad_put(task, deletions.data, deletions.length, err);
+        PF_GOTO(status, done, co_put_rows(&task->result, sets[k], err));
+    status = co_put(&task->result, deletions.data, deletions.length, err);
 done:
     for (unsigned k = 0; k < MUT_SETS; k++)
         st_row_set_free(sets[k]);
@@ -80,12 +80,12 @@ done:
     return status;
 }
 
-static sluice_status put_effect(mut_job *job, mut_type *type, ad_task *task, sluice_error *err)
+static sluice_status put_effect(mut_job *job, mut_type *type, co_task *task, sluice_error *err)
 {
     st_edit edit = {0};
     sluice_status status = mut_stage_batch(job, type, &edit, err);
     if (status == SLUICE_OK)
-        status = ad_put_adds(task, &edit, err);
+        status = co_put_adds(&task->result, &edit, err);
     st_edit_free(&edit);
     PF_TRY(status);
     PF_TRY(put_places(task, type, err));
@@ -119,7 +119,7 @@ done:
     return status;
 }
 
-static sluice_status apply_batch(const phase *now, mut_job *job, ad_task *task, sluice_error *err)
+static sluice_status apply_batch(const phase *now, mut_job *job, co_task *task, sluice_error *err)
 {
     const mut_batch *batch = batch_of(now, task->index);
     mut_type *type = &job->types[batch->type];
@@ -138,14 +138,14 @@ static sluice_status apply_batch(const phase *now, mut_job *job, ad_task *task, 
         PF_TRY(mut_check(job, err));
         result = (outcome){job->inserted, job->updated, job->skipped, true, !mut_failed(job)};
     }
-    PF_TRY(ad_put(task, &result, sizeof result, err));
-    PF_TRY(ad_put(task, &job->fault, sizeof job->fault, err));
-    PF_TRY(ad_put(task, job->detached.data, job->detached.length, err));
+    PF_TRY(co_put(&task->result, &result, sizeof result, err));
+    PF_TRY(co_put(&task->result, &job->fault, sizeof job->fault, err));
+    PF_TRY(co_put(&task->result, job->detached.data, job->detached.length, err));
     job->staged = 2 * (uint64_t)now->batches[task->index];
     return result.staged ? put_effect(job, type, task, err) : SLUICE_OK;
 }
 
-static sluice_status run_batch(const void *context, ad_task *task, sluice_error *err)
+static sluice_status run_batch(void *context, co_task *task, sluice_error *err)
 {
     const phase *now = context;
     mut_job job;
@@ -158,24 +158,24 @@ static sluice_status run_batch(const void *context, ad_task *task, sluice_error 
 
 /* ---- collecting ---- */
 
-static sluice_status take_effect(mut_job *job, mut_table *table, ad_result *result, sluice_error *err)
+static sluice_status take_effect(mut_job *job, mut_table *table, co_result *result, sluice_error *err)
 {
-    PF_TRY(ad_take_adds(result, &table->edit, err));
+    PF_TRY(co_take_adds(result, &table->edit, err));
     for (unsigned k = 0; k < MUT_SETS; k++)
-        PF_TRY(ad_take_rows(result, table->places[k], err));
-    const ad_result deletions = ad_take(result);
+        PF_TRY(co_take_rows(result, table->places[k], err));
+    const co_result deletions = co_take(result);
     PF_TRY(pf_buffer_append(&table->deletions, deletions.data, deletions.length, err));
     return mut_take_sets(job, result, err);
 }
 
-static sluice_status collect_batch(void *context, uint32_t index, ad_result *result, sluice_error *err)
+static sluice_status collect_batch(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
     phase *now = context;
     mut_job *job = now->bulk->job;
     const uint32_t type = batch_of(now, index)->type;
-    const outcome *done = (const void *)ad_take(result).data;
+    const outcome *done = (const void *)co_take(result).data;
     mut_take_fault(result, done->applied ? &now->invalid : &job->fault);
-    const ad_result detached = ad_take(result);
+    const co_result detached = co_take(result);
     PF_TRY(pf_buffer_append(&now->bulk->detachments[type].keys, detached.data, detached.length, err));
     job->inserted += done->inserted;
     job->updated += done->updated;
@@ -187,7 +187,8 @@ static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
 {
     mut_job *job = now->bulk->job;
     const mut_batch *batches = (const void *)now->bulk->batches.data;
-    ad_tasks tasks = {.worker_work = MUT_WORKER_RECORDS, .run = run_batch, .collect = collect_batch, .context = now};
+    static const co_task_phase applying = {"batch", run_batch, collect_batch, .worker_work = MUT_WORKER_RECORDS};
+    co_tasks tasks = {.phase = &applying, .context = now};
     now->end = mut_failed(job) ? (uint32_t)job->fault.record : UINT32_MAX;
     for (uint32_t i = 0; i < now->bulk->batches.length / sizeof *batches; i++) {
         if (job->types[batches[i].type].def->edge != edges || batches[i].first == 0)
@@ -196,7 +197,7 @@ static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
         for (uint32_t record = batches[i].first; record > 0; record = job->text->lines[record].next)
             tasks.work++;
     }
-    return ad_run_tasks(job->write, now->bulk->pool, job->watch, &tasks, err);
+    return co_write_tasks(job->write, now->bulk->pool, job->watch, &tasks, err);
 }
 
 static sluice_status index_detachments(mut_detachments *all, sluice_error *err)
@@ -261,7 +262,7 @@ static sluice_status plan(mut_bulk *bulk, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status mut_plan_in_batches(mut_job *job, const ad_pool *pool, sluice_error *err)
+sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_error *err)
 {
     mut_bulk bulk = {.job = job,
                      .pool = pool,

@@ -13,8 +13,8 @@
 #ifndef ADAPTERS_MUTATE_MUTATE_BULK_H
 #define ADAPTERS_MUTATE_MUTATE_BULK_H
 
-#include "adapters/common/tasks.h"
 #include "adapters/mutate/mutate_job.h"
+#include "coord/pool/fork.h"
 
 #define MUT_WORKER_RECORDS 32768u /* that are worth a worker */
 
@@ -40,7 +40,7 @@ typedef struct mut_table { /* what the batches of a type have done */
 
 typedef struct mut_bulk {
     mut_job *job; /* the plan's: its model has no objects, and it gets the counts and the least fault */
-    const ad_pool *pool;
+    const co_caller *pool;
     pf_buffer batches;            /* mut_batch */
     mut_table *tables;            /* per type */
     mut_detachments *detachments; /* likewise */
@@ -48,7 +48,7 @@ typedef struct mut_bulk {
 
 bool mut_is_large(const mut_text *text);
 /* Fills the write's edits, change sets and reads, or notes a fault. */
-sluice_status mut_plan_in_batches(mut_job *job, const ad_pool *pool, sluice_error *err);
+sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_error *err);
 
 /* Sets bulk->batches and the lines' `next` and `place`, for the records before the first that cannot be parsed. */
 sluice_status mut_deal(mut_bulk *bulk, sluice_error *err);
@@ -57,13 +57,13 @@ sluice_status mut_cascade(mut_bulk *bulk, sluice_error *err);
 sluice_status mut_probe(mut_bulk *bulk, sluice_error *err);
 
 /* The last items of a batch's result. */
-sluice_status mut_put_sets(ad_task *task, sluice_error *err);
-sluice_status mut_take_sets(mut_job *job, ad_result *result, sluice_error *err);
+sluice_status mut_put_sets(co_task *task, sluice_error *err);
+sluice_status mut_take_sets(mut_job *job, co_result *result, sluice_error *err);
 sluice_status mut_finish_sets(const mut_bulk *bulk, sluice_error *err); /* after the last batch */
 
 /* A job with an empty model on the task's base. Call mut_model_free even if it fails. */
-sluice_status mut_begin_task(const mut_bulk *bulk, const ad_task *task, mut_job *ret_job, sluice_error *err);
+sluice_status mut_begin_task(const mut_bulk *bulk, const co_task *task, mut_job *ret_job, sluice_error *err);
 /* Takes a wk_fault from a result. */
-void mut_take_fault(ad_result *result, wk_fault *least);
+void mut_take_fault(co_result *result, wk_fault *least);
 
 #endif

@@ -66,7 +66,7 @@ static sluice_status hash_record(mut_job *job, record_key *ret_key, sluice_error
     return status;
 }
 
-static sluice_status hash_records(const void *context, ad_task *task, sluice_error *err)
+static sluice_status hash_records(void *context, co_task *task, sluice_error *err)
 {
     const dealer *deal = context;
     mut_job job;
@@ -84,9 +84,9 @@ static sluice_status hash_records(const void *context, ad_task *task, sluice_err
             status = st_watch_step(task->watch, ST_WATCH_ROWS / 2, err);
     }
     if (status == SLUICE_OK)
-        status = ad_put(task, keys, count * sizeof *keys, err);
+        status = co_put(&task->result, keys, count * sizeof *keys, err);
     if (status == SLUICE_OK)
-        status = ad_put(task, &job.fault, sizeof job.fault, err);
+        status = co_put(&task->result, &job.fault, sizeof job.fault, err);
 done:
     mut_model_free(&job);
     free(keys);
@@ -109,10 +109,10 @@ static sluice_status deal_record(dealer *deal, const record_key *key, sluice_err
     return key->present ? st_sorter_add(deal->sorter, key->type, &key->hash, 1, deal->dealt, err) : SLUICE_OK;
 }
 
-static sluice_status collect_keys(void *context, uint32_t index, ad_result *result, sluice_error *err)
+static sluice_status collect_keys(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
     dealer *deal = context;
-    const ad_result item = ad_take(result);
+    const co_result item = co_take(result);
     const record_key *keys = (const void *)item.data;
     (void)index;
     for (size_t i = 0; i < item.length / sizeof *keys && !mut_failed(deal->bulk->job); i++)
@@ -120,6 +120,8 @@ static sluice_status collect_keys(void *context, uint32_t index, ad_result *resu
     mut_take_fault(result, &deal->bulk->job->fault);
     return SLUICE_OK;
 }
+
+static const co_task_phase hashing = {"keys", hash_records, collect_keys, .worker_work = MUT_WORKER_RECORDS};
 
 /* ---- joining ---- */
 
@@ -179,13 +181,8 @@ done:
 static sluice_status deal_all(dealer *deal, sluice_error *err)
 {
     mut_job *job = deal->bulk->job;
-    const ad_tasks tasks = {(job->text->count - 1) / deal->each + 1,
-                            job->text->count,
-                            MUT_WORKER_RECORDS,
-                            hash_records,
-                            collect_keys,
-                            deal};
-    PF_TRY(ad_run_tasks(job->write, deal->bulk->pool, job->watch, &tasks, err));
+    const co_tasks tasks = {&hashing, deal, (job->text->count - 1) / deal->each + 1, job->text->count};
+    PF_TRY(co_write_tasks(job->write, deal->bulk->pool, job->watch, &tasks, err));
     for (uint32_t i = 0; i < job->type_count; i++) {
         st_table_reader *reader = NULL;
         if (deal->open[i].records == 0)

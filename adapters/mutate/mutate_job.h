@@ -179,7 +179,8 @@ static inline bool mut_is_outgrown(const mut_job *job)
 
 /* Plans job->text. Its least fault becomes the error, as one of the file `name` (NULL: of none). Call mut_model_free
  * afterwards. */
-sluice_status mut_plan_records(mut_job *job, co_write *write, const ad_pool *pool, const char *name, sluice_error *err);
+sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *pool, const char *name,
+                               sluice_error *err);
 sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err);
 
 /* ---- mutate_record.c, mutate_json.c ---- */

@@ -58,7 +58,7 @@ static sluice_status add_edge(void *context, uint32_t fragment, uint64_t positio
                                                            : st_watch_step(finder->watch, ST_WATCH_ROWS, err);
 }
 
-static sluice_status put_edges(ad_task *task, st_join_side nodes, st_join_side edges, sluice_error *err)
+static sluice_status put_edges(co_task *task, st_join_side nodes, st_join_side edges, sluice_error *err)
 {
     edge_finder finder = {.watch = {poll_only, &task->watch}};
     st_row_iterator rows = {.set = nodes.rows};
@@ -70,12 +70,12 @@ static sluice_status put_edges(ad_task *task, st_join_side nodes, st_join_side e
     else
         status = st_semi_join(edges, nodes, finder.watch, finder.edges, err);
     if (status == SLUICE_OK)
-        status = ad_put_rows(task, finder.edges, err);
+        status = co_put_rows(&task->result, finder.edges, err);
     st_row_set_free(finder.edges);
     return status;
 }
 
-static sluice_status find_edges(const void *context, ad_task *task, sluice_error *err)
+static sluice_status find_edges(void *context, co_task *task, sluice_error *err)
 {
     const cascade *all = context;
     const edge_end *end = &all->ends[task->index];
@@ -97,15 +97,15 @@ done:
     return status;
 }
 
-static sluice_status collect_edges(void *context, uint32_t index, ad_result *result, sluice_error *err)
+static sluice_status collect_edges(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
     const cascade *all = context;
     edge_end *end = &all->ends[index];
     if (!all->detached[end->edge])
         PF_TRY(st_row_set_new(&all->detached[end->edge], err));
-    PF_TRY(ad_take_rows(result, all->detached[end->edge], err));
+    PF_TRY(co_take_rows(result, all->detached[end->edge], err));
     PF_TRY(st_row_set_new(&end->attached, err));
-    return ad_take_rows(result, end->attached, err);
+    return co_take_rows(result, end->attached, err);
 }
 
 /* The batches have decided, and declared, the edges that records name. */
@@ -158,7 +158,8 @@ static sluice_status run_cascade(cascade *all, sluice_error *err)
 {
     mut_job *job = all->bulk->job;
     mut_table *tables = all->bulk->tables;
-    ad_tasks tasks = {.worker_work = WORKER_ROWS, .run = find_edges, .collect = collect_edges, .context = all};
+    static const co_task_phase finding = {"edges", find_edges, collect_edges, .worker_work = WORKER_ROWS};
+    co_tasks tasks = {.phase = &finding, .context = all};
     for (uint32_t i = 0; i < job->type_count; i++)
         for (uint32_t k = 0; k < job->types[i].ends; k++) {
             const edge_end end = {i, (uint32_t)(mut_end_type(job, &job->types[i], k) - job->types),
@@ -173,7 +174,7 @@ static sluice_status run_cascade(cascade *all, sluice_error *err)
             tasks.work += st_join_looks_up(count, &edges) ? count : st_join_rows(&edges);
             all->ends[tasks.count++] = end;
         }
-    PF_TRY(ad_run_tasks(job->write, all->bulk->pool, job->watch, &tasks, err));
+    PF_TRY(co_write_tasks(job->write, all->bulk->pool, job->watch, &tasks, err));
     for (uint32_t i = 0; i < job->type_count; i++)
         PF_TRY(delete_rows(job, &job->types[i], &tables[i], all->detached[i], err));
     for (const edge_end *end = all->ends; end < all->ends + tasks.count; end++) {
@@ -281,7 +282,7 @@ static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_eve
 
 /* An updated row is hidden from a unique probe and staged again. If it keeps its tuple it has the record 0, and so comes
  * before any row that takes the tuple. */
-static sluice_status run_probe(const void *context, ad_task *task, sluice_error *err)
+static sluice_status run_probe(void *context, co_task *task, sluice_error *err)
 {
     const mut_bulk *bulk = ((const prober *)context)->bulk;
     const probe_task *own = (const probe_task *)(const void *)((const prober *)context)->tasks.data + task->index;
@@ -308,7 +309,7 @@ static sluice_status run_probe(const void *context, ad_task *task, sluice_error 
     if (first.record != UINT64_MAX)
         PF_GOTO(status, done, explain(&job, &run, &first, err));
     job.fault.rule = own->probe.rule == WK_RULE_UNIQUE ? WK_RULE_END : own->probe.rule; /* as one model checks them */
-    status = ad_put(task, &job.fault, sizeof job.fault, err);
+    status = co_put(&task->result, &job.fault, sizeof job.fault, err);
 done:
     st_snapshot_close(run.base);
     free(catalogue.items);
@@ -316,7 +317,7 @@ done:
     return status;
 }
 
-static sluice_status collect_fault(void *context, uint32_t index, ad_result *result, sluice_error *err)
+static sluice_status collect_fault(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
     (void)index, (void)err;
     mut_take_fault(result, &((prober *)context)->bulk->job->fault);
@@ -338,7 +339,8 @@ sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
 {
     mut_job *job = bulk->job;
     prober all = {.bulk = bulk};
-    ad_tasks tasks = {.worker_work = WORKER_ROWS, .run = run_probe, .collect = collect_fault, .context = &all};
+    static const co_task_phase probing = {"probe", run_probe, collect_fault, .worker_work = WORKER_ROWS};
+    co_tasks tasks = {.phase = &probing, .context = &all};
     wk_catalogue catalogue = {0};
     wk_probe *probes = NULL;
     uint32_t count = 0;
@@ -353,7 +355,7 @@ sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
                                      sizeof(probe_task), err));
         tasks.work += ranges > 0 ? probes[i].entries : 0;
     }
-    status = ad_run_tasks(job->write, bulk->pool, job->watch, &tasks, err);
+    status = co_write_tasks(job->write, bulk->pool, job->watch, &tasks, err);
 done:
     pf_buffer_free(&all.tasks);
     free(probes);

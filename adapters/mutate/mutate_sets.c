@@ -16,14 +16,14 @@
 #define CHANGE    CO_READ_KIND_COUNT /* the kind under which a batch returns a change set */
 #define HELD_PART 64u                /* of the process's memory, for the hashes of one read */
 
-sluice_status mut_put_sets(ad_task *task, sluice_error *err)
+sluice_status mut_put_sets(co_task *task, sluice_error *err)
 {
     const co_read_set *reads = &task->write->reads;
     const st_changes *changes = &task->write->delta.changes;
     for (uint32_t i = 0; i < reads->count + changes->count; i++) {
         const co_read set = i < reads->count ? reads->reads[i] : (co_read){CHANGE, changes->items[i - reads->count]};
-        PF_TRY(ad_put(task, &set, sizeof set, err));
-        PF_TRY(ad_put(task, set.set.hashes, set.set.hash_count * sizeof *set.set.hashes, err));
+        PF_TRY(co_put(&task->result, &set, sizeof set, err));
+        PF_TRY(co_put(&task->result, set.set.hashes, set.set.hash_count * sizeof *set.set.hashes, err));
     }
     return SLUICE_OK;
 }
@@ -135,12 +135,12 @@ static uint64_t listed_max(void)
     return AD_LISTED_MAX;
 }
 
-sluice_status mut_take_sets(mut_job *job, ad_result *result, sluice_error *err)
+sluice_status mut_take_sets(mut_job *job, co_result *result, sluice_error *err)
 {
     const uint64_t held_max = pf_memory_part(HELD_PART, listed_max() * sizeof(uint64_t), UINT64_MAX) / sizeof(uint64_t);
     while (result->length > 0) {
-        const co_read *more = (const void *)ad_take(result).data;
-        const ad_result hashes = ad_take(result);
+        const co_read *more = (const void *)co_take(result).data;
+        const co_result hashes = co_take(result);
         st_change *set = NULL;
         PF_TRY(find_set(job->write, *more, &set, err));
         const uint64_t count = set->hash_count + more->set.hash_count;

@@ -309,7 +309,7 @@ static sluice_status write_orders(const table_edit *table, const st_edit_add *ad
         for (uint64_t row = 0; row < add->fragment.rows; row++)
             records[row] = unique ? mut_tuple_record(objects[row], unique) : objects[row]->record;
         mut_order_name(add, unique, name);
-        status = wk_spool_put(&spool, name, records, add->fragment.rows * sizeof *records, NULL, err);
+        status = wk_order_put(&spool, name, records, add->fragment.rows, err);
     }
     free(records);
     return status;

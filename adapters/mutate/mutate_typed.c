@@ -63,7 +63,7 @@ static sluice_status set(mut_job *job, const mut_record *record, mut_object *obj
     return SLUICE_OK;
 }
 
-sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const ad_pool *pool,
+sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const co_caller *pool,
                              st_watch watch, sluice_error *err)
 {
     static const mut_source source = {read_record, add_key, add_end, set};

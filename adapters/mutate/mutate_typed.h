@@ -5,7 +5,7 @@
 #ifndef ADAPTERS_MUTATE_MUTATE_TYPED_H
 #define ADAPTERS_MUTATE_MUTATE_TYPED_H
 
-#include "adapters/common/tasks.h"
+#include "coord/pool/fork.h"
 
 typedef enum mut_op { MUT_INSERT, MUT_UPSERT, MUT_UPDATE, MUT_DELETE, MUT_ASSERT } mut_op;
 
@@ -30,7 +30,7 @@ typedef struct mut_typed {
 /* Adds the records' edits, change sets, reads and gates to the write, and sets the counts of its commit. Call it once
  * per plan. If the write arms, all rows are staged, and the base may be recast to a schema with more types and properties. Records that break a rule fail as in a
  * text, but without a file, line or hint. Everything is borrowed for the call; `pool` may be zeroed. */
-sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const ad_pool *pool,
+sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const co_caller *pool,
                              st_watch watch, sluice_error *err);
 
 #endif

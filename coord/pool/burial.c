@@ -33,8 +33,8 @@ static void write_cause(co_supervisor *supervisor, uint32_t number, const shm_lo
                       loss->times, how);
     else
         (void)pf_fail(&cause, SLUICE_INTERNAL, "task %u of phase %u killed its worker %u times, the last time by %s",
-                      loss->index, loss->phase, loss->times, how);
-    pf_details(&cause, "{\"phase\":%u,\"task\":%u,\"times\":%u}", loss->phase, loss->index, loss->times);
+                      loss->index, loss->phase % CO_PHASE_IDS, loss->times, how);
+    pf_details(&cause, "{\"phase\":%u,\"task\":%u,\"times\":%u}", loss->phase % CO_PHASE_IDS, loss->index, loss->times);
     shm_error_put(&supervisor->region, number, &cause);
 }
 

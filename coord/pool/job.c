@@ -4,9 +4,11 @@
 #include "coord/pool/job.h"
 #include "coord/pool/memory.h"
 #include "coord/recovery/fate.h"
+#include "platform/array.h"
+#include "platform/check.h"
 #include "platform/clock.h"
 #include "store/bucket/bucket.h"
-#include <stdio.h>
+#include <assert.h>
 
 #define LEADER_MARKER "conducted" /* in the spool: a leader has begun the write */
 
@@ -17,11 +19,115 @@ co_request co_job_request(const char *branch, const pf_id *operation)
         .branch = branch ? branch : "main", .operation = given ? *operation : pf_id_new(), .operation_given = given};
 }
 
-wk_spool co_attempt_spool(st_graph *graph, const co_attempt *attempt)
+/* ---- workers ---- */
+
+/* The executor's number of a phase holds its id and its input. */
+static_assert((uint64_t)CO_INPUTS_MAX * CO_PHASE_IDS <= WK_PHASE_ANEW, "the number leaves room for the flag");
+
+typedef struct worker {
+    const co_job *job;
+    co_runner *runner;
+} worker;
+
+static void close_worker(void *context)
 {
-    wk_spool spool = {.volume = st_graph_volume(graph), .attempt = attempt->id};
-    (void)snprintf(spool.folder, sizeof spool.folder, "%s", attempt->folder);
-    return spool;
+    worker *self = context;
+    if (self->runner) {
+        self->job->type->close(self->runner);
+        co_attempt_leave(&self->runner->attempt);
+        if (self->job->graph_path)
+            st_graph_close(self->runner->graph);
+    }
+    free(self->runner);
+    free(self);
+}
+
+static sluice_status join(worker *self, wk_executor *executor, sluice_error *err)
+{
+    const co_job *job = self->job;
+    co_runner *runner = self->runner = calloc(1, job->type->context_size);
+
+    if (!runner)
+        return pf_fail_memory(err);
+    *runner = (co_runner){.context = runner, .executor = executor, .graph = job->graph_path ? NULL : job->graph};
+    if (job->graph_path)
+        PF_TRY(co_graph_open(job->graph_path, PF_WRITE, job->registry, &runner->graph, err));
+    PF_TRY(co_attempt_join(runner->graph, &job->attempt.id, &runner->attempt, err));
+    runner->spool = co_attempt_spool(runner->graph, &runner->attempt);
+    return job->type->open(runner, job->spec, err);
+}
+
+static sluice_status open_worker(const void *job, wk_executor *executor, void **ret_context, sluice_error *err)
+{
+    worker *self = NULL;
+
+    PF_TRY(PF_NEW(self, 1, err));
+    self->job = job;
+    sluice_status status = join(self, executor, err);
+    if (status == SLUICE_OK)
+        *ret_context = self;
+    else
+        close_worker(self);
+    return status;
+}
+
+static const co_task_phase *find_phase(const co_job *job, uint32_t id)
+{
+    const co_task_phase *const *phase = job->phases;
+    while (*phase && (*phase)->id != id)
+        phase++;
+    PF_ALWAYS(*phase);
+    return *phase;
+}
+
+static sluice_status run_task(void *context, uint32_t number, uint32_t index, sluice_error *err)
+{
+    const worker *self = context;
+    co_task task = {.phase = find_phase(self->job, number % CO_PHASE_IDS), .index = index};
+
+    if (task.phase->input)
+        PF_TRY(co_input_open(self->runner, task.phase->input, number / CO_PHASE_IDS, err));
+    return co_task_run(self->runner, &task, err);
+}
+
+static sluice_status lead(void *context, wk_executor *executor, void *answer, sluice_error *err)
+{
+    const worker *self = context;
+    PF_ASSERT(executor == self->runner->executor);
+    return self->job->type->lead(self->runner, answer, err);
+}
+
+sluice_status co_phase_run(const co_runner *runner, const co_task_phase *phase, uint32_t count, sluice_error *err)
+{
+    const uint32_t input = phase->input ? phase->input->current(runner->context) : 0;
+    const uint32_t number = input * CO_PHASE_IDS + phase->id;
+
+    PF_ASSERT(input < CO_INPUTS_MAX);
+    if (count == 0)
+        return SLUICE_OK;
+    return runner->executor->run(runner->executor->context, phase->lasting ? number : number | WK_PHASE_ANEW, count,
+                                 err);
+}
+
+sluice_status co_job_write(co_runner *runner, const co_request *request, const co_adapter *adapter,
+                           co_job_answer *ret_answer, sluice_error *err)
+{
+    co_attempt *attempt = &runner->attempt;
+    co_receipt receipt;
+    bool first = false;
+
+    PF_TRY(wk_spool_put(&runner->spool, LEADER_MARKER, "", 0, &first, err));
+    attempt->litter = !first; /* a dead leader may have staged a plan */
+    PF_TRY(co_write_run(runner->graph, request, attempt, runner->executor, adapter, runner->context, &receipt, err));
+    *ret_answer = (co_job_answer){.receipt = receipt,
+                                  .found = receipt.repeated,
+                                  .litter = attempt->litter,
+                                  .uncertain = attempt->uncertain,
+                                  .incarnation = attempt->incarnation,
+                                  .since = attempt->since};
+    if (!first && !request->operation_given) /* a predecessor's commit is no repetition to the user */
+        ret_answer->receipt.repeated = false;
+    return SLUICE_OK;
 }
 
 /* ---- the owner ---- */
@@ -91,13 +197,24 @@ static sluice_status run_pool(co_job *job, const wk_job *tasks, co_job_answer *a
     return status;
 }
 
-sluice_status co_job_run(co_job *job, const wk_job *tasks, co_job_answer *answer, sluice_error *err)
+sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err)
 {
+    const wk_job tasks = {.spec = job,
+                          .descriptors = job->descriptors,
+                          .descriptor_count = job->descriptor_count,
+                          .result_size = job->type->answer_size,
+                          .open = open_worker,
+                          .close = close_worker,
+                          .task = run_task,
+                          .conduct = lead};
+
+    for (const co_task_phase *const *phase = job->phases; *phase; phase++)
+        PF_ALWAYS((*phase)->id > 0 && find_phase(job, (*phase)->id) == *phase);
     job->started_ns = pf_monotonic_ns();
     PF_TRY(job->borrowed ? co_attempt_join(job->graph, job->borrowed, &job->attempt, err)
                          : co_attempt_make(job->graph, &job->attempt, err));
     job->spool = co_attempt_spool(job->graph, &job->attempt);
-    PF_TRY(job->graph_path ? run_pool(job, tasks, answer, err) : run_inline(job, tasks, answer, err));
+    PF_TRY(job->graph_path ? run_pool(job, &tasks, answer, err) : run_inline(job, &tasks, answer, err));
     job->answered = true;
     job->seconds = (double)(pf_monotonic_ns() - job->started_ns) / 1e9;
     return job->graph_path ? st_bucket_refresh(st_graph_volume(job->graph), err) : SLUICE_OK; /* to see the commit */
@@ -127,46 +244,4 @@ void co_job_end(co_job *job, const co_job_answer *answer, sluice_status status, 
     if (job->answered)
         co_write_stands(&answer->receipt, err);
     co_write_not_begun(job->graph, &job->request, err);
-}
-
-/* ---- workers ---- */
-
-sluice_status co_job_join(const co_job *job, st_graph **ret_graph, co_attempt *ret_attempt, wk_spool *ret_spool,
-                          sluice_error *err)
-{
-    if (job->graph_path)
-        PF_TRY(co_graph_open(job->graph_path, PF_WRITE, job->registry, ret_graph, err));
-    else
-        *ret_graph = job->graph;
-    PF_TRY(co_attempt_join(*ret_graph, &job->attempt.id, ret_attempt, err));
-    *ret_spool = co_attempt_spool(*ret_graph, ret_attempt);
-    return SLUICE_OK;
-}
-
-void co_job_leave(const co_job *job, st_graph *graph, co_attempt *attempt)
-{
-    co_attempt_leave(attempt);
-    if (job->graph_path)
-        st_graph_close(graph);
-}
-
-sluice_status co_job_write(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
-                           const co_adapter *adapter, void *context, co_job_answer *ret_answer, sluice_error *err)
-{
-    const wk_spool spool = co_attempt_spool(graph, attempt);
-    co_receipt receipt;
-    bool first = false;
-
-    PF_TRY(wk_spool_put(&spool, LEADER_MARKER, "", 0, &first, err));
-    attempt->litter = !first; /* a dead leader may have staged a plan */
-    PF_TRY(co_write_run(graph, request, attempt, executor, adapter, context, &receipt, err));
-    *ret_answer = (co_job_answer){.receipt = receipt,
-                                  .found = receipt.repeated,
-                                  .litter = attempt->litter,
-                                  .uncertain = attempt->uncertain,
-                                  .incarnation = attempt->incarnation,
-                                  .since = attempt->since};
-    if (!first && !request->operation_given) /* a predecessor's commit is no repetition to the user */
-        ret_answer->receipt.repeated = false;
-    return SLUICE_OK;
 }

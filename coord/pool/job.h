@@ -1,9 +1,9 @@
 /*
- * A write that runs as a job of many tasks (load, optimize, index), in a pool or in the calling process.
+ * A write that runs as a job (load, optimize, index), in a pool or in the calling process. Its leader is one of the
+ * workers, and another takes over if it dies (see phase.h).
  *
- *   the owner    co_job_run, reads what the job left in its spool, co_job_end
- *   each worker  co_job_join ... co_job_leave
- *   the leader   co_job_write; a worker takes over when the leader dies
+ *   the owner    co_job_run, reads the notes that the job left in its spool, co_job_end
+ *   the leader   co_job_write, whose adapter calls co_phase_run
  *
  * Crash rule: a leader can die after it has committed. So once a worker is lost, no error reports `committed` false
  * unless the owner has checked the log after the last worker exited.
@@ -11,12 +11,24 @@
 #ifndef COORD_POOL_JOB_H
 #define COORD_POOL_JOB_H
 
+#include "coord/pool/phase.h"
 #include "coord/pool/pool.h"
-#include "coord/write.h"
-#include "worker/sink/spool.h"
+
+/* Each process has a context, which begins with its co_runner and is zeroed otherwise. */
+typedef struct co_job_type {
+    size_t context_size, answer_size;
+    sluice_status (*open)(void *context, const void *spec, sluice_error *err);
+    void (*close)(void *context); /* also if `open` failed or was not called */
+    sluice_status (*lead)(void *context, void *answer, sluice_error *err);
+} co_job_type;
 
 /* Part of the adapter's spec: workers inherit it and only read it. */
 typedef struct co_job {
+    const co_job_type *type;
+    const void *spec;
+    const co_task_phase *const *phases; /* all that it may run; ends with NULL */
+    const int *descriptors;             /* open files of the spec that workers need */
+    uint32_t descriptor_count;
     st_graph *graph;        /* the owner's handle */
     const char *graph_path; /* where a pool's workers open their own; NULL: no pool */
     co_request request;
@@ -42,25 +54,20 @@ typedef struct co_job_answer {
     uint64_t incarnation, since;
 } co_job_answer;
 
-/* Where the tasks of an attempt leave their results. */
-wk_spool co_attempt_spool(st_graph *graph, const co_attempt *attempt);
-
 /* A request on `branch` (NULL: main) under `operation` (nil: a new id). */
 co_request co_job_request(const char *branch, const pf_id *operation);
 
-/* Creates the attempt and runs `tasks`, whose result begins at `answer`. `err` must not be NULL. */
-sluice_status co_job_run(co_job *job, const wk_job *tasks, co_job_answer *answer, sluice_error *err);
+/* Creates the attempt and runs the job, whose answer begins at `answer`. `err` must not be NULL. */
+sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err);
 /* Cleans up the attempt, and completes `err` (not NULL) if `status` is an error. Call it also if the job failed before
  * co_job_run. */
 void co_job_end(co_job *job, const co_job_answer *answer, sluice_status status, sluice_error *err);
 
-/* Gives a worker its handle, its share of the attempt and its spool, all zeroed before. Call co_job_leave even if it fails. */
-sluice_status co_job_join(const co_job *job, st_graph **ret_graph, co_attempt *ret_attempt, wk_spool *ret_spool,
-                          sluice_error *err);
-void co_job_leave(const co_job *job, st_graph *graph, co_attempt *attempt);
-
-/* co_write_run for a leader, which may have had a predecessor. */
-sluice_status co_job_write(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
-                           const co_adapter *adapter, void *context, co_job_answer *ret_answer, sluice_error *err);
+/* co_write_run for a leader, which may have had a predecessor. The adapter gets the runner's context. */
+sluice_status co_job_write(co_runner *runner, const co_request *request, const co_adapter *adapter,
+                           co_job_answer *ret_answer, sluice_error *err);
+/* Has the workers run tasks 0 to count - 1 under the input that the leader has open. Returns the error of the first task
+ * that failed. */
+sluice_status co_phase_run(const co_runner *runner, const co_task_phase *phase, uint32_t count, sluice_error *err);
 
 #endif

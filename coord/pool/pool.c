@@ -43,6 +43,7 @@ static void show_progress(co_supervisor *supervisor)
     wk_progress now;
     shm_progress_sum(&supervisor->region, &now.rows, &now.bytes);
     shm_run_progress(&supervisor->region, &now.phase, &now.tasks_done, &now.tasks_total);
+    now.phase %= CO_PHASE_IDS;
     /* What a lost task had counted is taken back; what is shown only grows. */
     if (now.rows < supervisor->shown.rows)
         now.rows = supervisor->shown.rows;

@@ -9,6 +9,8 @@
 
 #include "worker/task.h"
 
+#define CO_PHASE_IDS 256u /* progress and errors show the number of a phase modulo this */
+
 typedef struct co_pool_options {
     unsigned workers;         /* all that work, the conductor among them; at least 1 */
     uint64_t share;           /* bytes of anonymous memory that each of them may have; 0: no bound */

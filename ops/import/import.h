@@ -12,10 +12,11 @@
 #ifndef OPS_IMPORT_IMPORT_H
 #define OPS_IMPORT_IMPORT_H
 
-#include "adapters/load/load_job.h"
+#include "adapters/load/load_spec.h"
 #include "ops/operation.h"
 #include "platform/s3_files.h"
 #include "store/fragment/key.h"
+#include "worker/load/stage.h"
 
 #define IMP_COLUMNS_MAX (2 * ST_SCHEMA_PROPERTIES_MAX) /* of a table */
 #define IMP_NONE        UINT32_MAX                     /* instead of a column */

@@ -7,7 +7,7 @@
 
 static const op_field fields[] = {
     OP_LOAD_FIELDS_WITH(
-        "insert|upsert|overwrite|delete",
+        CO_LOAD_CHOICES,
         "fail on existing keys (default), update them, replace all rows of the types, or delete by key"),
     {"detach", 0, OP_FLAG, NULL, "with --mode delete: also delete the edges of the deleted nodes", 0},
     {0},

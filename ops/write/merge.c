@@ -83,7 +83,7 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
                                 .if_head = op_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),
                                 .watch = op_watch_rows(call),
-                                .pool = op_write_pool(call),
+                                .pool = op_caller(call),
                                 .dry_run = op_given(call, "dry-run")};
     co_merge_result result = {0};
     PF_TRY(op_limit_memory(call, err));

@@ -62,7 +62,7 @@ static sluice_status commit_text(op_call *call, co_mutate_result *ret_result, sl
     call->rows_expected = call->progress ? count_lines(text->text, text->number) : 0;
     PF_TRY(op_open(call, PF_WRITE, err));
     const co_mutate_options options = {.watch = op_watch_rows(call),
-                                       .pool = op_write_pool(call),
+                                       .pool = op_caller(call),
                                        .actor = call->actor,
                                        .path = op_given(call, "file") ? op_text(call, "file") : "batch",
                                        .branch = op_text(call, "branch"),

@@ -187,9 +187,7 @@ static void the_digests_do_not_depend_on_the_chunk(void **state)
     for (size_t i = 0; i < WK_CHUNK; i++)
         bytes[i] = (uint8_t)(i * 2654435761u >> 13);
     for (size_t l = 0; l < sizeof lengths / sizeof *lengths; l++) {
-        wk_boundaries whole = {0}, decoded;
-        pf_buffer buffer = {0};
-        sluice_error err;
+        wk_boundaries whole = {0};
         unsigned seen = 0;
         wk_boundaries_digest(&whole, bytes, lengths[l]);
         for (size_t at = 0; at == 0 || at < lengths[l]; at += WK_CHUNK_LEAST) {
@@ -201,11 +199,6 @@ static void the_digests_do_not_depend_on_the_chunk(void **state)
             seen++;
         }
         assert_int_equal(seen, whole.digest_count);
-        ASSERT_OK(wk_boundaries_encode(&whole, &buffer, &err));
-        ASSERT_OK(wk_boundaries_decode(buffer.data, buffer.length, &decoded, &err));
-        assert_int_equal(decoded.digest_count, whole.digest_count);
-        assert_memory_equal(decoded.digests, whole.digests, sizeof whole.digests);
-        pf_buffer_free(&buffer);
     }
     free(bytes);
 }

@@ -45,14 +45,14 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     co_schema_plan change = {0};
     uint64_t table = 0, property = 0;
     if (!with->schema)
-        return mut_plan_typed(write, with->records, with->count, &(ad_pool){0}, (st_watch){0}, err);
+        return mut_plan_typed(write, with->records, with->count, &(co_caller){0}, (st_watch){0}, err);
     PF_TRY(co_schema_plan_make(base, with->schema, strlen(with->schema), "schema", &change, err));
     PF_TRY(st_control_take_ids(write->graph, 0, 1, pf_deadline_in_ms(CO_WAIT_MS), &table, &property, err));
     st_schema_assign_missing_ids(change.newer, table, property);
     PF_TRY(st_graph_store_schema(write->graph, change.newer, &write->delta.new_schema, err));
     PF_TRY(st_snapshot_recast(base, change.newer, &write->base, err));
     write->arms = true;
-    sluice_status status = mut_plan_typed(write, with->records, with->count, &(ad_pool){0}, (st_watch){0}, err);
+    sluice_status status = mut_plan_typed(write, with->records, with->count, &(co_caller){0}, (st_watch){0}, err);
     st_snapshot_close(write->base);
     write->base = base;
     co_schema_plan_free(&change);

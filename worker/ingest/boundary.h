@@ -68,10 +68,6 @@ void wk_boundary_chunk(const wk_lexer *lexer, const uint8_t *bytes, size_t lengt
 
 void wk_boundaries_digest(wk_boundaries *boundaries, const uint8_t *bytes, size_t length);
 
-/* As the result of a task: one line of JSON. */
-sluice_status wk_boundaries_encode(const wk_boundaries *boundaries, pf_buffer *buffer, sluice_error *err);
-sluice_status wk_boundaries_decode(const void *bytes, size_t length, wk_boundaries *ret_boundaries, sluice_error *err);
-
 /* A chunk in its true lane. */
 typedef struct wk_chunk {
     uint64_t first;        /* offset in the file of its first record; WK_NOWHERE */

@@ -24,7 +24,6 @@ typedef struct wk_staged {
     wk_fault least;           /* of all, the damage among them; not present: none */
     uint64_t first_line;      /* of the first data record */
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
-    uint32_t *lines;          /* of each record, less first_line; while it is staged only, NULL: as its number says */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
@@ -41,7 +40,8 @@ sluice_status wk_staged_decode(const void *bytes, size_t length, wk_staged *ret_
  */
 uint64_t wk_staged_record(const wk_staged *staged, uint64_t position);
 
-void wk_fault_encode(const wk_fault *fault, st_json *json);
-sluice_status wk_fault_decode(const cJSON *object, wk_fault *ret_fault, sluice_error *err);
+/* Writes the file that `order` names: the record of each row, counted from first_record. */
+sluice_status wk_order_put(const wk_spool *spool, const char *name, const uint32_t *records, uint64_t rows,
+                           sluice_error *err);
 
 #endif

@@ -239,7 +239,8 @@ static sluice_status finish_output(completing *c, output *out, wk_staged *staged
     if (staged->add.fragment.rows == 0)
         return SLUICE_OK;
     file_name(c, out->name, staged->order);
-    return wk_spool_put(c->request->spool, staged->order, out->order.data, out->order.length, NULL, err);
+    return wk_order_put(c->request->spool, staged->order, (const void *)out->order.data,
+                        out->order.length / sizeof(uint32_t), err);
 }
 
 static sluice_status write_gone(const completing *c, sluice_error *err)

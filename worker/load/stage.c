@@ -1,5 +1,6 @@
 #include "worker/load/stage.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
@@ -18,6 +19,7 @@ typedef struct staging {
     wk_name_finder *ends[2]; /* NULL: none was needed */
     wk_spool_file absent;
     bool absent_open;
+    uint32_t *lines; /* of each record, less the first one's; NULL while they follow from the numbers */
     uint64_t bad_room;
     uint64_t seen;  /* bytes of records since the last word of progress */
     wk_fault fault; /* of the record at hand */
@@ -123,17 +125,15 @@ static sluice_status note_line(staging *s, const wk_record *record, sluice_error
 
     if (number == 0)
         out->first_line = record->line;
-    if (out->lines == NULL) {
+    if (s->lines == NULL) {
         if (record->line - out->first_line == number)
             return SLUICE_OK;
-        out->lines = malloc(out->records * sizeof *out->lines);
-        if (out->lines == NULL)
-            return pf_fail_memory(err);
+        PF_TRY(PF_NEW(s->lines, out->records, err));
         for (uint64_t i = 0; i < number; i++)
-            out->lines[i] = (uint32_t)i;
+            s->lines[i] = (uint32_t)i;
         out->lines_listed = true;
     }
-    out->lines[number] = (uint32_t)(record->line - out->first_line);
+    s->lines[number] = (uint32_t)(record->line - out->first_line);
     return SLUICE_OK;
 }
 
@@ -163,7 +163,7 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
     s->seen += record->length;
     if (number == 0 && stage->has_header)
         return SLUICE_OK;
-    if (stage->keep_lines)
+    if (stage->lines)
         PF_TRY(note_line(s, record, err));
     if (fault->present)
         *fault = (wk_fault){0};
@@ -240,6 +240,7 @@ static void free_staging(staging *s)
     wk_names_close(s->ends[0]);
     wk_names_close(s->ends[1]);
     wk_rows_free(s->rows);
+    free(s->lines);
 }
 
 sluice_status wk_stage_chunk(const wk_stage *stage, wk_staged *ret_staged, sluice_error *err)
@@ -263,6 +264,9 @@ sluice_status wk_stage_chunk(const wk_stage *stage, wk_staged *ret_staged, sluic
         s.absent_open = false;
         PF_GOTO(status, done, wk_spool_end(&s.absent, NULL, err));
     }
+    if (s.lines)
+        PF_GOTO(status, done,
+                wk_spool_put(stage->spool, stage->lines, s.lines, ret_staged->records * sizeof *s.lines, NULL, err));
     PF_GOTO(status, done, wk_sink_finish(s.sink, &ret_staged->add, err));
     ret_staged->tries = wk_sink_tries(s.sink);
     if (s.names)

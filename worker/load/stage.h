@@ -24,7 +24,7 @@ typedef struct wk_stage {
     const wk_shape *shape; /* of the whole file */
     bool has_header;       /* record 0 is no data */
     bool compress, narrow; /* as in wk_sink_setup */
-    bool keep_lines;       /* of all records, for messages about them later */
+    const char *lines;     /* the file of the attempt that gets the records' lines, if they are listed; NULL: none */
     const char *absent; /* of partial columns: the file of the attempt that gets what wk_rows_absent says; NULL: none */
     /* Load-local names: where those of its rows go (NULL: they have none), and what those of its ends mean. */
     const wk_name_type *name_type;

@@ -1,6 +1,6 @@
 /*
  * The rows of a chunk as they would be after an upsert, each at the position at which it was staged: what the rules of
- * a load that skips bad rows look at (adapters/load/load_whole.c). Nothing of it is ever added to the graph.
+ * a load that skips bad rows look at (adapters/load/load_upsert_skip.c). Nothing of it is ever added to the graph.
  *
  * A row that the base does not have stands as it was staged; one that is there has the values that its record does not
  * give from the base. Where a type has no unique tuples, or the base none of the chunk's rows, the staged fragment

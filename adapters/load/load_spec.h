@@ -1,0 +1,54 @@
+/*
+ * The request of a load, with its inputs open. It is complete before the workers are forked, and they only read it.
+ */
+#ifndef ADAPTERS_LOAD_LOAD_SPEC_H
+#define ADAPTERS_LOAD_LOAD_SPEC_H
+
+#include "adapters/load/load.h"
+#include "coord/branch/branch_impl.h"
+#include "coord/pool/job.h"
+
+#define LOAD_PHASES_MAX 24u
+
+typedef struct load_input {
+    const char *type, *path;
+    wk_dialect dialect; /* resolved */
+    wk_format format;
+    uint64_t table; /* of the type, when the command was given */
+    bool has_header;
+    uint32_t header_of; /* the input whose header names its columns: itself, or with --header first the type's first */
+    wk_packing packing;
+    bool spooled;               /* its plain bytes are copied into the attempt first */
+    pf_input *file;             /* NULL: the caller gave a source */
+    bool is_copy;               /* `file` is a temporary file */
+    pf_input_identity identity; /* when it was opened */
+} load_input;
+wk_source load_file_source(const load_input *input); /* of a regular file, as it is */
+
+typedef struct load_spec {
+    const co_load_options *options;
+    const struct load_mode *mode;
+    const char *mode_name; /* in the request's digest */
+    load_input *inputs;
+    uint32_t input_count, spooled_count;
+    int *descriptors;
+    co_job job;
+    const co_task_phase *phases[LOAD_PHASES_MAX + 1];
+    co_source source; /* of a load that makes its branch; else its name is `branch` and its place the head */
+    size_t piece;     /* bytes per read: SLUICE_SPLIT */
+    /* Of a load in parts (load_parts.h): */
+    const struct load_parts *parts; /* NULL: an ordinary load */
+    co_step_fn *payload;            /* takes the place of staging */
+    uint64_t first_number;          /* of the files that it stages */
+} load_spec;
+
+/* A spec without inputs. It must not be moved afterwards. */
+void load_spec_init(const co_load_options *options, load_spec *ret_spec);
+/* load_spec_init, and opens the inputs. Call load_spec_close also if this fails. */
+sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err);
+void load_spec_close(load_spec *spec);
+/* Finds the source branch and the tables of the inputs. USAGE for a type that is unknown or does not suit the mode. */
+sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err);
+sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * What the two modes of an upsert share: completing the staged rows from the base. The state of each begins with a
+ * load_upsert_state.
+ */
+#ifndef ADAPTERS_LOAD_LOAD_UPSERT_H
+#define ADAPTERS_LOAD_LOAD_UPSERT_H
+
+#include "adapters/load/load_mode.h"
+
+typedef struct load_upsert_state {
+    wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones */
+    wk_probe *keys;    /* strict: of all staged rows, whatever the base has */
+    uint32_t key_count, key_tasks;
+} load_upsert_state;
+
+extern const co_task_phase load_complete_phase;
+uint64_t load_slice_rows(void); /* that are completed at a time */
+/* The leader, before any task matches rows with the base. */
+sluice_status load_complete_prepare(load_job *job, sluice_error *err);
+/* The leader: completes the rows that are not dead. */
+sluice_status load_complete_run(load_job *job, sluice_error *err);
+
+/* Members of load_mode: */
+sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *err);
+sluice_status load_upsert_added(load_job *job, sluice_error *err);
+sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
+
+static inline bool load_is_key_probe(const wk_probe *probe)
+{
+    return probe->rule == WK_RULE_KEY || probe->rule == WK_RULE_IDENTITY;
+}
+
+#endif
