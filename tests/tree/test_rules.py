@@ -111,6 +111,13 @@ def adapters_neither_take_gates_nor_append():
             yield "%s:%d: calls %s, which is the coordinator's job" % (path, number, name)
 
 
+def adapters_leave_results_to_the_task_runner():
+    for path in files(".c", folders=["adapters"]):
+        for number, name in calls(path, ("wk_spool_put", "wk_spool_get")):
+            if not path.startswith("adapters/common/"):
+                yield "%s:%d: calls %s; use a phase, an input or a note (coord/pool/phase.h)" % (path, number, name)
+
+
 def no_banned_function():
     for path in files(".c", ".h"):
         for number, name in calls(path, BANNED):
@@ -185,6 +192,7 @@ RULES = {
     only_platform_asks_the_machine: ("store/x.c", "int f(void)\n{\n    return fsync(3);\n}\n"),
     includes_go_downward: ("store/x.c", '#include "coord/write.h"\n'),
     adapters_neither_take_gates_nor_append: ("adapters/load/x.c", "int f(void)\n{\n    return st_log_append(0);\n}\n"),
+    adapters_leave_results_to_the_task_runner: ("adapters/load/x.c", "int f(void)\n{\n    return wk_spool_put(0);\n}\n"),
     no_banned_function: ("platform/x.c", "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n"),
     nothing_is_left_to_do: ("cli/x.c", "/* TO" + "DO: all */\n"),
     files_are_of_a_size_to_be_read: ("cli/x.c", "\n" * (LINES_MAX + 1)),
