@@ -3,6 +3,7 @@
 #include "adapters/common/deletes.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include <inttypes.h>
 #include <stdio.h>
 
 /* ---- sets of values ---- */
@@ -224,6 +225,24 @@ void ad_commit_stem(const co_write *write, char ret_stem[AD_STEM])
     (void)snprintf(ret_stem, AD_STEM, "%s-g%x", id, (unsigned)write->plan_number);
 }
 
+/* Many ids are staged as deletions/<name>. */
+static sluice_status delete_ids(pf_volume *volume, const char *name, const st_row_set *ids, st_edit *edit,
+                                sluice_error *err)
+{
+    char directory[64];
+    uint64_t count = st_row_set_count(ids);
+    if (count == 0)
+        return SLUICE_OK;
+    if (count <= ST_LISTED_ROWS_MAX) {
+        PF_TRY(st_row_set_rows(ids, &edit->delete_rows, &count, err));
+        edit->delete_count = (uint32_t)count;
+        return SLUICE_OK;
+    }
+    (void)snprintf(directory, sizeof directory, "tables/%" PRIu64 "/deletions", edit->table);
+    PF_TRY(st_deletion_write(volume, edit->table, name, ids, &edit->deletes, err));
+    return pf_sync_dir(volume, directory, err);
+}
+
 sluice_status ad_commit_edit(co_write *write, st_edit *edit, const st_row_set *deleted, sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(write->graph);
@@ -233,7 +252,7 @@ sluice_status ad_commit_edit(co_write *write, st_edit *edit, const st_row_set *d
     if (deleted) {
         PF_ASSERT(write->attempt || st_row_set_count(deleted) <= ST_LISTED_ROWS_MAX);
         (void)snprintf(name, sizeof name, "%s.dead", stem);
-        status = ad_edit_delete(volume, name, deleted, edit, err);
+        status = delete_ids(volume, name, deleted, edit, err);
     }
     if (status == SLUICE_OK)
         return st_delta_add_edit(volume, &write->delta, edit, stem, err);

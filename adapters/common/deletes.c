@@ -1,8 +1,6 @@
 /* See deletes.h. */
 #include "adapters/common/deletes.h"
 #include "platform/check.h"
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 static sluice_status add_ids(void *context, uint32_t fragment, uint64_t first, st_key_batch *batch, sluice_error *err)
@@ -33,21 +31,4 @@ sluice_status ad_row_places(st_table_reader *reader, uint32_t first, const st_ro
         st_row_set_free(positions);
     }
     return status;
-}
-
-sluice_status ad_edit_delete(pf_volume *volume, const char *name, const st_row_set *ids, st_edit *edit,
-                             sluice_error *err)
-{
-    char directory[64];
-    uint64_t count = st_row_set_count(ids);
-    if (count == 0)
-        return SLUICE_OK;
-    if (count <= ST_LISTED_ROWS_MAX) {
-        PF_TRY(st_row_set_rows(ids, &edit->delete_rows, &count, err));
-        edit->delete_count = (uint32_t)count;
-        return SLUICE_OK;
-    }
-    (void)snprintf(directory, sizeof directory, "tables/%" PRIu64 "/deletions", edit->table);
-    PF_TRY(st_deletion_write(volume, edit->table, name, ids, &edit->deletes, err));
-    return pf_sync_dir(volume, directory, err);
 }

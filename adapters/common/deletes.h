@@ -12,8 +12,5 @@ sluice_status ad_row_ids(st_table_reader *reader, const st_row_set *places, st_r
 /* Adds the places of the live rows with these ids, from fragment `first` on. */
 sluice_status ad_row_places(st_table_reader *reader, uint32_t first, const st_row_set *ids, st_row_set *places,
                             sluice_error *err);
-/* Makes the edit delete these ids. Many are staged as deletions/<name>, which is synced with its directory. */
-sluice_status ad_edit_delete(pf_volume *volume, const char *name, const st_row_set *ids, st_edit *edit,
-                             sluice_error *err);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The edits, change sets, reads and gates of a plan, from its staged fragments.
+ * The edits, change sets, reads and gates of a plan, from its staged fragments (see adapters/common/commit.h).
  */
 #ifndef ADAPTERS_LOAD_LOAD_DECLARE_H
 #define ADAPTERS_LOAD_LOAD_DECLARE_H
@@ -7,9 +7,9 @@
 #include "adapters/load/load_job.h"
 
 typedef struct load_hashes {
-    uint64_t *items;
+    uint64_t *items; /* all of them, unless there are more than ST_LISTED_HASHES_MAX */
     size_t count, capacity;
-    bool many; /* more than ST_LISTED_HASHES_MAX, so not all are listed */
+    uint64_t total;
 } load_hashes;
 
 typedef struct load_updates { /* what the updated rows of a type take out of the base */

@@ -260,8 +260,8 @@ sluice_status load_complete_run(load_job *job, sluice_error *err)
 
 static sluice_status add_hashes(load_hashes *hashes, const uint64_t *more, uint64_t count, sluice_error *err)
 {
-    hashes->many |= count > ST_LISTED_HASHES_MAX - hashes->count;
-    return hashes->many ? SLUICE_OK : PF_ARRAY_EXTEND(hashes, more, count, err);
+    hashes->total += count;
+    return hashes->total > ST_LISTED_HASHES_MAX ? SLUICE_OK : PF_ARRAY_EXTEND(hashes, more, count, err);
 }
 
 static sluice_status add_updates(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err)

@@ -3,6 +3,7 @@
  * choice to the receipt (adapters/maintain/maintain_job.h).
  */
 #include "adapters/maintain/maintain_job.h"
+#include "adapters/common/commit.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <inttypes.h>
@@ -170,23 +171,18 @@ sluice_status maintain_payload(void *context, co_write *write, sluice_error *err
 
 /* ---- the plan half ---- */
 
-static sluice_status add_read(const st_edit *edit, co_write *write, sluice_error *err)
+static sluice_status read_fragments(const st_edit *edit, co_write *write, sluice_error *err)
 {
-    co_read read = {.kind = CO_READ_FRAGMENTS, .set = {.table = edit->table}};
-    read.set.whole = edit->out_count > ST_LISTED_HASHES_MAX;
-    if (!read.set.whole) {
-        read.set.hashes = malloc((size_t)edit->out_count * sizeof *read.set.hashes);
-        if (!read.set.hashes)
-            return pf_fail_memory(err);
-        for (uint32_t i = 0; i < edit->out_count; i++)
-            read.set.hashes[i] = pf_xxh64_of(edit->out[i].fragment, strlen(edit->out[i].fragment));
-        read.set.hash_count = edit->out_count;
-        qsort(read.set.hashes, edit->out_count, sizeof *read.set.hashes, pf_compare_u64);
-    }
-    sluice_status status = co_read_set_add(&write->reads, &read, err);
-    if (status != SLUICE_OK)
-        free(read.set.hashes);
-    return status;
+    uint64_t *names = NULL;
+    PF_TRY(PF_ARENA_NEW(&write->arena, names, edit->out_count, err));
+    for (uint32_t i = 0; i < edit->out_count; i++)
+        names[i] = pf_xxh64_of(edit->out[i].fragment, strlen(edit->out[i].fragment));
+    const ad_keys keys = {.type = st_schema_find_table(st_snapshot_view(write->base)->schema, edit->table),
+                          .use = ST_RUN_KEY,
+                          .listed_max = ST_LISTED_HASHES_MAX,
+                          .hashes = names,
+                          .hash_count = edit->out_count};
+    return ad_commit_read(write, CO_READ_FRAGMENTS, &keys, err);
 }
 
 /* Edits behind the folded list go into its pages, whoever few they are. */
@@ -209,23 +205,17 @@ static sluice_status add_fold(const maintain_job *job, co_write *write, uint64_t
 static sluice_status add_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, sluice_error *err)
 {
     st_edit edit = {0};
-    char attempt[PF_ID_TEXT], stem[64];
     uint64_t table = job->work.list.items[first].table;
     bool optimizes = job->spec->options->kind == CO_OPTIMIZE;
     PF_TRY(optimizes ? optimize_edit(job, write, first, end, &edit, err)
                      : index_edit(job, write, first, end, &edit, err));
-    if (edit.out_count == 0) {
-        st_edit_free(&edit);
-        return SLUICE_OK;
-    }
-    sluice_status status = add_read(&edit, write, err);
-    if (status != SLUICE_OK) {
+    sluice_status status = edit.out_count > 0 ? read_fragments(&edit, write, err) : SLUICE_OK;
+    if (status != SLUICE_OK || edit.out_count == 0) {
         st_edit_free(&edit);
         return status;
     }
-    pf_id_text(&job->runner.spool.attempt, attempt);
-    (void)snprintf(stem, sizeof stem, "%s-p%u", attempt, write->plan_number);
-    PF_TRY(st_delta_add_edit(job->runner.spool.volume, &write->delta, &edit, stem, err));
+    PF_TRY(ad_commit_edit(write, &edit, NULL, err));
+    PF_TRY(ad_gate_table(write, table, true, err));
     return add_fold(job, write, table, err);
 }
 
@@ -263,22 +253,6 @@ static sluice_status fold_records(const maintain_job *job, co_write *write, slui
     return SLUICE_OK;
 }
 
-static sluice_status add_gates(co_write *write, sluice_error *err)
-{
-    uint64_t incarnation = st_snapshot_view(write->base)->incarnation;
-    write->gates = calloc(2 + (size_t)write->delta.edit_count, sizeof *write->gates);
-    if (!write->gates)
-        return pf_fail_memory(err);
-    write->gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_SCHEMA, .incarnation = incarnation};
-    write->gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_BRANCH, .incarnation = incarnation};
-    for (uint32_t i = 0; i < write->delta.edit_count; i++)
-        write->gates[write->gate_count++] = (lk_gate_key){.kind = LK_GATE_TABLE,
-                                                          .incarnation = incarnation,
-                                                          .table = write->delta.edits[i].edit.table,
-                                                          .exclusive = true};
-    return SLUICE_OK;
-}
-
 sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
@@ -297,7 +271,7 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
         pf_hint(err, "an overwrite, a revert or another optimize was faster; run it again");
         return SLUICE_WRITE_CONFLICT;
     }
-    PF_TRY(add_gates(write, err));
+    PF_TRY(ad_gate_branch(write, err));
     return PF_FAILPOINT(MAINTAIN_AFTER_EDITS, err);
 }
 

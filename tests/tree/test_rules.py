@@ -118,6 +118,13 @@ def adapters_leave_results_to_the_task_runner():
                 yield "%s:%d: calls %s; use a phase, an input or a note (coord/pool/phase.h)" % (path, number, name)
 
 
+def only_the_commit_builder_names_conflict_spaces():
+    for path in files(".c", ".h", folders=["adapters"]):
+        for number, line in enumerate(code_of(path).split("\n"), 1):
+            if "ST_SPACE_" in line and not path.startswith("adapters/common/"):
+                yield "%s:%d: names a conflict space; use adapters/common/commit.h" % (path, number)
+
+
 def no_banned_function():
     for path in files(".c", ".h"):
         for number, name in calls(path, BANNED):
@@ -193,6 +200,7 @@ RULES = {
     includes_go_downward: ("store/x.c", '#include "coord/write.h"\n'),
     adapters_neither_take_gates_nor_append: ("adapters/load/x.c", "int f(void)\n{\n    return st_log_append(0);\n}\n"),
     adapters_leave_results_to_the_task_runner: ("adapters/load/x.c", "int f(void)\n{\n    return wk_spool_put(0);\n}\n"),
+    only_the_commit_builder_names_conflict_spaces: ("adapters/load/x.c", "int x = ST_SPACE_KEY_INSERTED;\n"),
     no_banned_function: ("platform/x.c", "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n"),
     nothing_is_left_to_do: ("cli/x.c", "/* TO" + "DO: all */\n"),
     files_are_of_a_size_to_be_read: ("cli/x.c", "\n" * (LINES_MAX + 1)),
