@@ -1,9 +1,9 @@
 /*
  * The typed functions that commit: batches, loads, merges, schema changes and reverts.
  */
-#include "adapters/merge/merge.h"
 #include "lib/batch.h"
 #include "lib/call.h"
+#include "ops/write/merge.h"
 
 /* Checks the handle, zeroes *ret_receipt and copies the options into the call. Both may be NULL. */
 static sluice_status begin_write(sluice_graph *graph, const sluice_write_options *options, op_call *call,
@@ -144,33 +144,28 @@ done:
 
 /* ---- merges ---- */
 
-static void list_conflicts(const co_merge_result *result, sluice_conflict_fn *each, void *context)
+typedef struct conflict_reader {
+    sluice_graph *graph;
+    sluice_conflict_fn *each;
+    void *context;
+} conflict_reader;
+
+static bool pass_conflict(void *context, const sluice_conflict *conflict)
 {
-    for (uint32_t i = 0; i < result->conflict_count; i++) {
-        const co_conflict *one = &result->conflicts[i];
-        sluice_conflict conflict = {.kind = co_conflict_kind_name(one->kind),
-                                    .type = one->type,
-                                    .key = one->key,
-                                    .property = one->property,
-                                    .text = one->text};
-        lib_id_text(&one->ours, conflict.ours);
-        lib_id_text(&one->theirs, conflict.theirs);
-        if (!each(context, &conflict))
-            break;
-    }
+    const conflict_reader *reader = context;
+    reader->graph->guard.exclusive = false; /* the merge is over, and `each` may read the conflicting rows */
+    return reader->each(reader->context, conflict);
 }
 
 sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge_rule rule, bool delete_source,
                            const sluice_write_options *options, sluice_conflict_fn *each, void *context,
                            sluice_merge_receipt *ret_receipt, sluice_error *err)
 {
-    static const sluice_merge_outcome outcomes[] = {[CO_MERGE_UP_TO_DATE] = SLUICE_MERGE_UP_TO_DATE,
-                                                    [CO_MERGE_FAST_FORWARD] = SLUICE_MERGE_FAST_FORWARD,
-                                                    [CO_MERGE_MERGED] = SLUICE_MERGE_MERGED};
-    co_merge_result result = {0};
-    op_call call = {.op = &op_merge_def, .merge = &result};
-    if (ret_receipt)
-        *ret_receipt = (sluice_merge_receipt){0};
+    sluice_merge_receipt unused;
+    op_merge_sink sink = {ret_receipt ? ret_receipt : &unused, each ? pass_conflict : NULL,
+                          &(conflict_reader){graph, each, context}};
+    op_call call = {.op = &op_merge_def, .merge = &sink};
+    *sink.summary = (sluice_merge_receipt){0};
     PF_TRY(begin_write(graph, options, &call, NULL, err));
     PF_TRY(lib_need(source, "the source", err));
     if ((unsigned)rule > SLUICE_MERGE_THEIRS)
@@ -178,15 +173,5 @@ sluice_status sluice_merge(sluice_graph *graph, const char *source, sluice_merge
     op_set_text(&call, "source", source);
     op_set_number(&call, "on-conflict", rule);
     op_set_number(&call, "delete-source", delete_source);
-    sluice_status status = run_write(graph, &call, ret_receipt ? &ret_receipt->receipt : NULL, err);
-    if (status == SLUICE_OK && ret_receipt) {
-        ret_receipt->outcome = outcomes[result.outcome];
-        ret_receipt->source_deleted = result.branch_deleted;
-    }
-    if (status == SLUICE_MERGE_CONFLICT && ret_receipt)
-        ret_receipt->conflicts_found = result.conflicts_found;
-    if (status == SLUICE_MERGE_CONFLICT && each)
-        list_conflicts(&result, each, context);
-    co_merge_result_free(&result);
-    return status;
+    return run_write(graph, &call, &sink.summary->receipt, err);
 }

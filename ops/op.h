@@ -68,7 +68,7 @@ struct op_call {
     pf_output *out;       /* rows, and documents as JSON Lines unless `each` takes them */
     op_document_fn *each; /* a failure stops the operation */
     void *each_context;
-    struct co_merge_result *merge; /* receives a merge's result instead of a document; the caller frees it */
+    struct op_merge_sink *merge; /* ops/write/merge.h */
     /* Our own front ends ask for more than the public JSON has: additional members, list items as documents of their
      * own, and rows as a table by default. */
     bool detail;

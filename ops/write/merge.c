@@ -1,6 +1,7 @@
 /*
  * merge: one branch into another, as one commit. With MERGE_CONFLICT the result lists the conflicts.
  */
+#include "ops/write/merge.h"
 #include "adapters/merge/merge.h"
 #include "ops/pool.h"
 #include "platform/spill.h"
@@ -73,6 +74,33 @@ static sluice_status report_merge(op_call *call, const co_merge_result *result, 
     return op_end(call, err);
 }
 
+static void fill_sink(op_merge_sink *sink, sluice_status status, const co_merge_result *result)
+{
+    static const sluice_merge_outcome outcomes[] = {[CO_MERGE_UP_TO_DATE] = SLUICE_MERGE_UP_TO_DATE,
+                                                    [CO_MERGE_FAST_FORWARD] = SLUICE_MERGE_FAST_FORWARD,
+                                                    [CO_MERGE_MERGED] = SLUICE_MERGE_MERGED};
+    if (status == SLUICE_OK)
+        *sink->summary =
+            (sluice_merge_receipt){.outcome = outcomes[result->outcome], .source_deleted = result->branch_deleted};
+    if (status != SLUICE_MERGE_CONFLICT)
+        return;
+    sink->summary->conflicts_found = result->conflicts_found;
+    for (uint32_t i = 0; sink->each && i < result->conflict_count; i++) {
+        const co_conflict *one = &result->conflicts[i];
+        sluice_conflict conflict = {.kind = co_conflict_kind_name(one->kind),
+                                    .type = one->type,
+                                    .key = one->key,
+                                    .property = one->property,
+                                    .text = one->text};
+        if (!pf_id_is_nil(&one->ours))
+            pf_id_text(&one->ours, conflict.ours);
+        if (!pf_id_is_nil(&one->theirs))
+            pf_id_text(&one->theirs, conflict.theirs);
+        if (!sink->each(sink->context, &conflict))
+            break;
+    }
+}
+
 static sluice_status run_merge(op_call *call, sluice_error *err)
 {
     co_merge_options options = {.source = op_text(call, "source"),
@@ -102,11 +130,9 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
         call->receipt.updated = result.updated;
         call->receipt.deleted = result.deleted;
     }
-    if (call->merge) {
-        *call->merge = result;
-        return status;
-    }
-    if (status == SLUICE_MERGE_CONFLICT)
+    if (call->merge)
+        fill_sink(call->merge, status, &result);
+    else if (status == SLUICE_MERGE_CONFLICT)
         status = report_conflicts(call, &result, err);
     else if (status == SLUICE_OK)
         status = report_merge(call, &result, err);
