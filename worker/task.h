@@ -2,7 +2,7 @@
  * Jobs, tasks and who runs them.
  *
  * A job is conducted by one restartable function that runs phases of tasks; a task is a small, idempotent piece of work
- * known by (phase, index) that leaves its result in the attempt's folder ("task-<n>.json", written last). Who runs
+ * known by (phase, index) that leaves its result in the attempt's folder (see coord/pool/phase.h). Who runs
  * tasks is an executor: inline (this process, in order; also on the sim volume) or the pool (the region's task queue;
  * the conductor runs tasks itself while it waits). A task that was interrupted by a death is run again by another
  * worker, a bounded number of times (WK_TASK_TRIES crashes; many more kills from outside), then the job fails INTERNAL

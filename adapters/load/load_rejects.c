@@ -163,7 +163,7 @@ sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *ea
         return SLUICE_OK;
     status = walk_records(&w, left, each, context, err);
     wk_rows_free(w.rows);
-    wk_event_array_free(&w.events);
+    free(w.events.items);
     pf_buffer_free(&w.record);
     return status;
 }

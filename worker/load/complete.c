@@ -1,5 +1,6 @@
 #include "worker/load/complete.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/read/snapshot.h"
 #include "worker/load/plain.h"
@@ -18,10 +19,7 @@ typedef struct match {
     uint64_t position;
 } match;
 
-typedef struct hashes { /* grows as needed */
-    uint64_t *items;
-    uint64_t count, room;
-} hashes;
+typedef PF_ARRAY(uint64_t) hashes;
 
 typedef struct output { /* one of the two fragments */
     wk_upsert_output rows;
@@ -157,20 +155,6 @@ static sluice_status add_new_rows(completing *c, sluice_error *err)
 
 /* ---- rows that the base has ---- */
 
-static sluice_status add_hash(hashes *list, uint64_t hash, sluice_error *err)
-{
-    if (list->count == list->room) {
-        uint64_t room = list->room ? list->room * 2 : 64;
-        uint64_t *items = realloc(list->items, room * sizeof *items);
-        if (items == NULL)
-            return pf_fail_memory(err);
-        list->items = items;
-        list->room = room;
-    }
-    list->items[list->count++] = hash;
-    return SLUICE_OK;
-}
-
 /* Which unique tuples the row gives up, and which it takes. */
 static sluice_status note_tuples(completing *c, uint64_t tuples, sluice_error *err)
 {
@@ -182,9 +166,9 @@ static sluice_status note_tuples(completing *c, uint64_t tuples, sluice_error *e
         const st_unique *unique = &c->request->type->uniques[u];
         wk_upsert_tuple(&c->upsert, out, unique, old, new);
         if (!st_key_has_null(old, unique->count, 0))
-            PF_TRY(add_hash(&c->freed[u], st_key_hash_row(old, unique->count, 0), err));
+            PF_TRY(PF_ARRAY_PUSH(&c->freed[u], err, st_key_hash_row(old, unique->count, 0)));
         if (!st_key_has_null(new, unique->count, out->rows))
-            PF_TRY(add_hash(&c->set[u], st_key_hash_row(new, unique->count, out->rows), err));
+            PF_TRY(PF_ARRAY_PUSH(&c->set[u], err, st_key_hash_row(new, unique->count, out->rows)));
     }
     return SLUICE_OK;
 }

@@ -1,5 +1,6 @@
 #include "worker/load/events.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -172,26 +173,6 @@ done:
     return status;
 }
 
-void wk_event_array_free(wk_event_array *array)
-{
-    free(array->items);
-    *array = (wk_event_array){0};
-}
-
-static sluice_status append(wk_event_array *array, const entry *from, sluice_error *err)
-{
-    if (array->count == array->room) {
-        uint64_t room = array->room ? array->room * 2 : 64;
-        wk_event *items = realloc(array->items, room * sizeof *items);
-        if (items == NULL)
-            return pf_fail_memory(err);
-        array->items = items;
-        array->room = room;
-    }
-    array->items[array->count++] = event_of(from);
-    return SLUICE_OK;
-}
-
 /* The first entry of [low, high) that is not before the place. */
 static sluice_status lower_bound(const list *from, uint64_t low, uint64_t high, uint32_t item, uint64_t position,
                                  uint64_t *ret_at, sluice_error *err)
@@ -220,7 +201,7 @@ static sluice_status find_in_piece(const list *from, uint64_t begin, uint64_t en
         for (uint32_t i = 0; i < count; i++) {
             if (some[i].item != item || some[i].position >= high)
                 return SLUICE_OK;
-            PF_TRY(append(array, &some[i], err));
+            PF_TRY(PF_ARRAY_PUSH(array, err, event_of(&some[i])));
         }
         begin += count;
     }

@@ -8,6 +8,7 @@
 #ifndef WORKER_LOAD_EVENTS_H
 #define WORKER_LOAD_EVENTS_H
 
+#include "platform/array.h"
 #include "worker/load/probe.h"
 #include "worker/sink/spool.h"
 
@@ -23,11 +24,7 @@ sluice_status wk_events_add(wk_events *events, const wk_event *event, sluice_err
 sluice_status wk_events_end(wk_events *events, sluice_error *err);
 void wk_events_abandon(wk_events *events);
 
-typedef struct wk_event_array { /* in memory; grows as needed */
-    wk_event *items;
-    uint64_t count, room;
-} wk_event_array;
-void wk_event_array_free(wk_event_array *array); /* safe on a zeroed one */
+typedef PF_ARRAY(wk_event) wk_event_array;
 
 /* Calls `each` for all events of a list, in the order of the file. *ret_found false: there is no such list. */
 sluice_status wk_events_each(const wk_spool *spool, const char *name, wk_event_fn *each, void *context, bool *ret_found,

@@ -1,5 +1,6 @@
 #include "worker/load/group.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -118,10 +119,8 @@ static sluice_status grow_table(wk_group *group, sluice_error *err)
 
     while (size < group->members.count * 2)
         size *= 2;
-    uint32_t *table = realloc(group->table, size * sizeof *table);
-    if (table == NULL)
-        return pf_fail_memory(err);
-    group->table = table;
+    PF_TRY(PF_RESIZE(group->table, size, err));
+    uint32_t *table = group->table;
     group->table_size = size;
     memset(table, 0xff, size * sizeof *table);
     for (uint32_t i = 0; i < group->members.count; i++)
@@ -150,18 +149,9 @@ static sluice_status make_room(wk_group *group, sluice_error *err)
     if (group->members.count < group->room)
         return SLUICE_OK;
     uint32_t room = group->room ? group->room * 2 : 16;
-    const wk_run_plan **plans = realloc(group->plans, room * sizeof(const wk_run_plan *));
-    if (plans == NULL)
-        return pf_fail_memory(err);
-    group->plans = plans;
-    uint64_t *counts = realloc(group->counts, room * sizeof *counts);
-    if (counts == NULL)
-        return pf_fail_memory(err);
-    group->counts = counts;
-    uint64_t *strong = realloc(group->strong, room * sizeof *strong);
-    if (strong == NULL)
-        return pf_fail_memory(err);
-    group->strong = strong;
+    PF_TRY(PF_RESIZE(group->plans, room, err));
+    PF_TRY(PF_RESIZE(group->counts, room, err));
+    PF_TRY(PF_RESIZE(group->strong, room, err));
     group->room = room;
     return SLUICE_OK;
 }

@@ -1,5 +1,6 @@
 #include "worker/load/probe.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/layout.h"
 #include "worker/load/ends.h"
@@ -208,10 +209,7 @@ static sluice_status gather(checking *c, uint64_t hash, wk_place place, sluice_e
     for (;;) {
         if (c->same_count == c->same_room) {
             uint32_t room = c->same_room ? c->same_room * 2 : 16;
-            ordered_place *same = realloc(c->same, room * sizeof *same);
-            if (same == NULL)
-                return pf_fail_memory(err);
-            c->same = same;
+            PF_TRY(PF_RESIZE(c->same, room, err));
             c->same_room = room;
         }
         ordered_place *item = &c->same[c->same_count++];

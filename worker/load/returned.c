@@ -1,5 +1,6 @@
 #include "worker/load/returned.h"
 
+#include "platform/array.h"
 #include "worker/load/group.h"
 #include <stdlib.h>
 
@@ -58,10 +59,7 @@ static sluice_status make_room(wk_returned *r, sluice_error *err)
     if (r->count < r->room)
         return SLUICE_OK;
     uint32_t room = r->room ? r->room * 2 : 16;
-    tuple *tuples = realloc(r->tuples, room * sizeof *tuples);
-    if (tuples == NULL)
-        return pf_fail_memory(err);
-    r->tuples = tuples;
+    PF_TRY(PF_RESIZE(r->tuples, room, err));
     r->room = room;
     return SLUICE_OK;
 }

@@ -93,10 +93,7 @@ static sluice_status leave_out(staging *s, wk_fault *fault, const wk_record *rec
     wk_fault_least(&out->least, fault);
     if (out->bad_count == s->bad_room) {
         uint64_t room = s->bad_room ? s->bad_room * 2 : 64;
-        uint32_t *bad = realloc(out->bad, room * sizeof *bad);
-        if (bad == NULL)
-            return pf_fail_memory(err);
-        out->bad = bad;
+        PF_TRY(PF_RESIZE(out->bad, room, err));
         s->bad_room = room;
     }
     out->bad[out->bad_count++] = (uint32_t)(record->number - out->first_record);

@@ -1,5 +1,6 @@
 #include "worker/load/stream.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/fragment/heap.h"
 #include <stdlib.h>
@@ -278,10 +279,7 @@ sluice_status wk_places_add(wk_places *places, const wk_place *place, sluice_err
 {
     if (places->count == places->room) {
         uint32_t room = places->room ? places->room * 2 : 16;
-        wk_place *items = realloc(places->items, room * sizeof *items);
-        if (items == NULL)
-            return pf_fail_memory(err);
-        places->items = items;
+        PF_TRY(PF_RESIZE(places->items, room, err));
         places->room = room;
     }
     places->items[places->count++] = *place;
