@@ -112,7 +112,7 @@ static sluice_status add_upload(cli_handover *handover, op_value *inputs, sluice
             file->path = imp_format(&upload->job, "./%s", file->path);
         inputs->items[k] = file->type[0] ? imp_format(&upload->job, "%s=%s", file->type, file->path) : file->path;
     }
-    if (upload->job.out_of_memory)
+    if (upload->job.arena.failed)
         return pf_fail_memory(err);
     if (upload->plan.input)
         add_open_input(handover, upload->plan.path, upload->plan.input);

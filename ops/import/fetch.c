@@ -29,8 +29,8 @@ sluice_status imp_fetch_inputs(imp_job *job, sluice_error *err)
     size_t count = job->inputs.length / sizeof *inputs, wanted = 0;
     if (job->call->hosted) /* there such a path can only label a descriptor that the client sent */
         return SLUICE_OK;
-    const char **urls = imp_alloc(job, count, sizeof(void *));
-    const pf_scratch **copies = imp_alloc(job, count, sizeof(void *));
+    const char **urls = pf_arena_alloc(&job->arena, count, sizeof(void *));
+    const pf_scratch **copies = pf_arena_alloc(&job->arena, count, sizeof(void *));
     if (!urls || !copies)
         return pf_fail_memory(err);
     for (size_t i = 0; i < count; i++)

@@ -142,7 +142,7 @@ static sluice_status add_key(reader *r, const char **attributes)
     for (char *colon; (colon = strchr(r->key->name, ':'));) /* in a heading, it would start the type */
         *colon = '_';
     unify_key(r, r->key);
-    return r->job->out_of_memory ? pf_fail_memory(r->err) : SLUICE_OK;
+    return r->job->arena.failed ? pf_fail_memory(r->err) : SLUICE_OK;
 }
 
 /* APOC uses one id for a key of nodes and a key of edges, and leaves some keys undeclared. */
@@ -320,7 +320,7 @@ static sluice_status close_element(reader *r)
         return SLUICE_OK;
     if (f->tag == DEFAULT) {
         r->key->fallback = imp_format(r->job, "%s", text);
-        return r->job->out_of_memory ? pf_fail_memory(r->err) : SLUICE_OK;
+        return r->job->arena.failed ? pf_fail_memory(r->err) : SLUICE_OK;
     }
     f[-1].given[r->key->column / 8] |= (uint8_t)(1u << r->key->column % 8);
     return put_value(r, f - 1, r->key, text);
@@ -523,5 +523,5 @@ sluice_status imp_graphml_plan(imp_job *job, imp_table *table, sluice_error *err
     st_json_object_end(&json);
     st_json_object_end(&json);
     op_on_info(job->call, imp_format(job, "%s: graphml, with its own schema", table->given.path));
-    return job->out_of_memory ? pf_fail_memory(err) : st_json_end(&json, true, err);
+    return job->arena.failed ? pf_fail_memory(err) : st_json_end(&json, true, err);
 }

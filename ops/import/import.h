@@ -14,6 +14,7 @@
 
 #include "adapters/load/load_spec.h"
 #include "ops/operation.h"
+#include "platform/arena.h"
 #include "platform/s3_files.h"
 #include "store/fragment/key.h"
 #include "worker/load/stage.h"
@@ -124,8 +125,7 @@ struct imp_job {
     uint64_t key_count, key_room;
     uint32_t sets;
     st_datum_room datum;
-    struct imp_block *blocks;
-    bool out_of_memory; /* in imp_format */
+    pf_arena arena; /* `failed` also tells that imp_format has returned "" */
 };
 
 /* ---- job.c ---- */
@@ -140,9 +140,7 @@ sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_erro
 sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *text, sluice_error *err);
 
 /* Zeroed memory and texts that live as long as the job. */
-void *imp_alloc(imp_job *job, size_t count, size_t size);
-#define IMP_NEW(job, pointer, count)                                                                                   \
-    PF_TRY(((pointer) = imp_alloc(job, count, sizeof *(pointer))) ? SLUICE_OK : pf_fail_memory(err))
+#define IMP_NEW(job, pointer, count) PF_TRY(PF_ARENA_NEW(&(job)->arena, pointer, count, err))
 const char *imp_format(imp_job *job, const char *fmt, ...) PF_PRINTF(2, 3); /* "" when out of memory */
 /* "FILE:LINE: text". `line` may be 0 and `hint` NULL. */
 sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,

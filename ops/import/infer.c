@@ -426,5 +426,5 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     st_json_array_end(&json);
     PF_TRY(put_schema(in, &json, err));
     st_json_object_end(&json);
-    return job->out_of_memory ? pf_fail_memory(err) : st_json_end(&json, true, err);
+    return job->arena.failed ? pf_fail_memory(err) : st_json_end(&json, true, err);
 }

@@ -8,35 +8,13 @@
 
 #define PENDING_MAX ((size_t)4 << 20)
 
-typedef struct imp_block {
-    struct imp_block *next;
-    max_align_t data[];
-} imp_block;
-
-void *imp_alloc(imp_job *job, size_t count, size_t size)
-{
-    imp_block *block = count < SIZE_MAX / 2 / size ? calloc(1, sizeof *block + count * size) : NULL;
-    job->out_of_memory |= !block;
-    if (!block)
-        return NULL;
-    block->next = job->blocks;
-    job->blocks = block;
-    return block->data;
-}
-
 const char *imp_format(imp_job *job, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    int length = vsnprintf(NULL, 0, fmt, args);
+    const char *text = pf_arena_vformat(&job->arena, fmt, args);
     va_end(args);
-    char *text = imp_alloc(job, length < 0 ? SIZE_MAX : (size_t)length + 1, 1);
-    if (!text)
-        return "";
-    va_start(args, fmt);
-    (void)vsnprintf(text, (size_t)length + 1, fmt, args);
-    va_end(args);
-    return text;
+    return text ? text : "";
 }
 
 sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,
@@ -275,11 +253,7 @@ void imp_close(imp_job *job)
     pf_buffer *buffers[] = {&job->plan, &job->schema_text, &job->request, &job->inputs, &job->key, &job->datum.buffer};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         pf_buffer_free(buffers[i]);
-    while (job->blocks) {
-        imp_block *next = job->blocks->next;
-        free(job->blocks);
-        job->blocks = next;
-    }
+    pf_arena_free(&job->arena);
 }
 
 sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *text, sluice_error *err)

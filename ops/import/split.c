@@ -339,7 +339,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     imp_keys_clear(job);
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof *job->options.inputs);
-    return job->out_of_memory ? pf_fail_memory(err) : imp_streams_flush(job, err);
+    return job->arena.failed ? pf_fail_memory(err) : imp_streams_flush(job, err);
 }
 
 /* ---- checking rows without a graph ---- */

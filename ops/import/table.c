@@ -43,11 +43,11 @@ sluice_status imp_column_add(imp_job *job, imp_table *table, wk_name heading, st
     if (!st_utf8_is_valid(text, strlen(text)))
         return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "name the file's encoding with --encoding", err,
                         "column %u is not valid UTF-8", count + 1);
-    while (!table->json && !job->out_of_memory && (!name[0] || imp_column_find(table, name, 0) != IMP_NONE))
+    while (!table->json && !job->arena.failed && (!name[0] || imp_column_find(table, name, 0) != IMP_NONE))
         name = imp_format(job, "%s#%u", name, count + 1);
     table->columns[count] = (imp_column){.heading = text, .name = name, .stored = stored};
     table->cells[table->count++] = (wk_cell){WK_CELL_ABSENT, "", 0};
-    return job->out_of_memory ? pf_fail_memory(err) : SLUICE_OK;
+    return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
 static sluice_status add_column(void *context, wk_name name, st_type type, sluice_error *err)
