@@ -3,6 +3,7 @@
  */
 #include "lib/handle.h"
 #include "lib/value.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/read/links.h"
 #include <stdlib.h>
@@ -172,9 +173,9 @@ struct sluice_links {
     sluice_snapshot *snapshot;
     st_links *links;
     uint32_t width;
-    sluice_value *values;
-    size_t count, room; /* of values */
-    pf_buffer texts;    /* their bytes, in order: a node's edges may lie in more fragments than stay mapped */
+    sluice_value *items; /* the values of the last call */
+    size_t count, capacity;
+    pf_buffer texts; /* their bytes, in order: a node's edges may lie in more fragments than stay mapped */
     lib_key key;
     lib_closer closer;
 };
@@ -184,7 +185,7 @@ static void destroy_links(void *handle)
     sluice_links *links = handle;
     st_links_close(links->links);
     lib_snapshot_release(links->snapshot);
-    free(links->values);
+    free(links->items);
     pf_buffer_free(&links->texts);
     free(links);
 }
@@ -229,31 +230,18 @@ size_t sluice_links_width(const sluice_links *links)
     return links->width;
 }
 
-static sluice_status reserve(sluice_links *links, uint64_t more, sluice_error *err)
-{
-    if (more <= links->room - links->count)
-        return SLUICE_OK;
-    size_t room = links->count + more + links->room + 64;
-    sluice_value *values = realloc(links->values, room * sizeof *values);
-    if (!values)
-        return pf_fail_memory(err);
-    links->values = values;
-    links->room = room;
-    return SLUICE_OK;
-}
-
 static sluice_status take_key(void *context, const st_column *members, uint32_t count, uint64_t row, sluice_error *err)
 {
     sluice_links *links = context;
     if (count != links->width)
         return pf_fail(err, SLUICE_CORRUPT, "an endpoint has %u members, but its type's key has %u", (unsigned)count,
                        (unsigned)links->width);
-    PF_TRY(reserve(links, count, err));
+    PF_TRY(PF_ARRAY_RESERVE(links, count, err));
     for (uint32_t i = 0; i < count; i++) {
         sluice_value value = lib_value_at(&members[i], row);
         if (has_bytes(&value) && value.length > 0)
             PF_TRY(pf_buffer_append(&links->texts, value.bytes, value.length, err));
-        links->values[links->count++] = value;
+        links->items[links->count++] = value;
     }
     return SLUICE_OK;
 }
@@ -264,7 +252,7 @@ static sluice_status take_keys(sluice_links *links, sluice_error *err)
     links->texts.length = 0;
     PF_TRY(pf_buffer_reserve(&links->texts, 1, err));
     PF_TRY(st_links_each(links->links, &links->key.whole, take_key, links, err));
-    for (sluice_value *value = links->values; links->count > 0 && value < links->values + links->count; value++)
+    for (sluice_value *value = links->items; links->count > 0 && value < links->items + links->count; value++)
         if (has_bytes(value)) {
             value->bytes = links->texts.data + at;
             at += value->length;
@@ -278,9 +266,9 @@ static sluice_status take_words(sluice_links *links, sluice_error *err)
     uint64_t count = 0;
     st_type type = lib_key_type(st_links_end(links->links, true), 0);
     PF_TRY(st_links_words(links->links, &links->key.whole, &words, &count, err));
-    PF_TRY(reserve(links, count, err));
+    PF_TRY(PF_ARRAY_RESERVE(links, count, err));
     for (uint64_t i = 0; i < count; i++)
-        links->values[links->count++] = lib_value_of_word(type, words[i]);
+        links->items[links->count++] = lib_value_of_word(type, words[i]);
     return SLUICE_OK;
 }
 
@@ -304,7 +292,7 @@ sluice_status sluice_links_get(sluice_links *links, const sluice_value *key, siz
         PF_TRY(take_words(links, err));
     else
         PF_TRY(take_keys(links, err));
-    *ret_keys = links->values;
+    *ret_keys = links->items;
     *ret_count = links->count / links->width;
     return SLUICE_OK;
 }
@@ -322,10 +310,10 @@ static sluice_status numbers_of_values(sluice_links *links, const int64_t **ret_
 {
     PF_TRY(st_links_each(links->links, &links->key.whole, take_key, links, err));
     for (size_t i = 0; i < links->count; i++) { /* numbers are shorter than values: each is read before it is covered */
-        int64_t number = links->values[i].int64;
-        memcpy((uint8_t *)links->values + i * sizeof number, &number, sizeof number);
+        int64_t number = links->items[i].int64;
+        memcpy((uint8_t *)links->items + i * sizeof number, &number, sizeof number);
     }
-    *ret_keys = (const int64_t *)(const void *)links->values;
+    *ret_keys = (const int64_t *)(const void *)links->items;
     *ret_count = links->count;
     return SLUICE_OK;
 }

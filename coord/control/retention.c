@@ -4,6 +4,7 @@
 #include "coord/control/retention.h"
 #include "coord/lease.h"
 #include "coord/recovery/recovery.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/sabotage.h"
@@ -237,12 +238,7 @@ static sluice_status on_ref(void *context, const char *name, uint64_t incarnatio
     name_walk *names = context;
     if (!name)
         return pf_fail(err, SLUICE_CORRUPT, "a branch's ref is unreadable, so unused files cannot be identified");
-    uint64_t *grown = realloc(names->incarnations, ((size_t)names->count + 1) * sizeof *grown);
-    if (!grown)
-        return pf_fail_memory(err);
-    names->incarnations = grown;
-    names->incarnations[names->count++] = incarnation;
-    return SLUICE_OK;
+    return PF_APPEND(names->incarnations, names->count, err, incarnation);
 }
 
 static int by_first(const void *a, const void *b)

@@ -6,6 +6,7 @@
  * cheaper. Runs are opened while they are needed and not longer: a set may name thousands.
  */
 #include "coord/read_set/read_join.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/memory.h"
 #include "store/fragment/key.h"
@@ -38,8 +39,7 @@ typedef struct join_state {
     bool mine_is_small;
     co_join_rule rule;
     open_fragment small_place, large_place;
-    hash_hit *hits;
-    size_t hit_count, hit_room;
+    PF_ARRAY(hash_hit) hits;
 } join_state;
 
 /* Does a run of this side count under the rule? */
@@ -60,16 +60,7 @@ static uint64_t size_of(const join_state *join, const st_change *side)
 
 static sluice_status keep_hit(join_state *join, uint64_t hash, uint64_t position, uint32_t run, sluice_error *err)
 {
-    if (join->hit_count == join->hit_room) {
-        size_t room = join->hit_room ? join->hit_room * 2 : 32;
-        hash_hit *grown = realloc(join->hits, room * sizeof *grown);
-        if (!grown)
-            return pf_fail_memory(err);
-        join->hits = grown;
-        join->hit_room = room;
-    }
-    join->hits[join->hit_count++] = (hash_hit){hash, position, run};
-    return SLUICE_OK;
+    return PF_ARRAY_PUSH(&join->hits, err, (hash_hit){hash, position, run});
 }
 
 static int by_hash(const void *a, const void *b)
@@ -82,7 +73,7 @@ static int by_hash(const void *a, const void *b)
 static sluice_status gather(join_state *join, uint64_t low, uint64_t high, sluice_error *err)
 {
     const st_change *side = join->small;
-    join->hit_count = 0;
+    join->hits.count = 0;
     for (uint64_t i = 0; i < side->hash_count; i++)
         if (side->hashes[i] >= low && side->hashes[i] <= high)
             PF_TRY(keep_hit(join, side->hashes[i], 0, NO_RUN, err));
@@ -102,18 +93,18 @@ static sluice_status gather(join_state *join, uint64_t low, uint64_t high, sluic
         st_run_close(run);
         PF_TRY(status);
     }
-    if (join->hit_count)
-        qsort(join->hits, join->hit_count, sizeof *join->hits, by_hash);
+    if (join->hits.count)
+        qsort(join->hits.items, join->hits.count, sizeof *join->hits.items, by_hash);
     return SLUICE_OK;
 }
 
 /* The first hit with this hash or a greater one. */
 static size_t find(const join_state *join, uint64_t hash)
 {
-    size_t low = 0, high = join->hit_count;
+    size_t low = 0, high = join->hits.count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (join->hits[middle].hash < hash)
+        if (join->hits.items[middle].hash < hash)
             low = middle + 1;
         else
             high = middle;
@@ -238,8 +229,8 @@ static sluice_status confirm(join_state *join, const hash_hit *hit, uint32_t run
 static sluice_status match(join_state *join, uint64_t hash, uint32_t run, uint64_t position, bool *ret_meet,
                            sluice_error *err)
 {
-    for (size_t i = find(join, hash); i < join->hit_count && join->hits[i].hash == hash && !*ret_meet; i++)
-        PF_TRY(confirm(join, &join->hits[i], run, position, ret_meet, err));
+    for (size_t i = find(join, hash); i < join->hits.count && join->hits.items[i].hash == hash && !*ret_meet; i++)
+        PF_TRY(confirm(join, &join->hits.items[i], run, position, ret_meet, err));
     return SLUICE_OK;
 }
 
@@ -268,15 +259,15 @@ static sluice_status pass_run(join_state *join, uint32_t number, uint64_t low, u
     PF_TRY(
         st_run_open(st_graph_volume(join->graph), side->runs[number].table, &side->runs[number].run.info, &run, err));
     sluice_status status = SLUICE_OK;
-    if (join->hit_count > side->runs[number].run.info.entries / POINT_COST) {
+    if (join->hits.count > side->runs[number].run.info.entries / POINT_COST) {
         status = walk(join, run, number, low, high, ret_meet, err);
         goto done;
     }
-    for (size_t i = 0; i < join->hit_count && !*ret_meet; i++) {
-        uint64_t hash = join->hits[i].hash;
+    for (size_t i = 0; i < join->hits.count && !*ret_meet; i++) {
+        uint64_t hash = join->hits.items[i].hash;
         bool may = false;
         join->touched = side;
-        if (i > 0 && join->hits[i - 1].hash == hash)
+        if (i > 0 && join->hits.items[i - 1].hash == hash)
             continue;
         PF_GOTO(status, done, st_run_may_contain(run, hash, &may, err));
         if (may)
@@ -291,7 +282,7 @@ static sluice_status join_slice(join_state *join, uint64_t low, uint64_t high, b
 {
     const st_change *side = join->large;
     PF_TRY(gather(join, low, high, err));
-    if (join->hit_count == 0)
+    if (join->hits.count == 0)
         return SLUICE_OK;
     for (uint64_t i = 0; i < side->hash_count && !*ret_meet; i++)
         if (side->hashes[i] >= low && side->hashes[i] <= high)
@@ -340,6 +331,6 @@ sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_chang
     st_fragment_close(join.small_place.fragment);
     st_fragment_close(join.large_place.fragment);
     st_schema_free(join.schema);
-    free(join.hits);
+    free(join.hits.items);
     return status;
 }

@@ -1,6 +1,7 @@
 /*
  * A branch's folder and its log.
  */
+#include "platform/array.h"
 #include "platform/join.h"
 #include "store/graph/internal.h"
 
@@ -107,10 +108,7 @@ sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_l
             *ret_log = graph->logs[i].log;
             return SLUICE_OK;
         }
-    st_open_log *grown = realloc(graph->logs, (graph->log_count + 1) * sizeof(*grown));
-    if (!grown)
-        return pf_fail_memory(err);
-    graph->logs = grown;
+    PF_TRY(PF_RESIZE(graph->logs, (size_t)graph->log_count + 1, err));
     st_branch_folder(incarnation, folder);
     PF_TRY(st_graph_open_log(graph, folder, incarnation, &log, err));
     graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log, .used = ++graph->log_uses};

@@ -4,6 +4,7 @@
  * A file is written under another name, synced, and renamed. Putting back may be cut off anywhere and begun again:
  * backup.before rules until its removal, which is the last step.
  */
+#include "platform/array.h"
 #include "store/graph/cut.h"
 #include "store/graph/internal.h"
 
@@ -70,11 +71,8 @@ static sluice_status note_stray(void *context, const char *name, pf_kind kind, s
     ref_files *files = context;
     if (kind != PF_KIND_FILE || strlen(name) >= 80 || is_of_cut(files->cut, name))
         return SLUICE_OK;
-    char(*grown)[80] = realloc(files->stray, ((size_t)files->count + 1) * sizeof(*grown));
-    if (!grown)
-        return pf_fail_memory(err);
-    files->stray = grown;
-    memcpy(grown[files->count++], name, strlen(name) + 1);
+    PF_TRY(PF_RESIZE(files->stray, (size_t)files->count + 1, err));
+    memcpy(files->stray[files->count++], name, strlen(name) + 1);
     return SLUICE_OK;
 }
 

@@ -12,8 +12,10 @@
  * walk is not damage.
  */
 #include "store/read/verify.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/cut.h"
 #include "store/graph/ref_check.h"
 #include "store/state/commit_edit.h"
 #include "store/state/lineage.h"
@@ -86,25 +88,18 @@ typedef struct branch_walk {
     st_log *log;
     uint64_t incarnation;
     const st_boundary *boundary; /* NULL: nothing was collected */
-    pf_sha256 *digests;          /* of generations [first, first + count) */
-    uint64_t first, count, room;
+    PF_ARRAY(pf_sha256) digests; /* of generations [first, first + count) */
+    uint64_t first;
     char object[96];
 } branch_walk;
 
 static sluice_status note_digest(branch_walk *walk, const st_record *record, sluice_error *err)
 {
-    if (walk->count == walk->room) {
-        uint64_t room = walk->room ? walk->room * 2 : 64;
-        pf_sha256 *digests = realloc(walk->digests, room * sizeof(*digests));
-        if (!digests)
-            return pf_fail_memory(err);
-        walk->digests = digests;
-        walk->room = room;
-    }
-    if (walk->count == 0)
+    PF_TRY(PF_ARRAY_RESERVE(&walk->digests, 1, err));
+    if (walk->digests.count == 0)
         walk->first = record->number;
-    if (record->number == walk->first + walk->count) /* a healed log repeats its newest record */
-        walk->digests[walk->count++] = record->own;
+    if (record->number == walk->first + walk->digests.count) /* a healed log repeats its newest record */
+        walk->digests.items[walk->digests.count++] = record->own;
     return SLUICE_OK;
 }
 
@@ -112,9 +107,9 @@ static sluice_status check_skips(branch_walk *walk, const st_generation *generat
 {
     for (uint32_t k = 0; k < generation->skip_count; k++) {
         const st_skip *skip = &generation->skips[k];
-        if (skip->number < walk->first || skip->number - walk->first >= walk->count)
+        if (skip->number < walk->first || skip->number - walk->first >= walk->digests.count)
             continue; /* collected, or a parent branch's */
-        if (!pf_sha256_equal(&walk->digests[skip->number - walk->first], &skip->digest))
+        if (!pf_sha256_equal(&walk->digests.items[skip->number - walk->first], &skip->digest))
             PF_TRY(st_verify_report(walk->verify, walk->object, err, "a skip pointer to generation %llu is wrong",
                                     (unsigned long long)skip->number));
     }
@@ -350,9 +345,7 @@ static sluice_status check_record(void *context, const st_record *record, sluice
 
 typedef struct ref_walk {
     st_verify *verify;
-    char **names;
-    uint64_t *incarnations;
-    uint32_t count;
+    st_cut listed; /* only its refs */
 } ref_walk;
 
 static sluice_status note_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
@@ -361,27 +354,15 @@ static sluice_status note_ref(void *context, const char *name, uint64_t incarnat
     walk->verify->checked++;
     if (!name)
         return st_verify_report(walk->verify, "refs", err, "a branch ref cannot be read");
-    char **names = realloc(walk->names, ((size_t)walk->count + 1) * sizeof(*names));
-    if (!names)
-        return pf_fail_memory(err);
-    walk->names = names;
-    uint64_t *incarnations = realloc(walk->incarnations, ((size_t)walk->count + 1) * sizeof(*incarnations));
-    if (!incarnations)
-        return pf_fail_memory(err);
-    walk->incarnations = incarnations;
-    names[walk->count] = strdup(name);
-    if (!names[walk->count])
-        return pf_fail_memory(err);
-    incarnations[walk->count++] = incarnation;
-    return SLUICE_OK;
+    return st_cut_add_ref(&walk->listed, name, incarnation, err);
 }
 
 static sluice_status check_unnamed(void *context, uint64_t incarnation, sluice_error *err)
 {
     const ref_walk *walk = context;
     sluice_error found = {0};
-    for (uint32_t i = 0; i < walk->count; i++)
-        if (walk->incarnations[i] == incarnation)
+    for (uint32_t i = 0; i < walk->listed.ref_count; i++)
+        if (walk->listed.refs[i].incarnation == incarnation)
             return SLUICE_OK;
     return st_verify_judge(walk->verify, "refs", st_branch_check_ref(walk->verify->graph, incarnation, &found), &found,
                            err);
@@ -412,7 +393,7 @@ static sluice_status verify_log(st_verify *verify, uint64_t incarnation, st_log 
         branch.boundary = st_control_find_boundary(&control, incarnation);
     sluice_status status = st_log_verify(log, guarded_record, &walk, &found);
     status = walk.failed != SLUICE_OK ? walk.failed : st_verify_judge(verify, object, status, &found, err);
-    free(branch.digests);
+    free(branch.digests.items);
     st_control_free(&control);
     return status;
 }
@@ -493,14 +474,12 @@ static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_check
     PF_GOTO(status, done, st_verify_judge(&verify, "refs", listed, &found, err));
     listed = st_branch_list(graph, check_unnamed, &refs, &found);
     PF_GOTO(status, done, st_verify_judge(&verify, "branches", listed, &found, err));
-    for (uint32_t i = 0; i < refs.count; i++)
-        PF_GOTO(status, done, verify_branch(&verify, refs.names[i], refs.incarnations[i], rows, err));
+    for (uint32_t i = 0; i < refs.listed.ref_count; i++)
+        PF_GOTO(status, done,
+                verify_branch(&verify, refs.listed.refs[i].name, refs.listed.refs[i].incarnation, rows, err));
 done:
     *ret_checked = verify.checked;
-    for (uint32_t i = 0; i < refs.count; i++)
-        free(refs.names[i]);
-    free(refs.names);
-    free(refs.incarnations);
+    st_cut_free(&refs.listed);
     st_path_set_free(&verify.seen);
     st_path_set_free(&verify.reported);
     free(verify.index_sums[0].sums);

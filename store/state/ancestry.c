@@ -2,6 +2,7 @@
  * Histories (ancestry.h). Reads opening records and the generations that publish merges.
  */
 #include "store/state/ancestry.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include <stdlib.h>
 
@@ -40,16 +41,7 @@ static sluice_status add(st_history *history, const st_reach *reach, sluice_erro
             *known = *reach;
         return SLUICE_OK;
     }
-    if (history->count == history->room) {
-        uint32_t room = history->room ? history->room * 2 : 8;
-        st_reach *grown = realloc(history->items, room * sizeof(*grown));
-        if (!grown)
-            return pf_fail_memory(err);
-        history->items = grown;
-        history->room = room;
-    }
-    history->items[history->count++] = *reach;
-    return SLUICE_OK;
+    return PF_ARRAY_PUSH(history, err, *reach);
 }
 
 /* ---- the lineage ---- */

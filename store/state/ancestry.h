@@ -14,7 +14,8 @@
 
 typedef struct st_history {
     st_reach *items; /* one per incarnation */
-    uint32_t count, room;
+    uint32_t count;
+    size_t capacity;
     st_reach head; /* the commit itself, where it stands */
 } st_history;
 void st_history_free(st_history *history); /* safe on a zeroed one */

@@ -3,6 +3,7 @@
  * rows that exist (arbitration saw to it), a substitution keeps every row.
  */
 #include "store/state/apply.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
@@ -40,15 +41,12 @@ int64_t st_entries_find(const st_entries *entries, uint64_t table)
 static sluice_status insert_entry(st_entries *entries, const st_type_def *type, uint32_t *ret_at, sluice_error *err)
 {
     uint32_t at = lower_bound(entries, type->table);
-    st_table_entry *items = realloc(entries->items, ((size_t)entries->count + 1) * sizeof(*items));
-    if (!items)
-        return pf_fail_memory(err);
-    entries->items = items;
+    PF_TRY(PF_RESIZE(entries->items, (size_t)entries->count + 1, err));
     char *name = strdup(type->name);
     if (!name)
         return pf_fail_memory(err);
-    memmove(items + at + 1, items + at, (entries->count - at) * sizeof(*items));
-    items[at] = (st_table_entry){.id = type->table, .name = name, .edge = type->edge, .live = true};
+    memmove(entries->items + at + 1, entries->items + at, (entries->count - at) * sizeof *entries->items);
+    entries->items[at] = (st_table_entry){.id = type->table, .name = name, .edge = type->edge, .live = true};
     entries->count++;
     *ret_at = at;
     return SLUICE_OK;
@@ -135,10 +133,7 @@ sluice_status st_entries_apply(st_entries *entries, const st_schema *schema, con
     *ret_changed = at;
     if (entry->edit_count > 0 && st_place_extend(&entry->edits[entry->edit_count - 1], place))
         return SLUICE_OK;
-    st_edit_place *places = realloc(entry->edits, ((size_t)entry->edit_count + 1) * sizeof(*places));
-    if (!places)
-        return pf_fail_memory(err);
-    entry->edits = places;
+    PF_TRY(PF_RESIZE(entry->edits, (size_t)entry->edit_count + 1, err));
     if (edit->replace) /* what was listed before matters no more */
         entry->page_count = entry->edit_count = 0;
     entry->edits[entry->edit_count++] = *place;

@@ -3,6 +3,7 @@
  * and XXH3-128. The record's SHA-256 covers them too; the checks here say which one is damaged, and are what a reader
  * relies on that was handed a record by something else than a chain.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/manifest.h"
 #include <stdlib.h>
@@ -10,14 +11,7 @@
 sluice_status st_attach(st_attachments *list, pf_buffer *bytes, const void *content, size_t length,
                         uint32_t *ret_number, sluice_error *err)
 {
-    if (list->count == list->capacity) {
-        uint32_t capacity = list->capacity ? list->capacity * 2 : 8;
-        st_attachment *items = realloc(list->items, capacity * sizeof(*items));
-        if (!items)
-            return pf_fail_memory(err);
-        list->items = items;
-        list->capacity = capacity;
-    }
+    PF_TRY(PF_ARRAY_RESERVE(list, 1, err));
     if (!list->packed)
         PF_TRY(pf_buffer_align(bytes, ST_ATTACHMENT_ALIGN, err));
     st_attachment *item = &list->items[list->count];

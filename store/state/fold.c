@@ -3,6 +3,7 @@
  * until a generation takes it; whoever was faster makes it void (st_fold_applies), and it is litter of its attempt.
  */
 #include "store/state/fold.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/commit_edit.h"
 #include "store/state/page.h"
@@ -161,12 +162,9 @@ sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta 
         bool mine;
         if (!is_due(graph, view, delta, i, may_merge, context, &mine))
             continue;
-        st_fold *folds = realloc(delta->folds, ((size_t)delta->fold_count + 1) * sizeof(*folds));
-        if (!folds)
-            return pf_fail_memory(err);
-        delta->folds = folds;
+        PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
         bool merge = mine && delta->edits[i].edit.out_count == 0; /* not under the hands of what takes fragments out */
-        PF_TRY(st_fold_stage(graph, view, table, merge, stem, &folds[delta->fold_count], err));
+        PF_TRY(st_fold_stage(graph, view, table, merge, stem, &delta->folds[delta->fold_count], err));
         delta->fold_count++;
     }
     return SLUICE_OK;

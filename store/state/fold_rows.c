@@ -6,6 +6,7 @@
  * what comes behind it, up to a bound. So a row is written again a logarithmic number of times, and a fold never costs
  * more than the bound. The new fragment has _row_id and _commit columns, ascending by row id, and stands at the end.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
@@ -38,8 +39,9 @@ typedef struct fold_rows {
     const st_schema *schema;
     const st_type_def *type;
     const char *stem;
-    moving *from;
-    uint32_t count, room;
+    moving *items;
+    uint32_t count;
+    size_t capacity;
     st_fragment *last[2]; /* opened, without and with explicit ids */
     uint64_t live, bytes; /* living rows of them, and bytes of their fragments */
     moved_row *rows;
@@ -54,16 +56,9 @@ typedef struct fold_rows {
 
 static sluice_status choose(fold_rows *fold, st_item *item, sluice_error *err)
 {
-    if (fold->count == fold->room) {
-        uint32_t room = fold->room ? fold->room * 2 : 64;
-        moving *from = realloc(fold->from, room * sizeof(*from));
-        if (!from)
-            return pf_fail_memory(err);
-        fold->from = from;
-        fold->room = room;
-    }
+    PF_TRY(PF_ARRAY_RESERVE(fold, 1, err));
     item->moves = true;
-    fold->from[fold->count++] = (moving){.item = item, .ids = -1, .commits = -1};
+    fold->items[fold->count++] = (moving){.item = item, .ids = -1, .commits = -1};
     fold->live += item->add.fragment.rows - item->dead_count;
     fold->bytes += item->add.fragment.bytes;
     return SLUICE_OK;
@@ -137,7 +132,7 @@ static sluice_status value_at(const moving *from, int column, uint64_t position,
 /* The living rows of one item, with their ids. */
 static sluice_status note_rows(fold_rows *fold, uint32_t number, sluice_error *err)
 {
-    const moving *from = &fold->from[number];
+    const moving *from = &fold->items[number];
     const st_item *item = from->item;
     for (uint64_t position = 0; position < item->add.fragment.rows; position++) {
         if (st_row_set_contains(item->dead, position))
@@ -176,14 +171,14 @@ static bool rows_ascend(const fold_rows *fold)
 
 static sluice_status gather(fold_rows *fold, sluice_error *err)
 {
-    qsort(fold->from, fold->count, sizeof(*fold->from), by_first_id); /* then inserted rows need no sorting */
+    qsort(fold->items, fold->count, sizeof(*fold->items), by_first_id); /* then inserted rows need no sorting */
     fold->rows = malloc(((size_t)fold->live + 1) * sizeof(*fold->rows));
     if (!fold->rows)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < fold->count; i++) {
-        if (fold->from[i].item->dead_count == fold->from[i].item->add.fragment.rows)
+        if (fold->items[i].item->dead_count == fold->items[i].item->add.fragment.rows)
             continue;
-        PF_TRY(open_one(fold, &fold->from[i], err));
+        PF_TRY(open_one(fold, &fold->items[i], err));
         PF_TRY(note_rows(fold, i, err));
     }
     if (!rows_ascend(fold))
@@ -198,7 +193,7 @@ static sluice_status build_column(fold_rows *fold, uint32_t column, sluice_error
     st_column_builder *builder = fold->builders[column];
     PF_ASSERT(builder);
     for (uint64_t i = 0; i < fold->row_count; i++) {
-        const moving *from = &fold->from[fold->rows[i].from];
+        const moving *from = &fold->items[fold->rows[i].from];
         PF_TRY(st_layout_append(fold->type, column, from->fragment, from->columns[column], fold->rows[i].position,
                                 builder, err));
     }
@@ -209,7 +204,7 @@ static sluice_status build_ids(fold_rows *fold, sluice_error *err)
 {
     st_column_builder *ids = fold->builders[fold->layout], *commits = fold->builders[fold->layout + 1];
     for (uint64_t i = 0; i < fold->row_count; i++) {
-        const moving *from = &fold->from[fold->rows[i].from];
+        const moving *from = &fold->items[fold->rows[i].from];
         st_column values;
         uint64_t row = 0;
         PF_TRY(st_append_u64(ids, fold->rows[i].id, err));
@@ -378,8 +373,8 @@ static bool is_collected(const fold_rows *fold, const st_edit_add *add)
 static void free_all(fold_rows *fold)
 {
     for (uint32_t i = 0; i < fold->count; i++) {
-        st_fragment_close(fold->from[i].fragment);
-        free(fold->from[i].columns);
+        st_fragment_close(fold->items[i].fragment);
+        free(fold->items[i].columns);
     }
     for (uint32_t i = 0; fold->builders && i < fold->layout + 2; i++)
         st_column_builder_free(fold->builders[i]);
@@ -387,7 +382,7 @@ static void free_all(fold_rows *fold)
     free(fold->views);
     st_type_columns_free(fold->specs, fold->layout);
     free(fold->rows);
-    free(fold->from);
+    free(fold->items);
 }
 
 static sluice_status move(fold_rows *rows, st_fold *fold, sluice_error *err)
@@ -396,10 +391,10 @@ static sluice_status move(fold_rows *rows, st_fold *fold, sluice_error *err)
     if (!fold->made.adds)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < rows->count; i++)
-        fold->merged = fold->merged || !rows->from[i].item->add.fragment.attached;
+        fold->merged = fold->merged || !rows->items[i].item->add.fragment.attached;
     fold->bytes_out = rows->bytes;
     PF_TRY(st_type_columns(rows->schema, rows->type, &rows->specs, &rows->layout, err));
-    pf_id commit = rows->from[0].item->add.commit; /* each row has its own in the column */
+    pf_id commit = rows->items[0].item->add.commit; /* each row has its own in the column */
     PF_TRY(gather(rows, err));
     if (rows->row_count > 0) {
         fold->made.add_count = 1; /* from here on what it holds is freed with it */

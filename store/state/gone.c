@@ -3,6 +3,7 @@
  * in; of each name the newest step counts. A name that no edit mentions came with the folded list, before all steps.
  */
 #include "store/state/gone.h"
+#include "platform/array.h"
 #include "store/state/places.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,21 +11,14 @@
 
 void st_gone_free(st_gone *gone)
 {
-    free(gone->names);
+    free(gone->items);
     *gone = (st_gone){0};
 }
 
 static sluice_status note(st_gone *gone, const char *name, bool leaves, sluice_error *err)
 {
-    if (gone->count == gone->room) {
-        uint32_t room = gone->room ? gone->room * 2 : 64;
-        struct st_gone_name *grown = realloc(gone->names, room * sizeof *grown);
-        if (!grown)
-            return pf_fail_memory(err);
-        gone->names = grown;
-        gone->room = room;
-    }
-    struct st_gone_name *made = &gone->names[gone->count++];
+    PF_TRY(PF_ARRAY_RESERVE(gone, 1, err));
+    struct st_gone_name *made = &gone->items[gone->count++];
     *made = (struct st_gone_name){.at = gone->steps, .leaves = leaves};
     (void)snprintf(made->name, sizeof made->name, "%s", name);
     return SLUICE_OK;
@@ -58,10 +52,10 @@ static void keep_newest(st_gone *gone)
     uint32_t count = 0;
     if (gone->count == 0)
         return;
-    qsort(gone->names, gone->count, sizeof *gone->names, by_name_newest_first);
+    qsort(gone->items, gone->count, sizeof *gone->items, by_name_newest_first);
     for (uint32_t i = 0; i < gone->count; i++)
-        if (count == 0 || strcmp(gone->names[count - 1].name, gone->names[i].name) != 0)
-            gone->names[count++] = gone->names[i];
+        if (count == 0 || strcmp(gone->items[count - 1].name, gone->items[i].name) != 0)
+            gone->items[count++] = gone->items[i];
     gone->count = count;
 }
 
@@ -84,7 +78,7 @@ bool st_gone_has(const st_gone *gone, const st_edit_add *add, uint64_t step)
     uint32_t low = 0, high = gone->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        const struct st_gone_name *name = &gone->names[middle];
+        const struct st_gone_name *name = &gone->items[middle];
         int order = strcmp(name->name, add->fragment.name);
         if (order == 0) {
             bool left = name->leaves || name->at < gone->replaced;

@@ -16,8 +16,9 @@ typedef struct st_gone {
         char name[64];
         uint64_t at; /* the newest step that has to do with it: a fragment leaves, or comes in */
         bool leaves;
-    } * names; /* ascending, each once, when all edits are seen */
-    uint32_t count, room;
+    } * items; /* ascending, each once, when all edits are seen */
+    uint32_t count;
+    size_t capacity;
     uint64_t steps;
     uint64_t replaced; /* the newest step that took out everything; 0: none */
 } st_gone;

@@ -21,7 +21,8 @@ typedef struct st_attachment {
 
 typedef struct st_attachments {
     st_attachment *items;
-    uint32_t count, capacity;
+    uint32_t count;
+    size_t capacity;
     bool packed; /* of a row record: neither aligned nor checksummed */
 } st_attachments;
 
@@ -87,7 +88,8 @@ void st_opening_free(st_opening *opening);
 
 typedef struct st_receipt_table {
     st_receipt *items; /* in publication order */
-    uint32_t count, capacity;
+    uint32_t count;
+    size_t capacity;
     int64_t floor_us; /* commits up to this time may have been dropped; INT64_MIN: none was */
 } st_receipt_table;
 

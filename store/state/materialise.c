@@ -1,6 +1,7 @@
 /*
  * Materialising a table (state.h): its folded list, with the edits behind it applied in publication order.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/commit_edit.h"
 #include "store/state/fold.h"
@@ -113,17 +114,9 @@ static sluice_status make_room(st_table_list *list, uint32_t more, sluice_error 
     if ((size_t)list->count + more < list->room)
         return SLUICE_OK;
     size_t room = 2 * ((size_t)list->count + more + 1);
-    st_edit_add *fragments = realloc(list->fragments, room * sizeof(*fragments));
-    if (fragments)
-        list->fragments = fragments;
-    st_row_set **dead = realloc(list->dead, room * sizeof(*dead));
-    if (dead)
-        list->dead = dead;
-    uint64_t *dead_count = realloc(list->dead_count, room * sizeof(*dead_count));
-    if (dead_count)
-        list->dead_count = dead_count;
-    if (!fragments || !dead || !dead_count)
-        return pf_fail_memory(err);
+    PF_TRY(PF_RESIZE(list->fragments, room, err));
+    PF_TRY(PF_RESIZE(list->dead, room, err));
+    PF_TRY(PF_RESIZE(list->dead_count, room, err));
     list->room = room;
     return SLUICE_OK;
 }

@@ -7,6 +7,7 @@
  * Head (32 bytes): magic "SLUICERT", u32 version, u32 count, i64 floor, u64 zero. Entry (96 bytes): operation[16],
  * commit[16], request[32], u64 incarnation, u64 generation, u32 index, u32 zero, i64 time.
  */
+#include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/state/manifest.h"
@@ -27,16 +28,7 @@ void st_receipts_free(st_receipt_table *table)
 
 sluice_status st_receipts_add(st_receipt_table *table, const st_receipt *receipt, sluice_error *err)
 {
-    if (table->count == table->capacity) {
-        uint32_t capacity = table->capacity ? table->capacity * 2 : 256;
-        st_receipt *items = realloc(table->items, capacity * sizeof(*items));
-        if (!items)
-            return pf_fail_memory(err);
-        table->items = items;
-        table->capacity = capacity;
-    }
-    table->items[table->count++] = *receipt;
-    return SLUICE_OK;
+    return PF_ARRAY_PUSH(table, err, *receipt);
 }
 
 static bool is_old(int64_t time_us, int64_t now_us)
@@ -110,7 +102,7 @@ sluice_status st_receipts_decode(const void *bytes, size_t length, st_receipt_ta
     if (count > ST_RECEIPTS_MAX || pf_get_u64(at + 24) != 0 || length != HEAD_BYTES + count * ENTRY_BYTES)
         return damaged(err);
     table.floor_us = (int64_t)pf_get_u64(at + 16);
-    table.count = table.capacity = (uint32_t)count;
+    table.capacity = table.count = (uint32_t)count;
     table.items = calloc(count ? (size_t)count : 1, sizeof(*table.items));
     if (!table.items)
         return pf_fail_memory(err);

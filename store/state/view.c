@@ -6,6 +6,7 @@
  * applied (D-1). Pages are sought where they were written; where that segment is gone, in the opening record of the
  * active one.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
@@ -144,12 +145,9 @@ static sluice_status take_known_page(const st_view *known, st_state_page *page, 
                  (entries->count == 0 || entries->items[entries->count - 1].id < known->tables[first].id);
     if (!*ret_taken)
         return SLUICE_OK;
-    st_table_entry *items = realloc(entries->items, ((size_t)entries->count + page->entries) * sizeof(*items));
-    if (!items)
-        return pf_fail_memory(err);
-    entries->items = items;
+    PF_TRY(PF_RESIZE(entries->items, (size_t)entries->count + page->entries, err));
     for (uint32_t i = 0; i < page->entries; i++, entries->count++)
-        PF_TRY(st_table_entry_share(&known->tables[first + i], &items[entries->count], err));
+        PF_TRY(st_table_entry_share(&known->tables[first + i], &entries->items[entries->count], err));
     page->segment = known->pages[p].segment;
     return SLUICE_OK;
 }
