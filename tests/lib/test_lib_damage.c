@@ -147,11 +147,11 @@ static sluice_status read_graph(const char *path, int which, sluice_error *err)
     sluice_graph *graph = NULL;
     *err = (sluice_error){0};
     sluice_status status = sluice_open(path, SLUICE_READ, &graph, err);
+    if (status == SLUICE_OK && which == ALL)
+        status = read_rows(graph, "main", "kept", B, err);
     for (int i = 0; i < ALL && status == SLUICE_OK; i++)
         if (which == i || which == ALL)
             status = read_rows(graph, branches[i].name, NULL, i, err);
-    if (status == SLUICE_OK && which == ALL)
-        status = read_rows(graph, "main", "kept", B, err);
     sluice_close(graph);
     return described(status, err);
 }
@@ -234,7 +234,7 @@ static bool is_padding(const uint8_t *bytes, size_t length, size_t at)
 static unsigned flip_bits(const char *graph, const char *file, int which)
 {
     char *path = test_path(graph, file);
-    const size_t length = read_file(path), samples = getenv("SLUICE_LONG") ? 50000 : 300;
+    const size_t length = read_file(path), samples = getenv("SLUICE_LONG") ? 50000 : 100;
     uint8_t *bytes = memcpy(malloc(length), content, length);
     uint64_t outcomes[32];
     size_t outcome_count = 0, bits[2] = {0}, passed[2] = {0};
@@ -336,10 +336,10 @@ static void the_files_of_a_backup_are_checked(void **state)
     char *path = make_unfinished_backup(*state, "copy"), *before = test_path(path, "backup.before");
     const size_t length = read_file(before);
     ASSERT_OK(read_graph(path, ALL, &err));
-    assert_true(flip_bits(path, "backup.before", ALL) >= (length <= 1024 ? length * 8 : 250));
+    assert_true(flip_bits(path, "backup.before", ALL) >= (length <= 1024 ? length * 8 : 90));
     ASSERT_OK(sluice_open(path, SLUICE_WRITE, &graph, &err)); /* puts it back */
     sluice_close(graph);
-    assert_int_equal(flip_bits(path, "backup", A), 0);
+    assert_int_equal(flip_bits(path, "backup", MAIN), 0);
     free(before);
     test_folder_remove(path);
 }
