@@ -7,6 +7,7 @@
  */
 #include "coord/read_set/read_set.h"
 #include "coord/read_set/read_join.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include <assert.h>
@@ -16,8 +17,6 @@
 #define SPACE(name) (1u << ST_SPACE_##name)
 
 typedef struct conflict_rule {
-    co_read_kind kind;
-    const char *name;
     unsigned spaces; /* of theirs that it meets, beside WHOLE_TABLE, which everything meets */
     bool by_unique;  /* only the same unique tuple */
     bool by_node;    /* `theirs` names the node table, mine an edge table: compare the runs' table instead */
@@ -26,27 +25,20 @@ typedef struct conflict_rule {
 } conflict_rule;
 
 static const conflict_rule rules[] = {
-    {CO_READ_KEY_ABSENT, "key-absent", SPACE(KEY_INSERTED), false, false, false, false},
-    {CO_READ_KEY_PRESENT, "key-present", SPACE(KEY_DELETED), false, false, false, false},
-    {CO_READ_UNIQUE_ABSENT, "unique-absent", SPACE(UNIQUE_SET), true, false, false, false},
-    {CO_READ_UNIQUE_PRESENT, "unique-present", SPACE(UNIQUE_FREED), true, false, false, false},
-    {CO_READ_EDGES_EMPTY, "edges-empty", SPACE(ENDPOINT_USED), false, false, true, false},
-    {CO_READ_COUNT, "count", SPACE(ENDPOINT_USED), false, true, false, false},
-    {CO_READ_ROW, "row", SPACE(KEY_INSERTED) | SPACE(KEY_DELETED) | SPACE(ROW_UPDATED), false, false, false, false},
-    {CO_READ_OBJECT, "object", SPACE(KEY_INSERTED) | SPACE(KEY_DELETED) | SPACE(ROW_UPDATED), false, false, false,
-     true},
-    {CO_READ_PROPERTY, "property", SPACE(KEY_DELETED) | SPACE(ROW_UPDATED), false, false, false, true},
-    {CO_READ_FRAGMENTS, "fragments", 0, false, false, false, false},
-    {CO_READ_WHOLE_TABLE, "whole-table", ~0u, false, false, false, false},
+    [CO_READ_KEY_ABSENT] = {SPACE(KEY_INSERTED), false, false, false, false},
+    [CO_READ_KEY_PRESENT] = {SPACE(KEY_DELETED), false, false, false, false},
+    [CO_READ_UNIQUE_ABSENT] = {SPACE(UNIQUE_SET), true, false, false, false},
+    [CO_READ_UNIQUE_PRESENT] = {SPACE(UNIQUE_FREED), true, false, false, false},
+    [CO_READ_EDGES_EMPTY] = {SPACE(ENDPOINT_USED), false, false, true, false},
+    [CO_READ_COUNT] = {SPACE(ENDPOINT_USED), false, true, false, false},
+    [CO_READ_ROW] = {SPACE(KEY_INSERTED) | SPACE(KEY_DELETED) | SPACE(ROW_UPDATED), false, false, false, false},
+    [CO_READ_OBJECT] = {SPACE(KEY_INSERTED) | SPACE(KEY_DELETED) | SPACE(ROW_UPDATED), false, false, false, true},
+    [CO_READ_PROPERTY] = {SPACE(KEY_DELETED) | SPACE(ROW_UPDATED), false, false, false, true},
+    [CO_READ_FRAGMENTS] = {0, false, false, false, false},
+    [CO_READ_WHOLE_TABLE] = {~0u, false, false, false, false},
 };
 static_assert(sizeof rules / sizeof rules[0] == CO_READ_KIND_COUNT, "each kind of read has its rule");
 static_assert(ST_SPACE_COUNT <= 32, "conflict spaces fit a mask");
-
-const char *co_read_kind_name(co_read_kind kind)
-{
-    PF_ASSERT(kind < CO_READ_KIND_COUNT && rules[kind].kind == kind);
-    return rules[kind].name;
-}
 
 void co_read_set_free(co_read_set *set)
 {
@@ -64,16 +56,7 @@ sluice_status co_read_set_add(co_read_set *set, const co_read *read, sluice_erro
     PF_ASSERT(read->kind < CO_READ_KIND_COUNT && read->set.table != 0);
     if (PF_SABOTAGE(absent_key_not_in_read_set) && read->kind == CO_READ_KEY_ABSENT)
         return SLUICE_OK;
-    /* Room for 1, 2, 4, 8, ...: the array is full exactly when its count is zero or a power of two. */
-    if ((set->count & (set->count - 1)) == 0) {
-        size_t room = set->count ? (size_t)set->count * 2 : 1;
-        co_read *grown = realloc(set->reads, room * sizeof *grown);
-        if (!grown)
-            return pf_fail_memory(err);
-        set->reads = grown;
-    }
-    set->reads[set->count++] = *read;
-    return SLUICE_OK;
+    return PF_APPEND(set->reads, set->count, err, *read);
 }
 
 bool co_read_kind_ends(co_read_kind kind)

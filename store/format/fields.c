@@ -56,7 +56,8 @@ static bool is_present(const st_field *field, const char *value)
         return count_of(field, value) > 0;
     if (field->kind == ST_AS_U64 || field->kind == ST_AS_NUMBER)
         return load(member, field->size) != field->none;
-    PF_ASSERT(field->kind != ST_AS_OBJECT); /* its padding may hold anything */
+    if (field->kind == ST_AS_OBJECT)
+        return is_present(field->fields, member);
     return member[0] != 0 || (field->kind != ST_AS_TEXT && memcmp(member, member + 1, field->size - 1) != 0);
 }
 
@@ -280,7 +281,7 @@ static sluice_status read_string(const char *text, const st_field *field, char *
     case ST_AS_WORD:
         return require(read_word(text, field, member), field, err);
     case ST_AS_ID:
-        return require(pf_id_parse(text, member), field, err);
+        return require(pf_id_parse(text, member) && !(field->min && pf_id_is_nil(member)), field, err);
     case ST_AS_SHA256:
         return require(pf_sha256_parse(text, member), field, err);
     case ST_AS_XXH128:
@@ -358,7 +359,7 @@ sluice_status st_fields_read(const cJSON *object, const st_field *fields, void *
         } else if (field->kind == ST_AS_INLINE) {
             PF_TRY(st_fields_read(object, field->fields, (char *)value + field->offset, err));
         } else if (field->kind == ST_AS_CUSTOM) {
-            PF_TRY(field->check ? field->check(value, err) : field->read(object, value, err));
+            PF_TRY(field->check ? field->check(value, err) : field->read ? field->read(object, value, err) : SLUICE_OK);
         } else {
             const cJSON *item =
                 next && strcmp(next->string, field->name) == 0 ? next : st_json_field(object, field->name);

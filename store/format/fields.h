@@ -39,7 +39,8 @@ typedef enum st_field_kind {
 } st_field_kind;
 
 /* How an absent value is written. A value is absent if its flag (ST_FLAG) is false, or `when` returns false. Without
- * either it is absent if it is empty: an integer equal to `none`, a nil id, a zero digest, "", NULL, no items. */
+ * either it is absent if it is empty: an integer equal to `none`, a nil id, a zero digest, "", NULL, no items,
+ * an object whose first member is empty. */
 typedef enum st_presence { ST_REQUIRED, ST_OPTIONAL /* omitted */, ST_NULLABLE /* null */ } st_presence;
 
 typedef struct st_field {
@@ -57,12 +58,12 @@ typedef struct st_field {
     sluice_status (*check)(void *value, sluice_error *err);
 
     /* Options */
-    const struct st_field *fields; /* of an object, or of the objects in a list */
+    const struct st_field *fields; /* of an object, or of the objects in a list; what to free of a custom row */
     st_field_kind item;            /* of a list without `fields` */
     st_presence presence;
     bool (*when)(const void *value); /* of the enclosing struct; may depend only on earlier rows */
     uint64_t none;
-    uint64_t min, max; /* of an integer, a text's length or a list's count; max 0: whatever fits */
+    uint64_t min, max; /* of an integer, a text's length or a list's count; max 0: whatever fits. min 1: no nil id */
     bool (*valid)(const char *text, size_t length);
     void (*release)(void *value); /* of what a custom row has allocated */
 } st_field;
@@ -73,7 +74,7 @@ typedef struct st_field {
 #define ST_ROW_(as, type, member, ...)                                                                                 \
     .kind = (as), .offset = offsetof(type, member), .size = ST_SIZE_(ST_MEMBER_(type, member)),                        \
     .name_length = sizeof(ST_FIRST_(__VA_ARGS__, 0)) - 1, .name = __VA_ARGS__
-/* Does not compile if the member has another type. NOLINTNEXTLINE(bugprone-macro-parentheses) */
+/* Does not compile if the member has another type. */
 #define ST_TYPED_(as, wanted, type, member) _Generic(ST_MEMBER_(type, member), wanted : (as))
 #define ST_ITEMS_(type, member)             .item_size = ST_SIZE_(ST_MEMBER_(type, member)[0])
 #define ST_COUNTER_(type, count)            .count_offset = offsetof(type, count), .count_size = ST_SIZE_(ST_MEMBER_(type, count))
@@ -109,7 +110,7 @@ typedef struct st_field {
 /* The rows of a member struct, or of another table of the same struct, in this object. */
 #define ST_FIELD_INLINE(t, m, table) {.kind = ST_AS_INLINE, .offset = offsetof(t, m), .fields = (table)}
 #define ST_FIELD_INCLUDE(table)      {.kind = ST_AS_INLINE, .fields = (table)}
-/* Functions of the enclosing struct that write and read any members. A writer fails by setting json->status. */
+/* Functions of the enclosing struct that write and read any members; either may be NULL. A writer fails by setting json->status. */
 #define ST_FIELD_CUSTOM(writer, ...) {.kind = ST_AS_CUSTOM, .write = (writer), .read = __VA_ARGS__}
 /* Runs when the earlier rows have been read: checks them against each other, or derives members from them. */
 #define ST_FIELD_CHECK(function) {.kind = ST_AS_CUSTOM, .check = (function)}

@@ -4,224 +4,106 @@
  */
 #include "store/graph/internal.h"
 
-#include "platform/check.h"
-#include "store/format/json.h"
+#include "platform/array.h"
+#include "store/format/fields.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define CONTROL_FORMAT "sluice-control/1"
+static const st_field range_fields[] = {
+    ST_FIELD_U64(st_range, first, "first"),
+    ST_FIELD_U64(st_range, last, "last"),
+    {0},
+};
 
-static void encode_receipt(st_json *json, const st_control_receipt *receipt)
+static sluice_status check_boundary(void *value, sluice_error *err)
 {
-    st_json_object(json);
-    st_json_name(json, "operation");
-    st_json_id(json, &receipt->operation);
-    st_json_name(json, "request");
-    st_json_sha256(json, &receipt->request);
-    st_json_name(json, "kind");
-    st_json_text(json, receipt->kind);
-    st_json_name(json, "ref");
-    st_json_sha256(json, &receipt->ref);
-    st_json_name(json, "incarnation");
-    st_json_u64(json, receipt->incarnation);
-    st_json_name(json, "commit");
-    st_json_id(json, &receipt->commit);
-    st_json_name(json, "generation");
-    st_json_u64(json, receipt->generation);
-    st_json_name(json, "index");
-    st_json_u64(json, receipt->index);
-    st_json_name(json, "done");
-    st_json_bool(json, receipt->done);
-    st_json_name(json, "time");
-    st_json_u64(json, (uint64_t)receipt->time_us);
-    st_json_object_end(json);
+    const st_boundary *boundary = value;
+    for (const st_range *range = boundary->kept; range < boundary->kept + boundary->kept_count; range++)
+        if (range->last < range->first || range->last >= boundary->below ||
+            (range > boundary->kept && range->first <= range[-1].last))
+            return pf_fail(err, SLUICE_CORRUPT, "control: the kept ranges are malformed");
+    return SLUICE_OK;
 }
 
-static void encode_checkpoint(st_json *json, const st_checkpoint *checkpoint)
+static const st_field boundary_fields[] = {
+    ST_FIELD_U64(st_boundary, incarnation, "incarnation"),
+    ST_FIELD_U64(st_boundary, below, "below"),
+    ST_FIELD_LIST(st_boundary, kept, kept_count, "kept", .fields = range_fields),
+    ST_FIELD_CHECK(check_boundary),
+    {0},
+};
+
+static const st_field checkpoint_fields[] = {
+    ST_FIELD_STRING(st_checkpoint, name, "name"),
+    ST_FIELD_U64(st_checkpoint, incarnation, "incarnation"),
+    ST_FIELD_U64(st_checkpoint, generation, "generation"),
+    ST_FIELD_U64(st_checkpoint, index, "index"),
+    ST_FIELD_ID(st_checkpoint, commit, "commit"),
+    ST_FIELD_U64(st_checkpoint, time_us, "time"),
+    {0},
+};
+
+static const st_field receipt_fields[] = {
+    ST_FIELD_ID(st_control_receipt, operation, "operation"),
+    ST_FIELD_SHA256(st_control_receipt, request, "request"),
+    ST_FIELD_TEXT(st_control_receipt, kind, "kind"),
+    ST_FIELD_SHA256(st_control_receipt, ref, "ref"),
+    ST_FIELD_U64(st_control_receipt, incarnation, "incarnation"),
+    ST_FIELD_ID(st_control_receipt, commit, "commit"),
+    ST_FIELD_U64(st_control_receipt, generation, "generation"),
+    ST_FIELD_U64(st_control_receipt, index, "index"),
+    ST_FIELD_BOOL(st_control_receipt, done, "done"),
+    ST_FIELD_U64(st_control_receipt, time_us, "time"),
+    {0},
+};
+
+static sluice_status check_control(void *value, sluice_error *err)
 {
-    st_json_object(json);
-    st_json_name(json, "name");
-    st_json_text(json, checkpoint->name);
-    st_json_name(json, "incarnation");
-    st_json_u64(json, checkpoint->incarnation);
-    st_json_name(json, "generation");
-    st_json_u64(json, checkpoint->generation);
-    st_json_name(json, "index");
-    st_json_u64(json, checkpoint->index);
-    st_json_name(json, "commit");
-    st_json_id(json, &checkpoint->commit);
-    st_json_name(json, "time");
-    st_json_u64(json, (uint64_t)checkpoint->time_us);
-    st_json_object_end(json);
+    const st_control *control = value;
+    bool valid = true;
+    for (uint32_t i = 1; i < control->boundary_count; i++)
+        valid &= control->boundaries[i - 1].incarnation < control->boundaries[i].incarnation;
+    for (uint32_t i = 1; i < control->checkpoint_count; i++)
+        valid &= strcmp(control->checkpoints[i - 1].name, control->checkpoints[i].name) < 0;
+    for (const st_control_receipt *one = control->receipts; one < control->receipts + control->receipt_count; one++)
+        valid &= st_control_find_receipt(control, &one->operation, &one->ref) == one;
+    return valid ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "control: a list is out of order or has duplicates");
 }
+
+static const st_field control_fields[] = {
+    ST_FIELD_FORMAT("sluice-control/1"),
+    ST_FIELD_U64(st_control, next_table, "next_table"),
+    ST_FIELD_U64(st_control, next_property, "next_property"),
+    ST_FIELD_U64(st_control, next_incarnation, "next_incarnation"),
+    ST_FIELD_U64(st_control, next_row_block, "next_row_block"),
+    ST_FIELD_LIST(st_control, boundaries, boundary_count, "boundaries", .fields = boundary_fields),
+    ST_FIELD_LIST(st_control, voided_epochs, voided_count, "voided_epochs", .item = ST_AS_ID, .max = ST_VOIDED_MAX),
+    ST_FIELD_LIST(st_control, checkpoints, checkpoint_count, "checkpoints", .fields = checkpoint_fields,
+                  .max = ST_CHECKPOINTS_MAX),
+    ST_FIELD_LIST(st_control, receipts, receipt_count, "receipts", .fields = receipt_fields,
+                  .max = ST_CONTROL_RECEIPTS_MAX),
+    ST_FIELD_CHECK(check_control),
+    {0},
+};
 
 sluice_status st_control_encode(const st_control *control, pf_buffer *buffer, sluice_error *err)
 {
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_json_name(&json, "format");
-    st_json_text(&json, CONTROL_FORMAT);
-    st_json_name(&json, "next_table");
-    st_json_u64(&json, control->next_table);
-    st_json_name(&json, "next_property");
-    st_json_u64(&json, control->next_property);
-    st_json_name(&json, "next_incarnation");
-    st_json_u64(&json, control->next_incarnation);
-    st_json_name(&json, "next_row_block");
-    st_json_u64(&json, control->next_row_block);
-    st_boundaries_encode(&json, control);
-    st_json_name(&json, "voided_epochs");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < control->voided_count; i++)
-        st_json_id(&json, &control->voided_epochs[i]);
-    st_json_array_end(&json);
-    st_json_name(&json, "checkpoints");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < control->checkpoint_count; i++)
-        encode_checkpoint(&json, &control->checkpoints[i]);
-    st_json_array_end(&json);
-    st_json_name(&json, "receipts");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < control->receipt_count; i++)
-        encode_receipt(&json, &control->receipts[i]);
-    st_json_array_end(&json);
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
-
-static sluice_status decode_voided(const cJSON *document, st_control *control, sluice_error *err)
-{
-    const cJSON *list, *item;
-    PF_TRY(st_json_get_array(document, "voided_epochs", &list, err));
-    cJSON_ArrayForEach(item, list)
-    {
-        pf_id epoch;
-        char text[PF_ID_TEXT];
-        if (!cJSON_IsString(item) || !pf_id_parse(item->valuestring, &epoch))
-            return pf_fail(err, SLUICE_CORRUPT, "control: a voided epoch is not an id");
-        pf_id_text(&epoch, text);
-        if (strcmp(text, item->valuestring) != 0 || control->voided_count == ST_VOIDED_MAX)
-            return pf_fail(err, SLUICE_CORRUPT, "control: the voided epochs are malformed");
-        PF_TRY(st_control_add_voided(control, &epoch, err));
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status decode_receipts(const cJSON *document, st_control *control, sluice_error *err)
-{
-    const cJSON *list, *item;
-    PF_TRY(st_json_get_array(document, "receipts", &list, err));
-    cJSON_ArrayForEach(item, list)
-    {
-        st_control_receipt receipt = {0};
-        const char *kind;
-        uint64_t time, index;
-        PF_TRY(st_json_get_id(item, "operation", &receipt.operation, err));
-        PF_TRY(st_json_get_sha256(item, "request", &receipt.request, err));
-        PF_TRY(st_json_get_text(item, "kind", &kind, err));
-        PF_TRY(st_json_get_sha256(item, "ref", &receipt.ref, err));
-        PF_TRY(st_json_get_u64(item, "incarnation", &receipt.incarnation, err));
-        PF_TRY(st_json_get_id(item, "commit", &receipt.commit, err));
-        PF_TRY(st_json_get_u64(item, "generation", &receipt.generation, err));
-        PF_TRY(st_json_get_u64(item, "index", &index, err));
-        PF_TRY(st_json_get_bool(item, "done", &receipt.done, err));
-        PF_TRY(st_json_get_u64(item, "time", &time, err));
-        if (strlen(kind) >= sizeof(receipt.kind) || index > UINT32_MAX ||
-            control->receipt_count == ST_CONTROL_RECEIPTS_MAX)
-            return pf_fail(err, SLUICE_CORRUPT, "control: the receipts are malformed");
-        memcpy(receipt.kind, kind, strlen(kind) + 1);
-        receipt.index = (uint32_t)index;
-        receipt.time_us = (int64_t)time;
-        PF_TRY(st_control_add_receipt(control, &receipt, err));
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status decode_checkpoints(const cJSON *document, st_control *control, sluice_error *err)
-{
-    const cJSON *list, *item;
-    PF_TRY(st_json_get_array(document, "checkpoints", &list, err));
-    cJSON_ArrayForEach(item, list)
-    {
-        st_checkpoint checkpoint = {0};
-        const char *name;
-        uint64_t time, index;
-        PF_TRY(st_json_get_text(item, "name", &name, err));
-        PF_TRY(st_json_get_u64(item, "incarnation", &checkpoint.incarnation, err));
-        PF_TRY(st_json_get_u64(item, "generation", &checkpoint.generation, err));
-        PF_TRY(st_json_get_u64(item, "index", &index, err));
-        PF_TRY(st_json_get_id(item, "commit", &checkpoint.commit, err));
-        PF_TRY(st_json_get_u64(item, "time", &time, err));
-        checkpoint.index = (uint32_t)index;
-        checkpoint.time_us = (int64_t)time;
-        union { /* the name is copied, never changed */
-            const char *from;
-            char *name;
-        } borrowed = {.from = name};
-        checkpoint.name = borrowed.name;
-        if (index > UINT32_MAX || st_control_find_checkpoint(control, name))
-            return pf_fail(err, SLUICE_CORRUPT, "control: the checkpoints are malformed");
-        PF_TRY(st_control_add_checkpoint(control, &checkpoint, err));
-    }
-    return SLUICE_OK;
+    return st_fields_encode(control_fields, control, buffer, err);
 }
 
 sluice_status st_control_decode(const void *bytes, size_t length, st_control *ret_control, sluice_error *err)
 {
     st_control control = {0};
-    cJSON *document = NULL;
-    pf_buffer again = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, st_json_parse(bytes, length, &document, err));
-    PF_GOTO(status, done, st_json_check_format(document, CONTROL_FORMAT, err));
-    PF_GOTO(status, done, st_json_get_u64(document, "next_table", &control.next_table, err));
-    PF_GOTO(status, done, st_json_get_u64(document, "next_property", &control.next_property, err));
-    PF_GOTO(status, done, st_json_get_u64(document, "next_incarnation", &control.next_incarnation, err));
-    PF_GOTO(status, done, st_json_get_u64(document, "next_row_block", &control.next_row_block, err));
-    PF_GOTO(status, done, st_boundaries_decode(document, &control, err));
-    PF_GOTO(status, done, decode_voided(document, &control, err));
-    PF_GOTO(status, done, decode_checkpoints(document, &control, err));
-    PF_GOTO(status, done, decode_receipts(document, &control, err));
-    PF_GOTO(status, done, st_control_encode(&control, &again, err));
-    PF_GOTO(status, done, st_json_check_canonical(bytes, length, &again, err));
+    PF_TRY(st_fields_decode(control_fields, bytes, length, &control, err));
     *ret_control = control;
-    control = (st_control){0};
-done:
-    st_control_free(&control);
-    pf_buffer_free(&again);
-    st_json_free(document);
-    return status;
+    return SLUICE_OK;
 }
 
 void st_control_free(st_control *control)
 {
-    free(control->voided_epochs);
-    free(control->receipts);
-    for (uint32_t i = 0; i < control->checkpoint_count; i++)
-        free(control->checkpoints[i].name);
-    free(control->checkpoints);
-    for (uint32_t i = 0; i < control->boundary_count; i++)
-        free(control->boundaries[i].kept);
-    free(control->boundaries);
+    st_fields_free(control_fields, control);
     *control = (st_control){0};
-}
-
-/* Room for one more element at the end of a list of `count`, of which at most `max` are kept: the oldest goes. */
-static sluice_status make_room(void **list, uint32_t *count, uint32_t max, size_t size, sluice_error *err)
-{
-    if (*count == max) {
-        memmove(*list, (uint8_t *)*list + size, (max - 1) * size);
-        --*count;
-        return SLUICE_OK;
-    }
-    void *grown = realloc(*list, (*count + 1) * size);
-    if (!grown)
-        return pf_fail_memory(err);
-    *list = grown;
-    return SLUICE_OK;
 }
 
 static void drop_receipts_like(st_control *control, const st_control_receipt *receipt)
@@ -238,24 +120,16 @@ static void drop_receipts_like(st_control *control, const st_control_receipt *re
 sluice_status st_control_add_receipt(st_control *control, const st_control_receipt *receipt, sluice_error *err)
 {
     drop_receipts_like(control, receipt);
-    void *list = control->receipts;
-    sluice_status status = make_room(&list, &control->receipt_count, ST_CONTROL_RECEIPTS_MAX, sizeof(*receipt), err);
-    if (status != SLUICE_OK)
-        return status;
-    control->receipts = list;
-    control->receipts[control->receipt_count++] = *receipt;
-    return SLUICE_OK;
+    if (control->receipt_count == ST_CONTROL_RECEIPTS_MAX)
+        memmove(control->receipts, control->receipts + 1, --control->receipt_count * sizeof *receipt);
+    return PF_APPEND(control->receipts, control->receipt_count, err, *receipt);
 }
 
 sluice_status st_control_add_voided(st_control *control, const pf_id *epoch, sluice_error *err)
 {
-    void *list = control->voided_epochs;
-    sluice_status status = make_room(&list, &control->voided_count, ST_VOIDED_MAX, sizeof(*epoch), err);
-    if (status != SLUICE_OK)
-        return status;
-    control->voided_epochs = list;
-    control->voided_epochs[control->voided_count++] = *epoch;
-    return SLUICE_OK;
+    if (control->voided_count == ST_VOIDED_MAX)
+        memmove(control->voided_epochs, control->voided_epochs + 1, --control->voided_count * sizeof *epoch);
+    return PF_APPEND(control->voided_epochs, control->voided_count, err, *epoch);
 }
 
 const st_control_receipt *st_control_find_receipt(const st_control *control, const pf_id *operation,
@@ -303,10 +177,8 @@ sluice_status st_control_add_checkpoint(st_control *control, const st_checkpoint
                                "the checkpoint \"%s\" already exists", checkpoint->name);
     if (control->checkpoint_count == ST_CHECKPOINTS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a graph has at most %u checkpoints", ST_CHECKPOINTS_MAX);
-    st_checkpoint *grown = realloc(control->checkpoints, ((size_t)control->checkpoint_count + 1) * sizeof(*grown));
-    if (!grown)
-        return pf_fail_memory(err);
-    control->checkpoints = grown;
+    PF_TRY(PF_RESIZE(control->checkpoints, (size_t)control->checkpoint_count + 1, err));
+    st_checkpoint *grown = control->checkpoints;
     char *name = strdup(checkpoint->name);
     if (!name)
         return pf_fail_memory(err);

@@ -8,46 +8,68 @@
 #include "store/graph/cut.h"
 #include "store/graph/internal.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
-#include "store/format/json.h"
+#include "store/format/fields.h"
 #include "store/graph/ref_check.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CUT_FORMAT "sluice-backup/1"
 #define PASSES_MAX 1000 /* of a reader who finds logs that move */
+
+static const st_field ref_fields[] = {
+    ST_FIELD_STRING(st_cut_ref, name, "name", .valid = st_branch_name_is_valid),
+    ST_FIELD_U64(st_cut_ref, incarnation, "incarnation", .min = 1),
+    {0},
+};
+
+static const st_field log_fields[] = {
+    ST_FIELD_U64(st_log_cut, incarnation, "incarnation"), ST_FIELD_U64(st_log_cut, segment, "segment"),
+    ST_FIELD_SHA256(st_log_cut, opening, "opening"),      ST_FIELD_U64(st_log_cut, number, "number"),
+    ST_FIELD_SHA256(st_log_cut, digest, "digest"),        {0},
+};
+
+static const st_field cut_fields[] = {
+    ST_FIELD_FORMAT("sluice-backup/1"),
+    ST_FIELD_ID(st_cut, graph, "graph"),
+    ST_FIELD_LIST(st_cut, refs, ref_count, "refs", .fields = ref_fields),
+    ST_FIELD_LIST(st_cut, logs, log_count, "logs", .fields = log_fields),
+    {0},
+};
+
+sluice_status st_cut_encode(const st_cut *cut, pf_buffer *buffer, sluice_error *err)
+{
+    return st_fields_encode(cut_fields, cut, buffer, err);
+}
+
+sluice_status st_cut_decode(const void *bytes, size_t length, st_cut *ret_cut, sluice_error *err)
+{
+    st_cut cut = {0};
+    PF_TRY(st_fields_decode(cut_fields, bytes, length, &cut, err));
+    *ret_cut = cut;
+    return SLUICE_OK;
+}
 
 void st_cut_free(st_cut *cut)
 {
-    for (uint32_t i = 0; i < cut->ref_count; i++)
-        free(cut->refs[i].name);
-    free(cut->refs);
-    free(cut->logs);
+    st_fields_free(cut_fields, cut);
     *cut = (st_cut){0};
 }
 
 sluice_status st_cut_add_ref(st_cut *cut, const char *name, uint64_t incarnation, sluice_error *err)
 {
-    st_cut_ref *grown = realloc(cut->refs, ((size_t)cut->ref_count + 1) * sizeof(*grown));
-    if (!grown)
+    PF_TRY(PF_RESIZE(cut->refs, (size_t)cut->ref_count + 1, err));
+    char *copy = strdup(name);
+    if (!copy)
         return pf_fail_memory(err);
-    cut->refs = grown;
-    grown[cut->ref_count] = (st_cut_ref){.name = strdup(name), .incarnation = incarnation};
-    if (!grown[cut->ref_count].name)
-        return pf_fail_memory(err);
-    cut->ref_count++;
+    cut->refs[cut->ref_count++] = (st_cut_ref){.name = copy, .incarnation = incarnation};
     return SLUICE_OK;
 }
 
 sluice_status st_cut_add_log(st_cut *cut, const st_log_cut *log, sluice_error *err)
 {
-    st_log_cut *grown = realloc(cut->logs, ((size_t)cut->log_count + 1) * sizeof(*grown));
-    if (!grown)
-        return pf_fail_memory(err);
-    cut->logs = grown;
-    grown[cut->log_count++] = *log;
-    return SLUICE_OK;
+    return PF_APPEND(cut->logs, cut->log_count, err, *log);
 }
 
 const st_log_cut *st_cut_find_log(const st_cut *cut, uint64_t incarnation)
@@ -64,108 +86,6 @@ const st_cut_ref *st_cut_find_ref(const st_cut *cut, const char *name)
         if (strcmp(cut->refs[i].name, name) == 0)
             return &cut->refs[i];
     return NULL;
-}
-
-/* ---- the document ---- */
-
-sluice_status st_cut_encode(const st_cut *cut, pf_buffer *buffer, sluice_error *err)
-{
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_json_name(&json, "format");
-    st_json_text(&json, CUT_FORMAT);
-    st_json_name(&json, "graph");
-    st_json_id(&json, &cut->graph);
-    st_json_name(&json, "refs");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < cut->ref_count; i++) {
-        st_json_object(&json);
-        st_json_name(&json, "name");
-        st_json_text(&json, cut->refs[i].name);
-        st_json_name(&json, "incarnation");
-        st_json_u64(&json, cut->refs[i].incarnation);
-        st_json_object_end(&json);
-    }
-    st_json_array_end(&json);
-    st_json_name(&json, "logs");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < cut->log_count; i++) {
-        const st_log_cut *log = &cut->logs[i];
-        st_json_object(&json);
-        st_json_name(&json, "incarnation");
-        st_json_u64(&json, log->incarnation);
-        st_json_name(&json, "segment");
-        st_json_u64(&json, log->segment);
-        st_json_name(&json, "opening");
-        st_json_sha256(&json, &log->opening);
-        st_json_name(&json, "number");
-        st_json_u64(&json, log->number);
-        st_json_name(&json, "digest");
-        st_json_sha256(&json, &log->digest);
-        st_json_object_end(&json);
-    }
-    st_json_array_end(&json);
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
-
-static sluice_status decode_refs(const cJSON *array, st_cut *cut, sluice_error *err)
-{
-    const cJSON *item;
-    cJSON_ArrayForEach(item, array)
-    {
-        const char *name;
-        uint64_t incarnation;
-        PF_TRY(st_json_get_text(item, "name", &name, err));
-        PF_TRY(st_json_get_u64(item, "incarnation", &incarnation, err));
-        if (!st_branch_name_is_valid(name, strlen(name)) || incarnation == 0)
-            return pf_fail(err, SLUICE_CORRUPT, "a backup's metadata lists an invalid branch");
-        PF_TRY(st_cut_add_ref(cut, name, incarnation, err));
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status decode_logs(const cJSON *array, st_cut *cut, sluice_error *err)
-{
-    const cJSON *item;
-    cJSON_ArrayForEach(item, array)
-    {
-        st_log_cut log = {0};
-        PF_TRY(st_json_get_u64(item, "incarnation", &log.incarnation, err));
-        PF_TRY(st_json_get_u64(item, "segment", &log.segment, err));
-        PF_TRY(st_json_get_sha256(item, "opening", &log.opening, err));
-        PF_TRY(st_json_get_u64(item, "number", &log.number, err));
-        PF_TRY(st_json_get_sha256(item, "digest", &log.digest, err));
-        PF_TRY(st_cut_add_log(cut, &log, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status st_cut_decode(const void *bytes, size_t length, st_cut *ret_cut, sluice_error *err)
-{
-    st_cut cut = {0};
-    pf_buffer again = {0};
-    cJSON *document = NULL;
-    const cJSON *array;
-    sluice_status status;
-
-    PF_GOTO(status, done, st_json_parse(bytes, length, &document, err));
-    PF_GOTO(status, done, st_json_check_format(document, CUT_FORMAT, err));
-    PF_GOTO(status, done, st_json_get_id(document, "graph", &cut.graph, err));
-    PF_GOTO(status, done, st_json_get_array(document, "refs", &array, err));
-    PF_GOTO(status, done, decode_refs(array, &cut, err));
-    PF_GOTO(status, done, st_json_get_array(document, "logs", &array, err));
-    PF_GOTO(status, done, decode_logs(array, &cut, err));
-    PF_GOTO(status, done, st_cut_encode(&cut, &again, err));
-    PF_GOTO(status, done, st_json_check_canonical(bytes, length, &again, err));
-    *ret_cut = cut;
-    cut = (st_cut){0};
-done:
-    st_cut_free(&cut);
-    st_json_free(document);
-    pf_buffer_free(&again);
-    return status;
 }
 
 /* ---- taking ---- */

@@ -107,8 +107,6 @@ sluice_status st_make_file(pf_volume *volume, const char *path, const void *byte
 
 sluice_status st_control_encode(const st_control *control, pf_buffer *buffer, sluice_error *err);
 sluice_status st_control_decode(const void *bytes, size_t length, st_control *ret_control, sluice_error *err);
-void st_boundaries_encode(st_json *json, const st_control *control);
-sluice_status st_boundaries_decode(const cJSON *document, st_control *control, sluice_error *err);
 /* Makes control/'s log with generation 1, this state. */
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
 sluice_status st_control_refresh(st_graph *graph, sluice_error *err); /* graph->now */

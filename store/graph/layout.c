@@ -8,11 +8,10 @@
 
 #include "platform/check.h"
 #include "store/format/document.h"
-#include "store/format/json.h"
+#include "store/format/fields.h"
 #include <stdio.h>
 #include <string.h>
 
-#define INFO_FORMAT "sluice-graph-info/1"
 #define INFO_MAX    4096u
 #define SLOTS_FIRST 4u /* of intents and of claims, that a compact graph allocates */
 
@@ -183,73 +182,32 @@ sluice_status st_layout_clear(pf_volume *volume, sluice_error *err)
 
 /* ---- graph.json ---- */
 
-static sluice_status info_encode(const st_graph_info *info, pf_buffer *buffer, sluice_error *err)
-{
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_json_name(&json, "format");
-    st_json_text(&json, INFO_FORMAT);
-    st_json_name(&json, "id");
-    st_json_id(&json, &info->id);
-    st_json_name(&json, "created");
-    st_json_u64(&json, (uint64_t)info->created_us);
-    st_json_name(&json, "mode");
-    st_json_text(&json, mode_names[info->mode]);
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
+static const st_field info_fields[] = {
+    ST_FIELD_FORMAT("sluice-graph-info/1"),
+    ST_FIELD_ID(st_graph_info, id, "id"),
+    ST_FIELD_U64(st_graph_info, created_us, "created"),
+    ST_FIELD_WORD(st_graph_info, mode, mode_names, "mode"),
+    {0},
+};
 
 sluice_status st_info_write(pf_volume *volume, const st_graph_info *info, sluice_error *err)
 {
     pf_buffer bytes = {0};
-    sluice_status status = info_encode(info, &bytes, err);
+    sluice_status status = st_fields_encode(info_fields, info, &bytes, err);
     if (status == SLUICE_OK)
         status = st_make_file(volume, ST_INFO_FILE, bytes.data, bytes.length, err);
     pf_buffer_free(&bytes);
     return status;
 }
 
-static sluice_status mode_from_name(const char *name, st_write_mode *ret_mode, sluice_error *err)
-{
-    for (size_t i = 0; i < COUNT(mode_names); i++)
-        if (strcmp(name, mode_names[i]) == 0) {
-            *ret_mode = (st_write_mode)i;
-            return SLUICE_OK;
-        }
-    return pf_fail(err, SLUICE_CORRUPT, "graph.json: unknown write mode");
-}
-
 sluice_status st_info_read(pf_volume *volume, st_graph_info *ret_info, sluice_error *err)
 {
-    pf_buffer bytes = {0}, again = {0};
-    cJSON *document = NULL;
-    const char *mode;
-    uint64_t created;
-    sluice_error local = {0};
-    sluice_status status = st_document_read(volume, ST_INFO_FILE, INFO_MAX, &bytes, &local);
-
-    if (status == SLUICE_NOT_FOUND) {
+    pf_buffer bytes = {0};
+    sluice_status status = st_document_read(volume, ST_INFO_FILE, INFO_MAX, &bytes, err);
+    if (status == SLUICE_NOT_FOUND)
         status = pf_fail(err, SLUICE_CORRUPT, "the graph has no graph.json");
-        goto done;
-    }
-    if (status != SLUICE_OK) {
-        if (err)
-            *err = local;
-        goto done;
-    }
-    PF_GOTO(status, done, st_json_parse(bytes.data, bytes.length, &document, err));
-    PF_GOTO(status, done, st_json_check_format(document, INFO_FORMAT, err));
-    PF_GOTO(status, done, st_json_get_id(document, "id", &ret_info->id, err));
-    PF_GOTO(status, done, st_json_get_u64(document, "created", &created, err));
-    PF_GOTO(status, done, st_json_get_text(document, "mode", &mode, err));
-    PF_GOTO(status, done, mode_from_name(mode, &ret_info->mode, err));
-    ret_info->created_us = (int64_t)created;
-    PF_GOTO(status, done, info_encode(ret_info, &again, err));
-    PF_GOTO(status, done, st_json_check_canonical(bytes.data, bytes.length, &again, err));
-done:
-    st_json_free(document);
+    if (status == SLUICE_OK)
+        status = st_fields_decode(info_fields, bytes.data, bytes.length, ret_info, err);
     pf_buffer_free(&bytes);
-    pf_buffer_free(&again);
     return status;
 }

@@ -8,17 +8,18 @@
  */
 #include "store/graph/internal.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
+#include "platform/join.h"
 #include "platform/sabotage.h"
 #include "store/format/document.h"
-#include "store/format/json.h"
+#include "store/format/fields.h"
 #include "store/graph/ref_check.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define REF_FORMAT "sluice-ref/1"
-#define REF_MAX    4096u
+#define REF_MAX 4096u
 
 void st_ref_file_name(const char *name, char ret_name[80])
 {
@@ -28,64 +29,50 @@ void st_ref_file_name(const char *name, char ret_name[80])
     (void)snprintf(ret_name, 80, "%s.json", text);
 }
 
+typedef struct ref_document {
+    char name[256];
+    uint64_t incarnation;
+} ref_document;
+
+static const st_field ref_fields[] = {
+    ST_FIELD_FORMAT("sluice-ref/1"),
+    ST_FIELD_TEXT(ref_document, name, "name", .valid = st_branch_name_is_valid),
+    ST_FIELD_U64(ref_document, incarnation, "incarnation", .min = 1),
+    {0},
+};
+
 sluice_status st_ref_encode(const char *name, uint64_t incarnation, pf_buffer *buffer, sluice_error *err)
 {
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_json_name(&json, "format");
-    st_json_text(&json, REF_FORMAT);
-    st_json_name(&json, "name");
-    st_json_text(&json, name);
-    st_json_name(&json, "incarnation");
-    st_json_u64(&json, incarnation);
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
+    ref_document ref = {.incarnation = incarnation};
+    PF_ALWAYS(PF_JOIN(ref.name, sizeof ref.name, name));
+    return st_fields_encode(ref_fields, &ref, buffer, err);
 }
 
-/* Reads one ref file; *ret_name is owned by the caller. */
-static sluice_status read_ref(pf_volume *volume, const char *file_name, char **ret_name, uint64_t *ret_incarnation,
-                              sluice_error *err)
+static sluice_status read_ref(pf_volume *volume, const char *file_name, ref_document *ret_ref, sluice_error *err)
 {
-    char path[96];
-    pf_buffer bytes = {0}, again = {0};
-    cJSON *document = NULL;
-    const char *name;
-    sluice_status status;
+    char path[96], expected[80];
+    pf_buffer bytes = {0};
 
+    *ret_ref = (ref_document){0};
     (void)snprintf(path, sizeof(path), ST_REFS_FOLDER "/%s", file_name);
-    PF_GOTO(status, done, st_document_read(volume, path, REF_MAX, &bytes, err));
-    PF_GOTO(status, done, st_json_parse(bytes.data, bytes.length, &document, err));
-    PF_GOTO(status, done, st_json_check_format(document, REF_FORMAT, err));
-    PF_GOTO(status, done, st_json_get_text(document, "name", &name, err));
-    PF_GOTO(status, done, st_json_get_u64(document, "incarnation", ret_incarnation, err));
-    PF_GOTO(status, done, st_ref_encode(name, *ret_incarnation, &again, err));
-    PF_GOTO(status, done, st_json_check_canonical(bytes.data, bytes.length, &again, err));
-    char expected[80];
-    st_ref_file_name(name, expected);
-    if (strcmp(expected, file_name) != 0 || *ret_incarnation == 0 || !st_branch_name_is_valid(name, strlen(name))) {
-        status = pf_fail(err, SLUICE_CORRUPT, "refs/%s does not hold the name that it is filed under", file_name);
-        goto done;
-    }
-    *ret_name = strdup(name);
-    if (!*ret_name)
-        status = pf_fail_memory(err);
-done:
-    st_json_free(document);
+    sluice_status status = st_document_read(volume, path, REF_MAX, &bytes, err);
+    if (status == SLUICE_OK)
+        status = st_fields_decode(ref_fields, bytes.data, bytes.length, ret_ref, err);
     pf_buffer_free(&bytes);
-    pf_buffer_free(&again);
-    return status;
+    PF_TRY(status);
+    st_ref_file_name(ret_ref->name, expected);
+    if (strcmp(expected, file_name) != 0)
+        return pf_fail(err, SLUICE_CORRUPT, "refs/%s does not hold the name that it is filed under", file_name);
+    return SLUICE_OK;
 }
 
 sluice_status st_ref_file_holds(st_graph *graph, const char *file_name, uint64_t incarnation, bool *ret_holds,
                                 sluice_error *err)
 {
-    char *name = NULL;
-    uint64_t holds = 0;
+    ref_document ref;
     sluice_error cause = {0};
-    sluice_status status = read_ref(graph->volume, file_name, &name, &holds, &cause);
-    free(name);
-    *ret_holds = status == SLUICE_OK && holds == incarnation;
+    sluice_status status = read_ref(graph->volume, file_name, &ref, &cause);
+    *ret_holds = status == SLUICE_OK && ref.incarnation == incarnation;
     if (status == SLUICE_OK || status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT ||
         status == SLUICE_UNSUPPORTED_FORMAT)
         return SLUICE_OK;
@@ -95,21 +82,18 @@ sluice_status st_ref_file_holds(st_graph *graph, const char *file_name, uint64_t
 }
 
 /* read_ref, checked against control/. An incarnation never returns to a name, so a ref that reads the same before and
- * after the check was not replaced in between. The caller frees *ret_name, also on failure. */
-static sluice_status read_checked_ref(st_graph *graph, const char *file_name, char **ret_name,
-                                      uint64_t *ret_incarnation, sluice_error *err)
+ * after the check was not replaced in between. */
+static sluice_status read_checked_ref(st_graph *graph, const char *file_name, ref_document *ret_ref, sluice_error *err)
 {
     bool agrees = false;
-    for (uint64_t before = 0; !agrees; before = *ret_incarnation) {
-        free(*ret_name);
-        *ret_name = NULL;
-        PF_TRY(read_ref(graph->volume, file_name, ret_name, ret_incarnation, err));
-        if (*ret_incarnation == before) {
+    for (uint64_t before = 0; !agrees; before = ret_ref->incarnation) {
+        PF_TRY(read_ref(graph->volume, file_name, ret_ref, err));
+        if (ret_ref->incarnation == before) {
             pf_fail(err, SLUICE_CORRUPT, "refs/%s is damaged: it names another branch's directory", file_name);
             pf_hint(err, ST_REF_REPAIR_HINT);
             return SLUICE_CORRUPT;
         }
-        PF_TRY(st_ref_agrees(graph, *ret_name, *ret_incarnation, &agrees, err));
+        PF_TRY(st_ref_agrees(graph, ret_ref->name, ret_ref->incarnation, &agrees, err));
     }
     return SLUICE_OK;
 }
@@ -162,11 +146,7 @@ static sluice_status no_such_branch(const char *name, sluice_error *err)
 /* This incarnation's ref is durable: it need not be synced again. Without memory for the note it only is once more. */
 static void note_durable(st_graph *graph, uint64_t incarnation)
 {
-    uint64_t *grown = realloc(graph->durable_refs, (graph->durable_count + 1) * sizeof(*grown));
-    if (!grown)
-        return;
-    graph->durable_refs = grown;
-    graph->durable_refs[graph->durable_count++] = incarnation;
+    (void)PF_APPEND(graph->durable_refs, graph->durable_count, NULL, incarnation);
 }
 
 /* The name may have been made by somebody who died before it was durable. */
@@ -186,15 +166,15 @@ static sluice_status make_durable(st_graph *graph, uint64_t incarnation, sluice_
 sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incarnation, sluice_error *err)
 {
     char file_name[80];
-    char *inner = NULL;
+    ref_document ref;
     PF_ERROR(local);
 
     PF_TRY(check_name(name, err));
     if (graph->cut) {
-        const st_cut_ref *ref = st_cut_find_ref(graph->cut, name);
-        if (ref)
-            *ret_incarnation = ref->incarnation;
-        return ref ? SLUICE_OK : no_such_branch(name, err);
+        const st_cut_ref *found = st_cut_find_ref(graph->cut, name);
+        if (found)
+            *ret_incarnation = found->incarnation;
+        return found ? SLUICE_OK : no_such_branch(name, err);
     }
     if (ref_stands(graph, name)) {
         *ret_incarnation = graph->ref.incarnation;
@@ -202,10 +182,9 @@ sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incar
     }
     st_ref_file_name(name, file_name);
     keep_ref(graph, name, file_name);
-    sluice_status status = read_checked_ref(graph, file_name, &inner, ret_incarnation, &local);
-    free(inner); /* equals `name`, since both have the file's digest */
+    sluice_status status = read_checked_ref(graph, file_name, &ref, &local);
     if (status == SLUICE_OK)
-        graph->ref.incarnation = *ret_incarnation;
+        graph->ref.incarnation = *ret_incarnation = ref.incarnation;
     else
         st_ref_forget(graph);
     if (status == SLUICE_NOT_FOUND) {
@@ -322,16 +301,13 @@ static bool is_ref_file(const char *name)
 static sluice_status list_one(void *context, const char *file_name, pf_kind kind, sluice_error *err)
 {
     listing *list = context;
-    char *name = NULL;
-    uint64_t incarnation = 0;
+    ref_document ref = {0};
     sluice_error local = {0};
 
     if (!is_ref_file(file_name))
         return SLUICE_OK;
     sluice_status status =
-        kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, &name, &incarnation, &local) : SLUICE_CORRUPT;
-    if (status != SLUICE_OK)
-        free(name);
+        kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, &ref, &local) : SLUICE_CORRUPT;
     if (status == SLUICE_NOT_FOUND) /* deleted meanwhile */
         return SLUICE_OK;
     if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_PERMISSION)
@@ -341,9 +317,7 @@ static sluice_status list_one(void *context, const char *file_name, pf_kind kind
             *err = local;
         return status;
     }
-    status = list->each(list->context, name, incarnation, err);
-    free(name);
-    return status;
+    return list->each(list->context, ref.name, ref.incarnation, err);
 }
 
 sluice_status st_ref_list(st_graph *graph, st_ref_fn *each, void *context, sluice_error *err)

@@ -5,9 +5,11 @@
  * decided where it is read (generation.c), not here.
  */
 #include "store/state/change.h"
-#include "platform/check.h"
+#include "platform/array.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define FORMAT "sluice-changes/1"
 
 static const char *const spaces[] = {
     [ST_SPACE_KEY_INSERTED] = "key-inserted",   [ST_SPACE_UNIQUE_SET] = "unique-set",
@@ -16,9 +18,6 @@ static const char *const spaces[] = {
     [ST_SPACE_WHOLE_TABLE] = "whole-table",
 };
 _Static_assert(sizeof(spaces) / sizeof(spaces[0]) == ST_SPACE_COUNT, "every space has a name");
-
-static const char *const uses[] = {
-    [ST_RUN_KEY] = "key", [ST_RUN_FROM] = "from", [ST_RUN_TO] = "to", [ST_RUN_UNIQUE] = "unique"};
 
 static sluice_status damaged(const char *what, sluice_error *err)
 {
@@ -37,12 +36,7 @@ void st_changes_free(st_changes *changes)
 
 sluice_status st_changes_add_whole(st_changes *changes, uint64_t table, sluice_error *err)
 {
-    st_change *items = realloc(changes->items, ((size_t)changes->count + 1) * sizeof(*items));
-    if (!items)
-        return pf_fail_memory(err);
-    changes->items = items;
-    changes->items[changes->count++] = (st_change){.table = table, .space = ST_SPACE_WHOLE_TABLE};
-    return SLUICE_OK;
+    return PF_APPEND(changes->items, changes->count, err, (st_change){.table = table, .space = ST_SPACE_WHOLE_TABLE});
 }
 
 /* ---- runs by edit: all runs of one use, in the order of the edit ---- */
@@ -102,21 +96,48 @@ static sluice_status match_edit(const st_edit *edit, const struct st_change_run 
     return SLUICE_OK;
 }
 
-/* ---- writing ---- */
+/* ---- the document ---- */
 
-static void write_run(st_json *json, const struct st_change_run *run)
-{
-    st_json_object(json);
-    st_put_u64(json, "table", run->table);
-    st_put_name(json, "run");
-    st_run_ref_write(json, &run->run);
-    st_put_name(json, "of");
-    st_json_object(json);
-    st_fragment_info_write(json, &run->fragment);
-    st_put_bool(json, "explicit_ids", run->fragment.explicit_ids);
-    st_json_object_end(json);
-    st_json_object_end(json);
-}
+static const st_field fragment_fields[] = {
+    ST_FIELD_INCLUDE(st_fragment_info_fields),
+    ST_FIELD_BOOL(st_fragment_info, explicit_ids, "explicit_ids"),
+    {0},
+};
+
+static const st_field run_fields[] = {
+    ST_FIELD_U64(struct st_change_run, table, "table"),
+    ST_FIELD_OBJECT(struct st_change_run, run, st_run_ref_fields, "run"),
+    ST_FIELD_OBJECT(struct st_change_run, fragment, fragment_fields, "of"),
+    {0},
+};
+
+typedef struct edit_runs { /* all runs of an edit that have the use of `like` */
+    uint32_t edit;
+    st_run_ref like;
+} edit_runs;
+
+static const st_field edit_runs_fields[] = {
+    ST_FIELD_NUMBER(edit_runs, edit, "edit"),
+    ST_FIELD_INLINE(edit_runs, like, st_run_use_fields),
+    {0},
+};
+
+/* Without "runs", which depend on the commit's edits. */
+static const st_field change_fields[] = {
+    ST_FIELD_U64(st_change, table, "table", .min = ST_FIRST_TABLE),
+    ST_FIELD_WORD(st_change, space, spaces, "space"),
+    ST_FIELD_NUMBER(st_change, unique, "unique"),
+    ST_FIELD_U64(st_change, property, "property", .presence = ST_OPTIONAL),
+    ST_FIELD_BOOL(st_change, whole, "whole"),
+    ST_FIELD_HASHES(st_change, hashes, hash_count, "hashes"),
+    {0},
+};
+
+static const st_field changes_fields[] = {
+    ST_FIELD_FORMAT(FORMAT),
+    ST_FIELD_LIST(st_changes, items, count, "items", .fields = change_fields),
+    {0},
+};
 
 static sluice_status write_runs(st_json *json, const st_change *change, const st_edit_source *edits, sluice_error *err)
 {
@@ -132,18 +153,11 @@ static sluice_status write_runs(st_json *json, const st_change *change, const st
             if (length > 0)
                 break;
         }
-        if (length == 0) {
-            write_run(json, run);
-            next++;
-            continue;
-        }
-        st_json_object(json);
-        st_put_number(json, "edit", at);
-        st_put_text(json, "use", uses[run->run.use]);
-        if (run->run.use == ST_RUN_UNIQUE)
-            st_put_number(json, "unique", run->run.unique);
-        st_json_object_end(json);
-        next += length;
+        if (length == 0)
+            st_fields_write(json, run_fields, run);
+        else
+            st_fields_write(json, edit_runs_fields, &(edit_runs){at, run->run});
+        next += length > 0 ? length : 1;
     }
     st_json_array_end(json);
     return SLUICE_OK;
@@ -152,20 +166,13 @@ static sluice_status write_runs(st_json *json, const st_change *change, const st
 sluice_status st_changes_write(st_json *json, const st_changes *changes, const st_edit_source *edits, sluice_error *err)
 {
     st_json_object(json);
-    st_put_text(json, "format", "sluice-changes/1");
+    st_put_text(json, "format", FORMAT);
     st_put_name(json, "items");
     st_json_array(json);
     for (uint32_t i = 0; i < changes->count; i++) {
-        const st_change *change = &changes->items[i];
         st_json_object(json);
-        st_put_u64(json, "table", change->table);
-        st_put_text(json, "space", spaces[change->space]);
-        st_put_number(json, "unique", change->unique);
-        if (change->property)
-            st_put_u64(json, "property", change->property);
-        st_put_bool(json, "whole", change->whole);
-        st_hashes_write(json, "hashes", change->hashes, change->hash_count);
-        PF_TRY(write_runs(json, change, edits, err));
+        st_fields_write_members(json, change_fields, &changes->items[i]);
+        PF_TRY(write_runs(json, &changes->items[i], edits, err));
         st_json_object_end(json);
     }
     st_json_array_end(json);
@@ -182,93 +189,48 @@ sluice_status st_changes_encode(const st_changes *changes, const st_edit_source 
     return st_json_end(&json, true, err);
 }
 
-/* ---- reading ---- */
-
-static sluice_status make_room(st_change *change, uint32_t more, sluice_error *err)
-{
-    size_t count, bytes;
-    if (!pf_add_size(change->run_count, more, &count) || count > UINT32_MAX ||
-        !pf_mul_size(count, sizeof(*change->runs), &bytes))
-        return damaged("too many runs", err);
-    struct st_change_run *runs = realloc(change->runs, bytes);
-    if (!runs)
-        return pf_fail_memory(err);
-    memset(runs + change->run_count, 0, more * sizeof(*runs));
-    change->runs = runs;
-    return SLUICE_OK;
-}
-
 static sluice_status read_edit_runs(const cJSON *object, const st_edit_source *edits, st_change *change,
                                     sluice_error *err)
 {
     const st_edit *edit;
-    uint32_t at = 0, use = 0, unique = 0;
-    PF_TRY(st_take_small(object, "edit", &at, err));
-    PF_TRY(st_take_word(object, "use", uses, sizeof(uses) / sizeof(uses[0]), &use, err));
-    if (use == ST_RUN_UNIQUE)
-        PF_TRY(st_take_small(object, "unique", &unique, err));
-    if (at >= edits->count)
+    edit_runs runs = {0};
+    PF_TRY(st_fields_read(object, edit_runs_fields, &runs, err));
+    if (runs.edit >= edits->count)
         return damaged("an edit that the commit does not have", err);
-    PF_TRY(edits->get(edits->context, at, &edit, err));
-    uint32_t count = count_runs(edit, (st_run_use)use, unique);
-    if (count == 0)
+    PF_TRY(edits->get(edits->context, runs.edit, &edit, err));
+    uint32_t count = count_runs(edit, runs.like.use, runs.like.unique);
+    if (count == 0 || count > UINT32_MAX - change->run_count)
         return damaged("runs that the edit does not have", err);
-    PF_TRY(make_room(change, count, err));
-    fill_runs(edit, (st_run_use)use, unique, change->runs + change->run_count);
+    PF_TRY(PF_RESIZE(change->runs, (size_t)change->run_count + count, err));
+    fill_runs(edit, runs.like.use, runs.like.unique, change->runs + change->run_count);
     change->run_count += count;
     return SLUICE_OK;
 }
 
-static sluice_status read_run(const cJSON *object, st_change *change, sluice_error *err)
-{
-    const cJSON *run = NULL, *of = NULL;
-    PF_TRY(make_room(change, 1, err));
-    struct st_change_run *one = &change->runs[change->run_count];
-    PF_TRY(st_json_get_u64(object, "table", &one->table, err));
-    PF_TRY(st_json_get_object(object, "run", &run, err));
-    PF_TRY(st_run_ref_read(run, &one->run, err));
-    PF_TRY(st_json_get_object(object, "of", &of, err));
-    PF_TRY(st_fragment_info_read(of, &one->fragment, err));
-    PF_TRY(st_json_get_bool(of, "explicit_ids", &one->fragment.explicit_ids, err));
-    change->run_count++;
-    return SLUICE_OK;
-}
-
-static sluice_status read_change(const cJSON *object, const st_edit_source *edits, st_change *change, sluice_error *err)
+static sluice_status read_runs(const cJSON *object, const st_edit_source *edits, st_change *change, sluice_error *err)
 {
     const cJSON *list = NULL, *item = NULL;
-    uint32_t space = 0;
-    PF_TRY(st_json_get_u64(object, "table", &change->table, err));
-    PF_TRY(st_take_word(object, "space", spaces, ST_SPACE_COUNT, &space, err));
-    change->space = (st_space)space;
-    PF_TRY(st_take_small(object, "unique", &change->unique, err));
-    if (st_json_field(object, "property"))
-        PF_TRY(st_json_get_u64(object, "property", &change->property, err));
-    if (change->property && change->space != ST_SPACE_ROW_UPDATED)
-        return damaged("a property of no updated row", err);
-    PF_TRY(st_json_get_bool(object, "whole", &change->whole, err));
-    PF_TRY(st_hashes_read(object, "hashes", &change->hashes, &change->hash_count, err));
     PF_TRY(st_json_get_array(object, "runs", &list, err));
     cJSON_ArrayForEach(item, list)
     {
-        if (st_json_field(item, "edit"))
+        if (st_json_field(item, "edit")) {
             PF_TRY(read_edit_runs(item, edits, change, err));
-        else
-            PF_TRY(read_run(item, change, err));
+        } else {
+            PF_TRY(PF_APPEND(change->runs, change->run_count, err, (struct st_change_run){0}));
+            PF_TRY(st_fields_read(item, run_fields, &change->runs[change->run_count - 1], err));
+        }
     }
-    return change->table >= ST_FIRST_TABLE ? SLUICE_OK : damaged("no table", err);
+    return SLUICE_OK;
 }
 
 sluice_status st_changes_read(const cJSON *object, const st_edit_source *edits, st_changes *changes, sluice_error *err)
 {
-    const cJSON *list = NULL, *item = NULL;
-    void *items = NULL;
-    PF_TRY(st_json_check_format(object, "sluice-changes/1", err));
-    PF_TRY(st_take_list(object, "items", sizeof(st_change), &list, &items, err));
-    changes->items = items;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_change(item, edits, &changes->items[changes->count++], err));
+    PF_TRY(st_fields_read(object, changes_fields, changes, err));
+    st_change *change = changes->items;
+    for (const cJSON *item = st_json_field(object, "items")->child; item; item = item->next, change++) {
+        if (change->property && change->space != ST_SPACE_ROW_UPDATED)
+            return damaged("a property of no updated row", err);
+        PF_TRY(read_runs(item, edits, change, err));
     }
     return SLUICE_OK;
 }

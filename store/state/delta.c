@@ -2,6 +2,7 @@
  * Deltas (state.h): what a write contributes, made once in Prepare. Encoded for intents and digested; slots that G
  * binds (parents[0], time, ids of rows, pages) are no part of it, nor are the folds that ride along.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/state/build.h"
@@ -52,63 +53,76 @@ st_edit_source st_delta_edits(const st_delta *delta)
     return (st_edit_source){.context = delta_.context, .count = delta->edit_count, .get = get_edit};
 }
 
-/* ---- writing ---- */
+/* ---- the document ---- */
 
-static void write_edit(st_json *json, const struct st_delta_edit *edit)
+static sluice_status check_digest(void *value, sluice_error *err)
 {
-    st_json_object(json);
-    st_put_name(json, "edit");
-    st_edit_write(json, &edit->edit);
-    st_put_name(json, "file");
-    if (edit->staged)
-        st_json_text(json, edit->file);
-    else
-        st_json_null(json);
-    st_put_sha256(json, "digest", &edit->digest);
-    st_json_object_end(json);
+    const struct st_delta_edit *edit = value;
+    pf_buffer bytes = {0};
+    sluice_status status = st_edit_encode(&edit->edit, &bytes, err);
+    if (status == SLUICE_OK) {
+        pf_sha256 digest = pf_sha256_of(bytes.data, bytes.length);
+        if (!pf_sha256_equal(&digest, &edit->digest))
+            status = pf_fail(err, SLUICE_CORRUPT, "a delta is damaged: an edit has the wrong digest");
+    }
+    pf_buffer_free(&bytes);
+    return status;
 }
+
+static const st_field edit_fields[] = {
+    ST_FIELD_OBJECT(struct st_delta_edit, edit, st_edit_fields, "edit"),
+    ST_FIELD_FILE(struct st_delta_edit, file, "file", .presence = ST_NULLABLE, ST_FLAG(struct st_delta_edit, staged)),
+    ST_FIELD_SHA256(struct st_delta_edit, digest, "digest"),
+    ST_FIELD_CHECK(check_digest),
+    {0},
+};
+
+static void write_changes(st_json *json, const void *value)
+{
+    const st_delta *delta = value;
+    const st_edit_source edits = st_delta_edits(delta);
+    st_put_name(json, "changes");
+    sluice_status status = st_changes_write(json, &delta->changes, &edits, NULL); /* can only run out of memory */
+    if (status != SLUICE_OK)
+        json->status = status;
+}
+
+static sluice_status read_changes(const cJSON *object, void *value, sluice_error *err)
+{
+    st_delta *delta = value;
+    const st_edit_source edits = st_delta_edits(delta);
+    return st_changes_read(st_json_field(object, "changes"), &edits, &delta->changes, err);
+}
+
+static void free_changes(void *delta)
+{
+    st_changes_free(&((st_delta *)delta)->changes);
+}
+
+static const st_field delta_fields[] = {
+    ST_FIELD_FORMAT("sluice-delta/1"),
+    ST_FIELD_INLINE(st_delta, commit, st_commit_id_fields),
+    ST_FIELD_INLINE(st_delta, commit, st_commit_origin_fields),
+    ST_FIELD_INLINE(st_delta, commit, st_commit_effect_fields),
+    ST_FIELD_SHA256(st_delta, schema_identity, "schema"),
+    ST_FIELD_SHA256(st_delta, new_schema, "new_schema", .presence = ST_OPTIONAL),
+    ST_FIELD_LIST(st_delta, edits, edit_count, "edits", .fields = edit_fields),
+    ST_FIELD_CUSTOM(write_changes, read_changes, .release = free_changes),
+    {0},
+};
 
 sluice_status st_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_error *err)
 {
-    const st_commit *commit = &delta->commit;
-    st_edit_source edits = st_delta_edits(delta);
-    st_json json;
-    if (delta->in_rows)
-        return st_row_delta_encode(delta, buffer, err);
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_put_text(&json, "format", "sluice-delta/1");
-    st_put_id(&json, "id", &commit->id);
-    st_put_id(&json, "operation", &commit->operation);
-    st_put_sha256(&json, "request", &commit->request);
-    st_put_text(&json, "kind", commit->kind);
-    st_put_text(&json, "actor", commit->actor);
-    st_put_name(&json, "message");
-    if (commit->message)
-        st_json_text(&json, commit->message);
-    else
-        st_json_null(&json);
-    st_put_time(&json, "minted", commit->minted_us);
-    st_put_id(&json, "merged", &commit->parents[1]);
-    st_merged_write(&json, commit);
-    st_put_id(&json, "epoch", &commit->epoch);
-    st_put_u64(&json, "inserted", commit->inserted);
-    st_put_u64(&json, "updated", commit->updated);
-    st_put_u64(&json, "deleted", commit->deleted);
-    if (commit->rejected > 0)
-        st_put_u64(&json, "rejected", commit->rejected);
-    st_put_sha256(&json, "schema", &delta->schema_identity);
-    if (st_delta_changes_schema(delta))
-        st_put_sha256(&json, "new_schema", &delta->new_schema);
-    st_put_name(&json, "edits");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < delta->edit_count; i++)
-        write_edit(&json, &delta->edits[i]);
-    st_json_array_end(&json);
-    st_put_name(&json, "changes");
-    PF_TRY(st_changes_write(&json, &delta->changes, &edits, err));
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
+    return delta->in_rows ? st_row_delta_encode(delta, buffer, err)
+                          : st_fields_encode(delta_fields, delta, buffer, err);
+}
+
+sluice_status st_delta_decode(const void *bytes, size_t length, st_delta *ret_delta, sluice_error *err)
+{
+    st_delta delta = {0};
+    PF_TRY(st_fields_decode(delta_fields, bytes, length, &delta, err));
+    *ret_delta = delta;
+    return SLUICE_OK;
 }
 
 pf_sha256 st_delta_digest(const st_delta *delta)
@@ -153,97 +167,6 @@ failed:
     return status;
 }
 
-/* ---- reading ---- */
-
-static sluice_status check_digest(const struct st_delta_edit *edit, sluice_error *err)
-{
-    pf_buffer bytes = {0};
-    sluice_status status = st_edit_encode(&edit->edit, &bytes, err);
-    if (status == SLUICE_OK) {
-        pf_sha256 digest = pf_sha256_of(bytes.data, bytes.length);
-        if (!pf_sha256_equal(&digest, &edit->digest))
-            status = pf_fail(err, SLUICE_CORRUPT, "a delta is damaged: an edit has the wrong digest");
-    }
-    pf_buffer_free(&bytes);
-    return status;
-}
-
-static sluice_status read_edit(const cJSON *object, struct st_delta_edit *edit, sluice_error *err)
-{
-    const cJSON *inner = NULL, *file = NULL;
-    PF_TRY(st_json_get_object(object, "edit", &inner, err));
-    PF_TRY(st_edit_read(inner, &edit->edit, err));
-    PF_TRY(st_take_nullable(object, "file", &file, err));
-    edit->staged = file != NULL;
-    if (edit->staged)
-        PF_TRY(st_take_file(object, "file", edit->file, sizeof(edit->file), err));
-    PF_TRY(st_json_get_sha256(object, "digest", &edit->digest, err));
-    return check_digest(edit, err);
-}
-
-static sluice_status read_commit(const cJSON *document, st_commit *commit, sluice_error *err)
-{
-    const cJSON *message = NULL;
-    const char *text = NULL;
-    PF_TRY(st_json_get_id(document, "id", &commit->id, err));
-    PF_TRY(st_take_id(document, "operation", &commit->operation, err));
-    PF_TRY(st_json_get_sha256(document, "request", &commit->request, err));
-    PF_TRY(st_take_text(document, "kind", commit->kind, sizeof(commit->kind), err));
-    PF_TRY(st_take_text(document, "actor", commit->actor, sizeof(commit->actor), err));
-    PF_TRY(st_take_nullable(document, "message", &message, err));
-    if (message) {
-        PF_TRY(st_json_get_text(document, "message", &text, err));
-        commit->message = strdup(text);
-        if (!commit->message)
-            return pf_fail_memory(err);
-    }
-    PF_TRY(st_take_time(document, "minted", &commit->minted_us, err));
-    PF_TRY(st_take_id(document, "merged", &commit->parents[1], err));
-    PF_TRY(st_merged_read(document, commit, err));
-    PF_TRY(st_take_id(document, "epoch", &commit->epoch, err));
-    PF_TRY(st_json_get_u64(document, "inserted", &commit->inserted, err));
-    PF_TRY(st_json_get_u64(document, "updated", &commit->updated, err));
-    PF_TRY(st_json_get_u64(document, "deleted", &commit->deleted, err));
-    return st_take_rejected(document, &commit->rejected, err);
-}
-
-static sluice_status read_document(const cJSON *document, void *value, sluice_error *err)
-{
-    st_delta *delta = value;
-    const cJSON *list = NULL, *item = NULL, *changes = NULL;
-    void *edits = NULL;
-    PF_TRY(st_json_check_format(document, "sluice-delta/1", err));
-    PF_TRY(read_commit(document, &delta->commit, err));
-    PF_TRY(st_json_get_sha256(document, "schema", &delta->schema_identity, err));
-    if (st_json_field(document, "new_schema"))
-        PF_TRY(st_json_get_sha256(document, "new_schema", &delta->new_schema, err));
-    PF_TRY(st_take_list(document, "edits", sizeof(*delta->edits), &list, &edits, err));
-    delta->edits = edits;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_edit(item, &delta->edits[delta->edit_count++], err));
-    }
-    PF_TRY(st_json_get_object(document, "changes", &changes, err));
-    st_edit_source source = st_delta_edits(delta);
-    return st_changes_read(changes, &source, &delta->changes, err);
-}
-
-static sluice_status write_document(const void *value, pf_buffer *buffer, sluice_error *err)
-{
-    return st_delta_encode(value, buffer, err);
-}
-
-sluice_status st_delta_decode(const void *bytes, size_t length, st_delta *ret_delta, sluice_error *err)
-{
-    st_delta delta = {0};
-    sluice_status status = st_document_decode(bytes, length, read_document, write_document, &delta, err);
-    if (status == SLUICE_OK)
-        *ret_delta = delta;
-    else
-        st_delta_free(&delta);
-    return status;
-}
-
 /* ---- making ---- */
 
 static sluice_status check_edit(const st_edit *edit, sluice_error *err)
@@ -285,12 +208,7 @@ sluice_status st_delta_add_edit(pf_volume *volume, st_delta *delta, st_edit *edi
     pf_buffer bytes = {0};
     sluice_status status;
     *edit = (st_edit){0};
-    struct st_delta_edit *edits = realloc(delta->edits, ((size_t)delta->edit_count + 1) * sizeof(*edits));
-    if (!edits) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    delta->edits = edits;
+    PF_GOTO(status, done, PF_RESIZE(delta->edits, (size_t)delta->edit_count + 1, err));
     PF_GOTO(status, done, check_edit(&made.edit, err));
     if (!delta->in_rows) {
         PF_GOTO(status, done, pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, err));

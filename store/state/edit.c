@@ -56,191 +56,118 @@ void st_edit_free(st_edit *edit)
     *edit = (st_edit){0};
 }
 
-/* ---- writing ---- */
+/* ---- the document ---- */
 
-static void write_add(st_json *json, const st_edit_add *add)
+typedef struct id_choice {
+    id_form form;
+} id_choice;
+static const st_field id_fields[] = {ST_FIELD_WORD(id_choice, form, id_forms, "ids"), {0}};
+
+static bool has_given_ids(const void *value)
 {
-    id_form form = add->fragment.explicit_ids ? IDS_COLUMN : add->first_row_given ? IDS_GIVEN : IDS_BOUND;
-    st_json_object(json);
-    st_fragment_info_write(json, &add->fragment);
-    if (add->fragment.attached)
-        st_put_bool(json, "attached", true);
-    st_put_text(json, "ids", id_forms[form]);
-    if (form == IDS_GIVEN)
-        st_put_u64(json, "first", add->first_row);
-    if (add->commit_given)
-        st_put_id(json, "commit", &add->commit);
-    st_runs_write(json, add->runs, add->run_count);
-    st_index_write(json, &add->index);
-    st_dead_write(json, "dead", &add->dead);
-    st_json_object_end(json);
+    const st_edit_add *add = value;
+    return add->first_row_given && !add->fragment.explicit_ids;
 }
 
-static void write_delete(st_json *json, const st_edit *edit)
+static void write_ids(st_json *json, const void *value)
 {
-    if (edit->delete_count == 0) {
-        st_dead_write(json, "delete", &edit->deletes);
-        return;
-    }
-    st_put_name(json, "delete");
-    st_json_array(json);
-    for (uint32_t i = 0; i < edit->delete_count; i++)
-        st_json_u64(json, edit->delete_rows[i]);
-    st_json_array_end(json);
+    const st_edit_add *add = value;
+    st_put_text(json, "ids",
+                id_forms[add->fragment.explicit_ids ? IDS_COLUMN
+                         : add->first_row_given     ? IDS_GIVEN
+                                                    : IDS_BOUND]);
 }
 
-static void write_substitute(st_json *json, const st_edit *edit)
+static sluice_status read_ids(const cJSON *object, void *value, sluice_error *err)
 {
-    st_put_name(json, "substitute");
-    if (edit->out_count == 0) {
-        st_json_null(json);
-        return;
-    }
-    st_json_array(json);
-    for (uint32_t i = 0; i < edit->out_count; i++) {
-        st_json_object(json);
-        st_put_text(json, "fragment", edit->out[i].fragment);
-        st_put_u64(json, "bytes", edit->out[i].bytes);
-        st_dead_write(json, "applied", &edit->out[i].applied);
-        if (edit->out[i].incoming > 0)
-            st_put_number(json, "incoming", edit->out[i].incoming);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
-}
-
-void st_edit_write(st_json *json, const st_edit *edit)
-{
-    st_json_object(json);
-    st_put_text(json, "format", "sluice-edit/1");
-    st_put_u64(json, "table", edit->table);
-    st_put_name(json, "add");
-    st_json_array(json);
-    for (uint32_t i = 0; i < edit->add_count; i++)
-        write_add(json, &edit->adds[i]);
-    st_json_array_end(json);
-    write_delete(json, edit);
-    write_substitute(json, edit);
-    st_put_bool(json, "replace", edit->replace);
-    st_json_object_end(json);
-}
-
-sluice_status st_edit_encode(const st_edit *edit, pf_buffer *buffer, sluice_error *err)
-{
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_edit_write(&json, edit);
-    return st_json_end(&json, true, err);
-}
-
-/* ---- reading ---- */
-
-static sluice_status read_add(const cJSON *object, st_edit_add *add, sluice_error *err)
-{
-    uint32_t form = 0;
-    PF_TRY(st_fragment_info_read(object, &add->fragment, err));
-    if (st_json_field(object, "attached"))
-        PF_TRY(st_json_get_bool(object, "attached", &add->fragment.attached, err));
-    if (add->fragment.attached && add->fragment.bytes > ST_ATTACHED_EDIT_MAX)
-        return damaged("an attached fragment of too many bytes", err);
-    PF_TRY(st_take_word(object, "ids", id_forms, 3, &form, err));
-    add->fragment.explicit_ids = form == IDS_COLUMN;
-    add->first_row_given = form == IDS_GIVEN;
-    if (add->first_row_given) {
-        uint64_t end;
-        PF_TRY(st_json_get_u64(object, "first", &add->first_row, err));
-        if (add->first_row == 0 || !pf_add_u64(add->first_row, add->fragment.rows, &end))
-            return damaged("row ids", err);
-    }
-    add->commit_given = st_json_field(object, "commit") != NULL;
-    if (add->commit_given)
-        PF_TRY(st_json_get_id(object, "commit", &add->commit, err));
-    PF_TRY(st_runs_read(object, &add->runs, &add->run_count, err));
-    PF_TRY(st_index_read(object, &add->index, err));
-    PF_TRY(st_dead_read(object, "dead", &add->dead, err));
-    return add->dead.rows <= add->fragment.rows ? SLUICE_OK : damaged("more deleted rows than rows", err);
-}
-
-static sluice_status read_delete(const cJSON *object, st_edit *edit, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *rows = NULL;
-    if (!cJSON_IsArray(st_json_field(object, "delete")))
-        return st_dead_read(object, "delete", &edit->deletes, err);
-    PF_TRY(st_take_list(object, "delete", sizeof(uint64_t), &list, &rows, err));
-    edit->delete_rows = rows;
-    cJSON_ArrayForEach(item, list)
-    {
-        uint64_t row;
-        if (edit->delete_count == ST_LISTED_ROWS_MAX || !cJSON_IsString(item) ||
-            !st_json_text_is_u64(item->valuestring, &row) ||
-            (edit->delete_count > 0 && row <= edit->delete_rows[edit->delete_count - 1]))
-            return damaged("deleted rows", err);
-        edit->delete_rows[edit->delete_count++] = row;
-    }
-    return edit->delete_count > 0 ? SLUICE_OK : damaged("deleted rows", err);
-}
-
-static sluice_status read_substitute(const cJSON *object, st_edit *edit, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *out = NULL;
-    PF_TRY(st_take_nullable(object, "substitute", &item, err));
-    if (!item)
-        return SLUICE_OK;
-    PF_TRY(st_take_list(object, "substitute", sizeof(st_edit_out), &list, &out, err));
-    edit->out = out;
-    cJSON_ArrayForEach(item, list)
-    {
-        st_edit_out *leaving = &edit->out[edit->out_count++];
-        PF_TRY(st_take_file(item, "fragment", leaving->fragment, sizeof(leaving->fragment), err));
-        PF_TRY(st_json_get_u64(item, "bytes", &leaving->bytes, err));
-        PF_TRY(st_dead_read(item, "applied", &leaving->applied, err));
-        if (st_json_field(item, "incoming"))
-            PF_TRY(st_take_small(item, "incoming", &leaving->incoming, err));
-    }
-    return edit->out_count > 0 ? SLUICE_OK : damaged("an empty substitution", err);
-}
-
-sluice_status st_edit_read(const cJSON *object, st_edit *edit, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *adds = NULL;
-    PF_TRY(st_json_check_format(object, "sluice-edit/1", err));
-    PF_TRY(st_json_get_u64(object, "table", &edit->table, err));
-    PF_TRY(st_take_list(object, "add", sizeof(st_edit_add), &list, &adds, err));
-    edit->adds = adds;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_add(item, &edit->adds[edit->add_count++], err));
-    }
-    PF_TRY(read_delete(object, edit, err));
-    PF_TRY(read_substitute(object, edit, err));
-    PF_TRY(st_json_get_bool(object, "replace", &edit->replace, err));
-    if (edit->table < ST_FIRST_TABLE || (edit->replace && edit->out_count > 0))
-        return damaged("its table, or a substitution in a replacement", err);
+    st_edit_add *add = value;
+    id_choice ids = {0};
+    PF_TRY(st_fields_read(object, id_fields, &ids, err));
+    add->fragment.explicit_ids = ids.form == IDS_COLUMN;
+    add->first_row_given = ids.form == IDS_GIVEN;
     return SLUICE_OK;
 }
 
-static sluice_status read_document(const cJSON *document, void *value, sluice_error *err)
+static sluice_status check_add(void *value, sluice_error *err)
 {
-    return st_edit_read(document, value, err);
+    const st_edit_add *add = value;
+    if (add->fragment.attached && add->fragment.bytes > ST_ATTACHED_EDIT_MAX)
+        return damaged("an attached fragment of too many bytes", err);
+    if (add->first_row > UINT64_MAX - add->fragment.rows)
+        return damaged("row ids", err);
+    return add->dead.rows <= add->fragment.rows ? SLUICE_OK : damaged("more deleted rows than rows", err);
 }
 
-static sluice_status write_document(const void *value, pf_buffer *buffer, sluice_error *err)
+const st_field st_add_fields[] = {
+    ST_FIELD_INLINE(st_edit_add, fragment, st_fragment_info_fields),
+    ST_FIELD_BOOL(st_edit_add, fragment.attached, "attached", .presence = ST_OPTIONAL),
+    ST_FIELD_CUSTOM(write_ids, read_ids),
+    ST_FIELD_U64(st_edit_add, first_row, "first", .presence = ST_OPTIONAL, .when = has_given_ids, .min = 1),
+    ST_FIELD_ID(st_edit_add, commit, "commit", .presence = ST_OPTIONAL, ST_FLAG(st_edit_add, commit_given), .min = 1),
+    ST_FIELD_INCLUDE(st_add_files_fields),
+    ST_FIELD_DEAD(st_edit_add, dead, "dead"),
+    ST_FIELD_CHECK(check_add),
+    {0},
+};
+
+/* "delete" is a list of row ids, or else a deletion set or null. */
+static const st_field delete_set_fields[] = {ST_FIELD_DEAD(st_edit, deletes, "delete"), {0}};
+static const st_field delete_list_fields[] = {
+    ST_FIELD_LIST(st_edit, delete_rows, delete_count, "delete", .item = ST_AS_U64, .min = 1, .max = ST_LISTED_ROWS_MAX),
+    {0},
+};
+
+static void write_delete(st_json *json, const void *edit)
 {
-    return st_edit_encode(value, buffer, err);
+    st_fields_write_members(json, ((const st_edit *)edit)->delete_count > 0 ? delete_list_fields : delete_set_fields,
+                            edit);
+}
+
+static sluice_status read_delete(const cJSON *object, void *edit, sluice_error *err)
+{
+    return st_fields_read(
+        object, cJSON_IsArray(st_json_field(object, "delete")) ? delete_list_fields : delete_set_fields, edit, err);
+}
+
+static const st_field out_fields[] = {
+    ST_FIELD_FILE(st_edit_out, fragment, "fragment"),
+    ST_FIELD_U64(st_edit_out, bytes, "bytes"),
+    ST_FIELD_DEAD(st_edit_out, applied, "applied"),
+    ST_FIELD_NUMBER(st_edit_out, incoming, "incoming", .presence = ST_OPTIONAL),
+    {0},
+};
+
+static sluice_status check_edit(void *value, sluice_error *err)
+{
+    const st_edit *edit = value;
+    for (uint32_t i = 1; i < edit->delete_count; i++)
+        if (edit->delete_rows[i] <= edit->delete_rows[i - 1])
+            return damaged("deleted rows", err);
+    return edit->replace && edit->out_count > 0 ? damaged("a substitution in a replacement", err) : SLUICE_OK;
+}
+
+const st_field st_edit_fields[] = {
+    ST_FIELD_FORMAT("sluice-edit/1"),
+    ST_FIELD_U64(st_edit, table, "table", .min = ST_FIRST_TABLE),
+    ST_FIELD_LIST(st_edit, adds, add_count, "add", .fields = st_add_fields),
+    ST_FIELD_CUSTOM(write_delete, read_delete, .fields = delete_list_fields),
+    ST_FIELD_LIST(st_edit, out, out_count, "substitute", .fields = out_fields, .presence = ST_NULLABLE, .min = 1),
+    ST_FIELD_BOOL(st_edit, replace, "replace"),
+    ST_FIELD_CHECK(check_edit),
+    {0},
+};
+
+sluice_status st_edit_encode(const st_edit *edit, pf_buffer *buffer, sluice_error *err)
+{
+    return st_fields_encode(st_edit_fields, edit, buffer, err);
 }
 
 sluice_status st_edit_decode(const void *bytes, size_t length, st_edit *ret_edit, sluice_error *err)
 {
     st_edit edit = {0};
-    sluice_status status = st_document_decode(bytes, length, read_document, write_document, &edit, err);
-    if (status == SLUICE_OK)
-        *ret_edit = edit;
-    else
-        st_edit_free(&edit);
-    return status;
+    PF_TRY(st_fields_decode(st_edit_fields, bytes, length, &edit, err));
+    *ret_edit = edit;
+    return SLUICE_OK;
 }
 
 /* ---- what an edit names ---- */

@@ -44,179 +44,99 @@ void st_generation_free(st_generation *generation)
     *generation = (st_generation){0};
 }
 
-/* ---- writing ---- */
+/* ---- the document ---- */
 
-static void write_commit_edit(st_json *json, const st_commit_edit *edit)
+typedef struct manifest {
+    st_generation generation;
+    st_attachments attachments;
+    const st_commit_text *texts; /* for writing; NULL: no commit is rendered */
+    bool compact;                /* what a lineage kept: neither pages nor skip pointers nor attachments */
+} manifest;
+
+static bool is_staged(const void *edit)
 {
-    st_json_object(json);
-    st_put_u64(json, "table", edit->table);
-    st_put_name(json, "attachment");
-    if (edit->attached)
-        st_json_unsigned(json, edit->attachment);
-    else
-        st_json_null(json);
-    st_put_name(json, "file");
-    if (edit->attached)
-        st_json_null(json);
-    else
-        st_json_text(json, edit->file);
-    st_put_sha256(json, "digest", &edit->digest);
-    st_put_u64(json, "first", edit->first_row);
-    st_put_u64(json, "rows", edit->rows);
-    st_put_u64(json, "bytes", edit->bytes);
-    st_json_object_end(json);
+    return !((const st_commit_edit *)edit)->attached;
 }
 
-static void write_before_slots(st_json *json, const st_commit *commit)
-{
-    st_put_id(json, "id", &commit->id);
-    st_put_id(json, "operation", &commit->operation);
-    st_put_sha256(json, "request", &commit->request);
-    st_put_sha256(json, "delta", &commit->delta);
-    st_put_text(json, "kind", commit->kind);
-    st_put_text(json, "actor", commit->actor);
-    st_put_name(json, "message");
-    if (commit->message)
-        st_json_text(json, commit->message);
-    else
-        st_json_null(json);
-    st_put_time(json, "minted", commit->minted_us);
-}
+static const st_field edit_fields[] = {
+    ST_FIELD_U64(st_commit_edit, table, "table", .min = ST_FIRST_TABLE),
+    ST_FIELD_NUMBER(st_commit_edit, attachment, "attachment", .presence = ST_NULLABLE,
+                    ST_FLAG(st_commit_edit, attached)),
+    ST_FIELD_FILE(st_commit_edit, file, "file", .presence = ST_NULLABLE, .when = is_staged),
+    ST_FIELD_SHA256(st_commit_edit, digest, "digest"),
+    ST_FIELD_U64(st_commit_edit, first_row, "first"),
+    ST_FIELD_U64(st_commit_edit, rows, "rows"),
+    ST_FIELD_U64(st_commit_edit, bytes, "bytes"),
+    {0},
+};
 
-static void write_behind_slots(st_json *json, const st_commit *commit)
-{
-    st_put_id(json, "merged", &commit->parents[1]);
-    st_merged_write(json, commit);
-    st_put_id(json, "epoch", &commit->epoch);
-    st_put_u64(json, "inserted", commit->inserted);
-    st_put_u64(json, "updated", commit->updated);
-    st_put_u64(json, "deleted", commit->deleted);
-    if (commit->rejected > 0)
-        st_put_u64(json, "rejected", commit->rejected);
-}
+/* A commit has four parts. The first and third are known before the publish lock is taken (st_commit_render). */
+static const st_field request_fields[] = {
+    ST_FIELD_INCLUDE(st_commit_id_fields),
+    ST_FIELD_SHA256(st_commit, delta, "delta"),
+    ST_FIELD_INCLUDE(st_commit_origin_fields),
+    {0},
+};
+
+static const st_field order_fields[] = {
+    ST_FIELD_TIME(st_commit, time_us, "time"),
+    ST_FIELD_ID(st_commit, parents[0], "parent", .presence = ST_NULLABLE),
+    {0},
+};
+
+static const st_field content_fields[] = {
+    ST_FIELD_LIST(st_commit, edits, edit_count, "edits", .fields = edit_fields),
+    ST_FIELD_NUMBER(st_commit, changes_attachment, "changes"),
+    {0},
+};
+
+static const st_field commit_fields[] = {
+    ST_FIELD_INCLUDE(request_fields),
+    ST_FIELD_INCLUDE(order_fields),
+    ST_FIELD_INCLUDE(st_commit_effect_fields),
+    ST_FIELD_INCLUDE(content_fields),
+    {0},
+};
+
+static const st_field commits_fields[] = {
+    ST_FIELD_LIST(manifest, generation.commits, generation.commit_count, "commits", .fields = commit_fields),
+    {0},
+};
 
 sluice_status st_commit_render(const st_commit *commit, pf_buffer *lines, sluice_error *err)
 {
     st_json json;
     st_json_begin(&json, lines);
-    write_before_slots(&json, commit);
+    st_fields_write_members(&json, request_fields, commit);
     PF_TRY(st_json_end(&json, true, err));
     st_json_begin(&json, lines);
-    write_behind_slots(&json, commit);
+    st_fields_write_members(&json, st_commit_effect_fields, commit);
     return st_json_end(&json, true, err);
 }
 
-static void write_commit(st_json *json, const st_commit *commit, const st_commit_text *text)
+static void write_commits(st_json *json, const void *value)
 {
-    st_json_object(json);
-    if (text)
-        st_json_raw(json, text->lines[0], text->lengths[0] - 1);
-    else
-        write_before_slots(json, commit);
-    st_put_time(json, "time", commit->time_us);
-    st_put_id(json, "parent", &commit->parents[0]);
-    if (text)
-        st_json_raw(json, text->lines[1], text->lengths[1] - 1);
-    else
-        write_behind_slots(json, commit);
-    st_put_name(json, "edits");
-    st_json_array(json);
-    for (uint32_t i = 0; i < commit->edit_count; i++)
-        write_commit_edit(json, &commit->edits[i]);
-    st_json_array_end(json);
-    st_put_number(json, "changes", commit->changes_attachment);
-    st_json_object_end(json);
-}
-
-sluice_status st_manifest_encode(const st_generation *generation, const st_commit_text *texts,
-                                 const st_attachments *attachments, pf_buffer *buffer, sluice_error *err)
-{
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_put_text(&json, "format", "sluice-generation/1");
-    st_put_u64(&json, "incarnation", generation->incarnation);
-    st_put_u64(&json, "number", generation->number);
-    st_put_sha256(&json, "schema", &generation->schema_identity);
-    st_put_id(&json, "head", &generation->head);
-    st_put_time(&json, "time", generation->head_time_us);
-    st_put_u64(&json, "row_block", generation->row_block);
-    st_put_u64(&json, "next_row", generation->next_row);
-    st_put_name(&json, "commits");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < generation->commit_count; i++)
-        write_commit(&json, &generation->commits[i], texts ? &texts[i] : NULL);
-    st_json_array_end(&json);
-    st_pages_write(&json, generation->pages, NULL, generation->page_count);
-    st_skips_write(&json, generation->skips, generation->skip_count);
-    st_put_u64(&json, "merge", generation->merge);
-    st_attachments_write(&json, attachments);
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
-
-/* ---- reading ---- */
-
-static sluice_status read_commit_edit(const cJSON *object, st_commit_edit *edit, sluice_error *err)
-{
-    const cJSON *attachment = NULL;
-    PF_TRY(st_json_get_u64(object, "table", &edit->table, err));
-    PF_TRY(st_take_nullable(object, "attachment", &attachment, err));
-    edit->attached = attachment != NULL;
-    if (edit->attached)
-        PF_TRY(st_take_small(object, "attachment", &edit->attachment, err));
-    else
-        PF_TRY(st_take_file(object, "file", edit->file, sizeof(edit->file), err));
-    PF_TRY(st_json_get_sha256(object, "digest", &edit->digest, err));
-    PF_TRY(st_json_get_u64(object, "first", &edit->first_row, err));
-    PF_TRY(st_json_get_u64(object, "rows", &edit->rows, err));
-    PF_TRY(st_json_get_u64(object, "bytes", &edit->bytes, err));
-    return edit->table >= ST_FIRST_TABLE ? SLUICE_OK : damaged("an edit without a table", err);
-}
-
-static sluice_status read_message(const cJSON *object, st_commit *commit, sluice_error *err)
-{
-    const cJSON *item = NULL;
-    const char *text = NULL;
-    PF_TRY(st_take_nullable(object, "message", &item, err));
-    if (!item)
-        return SLUICE_OK;
-    PF_TRY(st_json_get_text(object, "message", &text, err));
-    if (strlen(text) > ST_MESSAGE_MAX)
-        return damaged("a message is too long", err);
-    commit->message = strdup(text);
-    return commit->message ? SLUICE_OK : pf_fail_memory(err);
-}
-
-static sluice_status read_commit(const cJSON *object, st_commit *commit, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *edits = NULL;
-    PF_TRY(st_json_get_id(object, "id", &commit->id, err));
-    PF_TRY(st_take_id(object, "operation", &commit->operation, err));
-    PF_TRY(st_json_get_sha256(object, "request", &commit->request, err));
-    PF_TRY(st_json_get_sha256(object, "delta", &commit->delta, err));
-    PF_TRY(st_take_text(object, "kind", commit->kind, sizeof(commit->kind), err));
-    PF_TRY(st_take_text(object, "actor", commit->actor, sizeof(commit->actor), err));
-    PF_TRY(read_message(object, commit, err));
-    PF_TRY(st_take_time(object, "minted", &commit->minted_us, err));
-    PF_TRY(st_take_time(object, "time", &commit->time_us, err));
-    PF_TRY(st_take_id(object, "parent", &commit->parents[0], err));
-    PF_TRY(st_take_id(object, "merged", &commit->parents[1], err));
-    PF_TRY(st_merged_read(object, commit, err));
-    PF_TRY(st_take_id(object, "epoch", &commit->epoch, err));
-    PF_TRY(st_json_get_u64(object, "inserted", &commit->inserted, err));
-    PF_TRY(st_json_get_u64(object, "updated", &commit->updated, err));
-    PF_TRY(st_json_get_u64(object, "deleted", &commit->deleted, err));
-    PF_TRY(st_take_rejected(object, &commit->rejected, err));
-    PF_TRY(st_take_list(object, "edits", sizeof(st_commit_edit), &list, &edits, err));
-    commit->edits = edits;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_commit_edit(item, &commit->edits[commit->edit_count++], err));
+    const manifest *from = value;
+    if (!from->texts) {
+        st_fields_write_members(json, commits_fields, value);
+        return;
     }
-    PF_TRY(st_take_small(object, "changes", &commit->changes_attachment, err));
-    return pf_id_is_nil(&commit->id) ? damaged("a commit without an id", err) : SLUICE_OK;
+    st_put_name(json, "commits");
+    st_json_array(json);
+    for (uint32_t i = 0; i < from->generation.commit_count; i++) {
+        st_json_object(json);
+        st_json_raw(json, from->texts[i].lines[0], from->texts[i].lengths[0] - 1);
+        st_fields_write_members(json, order_fields, &from->generation.commits[i]);
+        st_json_raw(json, from->texts[i].lines[1], from->texts[i].lengths[1] - 1);
+        st_fields_write_members(json, content_fields, &from->generation.commits[i]);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+}
+
+static sluice_status read_commits(const cJSON *object, void *value, sluice_error *err)
+{
+    return st_fields_read(object, commits_fields, value, err);
 }
 
 /* Members of a group follow each other: parents, times, and the head is the last one. */
@@ -235,79 +155,61 @@ static sluice_status check_members(const st_generation *generation, sluice_error
     return SLUICE_OK;
 }
 
-typedef struct manifest_parts { /* what one document gives */
-    st_generation *generation;
-    st_attachments *attachments;
-    bool compact; /* what a lineage kept: neither pages nor skip pointers nor attachments */
-} manifest_parts;
-
-static sluice_status read_no_skips(const cJSON *document, sluice_error *err)
+static sluice_status check_manifest(void *value, sluice_error *err)
 {
-    const cJSON *list = NULL;
-    PF_TRY(st_json_get_array(document, "skips", &list, err));
-    return cJSON_GetArraySize(list) == 0 ? SLUICE_OK : damaged("a collected generation has skip pointers", err);
-}
-
-static sluice_status read_document(const cJSON *document, void *value, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *commits = NULL;
-    st_generation *generation = ((manifest_parts *)value)->generation;
-    PF_TRY(st_json_check_format(document, "sluice-generation/1", err));
-    PF_TRY(st_json_get_u64(document, "incarnation", &generation->incarnation, err));
-    PF_TRY(st_json_get_u64(document, "number", &generation->number, err));
-    PF_TRY(st_json_get_sha256(document, "schema", &generation->schema_identity, err));
-    PF_TRY(st_json_get_id(document, "head", &generation->head, err));
-    PF_TRY(st_take_time(document, "time", &generation->head_time_us, err));
-    PF_TRY(st_json_get_u64(document, "row_block", &generation->row_block, err));
-    PF_TRY(st_json_get_u64(document, "next_row", &generation->next_row, err));
-    PF_TRY(st_take_list(document, "commits", sizeof(st_commit), &list, &commits, err));
-    generation->commits = commits;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_commit(item, &generation->commits[generation->commit_count++], err));
-    }
+    const manifest *read = value;
+    const st_generation *generation = &read->generation;
     PF_TRY(check_members(generation, err));
-    PF_TRY(st_pages_read(document, &generation->pages, NULL, &generation->page_count, err));
-    if (((manifest_parts *)value)->compact)
-        PF_TRY(read_no_skips(document, err));
-    else
-        PF_TRY(st_skips_read(document, generation->number, &generation->skips, &generation->skip_count, err));
-    PF_TRY(st_json_get_u64(document, "merge", &generation->merge, err));
     if (generation->merge >= generation->number && generation->merge > 0)
         return damaged("a merge that is not before it", err);
-    return st_attachments_read(document, ((manifest_parts *)value)->attachments, err);
+    if (read->compact)
+        return generation->skip_count == 0 ? SLUICE_OK : damaged("a collected generation has skip pointers", err);
+    return st_skips_check(generation->number, generation->skips, generation->skip_count, err);
 }
 
-static sluice_status write_document(const void *value, pf_buffer *buffer, sluice_error *err)
+static const st_field manifest_fields[] = {
+    ST_FIELD_FORMAT("sluice-generation/1"),
+    ST_FIELD_U64(manifest, generation.incarnation, "incarnation"),
+    ST_FIELD_U64(manifest, generation.number, "number"),
+    ST_FIELD_SHA256(manifest, generation.schema_identity, "schema"),
+    ST_FIELD_ID(manifest, generation.head, "head", .min = 1),
+    ST_FIELD_TIME(manifest, generation.head_time_us, "time"),
+    ST_FIELD_U64(manifest, generation.row_block, "row_block"),
+    ST_FIELD_U64(manifest, generation.next_row, "next_row"),
+    ST_FIELD_CUSTOM(write_commits, read_commits, .fields = commits_fields),
+    ST_FIELD_LIST(manifest, generation.pages, generation.page_count, "pages", .fields = st_state_page_fields),
+    ST_FIELD_LIST(manifest, generation.skips, generation.skip_count, "skips", .fields = st_skip_fields),
+    ST_FIELD_U64(manifest, generation.merge, "merge"),
+    ST_FIELD_INLINE(manifest, attachments, st_attachments_fields),
+    ST_FIELD_CHECK(check_manifest),
+    {0},
+};
+
+sluice_status st_manifest_encode(const st_generation *generation, const st_commit_text *texts,
+                                 const st_attachments *attachments, pf_buffer *buffer, sluice_error *err)
 {
-    return st_manifest_encode(((const manifest_parts *)value)->generation, NULL,
-                              ((const manifest_parts *)value)->attachments, buffer, err);
+    return st_fields_encode(manifest_fields, &(manifest){*generation, *attachments, texts, false}, buffer, err);
 }
 
 sluice_status st_manifest_decode(const st_record *record, st_generation *ret_generation,
                                  st_attachments *ret_attachments, sluice_error *err)
 {
-    st_generation generation = {0};
-    st_attachments attachments = {0};
-    manifest_parts parts = {&generation, &attachments, record->collected};
-    sluice_status status = SLUICE_OK;
+    manifest read = {.compact = record->collected};
     if (record->kind != ST_RECORD_GENERATION)
         return damaged("it belongs to an opening record", err);
-    PF_GOTO(status, failed,
-            st_is_row_record(record) ? st_row_manifest_decode(record, &generation, &attachments, err)
-                                     : st_document_decode(record->manifest, record->manifest_length, read_document,
-                                                          write_document, &parts, err));
-    if (generation.number != record->number) {
+    sluice_status status =
+        st_is_row_record(record)
+            ? st_row_manifest_decode(record, &read.generation, &read.attachments, err)
+            : st_fields_decode(manifest_fields, record->manifest, record->manifest_length, &read, err);
+    if (status == SLUICE_OK && read.generation.number != record->number)
         status = damaged("its number is not the record's", err);
-        goto failed;
+    if (status == SLUICE_OK) {
+        *ret_generation = read.generation;
+        *ret_attachments = read.attachments;
+        return SLUICE_OK;
     }
-    *ret_generation = generation;
-    *ret_attachments = attachments;
-    return SLUICE_OK;
-failed:
-    st_generation_free(&generation);
-    st_attachments_free(&attachments);
+    st_generation_free(&read.generation);
+    st_attachments_free(&read.attachments);
     return status;
 }
 

@@ -82,9 +82,7 @@ sluice_status st_list_node_decode(uint64_t table, const void *bytes, size_t leng
                                   sluice_error *err);
 void st_list_node_free(st_list_node *node); /* its insides */
 void st_item_free(st_item *item);
-void st_item_write_fields(st_json *json, const st_item *item); /* inside an open object */
-/* Into a zeroed item, which the caller frees in any case. */
-sluice_status st_item_read(const cJSON *object, st_item *item, sluice_error *err);
+extern const st_field st_item_fields[];
 /* Reads a staged file of tables/<table>/lists/ and checks its digest (CORRUPT, also when it is missing). */
 sluice_status st_list_file_read(pf_volume *volume, uint64_t table, const char *file, const pf_sha256 *digest,
                                 pf_buffer *buffer, sluice_error *err);

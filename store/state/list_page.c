@@ -86,12 +86,16 @@ sluice_status st_list_file_write(pf_volume *volume, uint64_t table, const char *
     return status != SLUICE_OK ? status : closed;
 }
 
-/* ---- writing ---- */
+/* ---- the document ---- */
 
-static void write_dead(st_json *json, const st_item *item)
+/* "dead" is a list of positions, or else a deletion set or null. */
+static const st_field dead_set_fields[] = {ST_FIELD_DEAD(st_item, add.dead, "dead"), {0}};
+
+static void write_dead(st_json *json, const void *value)
 {
+    const st_item *item = value;
     if (item->add.dead.present || item->dead_count == 0) {
-        st_dead_write(json, "dead", &item->add.dead);
+        st_fields_write_members(json, dead_set_fields, item);
         return;
     }
     st_json_name(json, "dead");
@@ -101,63 +105,16 @@ static void write_dead(st_json *json, const st_item *item)
     st_json_array_end(json);
 }
 
-void st_item_write_fields(st_json *json, const st_item *item)
+static sluice_status read_dead(const cJSON *object, void *into, sluice_error *err)
 {
-    st_fragment_info_write(json, &item->add.fragment);
-    st_put_text(json, "ids", item->add.fragment.explicit_ids ? "column" : "bound");
-    st_put_u64(json, "low", item->low);
-    st_put_u64(json, "high", item->high);
-    st_put_id(json, "commit", &item->add.commit);
-    st_runs_write(json, item->add.runs, item->add.run_count);
-    st_index_write(json, &item->add.index);
-    write_dead(json, item);
-}
-
-sluice_status st_list_node_encode(uint64_t table, const st_list_node *node, pf_buffer *buffer, sluice_error *err)
-{
-    st_json json;
-    for (uint32_t i = 0; i < node->count && node->level == 0; i++)
-        if (node->items[i].add.fragment.attached)
-            return pf_fail(err, SLUICE_INTERNAL, "an attached fragment in a compacted list");
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_put_text(&json, "format", "sluice-list/1");
-    st_put_u64(&json, "table", table);
-    st_put_number(&json, "level", node->level);
-    if (node->level == 0) {
-        st_json_name(&json, "items");
-        st_json_array(&json);
-        for (uint32_t i = 0; i < node->count; i++) {
-            st_json_object(&json);
-            st_item_write_fields(&json, &node->items[i]);
-            st_json_object_end(&json);
-        }
-        st_json_array_end(&json);
-    } else {
-        st_list_ref *refs = calloc((size_t)node->count + 1, sizeof(*refs));
-        if (!refs)
-            return pf_fail_memory(err);
-        for (uint32_t i = 0; i < node->count; i++)
-            refs[i] = node->children[i].ref;
-        st_list_refs_write(&json, "pages", refs, node->count);
-        free(refs);
-    }
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
-
-/* ---- reading ---- */
-
-static sluice_status read_dead(const cJSON *object, st_item *item, sluice_error *err)
-{
-    const cJSON *list = NULL, *position = NULL;
+    st_item *item = into;
+    const cJSON *list = st_json_field(object, "dead"), *position = NULL;
     uint64_t least = 0;
-    if (!cJSON_IsArray(st_json_field(object, "dead"))) {
-        PF_TRY(st_dead_read(object, "dead", &item->add.dead, err));
+    if (!cJSON_IsArray(list)) {
+        PF_TRY(st_fields_read(object, dead_set_fields, item, err));
         item->dead_loaded = !item->add.dead.present;
         return item->add.dead.rows <= item->add.fragment.rows ? SLUICE_OK : damaged("more deleted rows than rows", err);
     }
-    PF_TRY(st_json_get_array(object, "dead", &list, err));
     PF_TRY(st_row_set_new(&item->dead, err));
     item->dead_loaded = true;
     cJSON_ArrayForEach(position, list)
@@ -174,90 +131,88 @@ static sluice_status read_dead(const cJSON *object, st_item *item, sluice_error 
     return item->dead_count > 0 ? SLUICE_OK : damaged("an empty list of deleted positions", err);
 }
 
-sluice_status st_item_read(const cJSON *object, st_item *item, sluice_error *err)
+static void free_item(void *item)
 {
-    static const char *const forms[] = {"bound", "column"};
-    uint32_t form = 0;
-    PF_TRY(st_fragment_info_read(object, &item->add.fragment, err));
-    PF_TRY(st_take_word(object, "ids", forms, 2, &form, err));
-    item->add.fragment.explicit_ids = form == 1;
-    PF_TRY(st_json_get_u64(object, "low", &item->low, err));
-    PF_TRY(st_json_get_u64(object, "high", &item->high, err));
-    if (item->low > item->high ||
-        (!item->add.fragment.explicit_ids && item->high - item->low != item->add.fragment.rows - 1))
-        return damaged("row ids", err);
-    if (!item->add.fragment.explicit_ids)
-        item->add.first_row = item->low;
-    PF_TRY(st_json_get_id(object, "commit", &item->add.commit, err));
-    PF_TRY(st_runs_read(object, &item->add.runs, &item->add.run_count, err));
-    PF_TRY(st_index_read(object, &item->add.index, err));
-    return read_dead(object, item, err);
+    st_item_free(item);
 }
 
-static sluice_status read_items(const cJSON *document, st_list_node *node, sluice_error *err)
+static sluice_status check_row_ids(void *value, sluice_error *err)
 {
-    const cJSON *list = NULL, *item = NULL;
-    void *items = NULL;
-    PF_TRY(st_take_list(document, "items", sizeof(st_item), &list, &items, err));
-    node->items = items;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(st_item_read(item, &node->items[node->count++], err));
-    }
-    return SLUICE_OK;
+    st_item *item = value;
+    const bool bound = !item->add.fragment.explicit_ids;
+    item->add.first_row = bound ? item->low : 0;
+    bool valid = item->low <= item->high && (!bound || item->high - item->low == item->add.fragment.rows - 1);
+    return valid ? SLUICE_OK : damaged("row ids", err);
 }
 
-static sluice_status read_children(const cJSON *document, st_list_node *node, sluice_error *err)
-{
-    st_list_ref *refs = NULL;
-    uint32_t count = 0;
-    sluice_status status = st_list_refs_read(document, "pages", &refs, &count, err);
-    if (status == SLUICE_OK) {
-        node->children = calloc((size_t)count + 1, sizeof(*node->children));
-        if (!node->children)
-            status = pf_fail_memory(err);
-    }
-    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
-        if (refs[i].level + 1 != node->level)
-            status = damaged("a page of another level", err);
-        node->children[i] = (st_list_node){.ref = refs[i], .level = refs[i].level};
-        node->count++;
-    }
-    free(refs);
-    return status;
-}
+static const char *const id_forms[] = {"bound", "column"};
 
-typedef struct decoding {
+const st_field st_item_fields[] = {
+    ST_FIELD_INLINE(st_item, add.fragment, st_fragment_info_fields),
+    ST_FIELD_WORD(st_item, add.fragment.explicit_ids, id_forms, "ids"),
+    ST_FIELD_U64(st_item, low, "low"),
+    ST_FIELD_U64(st_item, high, "high"),
+    ST_FIELD_CHECK(check_row_ids),
+    ST_FIELD_ID(st_item, add.commit, "commit", .min = 1),
+    ST_FIELD_INLINE(st_item, add, st_add_files_fields),
+    ST_FIELD_CUSTOM(write_dead, read_dead, .release = free_item),
+    {0},
+};
+
+typedef struct list_page {
     uint64_t table;
-    st_list_node *node;
-} decoding;
+    st_list_node node;
+} list_page;
 
-static sluice_status read_document(const cJSON *document, void *value, sluice_error *err)
+static bool is_leaf(const void *page)
 {
-    decoding *into = value;
-    uint64_t table = 0;
-    uint32_t level = 0;
-    PF_TRY(st_json_check_format(document, "sluice-list/1", err));
-    PF_TRY(st_json_get_u64(document, "table", &table, err));
-    PF_TRY(st_take_small(document, "level", &level, err));
-    if (table != into->table || level != into->node->level)
-        return damaged("it belongs to another table or level", err);
-    PF_TRY(level == 0 ? read_items(document, into->node, err) : read_children(document, into->node, err));
-    into->node->capacity = into->node->count;
-    return into->node->count > 0 ? SLUICE_OK : damaged("it is empty", err);
+    return ((const list_page *)page)->node.level == 0;
 }
 
-static sluice_status write_document(const void *value, pf_buffer *buffer, sluice_error *err)
+static bool is_inner(const void *page)
 {
-    const decoding *from = value;
-    return st_list_node_encode(from->table, from->node, buffer, err);
+    return !is_leaf(page);
+}
+
+static const st_field child_fields[] = {ST_FIELD_INLINE(st_list_node, ref, st_list_ref_fields), {0}};
+
+static const st_field page_fields[] = {
+    ST_FIELD_FORMAT("sluice-list/1"),
+    ST_FIELD_U64(list_page, table, "table"),
+    ST_FIELD_NUMBER(list_page, node.level, "level"),
+    ST_FIELD_LIST(list_page, node.items, node.count, "items", .fields = st_item_fields, .min = 1,
+                  .presence = ST_OPTIONAL, .when = is_leaf),
+    ST_FIELD_LIST(list_page, node.children, node.count, "pages", .fields = child_fields, .min = 1,
+                  .presence = ST_OPTIONAL, .when = is_inner),
+    {0},
+};
+
+sluice_status st_list_node_encode(uint64_t table, const st_list_node *node, pf_buffer *buffer, sluice_error *err)
+{
+    for (uint32_t i = 0; i < node->count && node->level == 0; i++)
+        if (node->items[i].add.fragment.attached)
+            return pf_fail(err, SLUICE_INTERNAL, "an attached fragment in a compacted list");
+    return st_fields_encode(page_fields, &(list_page){table, *node}, buffer, err);
 }
 
 sluice_status st_list_node_decode(uint64_t table, const void *bytes, size_t length, st_list_node *node,
                                   sluice_error *err)
 {
-    decoding into = {table, node};
-    return st_document_decode(bytes, length, read_document, write_document, &into, err);
+    list_page page = {0};
+    PF_TRY(st_fields_decode(page_fields, bytes, length, &page, err));
+    bool valid = page.table == table && page.node.level == node->level;
+    for (uint32_t i = 0; i < page.node.count && is_inner(&page); i++) {
+        page.node.children[i].level = page.node.children[i].ref.level;
+        valid &= page.node.children[i].level + 1 == node->level;
+    }
+    if (!valid) {
+        st_list_node_free(&page.node);
+        return damaged("it belongs to another table or level", err);
+    }
+    node->items = page.node.items;
+    node->children = page.node.children;
+    node->capacity = node->count = page.node.count;
+    return SLUICE_OK;
 }
 
 /* The page is what the reference above says. */

@@ -10,134 +10,100 @@
 #include <stdlib.h>
 #include <string.h>
 
-void st_merged_write(st_json *json, const st_commit *commit)
-{
-    if (commit->merged_count == 0)
-        return;
-    st_put_name(json, "ancestry");
-    st_json_array(json);
-    for (uint32_t i = 0; i < commit->merged_count; i++) {
-        st_json_object(json);
-        st_put_u64(json, "incarnation", commit->merged[i].incarnation);
-        st_put_u64(json, "generation", commit->merged[i].generation);
-        st_put_number(json, "index", commit->merged[i].index);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
-}
-
-sluice_status st_merged_read(const cJSON *object, st_commit *commit, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *merged = NULL;
-    if (!st_json_field(object, "ancestry"))
-        return pf_id_is_nil(&commit->parents[1]) ? SLUICE_OK
-                                                 : pf_fail(err, SLUICE_CORRUPT, "a merge without its ancestry");
-    PF_TRY(st_take_list(object, "ancestry", sizeof(*commit->merged), &list, &merged, err));
-    commit->merged = merged;
-    cJSON_ArrayForEach(item, list)
-    {
-        st_reach *reach = &commit->merged[commit->merged_count++];
-        PF_TRY(st_json_get_u64(item, "incarnation", &reach->incarnation, err));
-        PF_TRY(st_json_get_u64(item, "generation", &reach->generation, err));
-        PF_TRY(st_take_small(item, "index", &reach->index, err));
-        if (reach->incarnation == 0 || reach->generation == 0)
-            return pf_fail(err, SLUICE_CORRUPT, "a merge's ancestry is invalid");
-    }
-    return !pf_id_is_nil(&commit->parents[1]) && commit->merged_count > 0
-               ? SLUICE_OK
-               : pf_fail(err, SLUICE_CORRUPT, "an ancestry without a merge");
-}
-
 static sluice_status damaged(const char *what, sluice_error *err)
 {
     return pf_fail(err, SLUICE_CORRUPT, "a manifest is damaged: %s", what);
 }
 
-void st_pages_write(st_json *json, const st_state_page *pages, const uint32_t *places, uint32_t count)
+const st_field st_commit_id_fields[] = {
+    ST_FIELD_ID(st_commit, id, "id", .min = 1),
+    ST_FIELD_ID(st_commit, operation, "operation", .presence = ST_NULLABLE),
+    ST_FIELD_SHA256(st_commit, request, "request"),
+    {0},
+};
+
+const st_field st_commit_origin_fields[] = {
+    ST_FIELD_TEXT(st_commit, kind, "kind"),
+    ST_FIELD_TEXT(st_commit, actor, "actor"),
+    ST_FIELD_STRING(st_commit, message, "message", .presence = ST_NULLABLE, .max = ST_MESSAGE_MAX),
+    ST_FIELD_TIME(st_commit, minted_us, "minted"),
+    {0},
+};
+
+static const st_field reach_fields[] = {
+    ST_FIELD_U64(st_reach, incarnation, "incarnation", .min = 1),
+    ST_FIELD_U64(st_reach, generation, "generation", .min = 1),
+    ST_FIELD_NUMBER(st_reach, index, "index"),
+    {0},
+};
+
+static sluice_status check_ancestry(void *value, sluice_error *err)
 {
-    st_put_name(json, "pages");
-    st_json_array(json);
-    for (uint32_t i = 0; i < count; i++) {
-        st_json_object(json);
-        st_put_u64(json, "incarnation", pages[i].incarnation);
-        st_put_u64(json, "generation", pages[i].generation);
-        st_put_number(json, "attachment", pages[i].attachment);
-        st_put_number(json, "entries", pages[i].entries);
-        st_put_sha256(json, "digest", &pages[i].digest);
-        if (places)
-            st_put_number(json, "here", places[i]);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
+    const st_commit *commit = value;
+    if (pf_id_is_nil(&commit->parents[1]) == (commit->merged_count == 0))
+        return SLUICE_OK;
+    return damaged(commit->merged_count ? "an ancestry without a merge" : "a merge without its ancestry", err);
 }
 
-static sluice_status read_page(const cJSON *object, st_state_page *page, sluice_error *err)
-{
-    PF_TRY(st_json_get_u64(object, "incarnation", &page->incarnation, err));
-    PF_TRY(st_json_get_u64(object, "generation", &page->generation, err));
-    PF_TRY(st_take_small(object, "attachment", &page->attachment, err));
-    PF_TRY(st_take_small(object, "entries", &page->entries, err));
-    PF_TRY(st_json_get_sha256(object, "digest", &page->digest, err));
-    return page->entries > 0 ? SLUICE_OK : damaged("a state page without an entry", err);
-}
+const st_field st_commit_effect_fields[] = {
+    ST_FIELD_ID(st_commit, parents[1], "merged", .presence = ST_NULLABLE),
+    ST_FIELD_LIST(st_commit, merged, merged_count, "ancestry", .fields = reach_fields, .presence = ST_OPTIONAL),
+    ST_FIELD_CHECK(check_ancestry),
+    ST_FIELD_ID(st_commit, epoch, "epoch", .presence = ST_NULLABLE),
+    ST_FIELD_U64(st_commit, inserted, "inserted"),
+    ST_FIELD_U64(st_commit, updated, "updated"),
+    ST_FIELD_U64(st_commit, deleted, "deleted"),
+    ST_FIELD_U64(st_commit, rejected, "rejected", .presence = ST_OPTIONAL),
+    {0},
+};
 
-sluice_status st_pages_read(const cJSON *document, st_state_page **ret_pages, uint32_t **ret_places,
-                            uint32_t *ret_count, sluice_error *err)
+const st_field st_state_page_fields[] = {
+    ST_FIELD_U64(st_state_page, incarnation, "incarnation"),
+    ST_FIELD_U64(st_state_page, generation, "generation"),
+    ST_FIELD_NUMBER(st_state_page, attachment, "attachment"),
+    ST_FIELD_NUMBER(st_state_page, entries, "entries", .min = 1),
+    ST_FIELD_SHA256(st_state_page, digest, "digest"),
+    {0},
+};
+
+static const st_field attachment_fields[] = {
+    ST_FIELD_NUMBER(st_attachment, offset, "offset"),
+    ST_FIELD_NUMBER(st_attachment, length, "length"),
+    ST_FIELD_XXH128(st_attachment, check, "check"),
+    {0},
+};
+
+static sluice_status set_capacity(void *value, sluice_error *err)
 {
-    const cJSON *list = NULL, *item = NULL;
-    void *pages = NULL, *places = NULL;
-    PF_TRY(st_take_list(document, "pages", sizeof(st_state_page), &list, &pages, err));
-    *ret_pages = pages;
-    if (ret_places) {
-        PF_TRY(st_take_list(document, "pages", sizeof(uint32_t), &list, &places, err));
-        *ret_places = places;
-    }
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_page(item, &(*ret_pages)[*ret_count], err));
-        if (ret_places)
-            PF_TRY(st_take_small(item, "here", &(*ret_places)[*ret_count], err));
-        (*ret_count)++;
-    }
+    st_attachments *attachments = value;
+    (void)err;
+    attachments->capacity = attachments->count;
     return SLUICE_OK;
 }
 
-void st_skips_write(st_json *json, const st_skip *skips, uint32_t count)
-{
-    st_put_name(json, "skips");
-    st_json_array(json);
-    for (uint32_t k = 0; k < count; k++) {
-        st_json_object(json);
-        st_put_u64(json, "number", skips[k].number);
-        st_put_sha256(json, "digest", &skips[k].digest);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
-}
+const st_field st_attachments_fields[] = {
+    ST_FIELD_LIST(st_attachments, items, count, "attachments", .fields = attachment_fields),
+    ST_FIELD_CHECK(set_capacity),
+    {0},
+};
+
+const st_field st_skip_fields[] = {
+    ST_FIELD_U64(st_skip, number, "number", .min = 1),
+    ST_FIELD_SHA256(st_skip, digest, "digest"),
+    {0},
+};
 
 uint64_t st_skip_number(uint64_t n, uint32_t k)
 {
     return n == 0 || k > 63 ? 0 : (n - 1) >> k << k;
 }
 
-sluice_status st_skips_read(const cJSON *document, uint64_t number, st_skip **ret_skips, uint32_t *ret_count,
-                            sluice_error *err)
+sluice_status st_skips_check(uint64_t number, const st_skip *skips, uint32_t count, sluice_error *err)
 {
-    const cJSON *list = NULL, *item = NULL;
-    void *skips = NULL;
-    PF_TRY(st_take_list(document, "skips", sizeof(st_skip), &list, &skips, err));
-    *ret_skips = skips;
-    cJSON_ArrayForEach(item, list)
-    {
-        st_skip *skip = &(*ret_skips)[*ret_count];
-        PF_TRY(st_json_get_u64(item, "number", &skip->number, err));
-        PF_TRY(st_json_get_sha256(item, "digest", &skip->digest, err));
-        if (skip->number == 0 || skip->number != st_skip_number(number, *ret_count))
+    for (uint32_t k = 0; k < count; k++)
+        if (skips[k].number != st_skip_number(number, k))
             return damaged("a skip pointer", err);
-        (*ret_count)++;
-    }
-    return st_skip_number(number, *ret_count) == 0 ? SLUICE_OK : damaged("too few skip pointers", err);
+    return st_skip_number(number, count) == 0 ? SLUICE_OK : damaged("too few skip pointers", err);
 }
 
 sluice_status st_skips_next(uint64_t number, const pf_sha256 *digest, const st_skip *skips, uint32_t count,
@@ -157,45 +123,5 @@ sluice_status st_skips_next(uint64_t number, const pf_sha256 *digest, const st_s
     PF_ASSERT(count <= wanted);
     *ret_skips = next;
     *ret_count = wanted;
-    return SLUICE_OK;
-}
-
-void st_attachments_write(st_json *json, const st_attachments *attachments)
-{
-    st_put_name(json, "attachments");
-    st_json_array(json);
-    for (uint32_t i = 0; i < attachments->count; i++) {
-        char check[PF_XXH128_TEXT];
-        pf_xxh128_text(attachments->items[i].check, check);
-        st_json_object(json);
-        st_put_number(json, "offset", attachments->items[i].offset);
-        st_put_number(json, "length", attachments->items[i].length);
-        st_put_text(json, "check", check);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
-}
-
-sluice_status st_attachments_read(const cJSON *document, st_attachments *ret_attachments, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *items = NULL;
-    PF_TRY(st_take_list(document, "attachments", sizeof(st_attachment), &list, &items, err));
-    ret_attachments->items = items;
-    cJSON_ArrayForEach(item, list)
-    {
-        st_attachment *attachment = &ret_attachments->items[ret_attachments->count];
-        int64_t offset = 0, length = 0;
-        const char *check = NULL;
-        PF_TRY(st_json_get_number(item, "offset", &offset, err));
-        PF_TRY(st_json_get_number(item, "length", &length, err));
-        PF_TRY(st_json_get_text(item, "check", &check, err));
-        if (offset < 0 || length < 0 || strlen(check) != PF_XXH128_TEXT - 1 ||
-            !pf_xxh128_parse(check, &attachment->check))
-            return damaged("an attachment", err);
-        attachment->offset = (uint64_t)offset;
-        attachment->length = (uint64_t)length;
-        ret_attachments->count = ret_attachments->capacity = ret_attachments->count + 1;
-    }
     return SLUICE_OK;
 }

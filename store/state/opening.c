@@ -22,107 +22,94 @@ void st_opening_free(st_opening *opening)
 
 /* ---- the document ---- */
 
-static void write_fork(st_json *json, const st_fork *fork)
+typedef struct manifest {
+    st_opening opening;
+    st_attachments attachments;
+} manifest;
+
+static const st_field fork_fields[] = {
+    ST_FIELD_U64(st_fork, incarnation, "incarnation"),
+    ST_FIELD_U64(st_fork, generation, "generation"),
+    ST_FIELD_NUMBER(st_fork, index, "index"),
+    {0},
+};
+
+/* Each item of "pages" holds an item of two lists. */
+typedef struct repetition {
+    uint32_t attachment;
+} repetition;
+static const st_field repetition_fields[] = {ST_FIELD_NUMBER(repetition, attachment, "here"), {0}};
+static const st_field pages_fields[] = {
+    ST_FIELD_LIST(manifest, opening.pages, opening.page_count, "pages", .fields = st_state_page_fields),
+    ST_FIELD_LIST(manifest, opening.places, opening.page_count, "pages", .fields = repetition_fields),
+    {0},
+};
+
+static void write_pages(st_json *json, const void *value)
 {
-    st_json_name(json, "fork");
-    if (fork->incarnation == 0) {
-        st_json_null(json);
-        return;
+    const st_opening *opening = &((const manifest *)value)->opening;
+    st_put_name(json, "pages");
+    st_json_array(json);
+    for (uint32_t i = 0; i < opening->page_count; i++) {
+        st_json_object(json);
+        st_fields_write_members(json, st_state_page_fields, &opening->pages[i]);
+        st_fields_write_members(json, repetition_fields, &opening->places[i]);
+        st_json_object_end(json);
     }
-    st_json_object(json);
-    st_put_u64(json, "incarnation", fork->incarnation);
-    st_put_u64(json, "generation", fork->generation);
-    st_put_number(json, "index", fork->index);
-    st_json_object_end(json);
+    st_json_array_end(json);
 }
+
+static sluice_status read_pages(const cJSON *object, void *value, sluice_error *err)
+{
+    return st_fields_read(object, pages_fields, value, err);
+}
+
+static sluice_status check_skips(void *value, sluice_error *err)
+{
+    const st_opening *opening = &((const manifest *)value)->opening;
+    return st_skips_check(opening->number, opening->skips, opening->skip_count, err);
+}
+
+static const st_field manifest_fields[] = {
+    ST_FIELD_FORMAT("sluice-opening-state/1"),
+    ST_FIELD_U64(manifest, opening.incarnation, "incarnation"),
+    ST_FIELD_U64(manifest, opening.number, "number"),
+    ST_FIELD_NUMBER(manifest, opening.index, "index"),
+    ST_FIELD_SHA256(manifest, opening.schema_identity, "schema"),
+    ST_FIELD_ID(manifest, opening.head, "head", .presence = ST_NULLABLE),
+    ST_FIELD_TIME(manifest, opening.head_time_us, "time"),
+    ST_FIELD_U64(manifest, opening.row_block, "row_block"),
+    ST_FIELD_U64(manifest, opening.next_row, "next_row"),
+    ST_FIELD_OBJECT(manifest, opening.fork, fork_fields, "fork", .presence = ST_NULLABLE),
+    ST_FIELD_CUSTOM(write_pages, read_pages, .fields = pages_fields),
+    ST_FIELD_LIST(manifest, opening.skips, opening.skip_count, "skips", .fields = st_skip_fields),
+    ST_FIELD_CHECK(check_skips),
+    ST_FIELD_U64(manifest, opening.merge, "merge"),
+    ST_FIELD_NUMBER(manifest, opening.receipts, "receipts"),
+    ST_FIELD_INLINE(manifest, attachments, st_attachments_fields),
+    {0},
+};
 
 sluice_status st_opening_encode(const st_opening *opening, const st_attachments *attachments, pf_buffer *buffer,
                                 sluice_error *err)
 {
-    st_json json;
-    st_json_begin(&json, buffer);
-    st_json_object(&json);
-    st_put_text(&json, "format", "sluice-opening-state/1");
-    st_put_u64(&json, "incarnation", opening->incarnation);
-    st_put_u64(&json, "number", opening->number);
-    st_put_number(&json, "index", opening->index);
-    st_put_sha256(&json, "schema", &opening->schema_identity);
-    st_put_id(&json, "head", &opening->head);
-    st_put_time(&json, "time", opening->head_time_us);
-    st_put_u64(&json, "row_block", opening->row_block);
-    st_put_u64(&json, "next_row", opening->next_row);
-    write_fork(&json, &opening->fork);
-    st_pages_write(&json, opening->pages, opening->places, opening->page_count);
-    st_skips_write(&json, opening->skips, opening->skip_count);
-    st_put_u64(&json, "merge", opening->merge);
-    st_put_number(&json, "receipts", opening->receipts);
-    st_attachments_write(&json, attachments);
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
-
-typedef struct manifest_parts {
-    st_opening *opening;
-    st_attachments *attachments;
-} manifest_parts;
-
-static sluice_status read_fork(const cJSON *document, st_fork *fork, sluice_error *err)
-{
-    const cJSON *item = NULL;
-    PF_TRY(st_take_nullable(document, "fork", &item, err));
-    if (!item)
-        return SLUICE_OK;
-    PF_TRY(st_json_get_u64(item, "incarnation", &fork->incarnation, err));
-    PF_TRY(st_json_get_u64(item, "generation", &fork->generation, err));
-    return st_take_small(item, "index", &fork->index, err);
-}
-
-static sluice_status read_document(const cJSON *document, void *value, sluice_error *err)
-{
-    st_opening *opening = ((manifest_parts *)value)->opening;
-    PF_TRY(st_json_check_format(document, "sluice-opening-state/1", err));
-    PF_TRY(st_json_get_u64(document, "incarnation", &opening->incarnation, err));
-    PF_TRY(st_json_get_u64(document, "number", &opening->number, err));
-    PF_TRY(st_take_small(document, "index", &opening->index, err));
-    PF_TRY(st_json_get_sha256(document, "schema", &opening->schema_identity, err));
-    PF_TRY(st_take_id(document, "head", &opening->head, err));
-    PF_TRY(st_take_time(document, "time", &opening->head_time_us, err));
-    PF_TRY(st_json_get_u64(document, "row_block", &opening->row_block, err));
-    PF_TRY(st_json_get_u64(document, "next_row", &opening->next_row, err));
-    PF_TRY(read_fork(document, &opening->fork, err));
-    PF_TRY(st_pages_read(document, &opening->pages, &opening->places, &opening->page_count, err));
-    PF_TRY(st_skips_read(document, opening->number, &opening->skips, &opening->skip_count, err));
-    PF_TRY(st_json_get_u64(document, "merge", &opening->merge, err));
-    PF_TRY(st_take_small(document, "receipts", &opening->receipts, err));
-    return st_attachments_read(document, ((manifest_parts *)value)->attachments, err);
-}
-
-static sluice_status write_document(const void *value, pf_buffer *buffer, sluice_error *err)
-{
-    return st_opening_encode(((const manifest_parts *)value)->opening, ((const manifest_parts *)value)->attachments,
-                             buffer, err);
+    return st_fields_encode(manifest_fields, &(manifest){*opening, *attachments}, buffer, err);
 }
 
 sluice_status st_opening_decode(const st_record *record, st_opening *ret_opening, st_attachments *ret_attachments,
                                 sluice_error *err)
 {
-    st_opening opening = {0};
-    st_attachments attachments = {0};
-    manifest_parts parts = {&opening, &attachments};
-    sluice_status status;
+    manifest read = {0};
     if (record->kind != ST_RECORD_OPENING)
         return pf_fail(err, SLUICE_CORRUPT, "record %llu is not an opening record", (unsigned long long)record->number);
-    status = st_document_decode(record->manifest, record->manifest_length, read_document, write_document, &parts, err);
-    if (status == SLUICE_OK && opening.number != record->number)
-        status = pf_fail(err, SLUICE_CORRUPT, "an opening record continues the wrong generation");
-    if (status == SLUICE_OK) {
-        *ret_opening = opening;
-        *ret_attachments = attachments;
-        return SLUICE_OK;
+    PF_TRY(st_fields_decode(manifest_fields, record->manifest, record->manifest_length, &read, err));
+    if (read.opening.number != record->number) {
+        st_fields_free(manifest_fields, &read);
+        return pf_fail(err, SLUICE_CORRUPT, "an opening record continues the wrong generation");
     }
-    st_opening_free(&opening);
-    st_attachments_free(&attachments);
-    return status;
+    *ret_opening = read.opening;
+    *ret_attachments = read.attachments;
+    return SLUICE_OK;
 }
 
 /* ---- building ---- */

@@ -2,6 +2,7 @@
  * State pages (page.h, docs/internals/format.md "Table entry").
  */
 #include "store/state/page.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/places.h"
 #include <stdlib.h>
@@ -72,24 +73,72 @@ bool st_list_refs_equal(const st_list_ref *a, const st_list_ref *b, uint32_t cou
     return true;
 }
 
-/* ---- writing ---- */
+/* ---- fields ---- */
 
-void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs, uint32_t count)
+static sluice_status check_list_ref(void *value, sluice_error *err)
 {
-    st_put_name(json, name);
-    st_json_array(json);
-    for (uint32_t i = 0; i < count; i++) {
-        st_json_object(json);
-        st_put_text(json, "file", refs[i].file);
-        st_put_sha256(json, "digest", &refs[i].digest);
-        st_put_number(json, "level", refs[i].level);
-        st_put_u64(json, "fragments", refs[i].fragments);
-        st_put_u64(json, "low", refs[i].low);
-        st_put_u64(json, "high", refs[i].high);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
+    const st_list_ref *ref = value;
+    return ref->low <= ref->high ? SLUICE_OK : damaged("a reference to a list page", err);
 }
+
+const st_field st_list_ref_fields[] = {
+    ST_FIELD_FILE(st_list_ref, file, "file"),
+    ST_FIELD_SHA256(st_list_ref, digest, "digest"),
+    ST_FIELD_NUMBER(st_list_ref, level, "level", .max = ST_LIST_LEVEL_MAX),
+    ST_FIELD_U64(st_list_ref, fragments, "fragments", .min = 1),
+    ST_FIELD_U64(st_list_ref, low, "low"),
+    ST_FIELD_U64(st_list_ref, high, "high"),
+    ST_FIELD_CHECK(check_list_ref),
+    {0},
+};
+
+static const char *const kinds[] = {"node", "edge"}, *const states[] = {"tombstoned", "live"};
+
+/* The members of an entry before and after "edits". */
+static const st_field entry_fields[] = {
+    ST_FIELD_U64(st_table_entry, id, "id", .min = ST_FIRST_TABLE),
+    ST_FIELD_STRING(st_table_entry, name, "name"),
+    ST_FIELD_WORD(st_table_entry, edge, kinds, "kind"),
+    ST_FIELD_WORD(st_table_entry, live, states, "state"),
+    ST_FIELD_LIST(st_table_entry, pages, page_count, "list", .fields = st_list_ref_fields),
+    {0},
+};
+
+static const st_field total_fields[] = {
+    ST_FIELD_U64(st_table_entry, rows, "rows"),
+    ST_FIELD_U64(st_table_entry, bytes, "bytes"),
+    {0},
+};
+
+typedef struct span { /* an item of "edits" */
+    st_edit_place first;
+    uint32_t generations, commits; /* its length, in at most one of them; 0: it is one edit or range */
+} span;
+
+static bool is_range(const void *value)
+{
+    return ((const span *)value)->first.generations > 0;
+}
+
+static bool is_edit(const void *value)
+{
+    return !is_range(value);
+}
+
+static const st_field span_fields[] = {
+    ST_FIELD_U64(span, first.incarnation, "inc"),
+    ST_FIELD_U64(span, first.generation, "gen"),
+    ST_FIELD_NUMBER(span, first.generations, "range", .presence = ST_OPTIONAL, .max = ST_RANGE_MAX),
+    ST_FIELD_U64(span, first.edits, "edits", .presence = ST_OPTIONAL, .when = is_range),
+    ST_FIELD_U64(span, first.bytes, "bytes", .presence = ST_OPTIONAL, .when = is_range),
+    ST_FIELD_NUMBER(span, first.index, "index", .presence = ST_OPTIONAL, .when = is_edit),
+    ST_FIELD_NUMBER(span, first.at, "at", .presence = ST_OPTIONAL, .when = is_edit),
+    ST_FIELD_NUMBER(span, generations, "gens", .presence = ST_OPTIONAL, .max = ST_SPAN_MAX),
+    ST_FIELD_NUMBER(span, commits, "commits", .presence = ST_OPTIONAL, .max = ST_SPAN_MAX),
+    {0},
+};
+
+/* ---- writing ---- */
 
 /* A span of edits: the same place in generations that follow each other, or in commits of one generation that do. */
 typedef enum span_kind { SPAN_GENERATIONS, SPAN_COMMITS, SPAN_KINDS } span_kind;
@@ -120,7 +169,17 @@ static uint32_t write_span(st_json *json, const st_edit_place *places, uint32_t 
     return length;
 }
 
-/* Returns the page version that it needs. */
+static void write_list(st_json *json, const st_list_ref *refs, uint32_t count)
+{
+    st_put_name(json, "list");
+    st_json_array(json);
+    for (uint32_t i = 0; i < count; i++)
+        st_fields_write(json, st_list_ref_fields, &refs[i]);
+    st_json_array_end(json);
+}
+
+/* Returns the page version that it needs. Every small commit writes a page, and the tables would add 2% to its
+ * instructions, so an entry is written by hand. */
 static char write_entry(st_json *json, const st_table_entry *entry)
 {
     uint32_t items = 0;
@@ -129,9 +188,9 @@ static char write_entry(st_json *json, const st_table_entry *entry)
     st_json_object(json);
     st_put_u64(json, "id", entry->id);
     st_put_text(json, "name", entry->name);
-    st_put_text(json, "kind", entry->edge ? "edge" : "node");
-    st_put_text(json, "state", entry->live ? "live" : "tombstoned");
-    st_list_refs_write(json, "list", entry->pages, entry->page_count);
+    st_put_text(json, "kind", kinds[entry->edge]);
+    st_put_text(json, "state", states[entry->live]);
+    write_list(json, entry->pages, entry->page_count);
     st_put_name(json, "edits");
     st_json_array(json);
     for (uint32_t i = 0; i < entry->edit_count; items++) {
@@ -208,102 +267,35 @@ sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count
 
 /* ---- reading ---- */
 
-sluice_status st_list_refs_read(const cJSON *object, const char *name, st_list_ref **ret_refs, uint32_t *ret_count,
-                                sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *refs = NULL;
-    PF_TRY(st_take_list(object, name, sizeof(st_list_ref), &list, &refs, err));
-    *ret_refs = refs;
-    cJSON_ArrayForEach(item, list)
-    {
-        st_list_ref *ref = &(*ret_refs)[*ret_count];
-        PF_TRY(st_take_file(item, "file", ref->file, sizeof(ref->file), err));
-        PF_TRY(st_json_get_sha256(item, "digest", &ref->digest, err));
-        PF_TRY(st_take_small(item, "level", &ref->level, err));
-        PF_TRY(st_json_get_u64(item, "fragments", &ref->fragments, err));
-        PF_TRY(st_json_get_u64(item, "low", &ref->low, err));
-        PF_TRY(st_json_get_u64(item, "high", &ref->high, err));
-        if (ref->level > ST_LIST_LEVEL_MAX || ref->fragments == 0 || ref->low > ref->high)
-            return damaged("a reference to a list page", err);
-        (*ret_count)++;
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status read_range(const cJSON *item, st_edit_place *range, sluice_error *err)
-{
-    PF_TRY(st_take_small(item, "range", &range->generations, err));
-    PF_TRY(st_json_get_u64(item, "edits", &range->edits, err));
-    PF_TRY(st_json_get_u64(item, "bytes", &range->bytes, err));
-    bool valid =
-        range->generations > 0 && range->generations <= ST_RANGE_MAX && range->generation < UINT64_MAX - ST_RANGE_MAX;
-    return valid ? SLUICE_OK : damaged("a range of edits", err);
-}
-
 static sluice_status read_span(const cJSON *item, st_table_entry *entry, sluice_error *err)
 {
-    st_edit_place first = {0};
-    span_kind kind = st_json_field(item, span_names[SPAN_COMMITS]) ? SPAN_COMMITS : SPAN_GENERATIONS;
-    uint32_t length = 1;
-
-    PF_TRY(st_json_get_u64(item, "inc", &first.incarnation, err));
-    PF_TRY(st_json_get_u64(item, "gen", &first.generation, err));
-    if (st_json_field(item, "range")) {
-        PF_TRY(read_range(item, &first, err));
-    } else {
-        PF_TRY(st_take_small(item, "index", &first.index, err));
-        PF_TRY(st_take_small(item, "at", &first.at, err));
-    }
-    if (first.generations == 0 && st_json_field(item, span_names[kind])) {
-        PF_TRY(st_take_small(item, span_names[kind], &length, err));
-        entry->spans = true;
-    }
-    if (length == 0 || length > ST_SPAN_MAX || length > UINT32_MAX - entry->edit_count ||
-        first.generation > UINT64_MAX - (length - 1) || first.index > UINT32_MAX - (length - 1))
+    span read = {0};
+    PF_TRY(st_fields_read(item, span_fields, &read, err));
+    const span_kind kind = read.commits > 0 ? SPAN_COMMITS : SPAN_GENERATIONS;
+    const uint32_t length = read.commits > 0 ? read.commits : read.generations > 0 ? read.generations : 1;
+    if (is_range(&read) && (length > 1 || read.first.generation >= UINT64_MAX - ST_RANGE_MAX))
+        return damaged("a range of edits", err);
+    if (length > UINT32_MAX - entry->edit_count || read.first.generation > UINT64_MAX - (length - 1) ||
+        read.first.index > UINT32_MAX - (length - 1))
         return damaged("a span of edits", err);
-    st_edit_place *edits = realloc(entry->edits, ((size_t)entry->edit_count + length) * sizeof(*edits));
-    if (!edits)
-        return pf_fail_memory(err);
-    entry->edits = edits;
+    entry->spans |= length > 1;
+    PF_TRY(PF_RESIZE(entry->edits, (size_t)entry->edit_count + length, err));
     for (uint32_t i = 0; i < length; i++)
-        edits[entry->edit_count++] = span_member(first, kind, i);
-    return SLUICE_OK;
-}
-
-static sluice_status read_edits(const cJSON *object, st_table_entry *entry, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *edits = NULL;
-
-    PF_TRY(st_take_list(object, "edits", sizeof(st_edit_place), &list, &edits, err));
-    entry->edits = edits;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_TRY(read_span(item, entry, err));
-    }
+        entry->edits[entry->edit_count++] = span_member(read.first, kind, i);
     return SLUICE_OK;
 }
 
 static sluice_status read_entry(const cJSON *object, st_table_entry *entry, sluice_error *err)
 {
-    static const char *const kinds[] = {"node", "edge"}, *const states[] = {"tombstoned", "live"};
-    const char *name = NULL;
-    uint32_t kind = 0, state = 0;
-    PF_TRY(st_json_get_u64(object, "id", &entry->id, err));
-    PF_TRY(st_json_get_text(object, "name", &name, err));
-    entry->name = strdup(name);
-    if (!entry->name)
-        return pf_fail_memory(err);
-    PF_TRY(st_take_word(object, "kind", kinds, 2, &kind, err));
-    PF_TRY(st_take_word(object, "state", states, 2, &state, err));
-    entry->edge = kind == 1;
-    entry->live = state == 1;
-    PF_TRY(st_list_refs_read(object, "list", &entry->pages, &entry->page_count, err));
-    PF_TRY(read_edits(object, entry, err));
-    PF_TRY(st_json_get_u64(object, "rows", &entry->rows, err));
-    PF_TRY(st_json_get_u64(object, "bytes", &entry->bytes, err));
-    return entry->id >= ST_FIRST_TABLE ? SLUICE_OK : damaged("a table id", err);
+    const cJSON *list = NULL, *item = NULL;
+    PF_TRY(st_fields_read(object, entry_fields, entry, err));
+    PF_TRY(st_json_get_array(object, "edits", &list, err));
+    PF_TRY(PF_NEW(entry->edits, 0, err));
+    cJSON_ArrayForEach(item, list)
+    {
+        PF_TRY(read_span(item, entry, err));
+    }
+    return st_fields_read(object, total_fields, entry, err);
 }
 
 typedef struct page { /* what is read, in the array that it is appended to */
@@ -316,7 +308,6 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
 {
     page *into = value;
     const cJSON *list = NULL, *item = NULL;
-    size_t wanted;
     if (st_json_check_format(document, "sluice-state/3", NULL) != SLUICE_OK &&
         st_json_check_format(document, "sluice-state/2", NULL) != SLUICE_OK)
         PF_TRY(st_json_check_format(document, "sluice-state/1", err));
@@ -324,15 +315,10 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
     int count = cJSON_GetArraySize(list);
     if (count <= 0)
         return damaged("it is empty", err);
-    if (!pf_mul_size((size_t)*into->count + (size_t)count, sizeof(st_table_entry), &wanted))
-        return pf_fail_memory(err);
-    st_table_entry *entries = realloc(*into->entries, wanted);
-    if (!entries)
-        return pf_fail_memory(err);
-    *into->entries = entries;
+    PF_TRY(PF_RESIZE(*into->entries, (size_t)*into->count + (size_t)count, err));
     cJSON_ArrayForEach(item, list)
     {
-        st_table_entry *entry = &entries[*into->count];
+        st_table_entry *entry = &(*into->entries)[*into->count];
         *entry = (st_table_entry){0};
         (*into->count)++;
         PF_TRY(read_entry(item, entry, err));

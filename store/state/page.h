@@ -25,9 +25,7 @@ void st_table_entry_free(st_table_entry *entry); /* its insides */
 sluice_status st_table_entry_share(st_table_entry *from, st_table_entry *ret_to, sluice_error *err);
 sluice_status st_table_entry_own(st_table_entry *entry, sluice_error *err);
 /* References to pages of folded lists: in entries, and in list pages above level 0. */
-void st_list_refs_write(st_json *json, const char *name, const st_list_ref *refs, uint32_t count);
-sluice_status st_list_refs_read(const cJSON *object, const char *name, st_list_ref **ret_refs, uint32_t *ret_count,
-                                sluice_error *err);
+extern const st_field st_list_ref_fields[];
 bool st_list_refs_equal(const st_list_ref *a, const st_list_ref *b, uint32_t count);
 
 #define ST_LIST_LEVEL_MAX 12u /* far above what any list reaches: bounds the depth of walks over hostile bytes */

@@ -3,6 +3,7 @@
  * fragments the bytes of an attached one and the gaps between its dead positions (4 bytes each). The image that holds a summary has a checksum.
  */
 #include "store/state/summary.h"
+#include "platform/array.h"
 #include "platform/bytes.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
@@ -55,37 +56,45 @@ void st_tiers_free(st_tiers *tiers)
         st_tier_free(&tiers->items[--tiers->count]);
 }
 
+/* ---- fields ---- */
+
+static void write_use(st_json *json, const void *shard)
+{
+    (void)shard;
+    st_put_text(json, "use", st_run_use_names[ST_RUN_KEY]);
+}
+
+static const st_field shard_fields[] = {ST_FIELD_CUSTOM(write_use, NULL), ST_FIELD_INCLUDE(st_run_info_fields), {0}};
+
+static const st_field tier_fields[] = {
+    ST_FIELD_NUMBER(st_tier, position_bits, "position_bits", .max = 32),
+    ST_FIELD_LIST(st_tier, runs, run_count, "merged", .item = ST_AS_TEXT),
+    ST_FIELD_LIST(st_tier, shards, shard_count, "shards", .fields = shard_fields, .min = 1),
+    {0},
+};
+
+static const st_field tiers_fields[] = {
+    ST_FIELD_FORMAT(FORMAT),
+    ST_FIELD_ARRAY(st_tiers, items, count, "tiers", .fields = tier_fields),
+    {0},
+};
+
+static const st_field place_fields[] = {
+    ST_FIELD_U64(st_edit_place, incarnation, "inc"),      ST_FIELD_U64(st_edit_place, generation, "gen"),
+    ST_FIELD_NUMBER(st_edit_place, index, "index"),       ST_FIELD_NUMBER(st_edit_place, at, "at"),
+    ST_FIELD_NUMBER(st_edit_place, generations, "range"), ST_FIELD_U64(st_edit_place, edits, "edits"),
+    ST_FIELD_U64(st_edit_place, bytes, "bytes"),          {0},
+};
+
+/* The entry that was summarized. "items" follows. */
+static const st_field entry_fields[] = {
+    ST_FIELD_FORMAT(FORMAT),
+    ST_FIELD_LIST(st_table_entry, pages, page_count, "list", .fields = st_list_ref_fields),
+    ST_FIELD_LIST(st_table_entry, edits, edit_count, "edits", .fields = place_fields),
+    {0},
+};
+
 /* ---- writing ---- */
-
-static void write_tier(st_json *json, const st_tier *tier)
-{
-    st_json_object(json);
-    st_put_number(json, "position_bits", tier->position_bits);
-    st_put_name(json, "merged");
-    st_json_array(json);
-    for (uint32_t i = 0; i < tier->run_count; i++)
-        st_json_text(json, tier->runs[i].text);
-    st_json_array_end(json);
-    st_put_name(json, "shards");
-    st_json_array(json);
-    for (uint32_t i = 0; i < tier->shard_count; i++)
-        st_run_ref_write(json, &(st_run_ref){.use = ST_RUN_KEY, .info = tier->shards[i]});
-    st_json_array_end(json);
-    st_json_object_end(json);
-}
-
-static void write_place(st_json *json, const st_edit_place *place)
-{
-    st_json_object(json);
-    st_put_u64(json, "inc", place->incarnation);
-    st_put_u64(json, "gen", place->generation);
-    st_put_number(json, "index", place->index);
-    st_put_number(json, "at", place->at);
-    st_put_number(json, "range", place->generations);
-    st_put_u64(json, "edits", place->edits);
-    st_put_u64(json, "bytes", place->bytes);
-    st_json_object_end(json);
-}
 
 static sluice_status write_dead(const st_row_set *dead, pf_buffer *tail, sluice_error *err)
 {
@@ -109,7 +118,7 @@ static sluice_status write_item(st_json *json, const st_edit_add *add, const st_
         PF_TRY(pf_buffer_append(tail, add->fragment.content, add->fragment.bytes, err));
     PF_TRY(write_dead(dead, tail, err));
     st_json_object(json);
-    st_item_write_fields(json, &(st_item){.add = *add, .low = add->low, .high = add->high});
+    st_fields_write_members(json, st_item_fields, &(st_item){.add = *add, .low = add->low, .high = add->high});
     st_put_bool(json, "in_record", add->fragment.attached);
     st_put_u64(json, "dead_rows", st_row_set_count(dead));
     st_json_object_end(json);
@@ -123,26 +132,10 @@ sluice_status st_summary_encode(const st_table_entry *entry, const st_table_list
     sluice_status status;
     st_json json;
 
+    PF_TRY(st_fields_encode(tiers_fields, tiers, ret_bytes, err));
     st_json_begin(&json, ret_bytes);
     st_json_object(&json);
-    st_put_text(&json, "format", FORMAT);
-    st_put_name(&json, "tiers");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < tiers->count; i++)
-        write_tier(&json, &tiers->items[i]);
-    st_json_array_end(&json);
-    st_json_object_end(&json);
-    PF_TRY(st_json_end(&json, true, err));
-
-    st_json_begin(&json, ret_bytes);
-    st_json_object(&json);
-    st_put_text(&json, "format", FORMAT);
-    st_list_refs_write(&json, "list", entry->pages, entry->page_count);
-    st_put_name(&json, "edits");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < entry->edit_count; i++)
-        write_place(&json, &entry->edits[i]);
-    st_json_array_end(&json);
+    st_fields_write_members(&json, entry_fields, entry);
     st_put_name(&json, "items");
     st_json_array(&json);
     for (uint32_t i = 0; i < list->count; i++)
@@ -208,8 +201,7 @@ static sluice_status begin_reading(st_graph *graph, const char *path, unsigned l
             return damaged(err);
         ret_reading->at = (size_t)(end - bytes->data) + 1;
     }
-    PF_TRY(st_json_parse(bytes->data + start, ret_reading->at - start, &ret_reading->document, err));
-    return st_json_check_format(ret_reading->document, FORMAT, err);
+    return st_json_parse(bytes->data + start, ret_reading->at - start, &ret_reading->document, err);
 }
 
 static void end_reading(reading *from)
@@ -235,46 +227,12 @@ static bool is_usable(st_graph *graph, uint64_t incarnation, uint64_t table)
     return st_summary_version(graph, incarnation, table) && !st_bucket_distrusts_cache(st_graph_volume(graph));
 }
 
-static sluice_status read_tier(const cJSON *object, st_tier *tier, sluice_error *err)
-{
-    const cJSON *list = NULL, *item = NULL;
-    void *room = NULL;
-
-    PF_TRY(st_take_small(object, "position_bits", &tier->position_bits, err));
-    PF_TRY(st_take_list(object, "merged", sizeof *tier->runs, &list, &room, err));
-    tier->runs = room;
-    cJSON_ArrayForEach(item, list)
-    {
-        if (!cJSON_IsString(item) || strlen(item->valuestring) >= sizeof tier->runs->text)
-            return damaged(err);
-        memcpy(tier->runs[tier->run_count++].text, item->valuestring, strlen(item->valuestring));
-    }
-    PF_TRY(st_take_list(object, "shards", sizeof *tier->shards, &list, &room, err));
-    tier->shards = room;
-    cJSON_ArrayForEach(item, list)
-    {
-        st_run_ref shard = {0};
-        PF_TRY(st_run_ref_read(item, &shard, err));
-        tier->shards[tier->shard_count++] = shard.info;
-    }
-    return tier->shard_count > 0 && tier->position_bits <= 32 ? SLUICE_OK : damaged(err);
-}
-
 static sluice_status read_tiers(st_graph *graph, const char *path, st_tiers *ret_tiers, sluice_error *err)
 {
-    const cJSON *list = NULL, *item = NULL;
     reading from = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, begin_reading(graph, path, 0, &from, err));
-    PF_GOTO(status, done, st_json_get_array(from.document, "tiers", &list, err));
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_GOTO(status, done,
-                ret_tiers->count < ST_TIERS_MAX ? read_tier(item, &ret_tiers->items[ret_tiers->count++], err)
-                                                : damaged(err));
-    }
-done:
+    sluice_status status = begin_reading(graph, path, 0, &from, err);
+    if (status == SLUICE_OK)
+        status = st_fields_read(from.document, tiers_fields, ret_tiers, err);
     end_reading(&from);
     if (status != SLUICE_OK)
         st_tiers_free(ret_tiers);
@@ -291,45 +249,23 @@ sluice_status st_summary_read_tiers(st_graph *graph, uint64_t incarnation, uint6
     return bypass(read_tiers(graph, locate(incarnation, table).path, ret_tiers, &cause), &cause, err);
 }
 
-static sluice_status read_place(const cJSON *object, st_edit_place *ret_place, sluice_error *err)
-{
-    PF_TRY(st_json_get_u64(object, "inc", &ret_place->incarnation, err));
-    PF_TRY(st_json_get_u64(object, "gen", &ret_place->generation, err));
-    PF_TRY(st_take_small(object, "index", &ret_place->index, err));
-    PF_TRY(st_take_small(object, "at", &ret_place->at, err));
-    PF_TRY(st_take_small(object, "range", &ret_place->generations, err));
-    PF_TRY(st_json_get_u64(object, "edits", &ret_place->edits, err));
-    return st_json_get_u64(object, "bytes", &ret_place->bytes, err);
-}
-
 /* *ret_later: the entry's edits after those of the summary; NULL if the summary does not serve the entry. */
 static sluice_status find_later_edits(const cJSON *document, const st_table_entry *entry, st_edit_place **ret_later,
                                       uint32_t *ret_count, sluice_error *err)
 {
-    const cJSON *list = NULL, *item = NULL;
-    st_list_ref *pages = NULL;
-    void *room = NULL;
-    uint32_t page_count = 0, count = 0;
+    st_table_entry base = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, st_list_refs_read(document, "list", &pages, &page_count, err));
-    PF_GOTO(status, done, st_take_list(document, "edits", sizeof(st_edit_place), &list, &room, err));
-    st_edit_place *places = room;
-    cJSON_ArrayForEach(item, list)
-    {
-        PF_GOTO(status, done, read_place(item, &places[count++], err));
-    }
-    if (page_count != entry->page_count || !st_list_refs_equal(pages, entry->pages, page_count) ||
-        !st_places_start_with(entry->edits, entry->edit_count, places, count))
+    PF_GOTO(status, done, st_fields_read(document, entry_fields, &base, err));
+    if (base.page_count != entry->page_count || !st_list_refs_equal(base.pages, entry->pages, base.page_count) ||
+        !st_places_start_with(entry->edits, entry->edit_count, base.edits, base.edit_count))
         goto done;
-    if (!(*ret_later = calloc((size_t)entry->edit_count + 1, sizeof **ret_later)))
-        PF_GOTO(status, done, pf_fail_memory(err));
+    PF_GOTO(status, done, PF_NEW(*ret_later, (size_t)entry->edit_count + 1, err));
     if (entry->edit_count > 0)
         memcpy(*ret_later, entry->edits, entry->edit_count * sizeof **ret_later);
-    *ret_count = st_places_drop(*ret_later, entry->edit_count, places, count);
+    *ret_count = st_places_drop(*ret_later, entry->edit_count, base.edits, base.edit_count);
 done:
-    free(room);
-    free(pages);
+    st_fields_free(entry_fields, &base);
     return status;
 }
 
@@ -369,7 +305,7 @@ static sluice_status read_item(reading *from, const cJSON *object, st_item *item
     const uint8_t *bytes = NULL;
     uint64_t dead_rows = 0;
 
-    PF_TRY(st_item_read(object, item, err));
+    PF_TRY(st_fields_read(object, st_item_fields, item, err));
     PF_TRY(st_json_get_bool(object, "in_record", &fragment->attached, err));
     PF_TRY(st_json_get_u64(object, "dead_rows", &dead_rows, err));
     if (fragment->attached) {
