@@ -110,7 +110,8 @@ typedef struct st_field {
 /* The rows of a member struct, or of another table of the same struct, in this object. */
 #define ST_FIELD_INLINE(t, m, table) {.kind = ST_AS_INLINE, .offset = offsetof(t, m), .fields = (table)}
 #define ST_FIELD_INCLUDE(table)      {.kind = ST_AS_INLINE, .fields = (table)}
-/* Functions of the enclosing struct that write and read any members; either may be NULL. A writer fails by setting json->status. */
+/* Functions of the enclosing struct that write and read any members; either may be NULL. A writer fails by
+ * setting json->status. */
 #define ST_FIELD_CUSTOM(writer, ...) {.kind = ST_AS_CUSTOM, .write = (writer), .read = __VA_ARGS__}
 /* Runs when the earlier rows have been read: checks them against each other, or derives members from them. */
 #define ST_FIELD_CHECK(function) {.kind = ST_AS_CUSTOM, .check = (function)}
