@@ -42,8 +42,7 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
                 "or restore a backup",
                 pf_word(word, state->salvage));
     else if (state->incomplete && !state->derived)
-        pf_hint(err, "`sluice index GRAPH --branch BRANCH` replaces the run on each branch that lists it; reads and "
-                     "writes bypass it meanwhile");
+        pf_hint(err, "`sluice index GRAPH --branch BRANCH` replaces the run on each branch that lists it");
     else if (state->derived)
         pf_hint(err, "remove the damaged file: `sluice index GRAPH` rebuilds it; older generations lack it until "
                      "`sluice gc GRAPH --keep 1` expires them");
@@ -56,7 +55,7 @@ static sluice_status note_problem(void *context, const char *object, const char 
 {
     verifying *state = context;
     state->problems++;
-    if (strcmp(problem, ST_RUN_INCOMPLETE) == 0)
+    if (strcmp(problem, ST_RUN_MISMATCH) == 0)
         state->incomplete = true;
     else if (type)
         note_damaged(state, object, type);

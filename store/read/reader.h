@@ -71,6 +71,10 @@ sluice_status st_run_may_omit_rows(st_table_reader *reader, uint32_t i, const st
  * frees them, also on failure. */
 sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
                                   st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err);
+/* Does the open run have exactly those entries? Release 0.2.0 could write a unique run that is incomplete, or leave one
+ * whose id a later constraint took. */
+sluice_status st_run_matches(st_table_reader *reader, uint32_t i, const st_run_ref *named, st_run *run, bool *ret_same,
+                             sluice_error *err);
 /* A column of the layout as fragments that lack it show it, in as many rows as the largest fragment has. */
 sluice_status st_reader_absent(st_table_reader *reader, uint32_t column, st_column *ret_column, sluice_error *err);
 /* The columns of a run in one batch (st_table_reader_column). */

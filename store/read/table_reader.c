@@ -354,6 +354,29 @@ sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_
     return SLUICE_OK;
 }
 
+/* Compares sums of digests, so that the fragment's entries need no sorting. */
+sluice_status st_run_matches(st_table_reader *reader, uint32_t i, const st_run_ref *named, st_run *run, bool *ret_same,
+                             sluice_error *err)
+{
+    st_run_entry *expected = NULL;
+    const st_run_entry *entries = NULL;
+    st_run_cursor cursor;
+    uint64_t sum = 0, count = 0;
+    sluice_status status = st_reader_hash_rows(reader, i, named, &expected, &count, err);
+    for (uint64_t k = 0; k < count && status == SLUICE_OK; k++)
+        sum += pf_xxh64_of(&expected[k], sizeof *expected);
+    free(expected);
+    PF_TRY(status);
+    PF_TRY(st_run_seek(run, 0, UINT64_MAX, &cursor, err));
+    do {
+        PF_TRY(st_run_next_many(&cursor, &entries, &count, err));
+        for (uint64_t k = 0; k < count; k++)
+            sum -= pf_xxh64_of(&entries[k], sizeof *entries);
+    } while (count > 0);
+    *ret_same = sum == 0;
+    return SLUICE_OK;
+}
+
 /* What the run would hold. */
 static sluice_status rebuild(st_table_reader *reader, uint32_t i, st_opened_run *opened, sluice_error *err)
 {

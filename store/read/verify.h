@@ -66,8 +66,8 @@ sluice_status st_verify_list(st_verify *verify, uint64_t table, const st_list_re
                              sluice_error *err);
 void st_path_set_free(st_path_set *set);
 
-/* The problem of a run that `index` replaces by itself (st_run_may_omit_rows). */
-#define ST_RUN_INCOMPLETE "omits rows that are older than a property of its unique constraint"
+/* The problem of a run that `index` replaces by itself. */
+#define ST_RUN_MISMATCH "does not have the unique values of its fragment"
 
 /* Has the name stopped referring to this incarnation since the refs were listed? */
 bool st_verify_is_deleted(const st_verify *verify, const char *branch, uint64_t incarnation);

@@ -140,45 +140,20 @@ static sluice_status check_nodes(const rows_check *rows, const st_type_def *type
 
 /* ---- unique runs ---- */
 
-/* Compares sums of digests, so that the fragment's entries need no sorting. */
-static sluice_status match_entries(st_run *run, const st_run_entry *hashes, uint64_t count, bool *ret_same,
-                                   sluice_error *err)
-{
-    st_run_cursor cursor;
-    const st_run_entry *entries = NULL;
-    uint64_t sum = 0, some = 0;
-    PF_TRY(st_run_seek(run, 0, UINT64_MAX, &cursor, err));
-    do {
-        PF_TRY(st_run_next_many(&cursor, &entries, &some, err));
-        for (uint64_t i = 0; i < some; i++)
-            sum += pf_xxh64_of(&entries[i], sizeof *entries);
-    } while (some > 0);
-    for (uint64_t i = 0; i < count; i++)
-        sum -= pf_xxh64_of(&hashes[i], sizeof *hashes);
-    *ret_same = sum == 0;
-    return SLUICE_OK;
-}
-
 /* A run names its tuple by an id, so only a schema shows whether it is the right one. */
 static sluice_status check_run(const rows_check *check, st_table_reader *reader, uint32_t i, const st_run_ref *named,
                                sluice_error *err)
 {
     st_run *run = NULL;
-    st_run_entry *hashes = NULL;
-    uint64_t count = 0;
     bool suspect = false, same = true;
-    sluice_status status;
     PF_TRY(st_run_may_omit_rows(reader, i, named, &suspect, err));
     if (check->verify->quick && !suspect)
         return SLUICE_OK;
     PF_TRY(st_run_open(st_graph_volume(reader->graph), reader->table, &named->info, &run, err));
-    PF_GOTO(status, done, st_reader_hash_rows(reader, i, named, &hashes, &count, err));
-    PF_GOTO(status, done, match_entries(run, hashes, count, &same, err));
-    if (!same)
+    sluice_status status = st_run_matches(reader, i, named, run, &same, err);
+    if (status == SLUICE_OK && !same)
         status = pf_fail(err, SLUICE_CORRUPT, "tables/%" PRIu64 "/keys/%s %s", reader->table, named->info.name,
-                         suspect ? ST_RUN_INCOMPLETE : "does not have the unique values of its fragment");
-done:
-    free(hashes);
+                         ST_RUN_MISMATCH);
     st_run_close(run);
     return status;
 }

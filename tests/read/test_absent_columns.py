@@ -7,7 +7,6 @@ wrong-runs.tar.xz holds two graphs that release 0.2.0 wrote, each with the row i
     stale        load; add unique (v); index; revert to the load; add unique (w)
 """
 
-import glob
 import json
 import os
 import tarfile
@@ -63,7 +62,7 @@ class Runs(Case):
         self.assert_taken("incomplete", t=1, v=7)
         for options in ((), ("--quick",)):
             result = self.refused(6, "verify", "incomplete", *options)
-            self.assertRegex(result.out, r"^tables/64/keys/\S+\.u0\.run, of P: omits rows[^\n]*\n$")
+            self.assertRegex(result.out, r"^tables/64/keys/\S+\.u0\.run, of P: does not have the unique values[^\n]*\n$")
             self.assertIn("`sluice index incomplete --branch BRANCH` replaces", result.err)
         self.done("index", "incomplete")
         self.clean("incomplete")
@@ -78,13 +77,10 @@ class Runs(Case):
         self.done("index", "G")
         self.assertEqual(self.done("log", "G", "--json").out, before)
 
-    def test_a_run_of_another_tuple_is_reported(self) -> None:
+    def test_a_run_of_another_tuple_is_reported_and_replaced(self) -> None:
         self.unpack()
         self.assertIn("does not have the unique values", self.refused(6, "verify", "stale").out)
-        (run,) = glob.glob(self.path("stale/tables/64/keys/*.u0.run"))
-        os.remove(run)
         self.done("index", "stale")
-        self.done("gc", "stale", "--keep", "1")
         self.clean("stale")
         self.assert_taken("stale", w=8)
 

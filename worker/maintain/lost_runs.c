@@ -23,24 +23,18 @@ static sluice_status is_lost(st_table_reader *reader, uint32_t i, const wk_run_p
     const st_run_ref *named = find_run(&reader->list.fragments[i], plan);
     sluice_error error = {0};
     st_run *run = NULL;
-    st_run_entry *entries = NULL;
-    uint64_t count = 0;
-    bool suspect = false;
+    bool same = true;
     *ret_lost = true;
     if (!named)
         return SLUICE_OK;
     sluice_status status = st_run_open(st_graph_volume(reader->graph), reader->table, &named->info, &run, &error);
+    if (status == SLUICE_OK && named->use == ST_RUN_UNIQUE)
+        status = st_run_matches(reader, i, named, run, &same, &error);
     st_run_close(run);
+    *ret_lost = status == SLUICE_CORRUPT || !same;
     if (status != SLUICE_OK && status != SLUICE_CORRUPT && err)
         *err = error;
-    if (status != SLUICE_OK)
-        return status == SLUICE_CORRUPT ? SLUICE_OK : status;
-    PF_TRY(st_run_may_omit_rows(reader, i, named, &suspect, err));
-    if (suspect)
-        status = st_reader_hash_rows(reader, i, named, &entries, &count, err);
-    free(entries);
-    *ret_lost = count > 0;
-    return status;
+    return status == SLUICE_CORRUPT ? SLUICE_OK : status;
 }
 
 sluice_status wk_runs_are_lost(st_table_reader *reader, uint32_t i, bool *ret_lost, sluice_error *err)

@@ -1,13 +1,13 @@
 /*
  * Runs of a fragment that are lost: not named by the list, without a file, with one that cannot be opened, or
- * incomplete (st_run_may_omit_rows). They are made again from the fragment's columns; readers do without them meanwhile.
+ * with other unique values than the fragment's. They are made again from the fragment's columns.
  */
 #ifndef WORKER_MAINTAIN_LOST_RUNS_H
 #define WORKER_MAINTAIN_LOST_RUNS_H
 
 #include "store/read/snapshot.h"
 
-/* Is any run of fragment i lost? Reads only the ends of the files, unless a run may be incomplete. */
+/* Is any run of fragment i lost? Reads only the ends of the files, except of unique runs. */
 sluice_status wk_runs_are_lost(st_table_reader *reader, uint32_t i, bool *ret_lost, sluice_error *err);
 /* Writes those that are lost, named "<prefix><number>.<use>.run" (`tries`: how many numbers it may use), synced, not
  * their folder. *ret_add: the fragment as it is listed, with all of its runs (owned by the caller). */
