@@ -4,7 +4,7 @@
 #ifndef OPS_WRITE_MERGE_H
 #define OPS_WRITE_MERGE_H
 
-#include "sluice/manage.h"
+#include <sluice/manage.h>
 
 typedef struct op_merge_sink {
     sluice_merge_receipt *summary; /* zeroed; the operation sets all but `receipt`, which is op_call.receipt */
