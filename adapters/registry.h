@@ -4,7 +4,7 @@
 #ifndef ADAPTERS_REGISTRY_H
 #define ADAPTERS_REGISTRY_H
 
-#include "coord/adapter.h"
+#include "coord/base/adapter.h"
 
 extern const co_adapter ad_load, ad_mutate, ad_merge, ad_schema, ad_revert, ad_optimize, ad_index;
 extern const co_registry ad_registry;

@@ -16,7 +16,7 @@
 #ifndef COORD_EFFECTS_H
 #define COORD_EFFECTS_H
 
-#include "coord/adapter.h"
+#include "coord/base/adapter.h"
 
 extern const co_effect_ops co_effects;
 

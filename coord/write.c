@@ -6,16 +6,16 @@
  * what is known about the commit; `committed` is false until stage G's append was tried, and unknown only when the log
  * could not be read again, or when an armed intent is left to recovery.
  */
-#include "coord/epoch.h"
-#include "coord/events.h"
-#include "coord/kept_files.h"
+#include "coord/base/epoch.h"
+#include "coord/base/events.h"
+#include "coord/base/kept_files.h"
+#include "coord/commit/append.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
 #include "coord/stages/run.h"
 #include "coord/stages/speculate.h"
-#include "coord/stages/swap.h"
-#include "coord/summary.h"
+#include "coord/targets/object_store.h"
+#include "coord/targets/summary.h"
 #include "locks/line.h"
 #include "platform/check.h"
 #include "platform/clock.h"

@@ -10,7 +10,7 @@
 #ifndef COORD_WRITE_H
 #define COORD_WRITE_H
 
-#include "coord/adapter.h"
+#include "coord/base/adapter.h"
 #include "coord/read_set/read_set.h"
 #include "platform/arena.h"
 #include "store/read/snapshot.h"

@@ -1,6 +1,6 @@
 #include "adapters/load/load_parts.h"
 #include "adapters/load/load_checks.h"
-#include "coord/lease.h"
+#include "coord/files/lease.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -16,8 +16,8 @@
  * out.
  */
 #include "coord/branch/branch_impl.h"
+#include "coord/commit/append.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/failpoint.h"

@@ -4,9 +4,9 @@
 #ifndef COORD_BRANCH_BRANCH_IMPL_H
 #define COORD_BRANCH_BRANCH_IMPL_H
 
-#include "coord/adapter.h"
+#include "coord/base/adapter.h"
 #include "coord/branch/branch.h"
-#include "coord/durable.h"
+#include "coord/commit/durable.h"
 #include "locks/gates.h"
 
 /* Settles every dead intent of the graph. RECOVERY_REQUIRED only for what may concern this branch's name or records: a

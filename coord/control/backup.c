@@ -21,8 +21,8 @@
  */
 #include "coord/control/backup_job.h"
 #include "coord/control/gc.h"
-#include "coord/roots.h"
-#include "coord/summary.h"
+#include "coord/files/roots.h"
+#include "coord/targets/summary.h"
 #include "platform/check.h"
 #include "platform/s3.h"
 #include "platform/user_file.h"

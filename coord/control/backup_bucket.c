@@ -5,7 +5,7 @@
  * CO_BACKUP_LEASE keeps gc from them. A first backup needs none, since there is no graph to collect yet.
  */
 #include "coord/control/backup_job.h"
-#include "coord/lease.h"
+#include "coord/files/lease.h"
 
 typedef struct bucket_backup {
     st_graph *source;

@@ -6,7 +6,7 @@
 #define COORD_CONTROL_BACKUP_JOB_H
 
 #include "coord/control/backup.h"
-#include "coord/objects.h"
+#include "coord/files/objects.h"
 #include "locks/claim.h"
 #include "locks/oslock.h"
 

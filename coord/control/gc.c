@@ -18,8 +18,8 @@
  * cannot be read stops it with nothing removed. A dry run is the same up to 4, and publishes nothing.
  */
 #include "coord/control/gc.h"
+#include "coord/base/events.h"
 #include "coord/control/gc_job.h"
-#include "coord/events.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"

@@ -12,7 +12,7 @@
  * a collector may stall or die anywhere, or a DELETE arrive late. An error in marking stops it before any deletion.
  */
 #include "coord/control/gc_job.h"
-#include "coord/lease.h"
+#include "coord/files/lease.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 #include "store/format/json.h"

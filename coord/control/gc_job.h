@@ -12,7 +12,7 @@
 
 #include "coord/control/gc.h"
 #include "coord/control/retention.h"
-#include "coord/objects.h"
+#include "coord/files/objects.h"
 #include "coord/recovery/recovery.h"
 #include "locks/claim.h"
 
@@ -52,7 +52,7 @@ typedef struct gc_job {
 /* A file that goes: counted, told, and but for a dry run removed, while the claim is still ours. */
 sluice_status gc_delete(gc_job *gc, const char *path, sluice_error *err);
 
-/* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/roots.h) to trash/, and empties and
+/* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/files/roots.h) to trash/, and empties and
  * removes what lies in trash/ of such. */
 sluice_status gc_branches(gc_job *gc, sluice_error *err);
 

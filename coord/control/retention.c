@@ -2,7 +2,7 @@
  * The decision what is kept (coord/control/retention.h). Reads only.
  */
 #include "coord/control/retention.h"
-#include "coord/lease.h"
+#include "coord/files/lease.h"
 #include "coord/recovery/recovery.h"
 #include "platform/array.h"
 #include "platform/check.h"

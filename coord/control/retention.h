@@ -13,7 +13,7 @@
 #ifndef COORD_CONTROL_RETENTION_H
 #define COORD_CONTROL_RETENTION_H
 
-#include "coord/roots.h"
+#include "coord/files/roots.h"
 
 typedef struct co_limits { /* what may go must be beyond all limits that are given; none: nothing of history may */
     uint64_t keep;         /* generations of a lineage that stay, the newest; 0: not given */

@@ -1,6 +1,6 @@
 /* Upgrading a graph (coord/control/upgrade.h). */
 #include "coord/control/upgrade.h"
-#include "coord/stages/append.h"
+#include "coord/commit/append.h"
 #include "coord/write.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"

@@ -11,7 +11,7 @@
  * length, 16384  XXH3-128 of the frame with the check zero, 16 bytes zero; the document (JSON), then the plan when it
  * fits.
  *
- * A plan (the read set and the delta, coord/stages/plan.h) that does not fit lies in attempts/<attempt>/plan-<number>, synced
+ * A plan (the read set and the delta, coord/commit/plan.h) that does not fit lies in attempts/<attempt>/plan-<number>, synced
  * with its folder before the frame, which holds its length and SHA-256.
  *
  * Crash rules:
@@ -29,7 +29,7 @@
 #ifndef COORD_INTENT_INTENT_H
 #define COORD_INTENT_INTENT_H
 
-#include "coord/adapter.h"
+#include "coord/base/adapter.h"
 #include "platform/buffer.h"
 
 #define CO_SLOTS          ST_INTENT_SLOTS

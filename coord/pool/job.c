@@ -3,7 +3,7 @@
  */
 #include "coord/pool/job.h"
 #include "coord/pool/memory.h"
-#include "coord/recovery/fate.h"
+#include "coord/stages/fate.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"

@@ -2,7 +2,7 @@
  * Stages B, C and G for the members of a commit queue, run by its leader (coord/queue/combine.h). A guest that meets
  * anything unusual is declined and its error dropped: its owner runs the write again and reports what it finds.
  */
-#include "coord/epoch.h"
+#include "coord/base/epoch.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
 #include "platform/failpoint.h"

@@ -6,10 +6,10 @@
  * stands (coord/recovery/resolve.c). A live owner's slot is never touched. What cannot be understood goes to quarantine and
  * blocks what it overlaps. A listing that fails is loud; a slot that became free between list and look is fine.
  */
-#include "coord/durable.h"
-#include "coord/events.h"
+#include "coord/base/events.h"
+#include "coord/base/kept_files.h"
+#include "coord/commit/durable.h"
 #include "coord/intent/board.h"
-#include "coord/kept_files.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recovery.h"

@@ -20,12 +20,12 @@
  * recoverer comes to the same row or to row 1. No number is compared, only identities.
  */
 #include "coord/branch/branch_impl.h"
+#include "coord/commit/append.h"
+#include "coord/commit/arbitrate.h"
+#include "coord/commit/plan.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
-#include "coord/stages/arbitrate.h"
-#include "coord/stages/plan.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"

@@ -14,9 +14,9 @@
  * quarantined |
  */
 #include "coord/branch/branch_impl.h"
+#include "coord/commit/append.h"
+#include "coord/commit/arbitrate.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
-#include "coord/stages/arbitrate.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <stdio.h>

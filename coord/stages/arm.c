@@ -6,7 +6,7 @@
  * written (I-2). From the moment the frame's write is tried, the intent counts as armed: a failure must retire it
  * before it is answered.
  */
-#include "coord/stages/plan.h"
+#include "coord/commit/plan.h"
 #include "coord/stages/run.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"

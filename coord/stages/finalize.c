@@ -6,7 +6,7 @@
  * told is not committed; when it cannot, the answer is that the outcome is unknown.
  */
 #include "coord/stages/run.h"
-#include "coord/stages/swap.h"
+#include "coord/targets/object_store.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <stdio.h>

@@ -5,13 +5,13 @@
  * anything is staged, and runs the writer's two halves. The payload half runs once for each schema that it meets; the
  * plan half always runs again.
  */
-#include "coord/events.h"
+#include "coord/base/events.h"
+#include "coord/commit/append.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/recovery.h"
-#include "coord/stages/append.h"
 #include "coord/stages/run.h"
-#include "coord/stages/swap.h"
+#include "coord/targets/object_store.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"

@@ -12,9 +12,9 @@
  * whose fault it is meets it alone.
  */
 #include "coord/stages/publish.h"
-#include "coord/events.h"
+#include "coord/base/events.h"
+#include "coord/commit/append.h"
 #include "coord/queue/combine.h"
-#include "coord/stages/append.h"
 #include "coord/stages/speculate.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"

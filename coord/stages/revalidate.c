@@ -6,7 +6,7 @@
  * held. D judges all that was published since the base against the read set, without the publish lock and without
  * bound, and keeps the verdict.
  */
-#include "coord/events.h"
+#include "coord/base/events.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
 #include "coord/stages/run.h"

@@ -6,8 +6,8 @@
 #define COORD_STAGES_RUN_H
 
 #include "coord/branch/branch_impl.h"
+#include "coord/commit/arbitrate.h"
 #include "coord/intent/intent.h"
-#include "coord/stages/arbitrate.h"
 #include "coord/write.h"
 
 #define CO_BARRIERS_MAX 32u /* returns to stage A: as many owners may die under one write's eyes */

@@ -1,7 +1,7 @@
 /*
  * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
  */
-#include "coord/recovery/fate.h"
+#include "coord/stages/fate.h"
 #include "host/runner/files.h"
 #include "host/serve.h"
 #include "ops/document.h"

@@ -2,7 +2,7 @@
  * verify: checks everything that the graph reaches. With CORRUPT the result lists the problems.
  */
 #include "store/read/verify.h"
-#include "coord/objects.h"
+#include "coord/files/objects.h"
 #include "ops/admin/verify_pool.h"
 #include "platform/spill.h"
 #include <stdio.h>

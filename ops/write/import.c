@@ -10,7 +10,7 @@
 #include "ops/import/import.h"
 #include "adapters/merge/merge.h"
 #include "adapters/schema/schema_change.h"
-#include "coord/recovery/fate.h"
+#include "coord/stages/fate.h"
 #include "ops/write/inputs.h"
 #include "platform/s3.h"
 #include "platform/user_tree.h"

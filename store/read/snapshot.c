@@ -175,7 +175,7 @@ static sluice_status open_in(st_snapshot *snapshot, uint64_t incarnation, const 
 }
 
 /* A branch may be deleted, and its folder collected, while it is opened: a pin holds only where the name still stands
- * after it (coord/roots.c), and what failed then failed for that. The branch main is never deleted. */
+ * after it (coord/files/roots.c), and what failed then failed for that. The branch main is never deleted. */
 static sluice_status open_once(st_snapshot *snapshot, const char *branch, const char *at, bool *ret_done,
                                sluice_error *err)
 {

@@ -3,7 +3,7 @@
  * fork, and so on to main. A branch's log holds its own generations only; numbers go on from the fork's, so along a
  * lineage each generation number stands in one log.
  *
- * A branch that is deleted keeps its folder for as long as another one leads into it (coord/roots.h).
+ * A branch that is deleted keeps its folder for as long as another one leads into it (coord/files/roots.h).
  */
 #ifndef STORE_STATE_LINEAGE_H
 #define STORE_STATE_LINEAGE_H

@@ -2,7 +2,7 @@
  * Epochs of regions: what was given up is voided by whoever writes next from the region in its place, once, and a
  * process that still wakes up with the old epoch publishes nothing, on no branch (DESIGN 5, OW-051).
  */
-#include "coord/epoch.h"
+#include "coord/base/epoch.h"
 #include "die.h"
 #include "tests/support/test.h"
 

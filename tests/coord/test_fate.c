@@ -2,7 +2,7 @@
  * "This operation never committed" is decided only under the publish lock.
  */
 #include "coord/branch/branch_impl.h"
-#include "coord/recovery/fate.h"
+#include "coord/stages/fate.h"
 #include "tests/support/test.h"
 #include "toy.h"
 

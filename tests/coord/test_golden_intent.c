@@ -5,10 +5,10 @@
  * TEST_GOLDEN_WRITE=1 writes the .txt files.
  */
 #include "adapters/registry.h"
+#include "coord/commit/plan.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/recover.h"
-#include "coord/stages/plan.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdio.h>

@@ -210,7 +210,7 @@ typedef struct attempt_maker {
     bool begun;
 } attempt_maker;
 
-/* What coord/attempt.c does, up to the moment before its lock file is locked, while collection lists the attempts. */
+/* What coord/files/attempt.c does, up to the moment before its lock file is locked, while collection lists the attempts. */
 static void begin_attempt(void *context, pf_volume *volume, bool changes, const char *doing, const char *path)
 {
     attempt_maker *maker = context;

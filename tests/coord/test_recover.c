@@ -3,12 +3,12 @@
  * not touch.
  */
 #include "adapters/registry.h"
+#include "coord/commit/plan.h"
 #include "coord/control/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recover.h"
-#include "coord/stages/plan.h"
 #include "die.h"
 #include "tests/support/test.h"
 #include <stdio.h>

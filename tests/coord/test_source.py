@@ -33,10 +33,10 @@ def callers(function, root=ROOT):
 
 class Source(unittest.TestCase):
     def test_only_one_function_publishes(self):
-        self.assertEqual(callers("st_log_append_settled"), {"coord/stages/append.c", "store/log/append.c"})
-        self.assertEqual(callers("st_log_append"), {"coord/stages/append.c", "store/graph/control.c", "store/state/init.c"})
-        self.assertEqual(callers("st_generation_build"), {"coord/stages/append.c"})
-        self.assertEqual(callers("co_append_deltas"), {"coord/stages/publish.c", "coord/stages/publish_new.c", "coord/recovery/resolve.c"})
+        self.assertEqual(callers("st_log_append_settled"), {"coord/commit/append.c", "store/log/append.c"})
+        self.assertEqual(callers("st_log_append"), {"coord/commit/append.c", "store/graph/control.c", "store/state/init.c"})
+        self.assertEqual(callers("st_generation_build"), {"coord/commit/append.c"})
+        self.assertEqual(callers("co_append_deltas"), {"coord/stages/publish.c", "coord/targets/new_branch.c", "coord/recovery/resolve.c"})
 
     def test_a_planted_bypass_is_found(self):
         planted = {"store/call.c": "    st_log_append(log);", "store/pointer.c": "    append = st_log_append;",

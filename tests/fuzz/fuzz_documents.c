@@ -2,8 +2,8 @@
  * Control documents of any bytes: each is refused, or what it says can be thrown away whole. The first byte picks the
  * document; of an intents slot the checks are made right.
  */
+#include "coord/commit/plan.h"
 #include "coord/intent/intent.h"
-#include "coord/stages/plan.h"
 #include "store/graph/cut.h"
 #include "store/graph/internal.h"
 #include "store/state/change.h"

@@ -5,8 +5,8 @@
  */
 #include "adapters/schema/schema_change.h"
 #include "coord/control/gc.h"
+#include "coord/files/roots.h"
 #include "coord/recovery/recover.h"
-#include "coord/roots.h"
 #include "merge_fixture.h"
 #include <errno.h>
 #include <stdlib.h>

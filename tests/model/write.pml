@@ -12,12 +12,12 @@
  *   barrier, recover                          coord/stages/prepare.c, recover.c, resolve.c; slot locks: coord/intent/intent.c
  *   plan                                      coord/stages/prepare.c (base, look-up of the operation), arbitrate.c
  *   arm, apply, confirm                       coord/stages/arm.c, intent.c, coord/effects.c
- *   settle, append                            coord/stages/append.c, store/log/append.c, mark.c
+ *   settle, append                            coord/commit/append.c, store/log/append.c, mark.c
  *   publish                                   coord/stages/publish.c
  *   give up, retire                           coord/stages/finalize.c
  *   delete                                    coord/branch/branch_delete.c
  *   collect                                   coord/control/gc.c
- *   fenced                                    platform/volume.h pf_volume_set_fence, coord/stages/append.c check_epoch
+ *   fenced                                    platform/volume.h pf_volume_set_fence, coord/commit/append.c check_epoch
  *
  * There are no gates here: they order, and prove nothing (tests/coord/test_no_gates.sh). A slot is used by one attempt,
  * and its number is the attempt's commit id. The look at the fence and the call behind it are one step.

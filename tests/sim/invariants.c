@@ -2,7 +2,7 @@
 #include "invariants.h"
 #include "adapters/registry.h"
 
-#include "coord/adapter.h"
+#include "coord/base/adapter.h"
 #include "coord/recovery/audit.h"
 #include "ledger.h"
 #include "oracle.h"

@@ -12,7 +12,7 @@
 #include "adapters/revert/revert.h"
 #include "coord/branch/branch.h"
 #include "coord/control/gc.h"
-#include "coord/objects.h"
+#include "coord/files/objects.h"
 #include "fiber.h"
 #include "store.h"
 #include "store/bucket/bucket.h"

@@ -6,7 +6,7 @@
  */
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
-#include "coord/epoch.h"
+#include "coord/base/epoch.h"
 #include "coord/queue/queue.h"
 #include "fiber.h"
 #include "platform/failpoint.h"

@@ -1,0 +1,53 @@
+/*
+ * The one place that publishes: deltas that were arbitrated under the publish lock become a generation
+ * (OW-001, OW-011, OW-077).
+ *
+ * Called by stage G and by recovery's roll-forward, and by nobody else. Also here: what both do to a log before they
+ * rely on it (heal a suspect one, settle an end above the mark).
+ */
+#ifndef COORD_COMMIT_APPEND_H
+#define COORD_COMMIT_APPEND_H
+
+#include "locks/oslock.h"
+#include "store/read/snapshot.h"
+
+#define CO_GROUP_MAX 256u /* writes of one generation */
+
+typedef struct co_append_part { /* one of the writes that become the generation */
+    st_delta *delta;            /* its slots are bound */
+    const pf_sha256 *digest;    /* what the delta's digest must still be */
+} co_append_part;
+
+typedef struct co_append {
+    st_graph *graph;
+    st_log *log;
+    lk_lockfile *graph_locks;    /* locks/graph, for the reclaim lock */
+    const co_append_part *parts; /* in order; each was arbitrated against the ones before it, too */
+    uint32_t count;
+    uint32_t guests;    /* parts that their owners count in their own metrics */
+    const pf_id *epoch; /* must not be void; NULL: recovery, which publishes for somebody else */
+    bool settled;       /* what st_log_append_settled asks of its caller was done */
+    uint64_t row_block; /* a spare one, or 0 */
+    pf_deadline deadline;
+    /* With `settled`, for a writer that is likely to write again: its base. Once the record is written, the base is
+     * closed and set to NULL, and its readers are prepared for the next write while the disk works. May be NULL. */
+    st_snapshot **base;
+    /* filled: */
+    st_append_outcome outcome; /* ST_APPEND_NOT until the append was tried */
+    uint64_t generation;       /* the number that the append was for */
+    bool tried;                /* the append was */
+    bool needs_block;          /* SLUICE_OK, and nothing done: take a row block outside and come again */
+    bool object_missing;       /* with CORRUPT: an object that a part names does not exist any more ... */
+    uint32_t missing;          /* ... which part */
+} co_append;
+
+/* Under the publish lock, with the log refreshed, settled, and arbitrated. */
+sluice_status co_append_deltas(co_append *append, sluice_error *err);
+
+/* Under the publish lock: refreshes, heals a suspect log, and settles an end above the mark. */
+sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err);
+/* After co_make_reliable: raises the log to the graph's format version. Every append does it first, so an interrupted
+ * upgrade never leaves new layouts in a log that an older program would write. */
+sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err);
+
+#endif

@@ -1,0 +1,169 @@
+/*
+ * A write on an object store (docs/internals/object-store.md).
+ *
+ * Stage G runs unchanged on the handle's copy of the metadata, and the swap of ROOT commits it. After a lost race it
+ * runs again: the winner's generations are arbitrated and the record is rebuilt, while the plan and uploads stay.
+ *
+ * Nothing can check that objects exist at the instant of a swap. Instead the ROOT being replaced must still hold the
+ * attempt's lease, which covers its uploads, and retain each generation that the write has pinned, which covers the rest.
+ */
+#include "coord/targets/object_store.h"
+#include "platform/sabotage.h"
+#include "platform/tally.h"
+#include "store/state/page.h"
+
+#define EXPIRIES_MAX 8u /* plans in a row whose base gc may expire */
+
+typedef struct publishing {
+    co_run *run;
+    const co_run before;
+    co_next next;
+    bool appended, expired;
+} publishing;
+
+sluice_status co_swap_begin(co_run *run, sluice_error *err)
+{
+    run->lock_count = st_bucket_lock_count(run->volume);
+    return st_bucket_refresh(run->volume, err);
+}
+
+sluice_status co_swap_lease(co_run *run, sluice_error *err)
+{
+    bool leased = false;
+
+    PF_TRY(co_attempt_is_leased(run->write.graph, run->write.attempt, &leased, err));
+    if (leased) /* by a leader that died, whose commit may still be under way */
+        return st_bucket_fence(run->volume, err);
+    PF_TRY(co_lease_take(run->write.graph, &run->write.attempt->id, run->lock_count, err));
+    return co_attempt_note_lease(run->write.graph, run->write.attempt, err);
+}
+
+static sluice_status note_other(void *context, const pf_id *attempt, int64_t taken_us, sluice_error *err)
+{
+    const co_run *run = context;
+    (void)taken_us, (void)err;
+    return run->write.attempt && pf_id_equal(attempt, &run->write.attempt->id) ? SLUICE_OK : SLUICE_WRITER_BUSY;
+}
+
+bool co_swap_is_alone(co_run *run)
+{
+    return co_leases_list(run->write.graph, note_other, run, NULL) == SLUICE_OK;
+}
+
+/* An incremental compaction may merge fragments, and no change set says so. In a directory the compaction lock keeps it
+ * away from those that optimize or index replaces. Here each substitution is tried on a list that was compacted since. */
+static sluice_status check_substitutions(co_run *run, bool *ret_hold, sluice_error *err)
+{
+    const st_delta *delta = &run->write.delta;
+    st_view *head = NULL;
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < delta->edit_count && status == SLUICE_OK; i++) {
+        const st_edit *edit = &delta->edits[i].edit;
+        st_table_list list = {0};
+        if (edit->out_count == 0 || run->request.creates)
+            continue;
+        if (!head)
+            PF_TRY(st_view_load(run->write.graph, run->log, true, &head, err));
+        const st_table_entry *now = st_view_table(head, edit->table);
+        const st_table_entry *then = st_view_table(st_snapshot_view(run->write.base), edit->table);
+        if (!now || !then ||
+            (now->page_count == then->page_count && st_list_refs_equal(now->pages, then->pages, now->page_count)))
+            continue;
+        status = st_table_try_edit(run->write.graph, head, edit, &list, err);
+        st_table_list_free(&list);
+        run->found = (co_found){.kind = CO_READ_FRAGMENTS, .table = edit->table};
+    }
+    st_view_free(head);
+    *ret_hold = status != SLUICE_WRITE_CONFLICT;
+    if (*ret_hold)
+        return status;
+    pf_error_clear(err);
+    run->finding = CO_MET;
+    return SLUICE_OK;
+}
+
+/* Takes back what stage G has concluded from changes that were undone. */
+static void restore(const publishing *state)
+{
+    co_run *run = state->run;
+    run->committed = state->before.committed;
+    run->acknowledged = state->before.acknowledged;
+    run->done = state->before.done;
+    run->applied = state->before.applied;
+    run->receipt = state->before.receipt;
+    run->row_block = state->before.row_block;
+}
+
+static sluice_status fail_expired(sluice_error *err)
+{
+    pf_error_clear(err);
+    return pf_fail(err, SLUICE_READ_SET_CHANGED, "gc has expired history that this write read");
+}
+
+sluice_status co_swap_explain(co_run *run, sluice_status failed, sluice_error *err)
+{
+    bool expired = false;
+    if (failed == SLUICE_NOT_FOUND && run->committed == SLUICE_FALSE && run->pinned &&
+        st_bucket_refresh(run->volume, NULL) == SLUICE_OK)
+        (void)co_pins_expired(run->write.graph, run->lock_count, &expired, NULL); /* else the failure stands */
+    return expired ? fail_expired(err) : failed;
+}
+
+static sluice_status publish(void *context, sluice_error *err)
+{
+    publishing *state = context;
+    co_run *run = state->run;
+    bool hold = true;
+
+    restore(state);
+    state->appended = state->expired = false;
+    PF_TRY(check_substitutions(run, &hold, err));
+    if (!hold)
+        return co_run_judge(run, &state->next, err);
+    state->next = CO_DONE;
+    sluice_status status = run->request.creates ? co_new_publish(run, err) : co_stage_publish(run, &state->next, err);
+    state->appended = st_bucket_has_changes(run->volume) && (status != SLUICE_OK || run->done);
+    if (status != SLUICE_OK || !state->appended)
+        return status;
+    if (run->write.attempt && !PF_SABOTAGE(lease_not_checked))
+        PF_TRY(co_lease_redeem(run->write.graph, &run->write.attempt->id, err));
+    PF_TRY(co_pins_expired(run->write.graph, run->lock_count, &state->expired, err));
+    if (state->expired)
+        return fail_expired(err);
+    co_run_follow_up(run);
+    return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);
+}
+
+sluice_status co_swap_publish(co_run *run, co_next *ret_next, sluice_error *err)
+{
+    publishing state = {.run = run, .before = *run};
+    sluice_error failure = {0};
+    sluice_status status = st_graph_transact(run->write.graph, publish, &state, co_run_deadline(run), &failure);
+
+    *ret_next = state.next;
+    if (status == SLUICE_OK) {
+        pf_tally_add(PF_TALLY_COMMITS, state.appended);
+        return SLUICE_OK;
+    }
+    const co_receipt tried = run->receipt;
+    if (state.appended)
+        restore(&state);
+    if (state.expired && status == SLUICE_READ_SET_CHANGED && run->barriers < EXPIRIES_MAX) {
+        *ret_next = CO_AGAIN;
+        return SLUICE_OK;
+    }
+    if (state.appended && failure.committed == SLUICE_UNKNOWN) {
+        char operation[PF_ID_TEXT];
+        /* No recovery can decide this intent, which only this handle has. */
+        if (run->armed)
+            (void)co_run_give_up(run, NULL);
+        run->committed = run->acknowledged = SLUICE_UNKNOWN;
+        run->receipt.commit = tried.commit;
+        pf_id_text(&run->request.operation, operation);
+        pf_hint(&failure, "it may be committed; retry with operation id %s, which applies it at most once", operation);
+    }
+    if (err)
+        *err = failure;
+    return status;
+}

@@ -1,0 +1,17 @@
+/*
+ * Keeping the summaries of a graph on an object store up to date (store/state/summary.h).
+ *
+ * An update follows a commit and is no part of it. If it fails or its process dies, reads only take more requests
+ * until the table's next write. So failures are reported as the event "summary-failed", not to the caller.
+ */
+#ifndef COORD_TARGETS_SUMMARY_H
+#define COORD_TARGETS_SUMMARY_H
+
+#include "coord/write.h"
+
+/* After a write has succeeded: for the tables that it changed, or for all if it was a job that changed none. */
+void co_summaries_follow(const co_write *write, uint64_t incarnation);
+/* For all tables of all branches. */
+void co_summaries_update_all(st_graph *graph);
+
+#endif
