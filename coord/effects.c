@@ -7,6 +7,7 @@
  * it.
  */
 #include "coord/effects.h"
+#include "coord/branch/branch_impl.h"
 #include "platform/check.h"
 #include <string.h>
 
@@ -171,4 +172,5 @@ static sluice_status undo_all(st_graph *graph, const ad_effect *effects, uint32_
     return SLUICE_OK;
 }
 
-const co_effect_ops co_effects = {.apply = apply_all, .classify = classify_all, .undo = undo_all};
+const co_effect_ops co_effects = {
+    .apply = apply_all, .classify = classify_all, .undo = undo_all, .follow = co_branch_follow};

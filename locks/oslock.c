@@ -11,6 +11,7 @@
  * once.
  */
 #include "locks/oslock.h"
+#include "locks/held.h"
 #include "locks/line.h"
 #include "locks/order.h"
 #include "platform/check.h"
@@ -304,6 +305,12 @@ void lk_while_waiting(lk_lockfile *lockfile, pf_waiting_fn *work, void *context)
 void lk_will_wait(const lk_lockfile *lockfile, uint64_t byte)
 {
     order_wait(lockfile, byte);
+}
+
+bool lk_holds(lk_lockfile *lockfile, uint64_t byte)
+{
+    const hold *held = find(lockfile, byte);
+    return held && held->count > 0;
 }
 
 void lk_release(lk_lockfile *lockfile, uint64_t byte)

@@ -8,6 +8,7 @@
 #ifndef COORD_BASE_ADAPTER_H
 #define COORD_BASE_ADAPTER_H
 
+#include "locks/oslock.h"
 #include "store/state/state.h"
 
 /* Effects that are visible by themselves (OW-030); staged objects are inert and are not listed here. */
@@ -35,6 +36,9 @@ typedef struct co_effect_ops {
                               sluice_error *err);
     /* Takes back effects newest first, each by compare, then remove; idempotent. */
     sluice_status (*undo)(st_graph *graph, const ad_effect *effects, uint32_t count, sluice_error *err);
+    /* Does an AD_EFFECT_FOLLOW once its commit is durable; idempotent. The caller holds the intent's slot. */
+    sluice_status (*follow)(st_graph *graph, lk_lockfile *graph_locks, const ad_effect *effect, const pf_id *operation,
+                            pf_deadline deadline, sluice_error *err);
 } co_effect_ops;
 
 struct co_write;

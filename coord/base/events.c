@@ -76,15 +76,16 @@ void co_event_failure(st_graph *graph, const co_request *request, const char *ki
     pf_note_send(&event);
 }
 
-void co_event_recovered(st_graph *graph, const co_recovered *line)
+void co_event_recovered(st_graph *graph, const pf_id *operation, const char *classification, const char *action,
+                        const char *outcome)
 {
     pf_note event;
     if (!begin(&event, graph, SLUICE_LEVEL_WARN, "recovered", "a dead writer's intent was resolved"))
         return;
-    pf_note_id(&event, "operation", &line->operation);
-    pf_note_word(&event, "classification", line->classification);
-    pf_note_word(&event, "action", line->action);
-    pf_note_word(&event, "outcome", line->outcome);
+    pf_note_id(&event, "operation", operation);
+    pf_note_word(&event, "classification", classification);
+    pf_note_word(&event, "action", action);
+    pf_note_word(&event, "outcome", outcome);
     pf_note_send(&event);
 }
 

@@ -4,8 +4,8 @@
 #ifndef COORD_BASE_EVENTS_H
 #define COORD_BASE_EVENTS_H
 
-#include "coord/recovery/recover.h"
-#include "coord/write.h"
+#include "coord/base/request.h"
+#include "store/graph/graph.h"
 
 void co_event_commit(st_graph *graph, const char *kind, const co_receipt *receipt, int64_t since_ns);
 /* `read`: the kind of what was read, as co_read_kind_name says, or one of those that every read set has: "branch",
@@ -14,7 +14,8 @@ void co_event_conflict(st_graph *graph, const co_request *request, const char *r
 void co_event_restart(st_graph *graph, const co_request *request, unsigned restarts);
 void co_event_failure(st_graph *graph, const co_request *request, const char *kind, sluice_status status,
                       sluice_phase phase, sluice_truth committed);
-void co_event_recovered(st_graph *graph, const co_recovered *line);
+void co_event_recovered(st_graph *graph, const pf_id *operation, const char *classification, const char *action,
+                        const char *outcome);
 void co_event_collected(st_graph *graph, uint64_t files, uint64_t bytes, uint64_t generations);
 
 #endif

@@ -1,97 +1,12 @@
 /*
- * What branch control is made of (coord/branch/branch_impl.h): settling, receipts in control/, the place where a branch
- * begins.
+ * What branch control is made of (coord/branch/branch_impl.h): the place where a branch begins, and building it.
  */
 #include "coord/branch/branch_impl.h"
-#include "coord/recovery/quarantine.h"
-#include "coord/recovery/recovery.h"
 #include "platform/check.h"
-#include "store/graph/transaction.h"
 #include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* ---- settling ---- */
-
-static sluice_status find_blocker(void *context, const co_quarantined *item, sluice_error *err)
-{
-    const uint64_t *incarnation = context;
-    if (item->scope_known && !item->scope.visible && (!*incarnation || item->scope.incarnation != *incarnation))
-        return SLUICE_OK;
-    sluice_status status = pf_fail(err, SLUICE_RECOVERY_REQUIRED,
-                                   "an intent that cannot be resolved is in the way: quarantine/%s", item->name);
-    pf_hint(err,
-            "`sluice recover GRAPH --probe` shows it. It is a write that was never acknowledged; to abandon it, remove "
-            "the file quarantine/%s in the graph.",
-            item->name);
-    return status;
-}
-
-sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err)
-{
-    co_overlap everything = {0};
-    sluice_error recovery_error = {0};
-    sluice_status status =
-        co_recover_until(graph, CO_RECOVER_AUTOMATIC, &everything, NULL, NULL, deadline, &recovery_error);
-    /* A branch whose records are damaged keeps its intents: they concern nobody else, and go with it. */
-    if (status == SLUICE_OK || status == SLUICE_RECOVERY_REQUIRED || status == SLUICE_CORRUPT)
-        return co_quarantine_list(graph, find_blocker, &incarnation, err);
-    if (err)
-        *err = recovery_error;
-    return status;
-}
-
-/* ---- receipts ---- */
-
-/* The list in control/ is bounded: what is older than its oldest entry may have been there. */
-static bool has_expired(const st_control *control, const pf_id *operation)
-{
-    return control->receipt_count == ST_CONTROL_RECEIPTS_MAX && pf_id_has_time(operation) &&
-           pf_id_time_ms(operation) * 1000 < control->receipts[0].time_us;
-}
-
-sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool given, const pf_sha256 *request,
-                                 const char *name, bool *ret_found, st_control_receipt *ret_receipt, sluice_error *err)
-{
-    st_control control = {0};
-    pf_sha256 ref = pf_sha256_of(name, strlen(name));
-    sluice_status status = SLUICE_OK;
-    PF_TRY(st_control_read_durable(graph, pf_deadline_in_ms(CO_WAIT_MS), &control, err));
-    const st_control_receipt *receipt = st_control_find_receipt(&control, operation, &ref);
-    *ret_found = receipt != NULL;
-    if (receipt)
-        *ret_receipt = *receipt;
-    if (receipt && given && request && !pf_sha256_equal(&receipt->request, request))
-        status = co_fail_other_request(err);
-    else if (!receipt && given && has_expired(&control, operation)) {
-        status = pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
-                         "this operation id is older than the receipts kept: expired, its outcome is unknown");
-        if (err)
-            err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    }
-    st_control_free(&control);
-    return status;
-}
-
-sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *receipt, const char *name, bool *ret_stands,
-                                sluice_error *err)
-{
-    uint64_t incarnation = 0;
-    sluice_error read_error = {0};
-    bool deletes = strcmp(receipt->kind, CO_BRANCH_DELETE) == 0;
-    *ret_stands = receipt->done;
-    if (receipt->done)
-        return SLUICE_OK;
-    sluice_status status = st_ref_read(graph, name, &incarnation, &read_error);
-    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND) {
-        if (err)
-            *err = read_error;
-        return status;
-    }
-    *ret_stands = (status == SLUICE_OK && incarnation == receipt->incarnation) != deletes;
-    return SLUICE_OK;
-}
 
 /* ---- where a new branch begins ---- */
 
@@ -268,22 +183,10 @@ sluice_status co_branch_mint(st_graph *graph, st_control_receipt *receipt, uint6
     return status;
 }
 
-static sluice_status put_receipt(void *context, st_control *control, sluice_error *err)
-{
-    return st_control_add_receipt(control, context, err);
-}
-
 void co_branch_not_committed(sluice_error *err)
 {
     if (err && err->committed == SLUICE_TRUE)
         err->committed = err->acknowledged = SLUICE_FALSE;
-}
-
-sluice_status co_receipt_put(st_graph *graph, const st_control_receipt *receipt, pf_deadline deadline,
-                             sluice_error *err)
-{
-    st_control_receipt copy = *receipt;
-    return st_control_update(graph, put_receipt, &copy, deadline, err);
 }
 
 sluice_status co_branch_build(st_graph *graph, const st_view *view, uint64_t incarnation, uint64_t row_block,

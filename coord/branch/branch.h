@@ -8,10 +8,8 @@
 #ifndef COORD_BRANCH_BRANCH_H
 #define COORD_BRANCH_BRANCH_H
 
+#include "coord/commit/receipts.h"
 #include "store/read/snapshot.h"
-
-#define CO_BRANCH_CREATE "branch-create" /* kinds of receipts in control/ */
-#define CO_BRANCH_DELETE "branch-delete"
 
 typedef struct co_branch_request {
     const char *name;

@@ -12,7 +12,6 @@
  * of calls and bytes: those of a log's first segment with one page per some dozens of types, whatever the graph holds.
  */
 #include "coord/branch/branch_impl.h"
-#include "coord/write.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/failpoint.h"

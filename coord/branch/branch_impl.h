@@ -7,24 +7,13 @@
 #include "coord/base/adapter.h"
 #include "coord/branch/branch.h"
 #include "coord/commit/durable.h"
+#include "coord/recovery/recovery.h"
 #include "locks/gates.h"
-
-/* Settles every dead intent of the graph. RECOVERY_REQUIRED only for what may concern this branch's name or records: a
- * quarantined intent of `incarnation` (0: none), with visible effects, or without a readable scope. */
-sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err);
 
 /* A merged branch goes, if its name still stands for this incarnation with this head. For whoever holds an intent's
  * slot: takes the refs lock and the branch's publish lock, and no gate. Done already is done. */
 sluice_status co_branch_follow(st_graph *graph, lk_lockfile *graph_locks, const ad_effect *follow,
                                const pf_id *operation, pf_deadline deadline, sluice_error *err);
-
-/* What control/ durably knows of an operation on a name. *ret_found false: nothing. IDEMPOTENCY_CONFLICT: the id was used for
- * another request, or is older than the receipts kept. */
-sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool given, const pf_sha256 *request,
-                                 const char *name, bool *ret_found, st_control_receipt *ret_receipt, sluice_error *err);
-/* Has it happened? Its effect is known to have, or stands now. */
-sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *receipt, const char *name, bool *ret_stands,
-                                sluice_error *err);
 
 /* Where a new branch begins: pins the place, holds the source's branch gate shared, so that the source stays, and makes
  * the place acknowledged. */
@@ -53,8 +42,6 @@ sluice_status co_branch_mint(st_graph *graph, st_control_receipt *receipt, uint6
 /* An error of making or deleting a branch before its name was touched: whatever stands in control/ or was settled of
  * others' work on the way, the branch is as it was. */
 void co_branch_not_committed(sluice_error *err);
-sluice_status co_receipt_put(st_graph *graph, const st_control_receipt *receipt, pf_deadline deadline,
-                             sluice_error *err);
 /* ALREADY_EXISTS when the name is taken. */
 sluice_status co_branch_check_free(st_graph *graph, const char *name, sluice_error *err);
 /* Under the refs lock: READ_SET_CHANGED when the source is not the branch of its name any more. */

@@ -8,6 +8,7 @@
  */
 #include "coord/commit/append.h"
 #include "coord/base/epoch.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
@@ -214,20 +215,6 @@ done:
     return status;
 }
 
-static sluice_status append_under_reclaim(co_append *append, const st_view *head, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-    st_delta *deltas[CO_GROUP_MAX];
-    PF_ALWAYS(append->count > 0 && append->count <= CO_GROUP_MAX);
-    for (uint32_t i = 0; i < append->count; i++)
-        deltas[i] = append->parts[i].delta;
-    if (!append->row_block)
-        status = st_generation_needs_block(head, deltas, append->count, &append->needs_block, err);
-    if (status == SLUICE_OK && !append->needs_block)
-        status = build_and_append(append, head, deltas, err);
-    return status;
-}
-
 static sluice_status note_object(void *context, const char *path, sluice_error *err)
 {
     (void)path, (void)err;
@@ -245,9 +232,26 @@ static bool is_self_contained(const st_delta *delta)
     return !outside;
 }
 
+static sluice_status append_under_reclaim(co_append *append, const st_view *head, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    st_delta *deltas[CO_GROUP_MAX];
+    PF_ALWAYS(append->count > 0 && append->count <= CO_GROUP_MAX);
+    for (uint32_t i = 0; i < append->count; i++) {
+        deltas[i] = append->parts[i].delta;
+        PF_ASSERT(lk_holds(append->graph_locks, LK_GRAPH_RECLAIM) || is_self_contained(deltas[i])); /* invariant 2 */
+    }
+    if (!append->row_block)
+        status = st_generation_needs_block(head, deltas, append->count, &append->needs_block, err);
+    if (status == SLUICE_OK && !append->needs_block)
+        status = build_and_append(append, head, deltas, err);
+    return status;
+}
+
 sluice_status co_append_deltas(co_append *append, sluice_error *err)
 {
     st_view *head = NULL;
+    PF_ASSERT(lk_holds(append->locks, LK_BYTE_PUBLISH));
     append->outcome = ST_APPEND_NOT;
     append->tried = append->needs_block = false;
     append->object_missing = false;
@@ -260,7 +264,7 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     if (guarded)
         PF_TRY(lk_take(append->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, append->deadline, err));
     sluice_status status;
-    bool swaps = st_graph_in_bucket(append->graph); /* then swap.c answers for the objects, and counts the commit */
+    bool swaps = st_graph_in_bucket(append->graph); /* then its target answers for the objects, and counts the commit */
     if (!swaps)
         PF_GOTO(status, done, check_objects(append, err));
     PF_GOTO(status, done, st_view_load(append->graph, append->log, false, &head, err));

@@ -2,7 +2,7 @@
  * The one place that publishes: deltas that were arbitrated under the publish lock become a generation
  * (OW-001, OW-011, OW-077).
  *
- * Called by stage G and by recovery's roll-forward, and by nobody else. Also here: what both do to a log before they
+ * Called by stage G, recovery's roll-forward and a write that creates its branch (invariant 1). Also here: what both do to a log before they
  * rely on it (heal a suspect one, settle an end above the mark).
  */
 #ifndef COORD_COMMIT_APPEND_H
@@ -21,6 +21,7 @@ typedef struct co_append_part { /* one of the writes that become the generation 
 typedef struct co_append {
     st_graph *graph;
     st_log *log;
+    lk_lockfile *locks;          /* the branch's, with the publish lock held */
     lk_lockfile *graph_locks;    /* locks/graph, for the reclaim lock */
     const co_append_part *parts; /* in order; each was arbitrated against the ones before it, too */
     uint32_t count;

@@ -4,6 +4,7 @@
  * Objects are uploaded before it, under names whose attempts ended long ago, and an interrupted backup's are reused.
  * CO_BACKUP_LEASE keeps gc from them. A first backup needs none, since there is no graph to collect yet.
  */
+#include "coord/base/request.h"
 #include "coord/control/backup_job.h"
 #include "coord/files/lease.h"
 

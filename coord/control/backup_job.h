@@ -34,6 +34,9 @@ struct co_backup_job {
     co_backup_report *report;
 };
 
+/* Steps 1 to 6 of backup.c. Closes `to` in any case. `destination` is its path, for workers, or NULL. */
+sluice_status co_backup_run(st_graph *graph, pf_volume *to, const char *destination, co_backup_hooks hooks,
+                            co_backup_report *ret_report, sluice_error *err);
 /* Copies schemas, audit and the objects below tables/ that the cut names; all synced. */
 sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err);
 /* Everything of the copy that the state before did not have, byte by byte. CORRUPT with the first damage; damaged

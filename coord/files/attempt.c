@@ -9,11 +9,12 @@
  * judges, never meets a folder whose maker is between the two. Crash rules: a folder without a lock file is a dead
  * maker's; the lock file goes last before the folder, so that a removal cut short is found again.
  */
+#include "coord/files/attempt.h"
+#include "coord/base/request.h"
 #include "coord/files/lease.h"
 #include "coord/files/objects.h"
 #include "coord/files/roots.h"
 #include "coord/recovery/recovery.h"
-#include "coord/write.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <string.h>

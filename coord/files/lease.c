@@ -3,7 +3,7 @@
  * incarnation and a generation for each pin, all as 64-bit numbers.
  */
 #include "coord/files/lease.h"
-#include "coord/write.h"
+#include "coord/base/request.h"
 #include "platform/bytes.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"

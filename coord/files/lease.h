@@ -8,8 +8,8 @@
 #ifndef COORD_FILES_LEASE_H
 #define COORD_FILES_LEASE_H
 
-#include "coord/write.h"
 #include "store/graph/transaction.h"
+#include "store/state/state.h"
 
 /* Exists from the start of a backup into the graph until that completes or the graph is written to. It protects all
  * objects, because a backup uploads them under their original names. */
@@ -26,11 +26,6 @@ sluice_status co_lease_check(st_graph *graph, const pf_id *attempt, sluice_error
 sluice_status co_lease_redeem(st_graph *graph, const pf_id *attempt, sluice_error *err);
 /* Inside a transaction: has gc expired a generation that the handle has pinned since `since`? */
 sluice_status co_pins_expired(st_graph *graph, uint64_t since, bool *ret_expired, sluice_error *err);
-
-/* attempt.c: a mark in the attempt's directory records that its lease was taken, so that none of the job's processes
- * takes it again. Nothing is uploaded before the mark exists. */
-sluice_status co_attempt_is_leased(st_graph *graph, const co_attempt *attempt, bool *ret_leased, sluice_error *err);
-sluice_status co_attempt_note_lease(st_graph *graph, const co_attempt *attempt, sluice_error *err);
 
 /* The two listings find nothing in a local graph. */
 typedef sluice_status co_lease_fn(void *context, const pf_id *attempt, int64_t taken_us, sluice_error *err);

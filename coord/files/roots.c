@@ -8,9 +8,9 @@
  * either has its pin by now or will not be let in.
  */
 #include "coord/files/roots.h"
+#include "coord/base/request.h"
 #include "coord/files/lease.h"
 #include "coord/recovery/recovery.h"
-#include "coord/write.h"
 #include "platform/check.h"
 #include "store/graph/ref_check.h"
 #include "store/state/ancestry.h"

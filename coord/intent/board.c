@@ -19,22 +19,10 @@ typedef struct board { /* what this handle knows */
 
 static_assert(CO_BOARD_AT + 8 * (CO_SLOTS + 1) <= CO_SLOT_BYTES, "the board lies in the first slot");
 
-static sluice_status put(pf_file *intents, uint32_t at, uint64_t number, sluice_error *err)
-{
-    uint8_t bytes[8];
-    pf_put_u64(bytes, number);
-    return pf_write(intents, CO_BOARD_AT + (uint64_t)8 * at, bytes, sizeof bytes, err);
-}
-
-sluice_status co_board_announce(pf_file *intents, uint32_t number, uint64_t sequence, sluice_error *err)
-{
-    return put(intents, number, sequence, err);
-}
-
 sluice_status co_board_announce_quarantine(pf_file *intents, sluice_error *err)
 {
     pf_id id = pf_id_new();
-    return put(intents, QUARANTINE, pf_get_u64(id.bytes + 8), err); /* another number than any before */
+    return co_board_announce(intents, QUARANTINE, pf_get_u64(id.bytes + 8), err); /* another number than any before */
 }
 
 static sluice_status known(st_graph *graph, board **ret_board, sluice_error *err)

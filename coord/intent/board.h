@@ -19,8 +19,6 @@
 
 #include "coord/intent/intent.h"
 
-/* Before a frame that arms, on the slot's own descriptor. */
-sluice_status co_board_announce(pf_file *intents, uint32_t number, uint64_t sequence, sluice_error *err);
 /* After a copy in quarantine/ has its name. */
 sluice_status co_board_announce_quarantine(pf_file *intents, sluice_error *err);
 /* One read: is all as it was when this handle found every slot free and quarantine/ empty? */

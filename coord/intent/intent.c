@@ -3,7 +3,6 @@
  * rules).
  */
 #include "coord/intent/intent.h"
-#include "coord/intent/board.h"
 #include "locks/order.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
@@ -147,6 +146,13 @@ static frame_info judge(const uint8_t *bytes, size_t room, uint8_t *scratch)
     if (memcmp(check, bytes + FRAME_CHECK, 16) == 0 || PF_SABOTAGE(torn_frame_accepted))
         found.state = FRAME_WHOLE;
     return found;
+}
+
+sluice_status co_board_announce(pf_file *intents, uint32_t at, uint64_t number, sluice_error *err)
+{
+    uint8_t bytes[8];
+    pf_put_u64(bytes, number);
+    return pf_write(intents, CO_BOARD_AT + (uint64_t)8 * at, bytes, sizeof bytes, err);
 }
 
 sluice_status co_slot_may_be_used(pf_file *intents, uint32_t number, bool *ret_used, uint64_t *ret_sequence,

@@ -108,6 +108,8 @@ sluice_status co_slot_may_be_used(pf_file *intents, uint32_t number, bool *ret_u
                                   sluice_error *err);
 /* Behind the frames of slot 0: the board (coord/intent/board.h). */
 #define CO_BOARD_AT 28672u
+/* Writes one number of the board, as co_slot_write does before a frame that arms. */
+sluice_status co_board_announce(pf_file *intents, uint32_t at, uint64_t number, sluice_error *err);
 /* Reads a slot in full. *ret_intent is filled for CO_SLOT_INTENT; for CO_SLOT_UNREADABLE only its scope, when
  * *ret_scope_known. */
 sluice_status co_slot_read(pf_file *intents, uint32_t number, co_slot_state *ret_state, co_intent *ret_intent,

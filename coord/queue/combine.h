@@ -16,6 +16,9 @@
  *   4. An offer is planned on a base no older than `since`, so it sees all that was acknowledged before it began.
  *   5. Stage G checks each offer's epoch as it does the leader's. An owner token is checked when its member posts.
  *
+ * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
+ * plan, and the methods of co_group in stage G.
+ *
  * Lock rule: a leader never waits on behalf of a member. It only tries their gates.
  */
 #ifndef COORD_QUEUE_COMBINE_H
@@ -25,8 +28,8 @@
 #include "coord/queue/queue.h"
 #include "coord/stages/publish.h"
 
-typedef struct co_guest { /* a member's write, in the leader */
-    co_run run;
+typedef struct co_guest {    /* a member's write, in the leader */
+    co_run run;              /* first */
     co_companion *companion; /* NULL: it is an offer, with a slot and a token */
     uint32_t slot;
     uint64_t token;
@@ -34,6 +37,7 @@ typedef struct co_guest { /* a member's write, in the leader */
 } co_guest;
 
 typedef struct co_combiner { /* kept with the graph handle */
+    co_group group;          /* first; its guests are co_guest, and exist only while the handle leads */
     co_queue queue;
     uint64_t incarnation; /* of the branch on which the handle last met contention; 0: none */
     uint32_t lone_rounds; /* led in a row without a member */
@@ -46,33 +50,30 @@ typedef struct co_combiner { /* kept with the graph handle */
     co_queue_offer offer; /* scratch */
     co_companion *companions;
     uint32_t companion_count;
-    /* while leading: */
-    co_guest *guests[CO_QUEUE_SLOTS];
-    uint32_t guest_count;
-    lk_gates *gates;
+    lk_gates *gates; /* of the guests */
 } co_combiner;
 
 /* ---- member.c ---- */
 
-/* Before stage A. Afterwards the run is done, or leads (run->leading), or goes on alone. */
-sluice_status co_combine_enter(co_run *run, sluice_error *err);
-/* Waits for a leader that is publishing offers, since their owners may have died or withdrawn meanwhile. Required
- * before an operation is reported as not committed. RECOVERY_REQUIRED at the deadline. */
-sluice_status co_combine_await_leader(co_run *run, pf_deadline deadline, sluice_error *err);
-/* Sends the replies and ends the leadership, if the run has it. */
-void co_combine_resign(co_run *run);
+/* Before stage A. Afterwards the run is done, or leads (run->group), or goes on alone. */
+co_stage_fn co_combine_enter;
 /* At the end of every run. */
 void co_combine_leave(co_run *run);
 
-/* ---- leader.c; all require run->leading ---- */
+/* ---- leader.c ---- */
 
-/* Stage B: plans the waiting offers, and the handle's companions, on the run's base. */
-void co_guests_plan(co_run *run);
-/* Stage C. Declines all guests if their gates are busy or recovery is due. */
-void co_guests_take_gates(co_run *run);
-/* Stage G: co_publish_members for `own` and the guests that are still offered. */
+/* After the plan of a run that leads: plans the waiting offers, and the handle's companions, on the same base. */
+co_stage_fn co_combine_plan;
+/* co_group.hold: declines all guests if their gates are busy or recovery is due. */
+void co_guests_hold(co_run *run);
+/* co_group.publish, for the guests that are still offered. */
 sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sluice_error *err);
 /* Frees the guests and releases their gates. Those without a reply keep waiting. */
 void co_guests_drop(co_combiner *combiner);
+
+static inline co_combiner *co_combiner_of(const co_run *leader)
+{
+    return (co_combiner *)leader->group;
+}
 
 #endif

@@ -8,7 +8,8 @@
 #ifndef COORD_QUEUE_COMPANION_H
 #define COORD_QUEUE_COMPANION_H
 
-#include "coord/write.h"
+#include "coord/base/request.h"
+#include "store/graph/graph.h"
 
 typedef struct co_companion {
     /* With its text, digest and a given operation id; on the write's branch and for its adapter; neither a dry run nor

@@ -1,10 +1,13 @@
 /*
- * Stages B, C and G for the members of a commit queue, run by its leader (coord/queue/combine.h). A guest that meets
+ * Stages B and G for the members of a commit queue, run by its leader (coord/queue/combine.h). A guest that meets
  * anything unusual is declined and its error dropped: its owner runs the write again and reports what it finds.
  */
 #include "coord/base/epoch.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
+#include "locks/held.h"
+#include "platform/array.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
@@ -16,6 +19,11 @@
 #define IMPATIENT_ROUNDS 8u
 
 _Static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
+
+static co_guest *guest_at(const co_combiner *combiner, uint32_t index)
+{
+    return (co_guest *)combiner->group.guests[index];
+}
 
 static void decline(co_queue *queue, uint32_t slot, uint64_t token)
 {
@@ -34,8 +42,8 @@ void co_guests_drop(co_combiner *combiner)
 {
     lk_gates_release(combiner->gates);
     combiner->gates = NULL;
-    while (combiner->guest_count > 0)
-        free_guest(combiner->guests[--combiner->guest_count]);
+    while (combiner->group.guest_count > 0)
+        free_guest(guest_at(combiner, --combiner->group.guest_count));
 }
 
 static bool is_new_operation(const co_run *run, const co_request *request)
@@ -50,7 +58,9 @@ static bool is_new_operation(const co_run *run, const co_request *request)
 /* Adds a guest, or returns NULL if the request is to be declined. */
 static co_guest *plan_guest(const co_run *run, const co_request *request, const pf_id *epoch, uint64_t since)
 {
-    co_combiner *combiner = run->leading;
+    co_combiner *combiner = co_combiner_of(run);
+    PF_ASSERT(combiner->group.guest_count < CO_QUEUE_SLOTS);
+    PF_ASSERT(since <= st_snapshot_view(run->write.base)->generation); /* queue invariant 4 */
     co_guest *guest = is_new_operation(run, request) ? malloc(sizeof *guest) : NULL;
     if (!guest)
         return NULL;
@@ -71,7 +81,7 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
         free_guest(guest);
         return NULL;
     }
-    combiner->guests[combiner->guest_count++] = guest;
+    combiner->group.guests[combiner->group.guest_count++] = &guest->run;
     return guest;
 }
 
@@ -97,9 +107,9 @@ static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *o
 /* They were in hand before the base was pinned, and share the run's epoch. Each is tried once. */
 static void plan_companions(const co_run *run)
 {
-    co_combiner *combiner = run->leading;
+    co_combiner *combiner = co_combiner_of(run);
     uint64_t base = st_snapshot_view(run->write.base)->generation;
-    for (uint32_t i = 0; i < combiner->companion_count && combiner->guest_count + 1 < CO_QUEUE_SLOTS; i++) {
+    for (uint32_t i = 0; i < combiner->companion_count && combiner->group.guest_count + 1 < CO_QUEUE_SLOTS; i++) {
         co_companion *companion = &combiner->companions[i];
         const char *branch = companion->request.branch ? companion->request.branch : ST_MAIN_BRANCH;
         co_guest *guest = strcmp(branch, run->request.branch) == 0
@@ -114,8 +124,8 @@ static void plan_companions(const co_run *run)
 /* Plans the offers that are waiting and not yet visited. Returns their number. */
 static uint32_t plan_waiting(co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
 {
-    co_queue *queue = &run->leading->queue;
-    co_queue_offer *offer = &run->leading->offer;
+    co_queue *queue = &co_combiner_of(run)->queue;
+    co_queue_offer *offer = &co_combiner_of(run)->offer;
     uint32_t found = 0;
     if (co_queue_read_tokens(queue, NULL) != SLUICE_OK)
         return 0;
@@ -138,9 +148,9 @@ static uint32_t plan_waiting(co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *
 
 /* The members that the last round answered need a moment to post again. Without a short wait they miss this flush, and
  * every other flush serves the leader alone. */
-void co_guests_plan(co_run *run)
+static void plan_guests(co_run *run)
 {
-    co_combiner *combiner = run->leading;
+    co_combiner *combiner = co_combiner_of(run);
     bool visited[CO_QUEUE_SLOTS] = {false};
     size_t bytes = 0;
     uint32_t offers = 0, found = 0, expected = combiner->impatient > 0 ? 0 : combiner->expected;
@@ -156,57 +166,73 @@ void co_guests_plan(co_run *run)
     plan_companions(run);
 }
 
-static bool has_gate(const pf_buffer *gates, const lk_gate_key *key)
+sluice_status co_combine_plan(co_run *run, sluice_error *err)
 {
-    const lk_gate_key *keys = (const void *)gates->data;
-    for (size_t i = 0; i < gates->length / sizeof *keys; i++)
+    (void)err;
+    if (run->write.arms)
+        co_run_resign(run);
+    if (run->group)
+        plan_guests(run);
+    return SLUICE_OK;
+}
+
+typedef struct guest_needs {
+    PF_ARRAY(lk_gate_key) gates;
+    PF_ARRAY(uint64_t) tables;
+} guest_needs;
+
+static bool has_gate(const guest_needs *needs, const lk_gate_key *key)
+{
+    const lk_gate_key *keys = needs->gates.items;
+    for (size_t i = 0; i < needs->gates.count; i++)
         if (keys[i].kind == key->kind && keys[i].table == key->table && keys[i].exclusive == key->exclusive)
             return true;
     return false;
 }
 
-static sluice_status take_gates(co_run *run, pf_buffer *gates, pf_buffer *tables, bool *ret_due, sluice_error *err)
+static sluice_status take_gates(co_run *run, guest_needs *needs, bool *ret_due, sluice_error *err)
 {
-    co_combiner *combiner = run->leading;
+    co_combiner *combiner = co_combiner_of(run);
     bool orphaned = false;
-    for (uint32_t i = 0; i < combiner->guest_count; i++) {
-        const co_run *guest = &combiner->guests[i]->run;
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
+        const co_run *guest = &guest_at(combiner, i)->run;
         for (uint32_t k = 0; k < guest->write.gate_count; k++)
-            if (!has_gate(gates, &guest->write.gates[k]))
-                PF_TRY(pf_buffer_append(gates, &guest->write.gates[k], sizeof(lk_gate_key), err));
-        PF_TRY(pf_buffer_append(tables, guest->tables, guest->table_count * sizeof(uint64_t), err));
+            if (!has_gate(needs, &guest->write.gates[k]))
+                PF_TRY(PF_ARRAY_PUSH(&needs->gates, err, guest->write.gates[k]));
+        PF_TRY(PF_ARRAY_EXTEND(&needs->tables, guest->tables, guest->table_count, err));
     }
-    co_overlap overlap = {.incarnation = run->incarnation,
-                          .tables = (const void *)tables->data,
-                          .table_count = (uint32_t)(tables->length / sizeof(uint64_t))};
-    PF_TRY(lk_gates_take(run->locks, NULL, (const void *)gates->data, (uint32_t)(gates->length / sizeof(lk_gate_key)),
-                         &run->request.operation, PF_AT_ONCE, &combiner->gates, &orphaned, err));
+    co_overlap overlap = {
+        .incarnation = run->incarnation, .tables = needs->tables.items, .table_count = (uint32_t)needs->tables.count};
+    PF_TRY(lk_gates_take(run->locks, NULL, needs->gates.items, (uint32_t)needs->gates.count, &run->request.operation,
+                         PF_AT_ONCE, &combiner->gates, &orphaned, err));
     return co_recovery_is_due(run->write.graph, &overlap, ret_due, err);
 }
 
 static void decline_all(co_combiner *combiner)
 {
-    for (uint32_t i = 0; i < combiner->guest_count; i++)
-        if (!combiner->guests[i]->companion)
-            decline(&combiner->queue, combiner->guests[i]->slot, combiner->guests[i]->token);
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++)
+        if (!guest_at(combiner, i)->companion)
+            decline(&combiner->queue, guest_at(combiner, i)->slot, guest_at(combiner, i)->token);
 }
 
-void co_guests_take_gates(co_run *run)
+void co_guests_hold(co_run *run)
 {
-    pf_buffer gates = {0}, tables = {0};
+    guest_needs needs = {0};
     bool due = false;
-    if (run->leading->guest_count > 0 && (take_gates(run, &gates, &tables, &due, NULL) != SLUICE_OK || due)) {
-        decline_all(run->leading);
-        co_guests_drop(run->leading);
+    PF_ASSERT(!co_combiner_of(run)->gates);
+    if (run->group->guest_count > 0 && (take_gates(run, &needs, &due, NULL) != SLUICE_OK || due)) {
+        decline_all(co_combiner_of(run));
+        co_guests_drop(co_combiner_of(run));
     }
-    pf_buffer_free(&gates);
-    pf_buffer_free(&tables);
+    free(needs.gates.items);
+    free(needs.tables.items);
 }
 
 static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer *answer)
 {
     const st_commit *commit = &guest->run.write.delta.commit;
     const co_note *note = &guest->run.write.note;
+    PF_ASSERT(answer->outcome == ST_APPEND_ACKNOWLEDGED && answer->generation > 0); /* queue invariant 1 */
     if (note->length > 0 && co_queue_write_note(queue, guest->slot, guest->token, note, NULL) != SLUICE_OK)
         return; /* it stays declined, and finds its commit in the log */
     co_queue_set_reply(queue, guest->slot,
@@ -243,35 +269,37 @@ static bool has_valid_epoch(const co_guest *guest, pf_id *checked)
     return true;
 }
 
-/* members[0] is the leader's own write. Requires LK_BYTE_GUESTS. */
+/* members[0] is the leader's own write. */
 static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_block, sluice_error *err)
 {
-    co_combiner *combiner = run->leading;
+    co_combiner *combiner = co_combiner_of(run);
     pf_id checked = {0};
-    for (uint32_t i = 0; i < combiner->guest_count; i++) {
-        members[i + 1] = (co_member){.run = &combiner->guests[i]->run};
-        if (combiner->guests[i]->companion)
+    PF_ASSERT(lk_holds(run->locks, LK_BYTE_PUBLISH) && lk_holds(run->locks, LK_BYTE_GUESTS)); /* queue invariant 2 */
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
+        members[i + 1] = (co_member){.run = &guest_at(combiner, i)->run};
+        if (guest_at(combiner, i)->companion)
             continue;
-        if (!co_queue_is_offered(&combiner->queue, combiner->guests[i]->token) ||
-            !has_valid_epoch(combiner->guests[i], &checked))
+        if (!co_queue_is_offered(&combiner->queue, guest_at(combiner, i)->token) ||
+            !has_valid_epoch(guest_at(combiner, i), &checked))
             members[i + 1].answer.status = SLUICE_CANCELLED;
     }
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_TAKE, err));
-    PF_TRY(co_publish_members(run, members, combiner->guest_count + 1, ret_block, err));
-    for (uint32_t i = 0; i < combiner->guest_count; i++) {
+    PF_TRY(co_publish_members(run, members, combiner->group.guest_count + 1, ret_block, err));
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
         const co_answer *answer = &members[i + 1].answer;
-        if (combiner->guests[i]->companion)
-            answer_companion(combiner->guests[i], answer);
+        if (guest_at(combiner, i)->companion)
+            answer_companion(guest_at(combiner, i), answer);
         else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
-            acknowledge(&combiner->queue, combiner->guests[i], answer);
+            acknowledge(&combiner->queue, guest_at(combiner, i), answer);
     }
     return SLUICE_OK;
 }
 
 sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sluice_error *err)
 {
-    co_combiner *combiner = run->leading;
-    co_member *members = combiner->guest_count > 0 ? malloc((combiner->guest_count + 1) * sizeof *members) : NULL;
+    co_combiner *combiner = co_combiner_of(run);
+    co_member *members =
+        combiner->group.guest_count > 0 ? malloc((combiner->group.guest_count + 1) * sizeof *members) : NULL;
     sluice_status status;
     decline_all(combiner); /* unless acknowledged below */
     if (members && lk_take(run->locks, LK_BYTE_GUESTS, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) == SLUICE_OK) {

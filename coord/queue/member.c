@@ -3,9 +3,10 @@
  * affect only speed.
  */
 #include "coord/queue/combine.h"
+#include "coord/stages/outcome.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
-#include "platform/sabotage.h"
 #include "platform/tally.h"
 #include "store/bucket/bucket.h"
 #include "store/state/commit_edit.h"
@@ -130,49 +131,6 @@ static void accept_reply(co_run *run, co_queue *queue, const co_queue_reply *rep
     run->done = true;
 }
 
-sluice_status co_combine_await_leader(co_run *run, pf_deadline deadline, sluice_error *err)
-{
-    bool idle = false;
-    PF_TRY(lk_is_free(run->locks, LK_BYTE_GUESTS, 1, &idle, err));
-    if (idle || PF_SABOTAGE(queue_leader_not_awaited))
-        return SLUICE_OK;
-    sluice_status status = lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
-    if (status == SLUICE_OK)
-        lk_release(run->locks, LK_BYTE_PUBLISH);
-    if (status != SLUICE_LIVE_WRITER_CONTENTION)
-        return status;
-    pf_error_clear(err);
-    status = pf_fail(err, SLUICE_RECOVERY_REQUIRED, "another writer may still be publishing this write");
-    pf_hint(err, "retry with the same operation id to learn the outcome");
-    return status;
-}
-
-/* Learns from the log whether a withdrawn offer was published. If that fails, the outcome is unknown. */
-static sluice_status find_outcome(co_run *run, co_combiner *combiner, sluice_error *err)
-{
-    co_finding finding;
-    co_found found;
-    co_claim claim = {.graph = run->write.graph,
-                      .log = run->log,
-                      .operation = run->request.operation,
-                      .request = run->request.request,
-                      .request_matters = true,
-                      .verdict = combiner->offer.since,
-                      .seen = combiner->offer.since};
-    run->committed = run->acknowledged = SLUICE_UNKNOWN;
-    PF_TRY(co_combine_await_leader(run, co_run_deadline(run), err));
-    PF_TRY(co_run_repair_log(run, err)); /* may restore a record whose flush failed */
-    PF_TRY(st_log_refresh(run->log, err));
-    PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
-    if (finding == CO_REPEATED && !PF_SABOTAGE(queue_outcome_ignored)) {
-        bool own = pf_id_equal(&found.epoch, &run->write.executor->epoch); /* else a concurrent retry's */
-        pf_tally_add(PF_TALLY_COMMITS, own);
-        return co_run_answer_found(run, &found, !own, err);
-    }
-    run->committed = run->acknowledged = SLUICE_FALSE;
-    return SLUICE_OK;
-}
-
 static bool is_attached(const co_run *run)
 {
     const co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
@@ -220,9 +178,36 @@ static bool has_companions(const co_run *run)
     return combiner && combiner->companion_count > 0;
 }
 
+/* co_group.resign: sends the replies and ends the leadership. */
+static void resign(co_run *run)
+{
+    co_combiner *combiner = co_combiner_of(run);
+    PF_ASSERT(!combiner->queue.token); /* a leader has no offer of its own */
+    run->group = NULL;
+    combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
+    if (run->write.executor->gates)
+        note_prospect(combiner, combiner->group.guest_count >= CROWD);
+    bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX;
+    if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||
+        combiner->lone_rounds > LONE_ROUNDS_MAX)
+        detach(combiner);
+    co_guests_drop(combiner);
+}
+
+static void lead(co_run *run, co_combiner *combiner)
+{
+    PF_ASSERT(combiner->group.guest_count == 0);
+    combiner->group.hold = co_guests_hold;
+    combiner->group.publish = co_guests_publish;
+    combiner->group.resign = resign;
+    run->group = &combiner->group;
+}
+
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
 {
-    if (!is_eligible(run) || !(is_attached(run) || ((has_companions(run) || starts_among_writers(run)) && attach(run))))
+    PF_ASSERT(!run->group);
+    if (run->pinned || !is_eligible(run) ||
+        !(is_attached(run) || ((has_companions(run) || starts_among_writers(run)) && attach(run))))
         return SLUICE_OK;
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;
@@ -240,29 +225,14 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     if (!usable || !combiner->queue.file)
         detach(combiner);
     else if (leads)
-        run->leading = combiner;
-    return posted && !run->done ? find_outcome(run, combiner, err) : SLUICE_OK;
-}
-
-void co_combine_resign(co_run *run)
-{
-    co_combiner *combiner = run->leading;
-    if (!combiner)
-        return;
-    run->leading = NULL;
-    combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
-    if (run->write.executor->gates)
-        note_prospect(combiner, combiner->guest_count >= CROWD);
-    bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX;
-    if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||
-        combiner->lone_rounds > LONE_ROUNDS_MAX)
-        detach(combiner);
-    co_guests_drop(combiner);
+        lead(run, combiner);
+    PF_ASSERT(!combiner->queue.token); /* queue invariant 2: the log is searched only after the withdrawal */
+    return posted && !run->done ? co_outcome_of_offer(run, combiner->offer.since, err) : SLUICE_OK;
 }
 
 void co_combine_leave(co_run *run)
 {
-    co_combine_resign(run);
+    co_run_resign(run);
     bool overtaken = run->pinned && run->receipt.generation > run->first_base + 1;
     if (overtaken && !is_attached(run) && is_eligible(run))
         (void)attach(run);

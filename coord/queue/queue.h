@@ -14,11 +14,11 @@
 #ifndef COORD_QUEUE_QUEUE_H
 #define COORD_QUEUE_QUEUE_H
 
-#include "coord/write.h"
+#include "coord/stages/run.h"
 #include "platform/file_futex.h"
 
 #define CO_QUEUE_SLOTS    128u
-#define CO_QUEUE_TEXT_MAX 14336u
+#define CO_QUEUE_TEXT_MAX CO_SMALL_TEXT_MAX
 
 typedef struct co_queue_offer {
     pf_xxh128 check; /* of what follows, through the last byte of the text */

@@ -177,7 +177,7 @@ static sluice_status recover_slot(recovery_state *recovery, uint32_t number, slu
         PF_TRY(take_and_resolve(recovery, number, &line, &mine, err));
         if (mine) {
             count_action(&line);
-            co_event_recovered(recovery->graph, &line);
+            co_event_recovered(recovery->graph, &line.operation, line.classification, line.action, line.outcome);
         }
     }
     return mine ? emit(recovery, &line, err) : SLUICE_OK;
@@ -306,6 +306,28 @@ sluice_status co_recover(st_graph *graph, co_recover_mode mode, uint64_t incarna
 {
     co_overlap overlap = {.incarnation = incarnation, .tables = tables, .table_count = table_count};
     return co_recover_until(graph, mode, &overlap, each, context, pf_deadline_in_ms(CO_WAIT_MS), err);
+}
+
+static sluice_status find_branch_blocker(void *context, const co_quarantined *item, sluice_error *err)
+{
+    const uint64_t *incarnation = context;
+    bool concerns =
+        !item->scope_known || item->scope.visible || (*incarnation && item->scope.incarnation == *incarnation);
+    return concerns ? refuse(item, err) : SLUICE_OK;
+}
+
+sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err)
+{
+    co_overlap everything = {0};
+    sluice_error recovery_error = {0};
+    sluice_status status =
+        co_recover_until(graph, CO_RECOVER_AUTOMATIC, &everything, NULL, NULL, deadline, &recovery_error);
+    /* A branch whose records are damaged keeps its intents: they concern nobody else, and go with it. */
+    if (status == SLUICE_OK || status == SLUICE_RECOVERY_REQUIRED || status == SLUICE_CORRUPT)
+        return co_quarantine_list(graph, find_branch_blocker, &incarnation, err);
+    if (err)
+        *err = recovery_error;
+    return status;
 }
 
 static sluice_status find_blocker(void *context, const co_quarantined *item, sluice_error *err)

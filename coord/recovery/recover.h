@@ -5,7 +5,9 @@
 #ifndef COORD_RECOVERY_RECOVER_H
 #define COORD_RECOVERY_RECOVER_H
 
-#include "coord/write.h"
+#include "coord/base/adapter.h"
+#include "coord/base/request.h"
+#include "store/read/snapshot.h"
 
 typedef enum co_recover_mode { CO_RECOVER_PROBE, CO_RECOVER_AUTOMATIC, CO_RECOVER_FULL } co_recover_mode;
 

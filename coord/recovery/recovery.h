@@ -18,6 +18,9 @@ typedef struct co_overlap { /* what somebody is about to touch */
 /* co_recover with a bound for all of its waits. */
 sluice_status co_recover_until(st_graph *graph, co_recover_mode mode, const co_overlap *overlap, co_recovered_fn *each,
                                void *context, pf_deadline deadline, sluice_error *err);
+/* Settles every dead intent of the graph. RECOVERY_REQUIRED only for what may concern this branch's name or records: a
+ * quarantined intent of `incarnation` (0: none), with visible effects, or without a readable scope. */
+sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err);
 /* Under the gates (OW-045): *ret_due when an intent of a dead owner overlaps. RECOVERY_REQUIRED when a quarantined one
  * does. Looks only. */
 sluice_status co_recovery_is_due(st_graph *graph, const co_overlap *overlap, bool *ret_due, sluice_error *err);

@@ -1,31 +1,28 @@
 /*
- * Resolving one intent of a dead owner: rows 1 to 6 of DESIGN 8, first match wins. The slot is held throughout.
+ * Resolving one intent of a dead owner, whose slot is held throughout. The first matching row applies:
  *
- * | row | found                                              | done                                          | audited
- * |
- * |-----|----------------------------------------------------|-----------------------------------------------|-------------|
- * | 6   | unknown kind, newer strategy, plan damaged         | quarantined by its scope                      |
- * quarantined | | 2   | the branch incarnation is gone                     | visible effects undone | discarded   | | 1
- * | its commit in the branch's history, equal delta    | its end made acknowledged                     | committed   |
- * | 1   | its commit id there with another delta             | nothing: CORRUPT, everything is kept          | - | | 5
- * | its operation there as another commit              | visible effects undone                        | discarded   |
- * | 3   | armed, effects unconfirmed                         | visible effects undone                        |
- * discarded   | | 4   | confirmed, read set holds, objects exist           | the exact delta published: same commit,
- * actor | committed   | | 5   | confirmed, read set met, or an object gone         | visible effects undone | discarded
- * |
+ *   row  finding                                          action                    audited as
+ *   6    unknown kind, newer strategy, or damaged plan    quarantine by its scope   quarantined
+ *   2    the incarnation is gone                          undo effects              discarded
+ *   1    its commit is in the log, with the same delta    make the log durable      committed
+ *   1    the same, with another delta                     CORRUPT; keep everything
+ *   5    its operation is there as another commit         undo effects              discarded
+ *   3    armed, not confirmed                             undo effects              discarded
+ *   4    confirmed; read set holds and all files exist    publish the exact delta   committed
+ *   5    confirmed; a conflict, or a file or effect gone  undo effects              discarded
  *
- * Rows 1, 3, 4 and 5 are decided under the branch's publish lock, row 1 first, so that what a publisher finished is
- * never taken for a conflict. An intent that makes its branch has rows of its own (coord/recovery/resolve_new.c). Then, still
- * under the slot's lock: undo, audit, retire, in this order; a death in between leaves the intent, and the next
- * recoverer comes to the same row or to row 1. No number is compared, only identities.
+ * Rows 1, 3, 4 and 5 are decided under the branch's publish lock, row 1 first, so that a finished commit is never taken
+ * for a conflict. An intent that creates its branch has rows of its own (resolve_new.c). Then come undo, audit and
+ * retire, in this order. After a death in between, the next recoverer reaches the same row or row 1.
  */
-#include "coord/branch/branch_impl.h"
 #include "coord/commit/append.h"
 #include "coord/commit/arbitrate.h"
+#include "coord/commit/durable.h"
 #include "coord/commit/plan.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recovery.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
@@ -56,18 +53,20 @@ static sluice_status branch_is_there(const co_resolution *how, const co_intent *
 }
 
 /* Row 4's publish, or why it cannot be. */
-static sluice_status roll_forward(const co_resolution *how, st_log *log, const co_intent *intent, st_delta *delta,
-                                  uint64_t row_block, co_verdict *ret_verdict, sluice_error *err)
+static sluice_status roll_forward(const co_resolution *how, st_log *log, lk_lockfile *locks, const co_intent *intent,
+                                  st_delta *delta, uint64_t row_block, co_verdict *ret_verdict, sluice_error *err)
 {
     const co_append_part part = {delta, &intent->delta};
     co_append append = {.graph = how->graph,
                         .log = log,
+                        .locks = locks,
                         .graph_locks = how->graph_locks,
                         .parts = &part,
                         .count = 1,
                         .row_block = row_block,
                         .deadline = how->deadline};
     sluice_error append_error = {0};
+    PF_ASSERT(intent->phase == CO_PHASE_CONFIRMED);
     PF_TRY(PF_FAILPOINT(RECOVER_BEFORE_PUBLISH, err));
     sluice_status status = co_append_deltas(&append, &append_error);
     if (status == SLUICE_OK) {
@@ -99,8 +98,8 @@ static sluice_status effects_stand(const co_resolution *how, const co_intent *in
 }
 
 /* Rows 1, 3, 4, 5, under the publish lock. */
-static sluice_status decide(const co_resolution *how, st_log *log, const co_intent *intent, uint64_t row_block,
-                            co_verdict *ret_verdict, sluice_error *err)
+static sluice_status decide(const co_resolution *how, st_log *log, lk_lockfile *locks, const co_intent *intent,
+                            uint64_t row_block, co_verdict *ret_verdict, sluice_error *err)
 {
     co_read_set reads = {0};
     st_delta delta = {0};
@@ -115,7 +114,9 @@ static sluice_status decide(const co_resolution *how, st_log *log, const co_inte
                       .request = intent->request,
                       .verdict = intent->base_generation,
                       .seen = intent->base_generation};
+    PF_ASSERT(lk_holds(locks, LK_BYTE_PUBLISH)); /* invariant 5: no publisher can change the verdict */
     PF_TRY(co_make_reliable(how->graph, log, err));
+    PF_ASSERT(st_log_end(log).acknowledged == st_log_end(log).number); /* invariant 7 */
     PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
     if (finding == CO_FOREIGN)
         return pf_fail(err, SLUICE_CORRUPT, "an intent's commit id exists in its branch with different content");
@@ -147,7 +148,7 @@ static sluice_status decide(const co_resolution *how, st_log *log, const co_inte
     claim.verdict = intent->base_generation;
     PF_GOTO(status, done, co_arbitrate(&claim, 0, &finding, &found, err));
     if (finding == CO_HOLDS)
-        status = roll_forward(how, log, intent, &delta, row_block, ret_verdict, err);
+        status = roll_forward(how, log, locks, intent, &delta, row_block, ret_verdict, err);
     else
         *ret_verdict = CO_V_INVALID;
 done:
@@ -159,14 +160,11 @@ done:
 static sluice_status judge_there(const co_resolution *how, const co_intent *intent, co_verdict *ret_verdict,
                                  sluice_error *err)
 {
-    char folder[64], path[96];
     bool there = false;
     st_log *log = NULL;
     lk_lockfile *locks = NULL;
     uint64_t row_block = 0;
-    st_branch_folder(intent->scope.incarnation, folder);
-    (void)snprintf(path, sizeof path, "%s/locks", folder);
-    PF_TRY(lk_lockfile_open(st_graph_volume(how->graph), path, &locks, err));
+    PF_TRY(co_branch_locks(how->graph, intent->scope.incarnation, &locks, err));
     sluice_status status;
     PF_GOTO(status, done, st_graph_log(how->graph, intent->scope.incarnation, &log, err));
     do {
@@ -174,7 +172,7 @@ static sluice_status judge_there(const co_resolution *how, const co_intent *inte
         PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, how->deadline, err));
         status = branch_is_there(how, intent, &there, err); /* again: it is deleted under this lock */
         if (status == SLUICE_OK && there)
-            status = decide(how, log, intent, row_block, ret_verdict, err);
+            status = decide(how, log, locks, intent, row_block, ret_verdict, err);
         lk_release(locks, LK_BYTE_PUBLISH);
         if (status == SLUICE_OK && *ret_verdict == CO_V_BLOCK)
             status = st_control_take_row_block(how->graph, how->deadline, &row_block, err);
@@ -228,14 +226,15 @@ static sluice_status audit_and_retire(const co_resolution *how, co_slot *slot, c
 
 /* What the commit said would come after it, if what it meant is still as it was (L-042). Only what may end well the
  * next time leaves the intent. */
-static sluice_status follow_up(const co_resolution *how, const co_intent *intent, sluice_error *err)
+static sluice_status follow_up(const co_resolution *how, const co_adapter *adapter, const co_intent *intent,
+                               sluice_error *err)
 {
     for (uint32_t i = 0; i < intent->effect_count; i++) {
         sluice_error cause = {0};
         if (intent->effects[i].kind != AD_EFFECT_FOLLOW)
             continue;
-        sluice_status status = co_branch_follow(how->graph, how->graph_locks, &intent->effects[i],
-                                                &intent->scope.operation, how->deadline, &cause);
+        sluice_status status = adapter->effects->follow(how->graph, how->graph_locks, &intent->effects[i],
+                                                        &intent->scope.operation, how->deadline, &cause);
         if (status != SLUICE_IO && status != SLUICE_NO_SPACE && status != SLUICE_QUOTA && status != SLUICE_FENCED)
             continue;
         if (err)
@@ -249,6 +248,8 @@ sluice_status co_resolve(const co_resolution *how, co_slot *slot, const co_inten
                          sluice_error *err)
 {
     const co_registry *registry;
+    PF_ASSERT(slot->recovering); /* invariant 5: its owner is dead, and no other recoverer is at work */
+    PF_ASSERT(!lk_holds(how->graph_locks, LK_GRAPH_REFS));
     PF_TRY(co_graph_registry(how->graph, &registry, err));
     const co_adapter *adapter = co_registry_find(registry, intent->kind);
     co_verdict verdict = CO_V_UNREADABLE;
@@ -287,7 +288,7 @@ sluice_status co_resolve(const co_resolution *how, co_slot *slot, const co_inten
     if (outcome == CO_OUTCOME_DISCARDED && intent->effect_count && !PF_SABOTAGE(effects_not_undone))
         PF_TRY(adapter->effects->undo(how->graph, intent->effects, intent->effect_count, err));
     if (outcome == CO_OUTCOME_COMMITTED)
-        PF_TRY(follow_up(how, intent, err));
+        PF_TRY(follow_up(how, adapter, intent, err));
     PF_TRY(audit_and_retire(how, slot, intent, line, outcome, err));
     (void)snprintf(line->outcome, sizeof line->outcome, "%s", outcome == CO_OUTCOME_QUARANTINED ? "kept" : "resolved");
     return SLUICE_OK;

@@ -1,22 +1,20 @@
 /*
- * Resolving the intent of a write that makes its branch (coord/recovery/resolve.c has the other rows; OW-058, L-040). Under the
- * slot's lock and the refs lock.
+ * Resolving the intent of a write that creates its branch, under the slot's lock and the refs lock. The first matching
+ * row applies; resolve.c has the rows for other writes.
  *
- * | found                                                        | done                                        |
- * audited   |
- * |--------------------------------------------------------------|---------------------------------------------|-----------|
- * | the name holds its incarnation                               | made durable                                |
- * committed | | its receipt says done: the branch was deleted since          | nothing: it stays deleted | committed |
- * | armed: the branch may not be whole                           | nothing to undo; the folder is collected    |
- * discarded | | confirmed, the name holds another incarnation                | somebody else's: the folder is collected
- * | discarded | | confirmed, no such name, its commit stands with equal delta  | receipt, then the ref | committed | |
- * confirmed, no such name, the branch does not hold the commit | quarantined: it was whole once              |
- * quarantined |
+ *   finding                                          action                   audited as
+ *   its receipt is done: the branch was deleted      none                     committed
+ *   the name holds its incarnation                   make the ref durable     committed
+ *   armed: the branch may be incomplete              gc removes it            discarded
+ *   confirmed; the name holds another incarnation    gc removes it            discarded
+ *   confirmed; no such name; the commit is there     receipt, then the ref    committed
+ *   confirmed; no such name; the commit is missing   quarantine               quarantined
  */
-#include "coord/branch/branch_impl.h"
-#include "coord/commit/append.h"
 #include "coord/commit/arbitrate.h"
+#include "coord/commit/durable.h"
+#include "coord/commit/receipts.h"
 #include "coord/recovery/recovery.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <stdio.h>
@@ -67,6 +65,7 @@ static sluice_status make_ref(const co_resolution *how, const co_intent *intent,
                                   .ref = pf_sha256_of(ref->branch, strlen(ref->branch)),
                                   .incarnation = intent->scope.incarnation,
                                   .commit = intent->scope.commit};
+    PF_ASSERT(intent->phase == CO_PHASE_CONFIRMED && lk_holds(how->graph_locks, LK_GRAPH_REFS));
     (void)snprintf(receipt.kind, sizeof receipt.kind, "%s", intent->kind);
     sluice_status status = find_commit(how, intent, &whole, &receipt.time_us, &receipt.generation, &local);
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || (status == SLUICE_OK && !whole)) {

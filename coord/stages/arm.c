@@ -8,10 +8,10 @@
  */
 #include "coord/commit/plan.h"
 #include "coord/stages/run.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static sluice_status make_intent(co_run *run, sluice_error *err)
@@ -41,9 +41,7 @@ static sluice_status make_intent(co_run *run, sluice_error *err)
         scope->tables[scope->table_count++] = run->tables[i];
     if (run->write.effect_count == 0)
         return SLUICE_OK;
-    intent->effects = malloc(run->write.effect_count * sizeof *intent->effects);
-    if (!intent->effects)
-        return pf_fail_memory(err);
+    PF_TRY(PF_NEW(intent->effects, run->write.effect_count, err));
     memcpy(intent->effects, run->write.effects, run->write.effect_count * sizeof *intent->effects);
     intent->effect_count = run->write.effect_count;
     return SLUICE_OK;
@@ -105,10 +103,13 @@ done:
     return status;
 }
 
-static sluice_status apply(co_run *run, sluice_error *err)
+sluice_status co_run_apply_effects(co_run *run, sluice_error *err)
 {
     const co_adapter *adapter = run->adapter;
     ad_class class = AD_NONE;
+    if (!has_effects(run))
+        return SLUICE_OK;
+    PF_ASSERT(run->armed && run->intent.phase == CO_PHASE_ARMED); /* durable before its first effect */
     co_run_enter(run, SLUICE_PHASE_EFFECTS);
     run->applied = true;
     PF_TRY(adapter->effects->apply(run->write.graph, run->intent.effects, run->intent.effect_count, err));
@@ -121,8 +122,8 @@ static sluice_status apply(co_run *run, sluice_error *err)
 sluice_status co_stage_arm(co_run *run, sluice_error *err)
 {
     const co_adapter *adapter = run->adapter;
-    if (run->request.creates)
-        PF_TRY(co_new_mint(run, err));
+    PF_ASSERT(!run->armed && !run->slot.file);
+    PF_TRY(co_run_call(run, run->target.declare, err));
     if (run->write.effect_count > CO_EFFECTS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a write has at most %u visible effects", CO_EFFECTS_MAX);
     if (run->write.effect_count && !adapter->effects)
@@ -130,8 +131,11 @@ sluice_status co_stage_arm(co_run *run, sluice_error *err)
     if (!run->write.arms &&
         run->write.effect_count == 0) /* authority-first: the append is the first durable effect (OW-069) */
         return co_run_check(run, err);
-    PF_TRY(arm(run, err));
-    if (run->request.creates) /* its effect comes after the commit */
-        return SLUICE_OK;
-    return has_effects(run) ? apply(run, err) : SLUICE_OK;
+    return arm(run, err);
+}
+
+sluice_status co_stage_effects(co_run *run, sluice_error *err)
+{
+    PF_ASSERT(!run->applied && run->armed == (run->write.arms || run->write.effect_count > 0));
+    return co_run_call(run, run->target.apply, err);
 }

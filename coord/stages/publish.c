@@ -12,10 +12,9 @@
  * whose fault it is meets it alone.
  */
 #include "coord/stages/publish.h"
-#include "coord/base/events.h"
 #include "coord/commit/append.h"
-#include "coord/queue/combine.h"
 #include "coord/stages/speculate.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
@@ -23,22 +22,6 @@
 #include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
-
-static sluice_status check_identity(co_run *run, sluice_error *err)
-{
-    uint64_t incarnation = 0;
-    PF_TRY(pf_volume_check_identity(run->volume, err));
-    PF_ERROR(read_error);
-    sluice_status status = st_ref_read(run->write.graph, run->request.branch, &incarnation, &read_error);
-    if (status == SLUICE_NOT_FOUND ||
-        (status == SLUICE_OK && incarnation != run->incarnation && !PF_SABOTAGE(incarnation_not_compared))) {
-        co_event_conflict(run->write.graph, &run->request, "branch");
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted while the write was prepared");
-    }
-    if (status != SLUICE_OK && err)
-        *err = read_error;
-    return status;
-}
 
 static void fail_member(co_member *member, sluice_status status, const sluice_error *error)
 {
@@ -75,6 +58,8 @@ static void judge_member(co_member *member, candidates *group)
     if (status != SLUICE_OK) {
         fail_member(member, status, &error);
     } else if (answer->finding == CO_HOLDS) {
+        PF_ASSERT(PF_SABOTAGE(verdict_not_renewed) ||
+                  member->run->claim.verdict == st_log_end(member->run->log).number);
         group->parts[group->count] = (co_append_part){&member->run->write.delta, &member->run->digest};
         group->members[group->count++] = member;
     }
@@ -107,6 +92,7 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
         PF_ERROR(error);
         co_append append = {.graph = run->write.graph,
                             .log = run->log,
+                            .locks = run->locks,
                             .graph_locks = run->graph_locks,
                             .parts = group->parts,
                             .count = group->count,
@@ -143,8 +129,11 @@ sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count
     candidates group;
     group.count = 0;
     *ret_block = false;
-    PF_TRY(check_identity(run, err));
+    PF_ASSERT(lk_holds(run->locks, LK_BYTE_PUBLISH) && count <= CO_GROUP_MAX && members[0].run == run);
+    PF_TRY(pf_volume_check_identity(run->volume, err));
+    PF_TRY(co_run_check_branch(run, err));
     PF_TRY(co_make_reliable(run->write.graph, run->log, err));
+    PF_ASSERT(st_log_end(run->log).acknowledged == st_log_end(run->log).number); /* invariant 7 */
     bool stale = co_speculation_is_stale(run);
     for (uint32_t i = 0; i < count; i++) {
         if (stale)
@@ -182,8 +171,8 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
     switch (answer->outcome) {
     case ST_APPEND_ACKNOWLEDGED:
         run->committed = run->acknowledged = SLUICE_TRUE;
-        if (run->only_folds && run->write.delta.folded == run->fold_count) /* all that was staged is named now */
-            run->folds.litter = false;
+        if (run->compaction.only_this_plan && run->write.delta.folded == run->compaction.staged)
+            run->compaction.attempt.litter = false;
         run->done = true;
         return SLUICE_OK;
     case ST_APPEND_VISIBLE:
@@ -203,15 +192,12 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
     return answer->status;
 }
 
-static sluice_status take_answer(co_run *run, const co_answer *answer, co_next *ret_next, sluice_error *err)
+static sluice_status take_answer(co_run *run, const co_answer *answer, sluice_error *err)
 {
     run->finding = answer->finding;
     run->found = answer->found;
-    *ret_next = CO_GO_ON;
-    if (answer->tried) {
-        *ret_next = CO_DONE;
+    if (answer->tried)
         return answer_append(run, answer, err);
-    }
     if (answer->status != SLUICE_OK && err)
         *err = *answer->error;
     return answer->status;
@@ -237,26 +223,28 @@ static sluice_status lock_publishing(co_run *run, sluice_error *err)
 }
 
 /* *ret_block: nothing was decided. */
-static sluice_status publish_once(co_run *run, co_next *ret_next, bool *ret_block, sluice_error *err)
+static sluice_status publish_once(co_run *run, bool *ret_block, sluice_error *err)
 {
     sluice_error error; /* set if the answer is a failure */
     co_member own = {.run = run, .answer.error = &error};
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_LOCK, err));
-    PF_TRY(run->leading ? co_guests_publish(run, &own, ret_block, err)
-                        : co_publish_members(run, &own, 1, ret_block, err));
-    return *ret_block ? SLUICE_OK : take_answer(run, &own.answer, ret_next, err);
+    PF_TRY(run->group ? run->group->publish(run, &own, ret_block, err)
+                      : co_publish_members(run, &own, 1, ret_block, err));
+    return *ret_block ? SLUICE_OK : take_answer(run, &own.answer, err);
 }
 
-static sluice_status publish(co_run *run, co_next *ret_next, sluice_error *err)
+static sluice_status publish(co_run *run, sluice_error *err)
 {
     for (bool block = true; block;) {
+        if (run->group)
+            run->group->hold(run);
         PF_TRY(lock_publishing(run, err));
-        sluice_status status = publish_once(run, ret_next, &block, err);
-        if (run->done && run->gates && co_run_is_small(run) && !run->armed && !run->leading)
+        sluice_status status = publish_once(run, &block, err);
+        if (run->done && run->gates && co_run_is_small(run) && !run->armed && !run->group)
             co_run_release_locks(run);
         else
             lk_release(run->locks, LK_BYTE_PUBLISH);
-        co_combine_resign(run);
+        co_run_resign(run);
         PF_TRY(status);
         if (block)
             PF_TRY(st_control_take_row_block(run->write.graph, co_run_deadline(run), &run->row_block, err));
@@ -264,30 +252,35 @@ static sluice_status publish(co_run *run, co_next *ret_next, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err)
+sluice_status co_run_append(co_run *run, sluice_error *err)
 {
-    const wk_executor *executor = run->write.executor;
+    PF_ASSERT(!run->armed || run->intent.phase == CO_PHASE_CONFIRMED);
     PF_TRY(st_delta_render(&run->write.delta, err));
     PF_TRY(st_workspace_prepare(run->write.graph, run->log, &run->write.delta, err));
-    for (;;) {
-        *ret_next = CO_GO_ON;
+    do {
         co_run_enter(run, SLUICE_PHASE_PUBLISH);
-        if (executor->allowed && !executor->allowed(executor->context))
-            return pf_fail(err, SLUICE_FENCED, "this process was fenced");
+        PF_TRY(co_run_check_fence(run, err));
         if (run->armed && PF_SABOTAGE(retired_before_publish))
             PF_TRY(co_slot_retire(&run->slot, err));
-        PF_TRY(publish(run, ret_next, err));
-        if (*ret_next == CO_DONE)
+        PF_TRY(publish(run, err));
+        if (run->done)
             return SLUICE_OK;
         if (run->speculative) {
-            *ret_next = CO_AGAIN;
+            run->restart = CO_RESTART_FREE;
             return SLUICE_OK;
         }
         if (run->finding != CO_FAR)
-            return co_run_judge(run, ret_next, err);
+            return co_run_judge(run, err);
         co_run_enter(run, SLUICE_PHASE_REVALIDATE);
-        PF_TRY(co_stage_revalidate(run, ret_next, err));
-        if (*ret_next != CO_GO_ON)
-            return SLUICE_OK;
-    }
+        PF_TRY(co_stage_revalidate(run, err));
+    } while (!run->done && !run->restart);
+    return SLUICE_OK;
+}
+
+sluice_status co_stage_publish(co_run *run, sluice_error *err)
+{
+    PF_ASSERT(run->recovered && run->write.base && run->committed == SLUICE_FALSE);
+    PF_TRY(run->target.publish(run, err));
+    PF_ASSERT(run->done != (run->restart != CO_NO_RESTART));
+    return SLUICE_OK;
 }

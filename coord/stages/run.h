@@ -1,6 +1,9 @@
 /*
- * One run of the write protocol: what its stages share. Internal to coord/ (write.c drives; prepare.c A and B;
- * revalidate.c C and D; arm.c E and F; publish.c G; finalize.c H and giving up).
+ * One run of the write protocol: the state that its stages share, and the two interfaces through which they reach its
+ * variants, co_target and co_group. Internal to coord/. "Invariant N" refers to docs/internals/protocol.md.
+ *
+ * A stage that returns SLUICE_OK has one of three results: the run is `done` and has its receipt, it must `restart` at
+ * stage A, or it goes on.
  */
 #ifndef COORD_STAGES_RUN_H
 #define COORD_STAGES_RUN_H
@@ -8,131 +11,196 @@
 #include "coord/branch/branch_impl.h"
 #include "coord/commit/arbitrate.h"
 #include "coord/intent/intent.h"
-#include "coord/write.h"
+#include "coord/stages/step.h"
 
-#define CO_BARRIERS_MAX 32u /* returns to stage A: as many owners may die under one write's eyes */
+#define CO_SMALL_TEXT_MAX  14336u
+#define CO_COMPACTIONS_MAX 32u
 
-#define CO_FOLDERS_MAX 32u
+typedef struct co_run co_run;
+typedef sluice_status co_stage_fn(co_run *run, sluice_error *err);
 
-/* Where the machine goes after a stage that succeeded. */
-typedef enum co_next { CO_GO_ON, CO_AGAIN, CO_AGAIN_AFTER_CONFLICT, CO_DONE } co_next;
+/* Where a write is published (coord/targets). A method marked "?" is NULL if the target has nothing to do there. */
+typedef struct co_target {
+    co_stage_fn *begin;          /* ? once, before the first pass */
+    co_stage_fn *open;           /*   A: sets base_branch, incarnation, log and locks */
+    co_stage_fn *admit;          /* ? A: waits until the write mode lets the run in */
+    co_stage_fn *pin;            /*   B: sets write.base */
+    co_stage_fn *look_up;        /*   B: searches for the operation (coord/stages/outcome.h) */
+    co_stage_fn *lease;          /* ? B: protects the attempt's files from gc, where the attempt's lock cannot */
+    co_stage_fn *hold;           /*   C: takes the gates */
+    co_stage_fn *revalidate;     /* ? D */
+    co_stage_fn *declare;        /* ? E: adds the target's own effects to the plan */
+    co_stage_fn *apply;          /* ? F */
+    co_stage_fn *publish;        /*   G */
+    void (*follow)(co_run *run); /* ? H, before the intent is retired */
+    void (*close)(co_run *run);  /* ? after H */
+    /* ? May incremental compaction merge fragments? It also needs the table's compaction lock. */
+    bool (*may_merge)(co_run *run);
+    /* After a pass has failed: replaces the error if a concurrent deletion caused it. */
+    sluice_status (*explain)(co_run *run, sluice_status failed, sluice_error *err);
+    /* After the run has failed: is it certain that its operation has no commit? It may find the receipt instead. */
+    sluice_status (*rule_out)(co_run *run, sluice_status failed, bool *ret_none, sluice_error *err);
+    const struct co_target *inner; /* that it wraps, or NULL */
+} co_target;
 
-typedef struct co_run {
-    co_write write;     /* first: stages are given the one, and find the other */
-    co_request request; /* a copy: the payload half may set its digest */
+/* Other writes that the run publishes along with its own while it leads a commit queue (coord/queue/combine.h). */
+struct co_member;
+typedef struct co_group {
+    co_run *guests[CO_GROUP_MAX];
+    uint32_t guest_count;
+    /* G, before the publish lock: tries the gates of the guests. */
+    void (*hold)(co_run *run);
+    /* G, under it: co_publish_members for `own` and the guests. */
+    sluice_status (*publish)(co_run *run, struct co_member *own, bool *ret_block, sluice_error *err);
+    void (*resign)(co_run *run);
+} co_group;
+
+typedef enum co_restart {
+    CO_NO_RESTART,
+    CO_RESTART_FREE,    /* recovery is due, or the base was stale or has expired */
+    CO_RESTART_CONFLICT /* `finding` and `found` say which */
+} co_restart;
+
+typedef struct co_compaction {           /* coord/stages/compact.c */
+    uint64_t tables[CO_COMPACTIONS_MAX]; /* whose compaction lock the plan holds */
+    uint32_t table_count;
+    uint32_t staged;     /* folds of this plan */
+    co_attempt attempt;  /* an id to stage them under, if the write has no attempt; nil: none was needed */
+    bool only_this_plan; /* has staged anything under that id */
+} co_compaction;
+
+struct co_run {
+    co_write write;     /* first, so that co_write_need_attempt and co_write_set_request can find the run */
+    co_request request; /* a copy: the payload step may set its digest */
     const co_adapter *adapter;
     void *context; /* of the adapter's steps */
     pf_volume *volume;
-    uint64_t incarnation; /* of the branch that is written, or of the one that a new branch begins at */
-    co_source source;     /* of a write that makes its branch (publish_new.c) */
-    uint64_t made;        /* incarnation of the branch that it makes; 0: it makes none */
+    co_target target;
+    co_group *group; /* NULL unless the run leads a commit queue */
+    bool is_guest;   /* another write, planned by that leader */
+
+    /* The branch of the base: the one that is written, or the source of a new one. */
+    const char *base_branch;
+    uint64_t incarnation;
     st_log *log;
-    lk_lockfile *locks;       /* the branch's */
+    lk_lockfile *locks;
     lk_lockfile *graph_locks; /* locks/graph */
     bool admitted;
-    bool speculative; /* this pass has an unpinned base that may be stale (coord/stages/speculate.h) */
-    bool speculated;  /* an earlier one had */
-    bool starves;     /* any commit restarts its plan, which is short, and several have */
-    lk_gates *gates;
-    co_claim claim;
-    bool pinned;         /* once */
-    bool first_known;    /* else 0 stands for it */
-    uint64_t first_base; /* of the job, see prepare.c */
-    bool looked_up;      /* the operation was looked for, from here on arbitration does it */
+    bool has_turn;       /* coord/targets/branch.c */
+    bool starves;        /* keeps losing to other writers, and asks to be admitted alone */
+    co_source source;    /* of a new branch */
+    uint64_t made;       /* its incarnation */
+    uint64_t lock_count; /* on an object store: st_bucket_lock_count when the run began; later pins are its own */
+
+    /* Survives restarts. */
+    bool pinned;         /* at least once */
+    bool first_known;    /* else first_base is 0 */
+    uint64_t first_base; /* of the job, including earlier leaders */
+    bool looked_up;      /* the operation was searched for up to claim.seen */
     bool has_payload;
     pf_sha256 payload_schema;
-    uint64_t *tables; /* that the plan writes or read, each once */
+    co_attempt own;     /* made for a plan that needed one */
+    co_read_set left;   /* the terminal reads of the last plan, still to be checked up to the next base */
+    uint64_t left_from; /* the generation of that plan's base */
+    bool speculated;    /* an earlier pass was speculative */
+    unsigned free_restarts, restarts;
+    pf_deadline rerun_until; /* set at the first conflict */
+
+    /* One pass. */
+    bool recovered;   /* stage A has completed */
+    bool speculative; /* the base is not pinned and may be stale (coord/stages/speculate.h) */
+    uint64_t *tables; /* that the plan writes or reads, each once; in write.arena */
     uint32_t table_count;
-    pf_sha256 digest;                 /* of the delta, at the end of B */
-    uint64_t row_block;               /* taken ahead, 0: none */
-    uint64_t folders[CO_FOLDERS_MAX]; /* tables whose folder this plan holds, for folds that merge */
-    uint32_t folder_count;
-    uint32_t fold_count; /* that this plan staged, */
-    co_attempt folds;    /* an id to stage them under, where the write has no attempt; nil: none was needed */
-    bool only_folds;     /* only what this plan staged there may be litter */
-    co_attempt own;      /* made for a plan that needed one */
-    co_read_set left;    /* of the plan that was given up last: what ends the write if it changed before the next pin */
-    uint64_t left_from;  /* and the generation of that plan's base */
-    co_slot slot;        /* held from arming to retiring */
+    pf_sha256 digest; /* of the delta, from the end of stage B */
+    co_compaction compaction;
+    lk_gates *gates;
+    co_claim claim;
+    co_finding finding; /* of the last arbitration */
+    co_found found;
+    uint64_t row_block; /* taken ahead; 0: none */
+    co_slot slot;       /* held from arming to retiring */
     co_intent intent;
     bool armed, applied;
-    uint64_t lock_count; /* st_bucket_lock_count when the run began: later pins are its own */
-    unsigned barriers, restarts;
+    co_restart restart;
+
+    /* The result. */
     sluice_phase phase;
     int64_t phase_since;                  /* by pf_tally_clock */
     sluice_truth committed, acknowledged; /* what is known if it failed now */
     bool done;
     co_receipt receipt;
-    co_finding finding; /* of the last arbitration, with what it met */
-    co_found found;
-    struct co_combiner *leading; /* set while the run leads its branch's commit queue */
-    bool is_guest;               /* another process's write, planned by that leader */
-} co_run;
+};
+
+/* ---- the stages, in order ---- */
+
+co_stage_fn co_stage_open, co_stage_barrier;     /* A: barrier.c */
+co_stage_fn co_stage_prepare, co_stage_seal;     /* B: prepare.c */
+co_stage_fn co_stage_gates, co_stage_revalidate; /* C, D: revalidate.c */
+co_stage_fn co_stage_arm, co_stage_effects;      /* E, F: arm.c */
+co_stage_fn co_stage_publish;                    /* G: publish.c */
+void co_stage_finalize(co_run *run);             /* H: finalize.c */
+
+/* ---- their parts that targets and the queue use ---- */
+
+/* prepare.c: stage B for a guest, whose base is set. The commit gets its owner's epoch. */
+sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err);
+/* compact.c: adds incremental compaction to the plan, for its tables and those of its guests. */
+co_stage_fn co_run_compact;
+/* revalidate.c: acts on run->finding. */
+co_stage_fn co_run_judge;
+/* arm.c: applies the effects that precede the commit, and confirms the intent. */
+co_stage_fn co_run_apply_effects;
+/* publish.c: appends the commit to the log of an existing branch. */
+co_stage_fn co_run_append;
+/* finalize.c: does the effects that follow the commit. A failure is noted in the receipt. */
+void co_run_follow_up(co_run *run);
+/* finalize.c: undoes the applied effects and retires the intent. If it cannot, it leaves the slot to recovery and fails
+ * with an unknown outcome. */
+co_stage_fn co_run_give_up;
+/* finalize.c: ends a run that has failed, and completes the error. SLUICE_OK if its operation turns out to be committed. */
+sluice_status co_run_fail(co_run *run, sluice_status failed, sluice_error *err);
+
+/* ---- run.c ---- */
 
 pf_deadline co_run_deadline(const co_run *run);
-/* From here on it is in that phase (SLUICE_PHASE_NONE: in none any more), for errors and for tallies. */
+/* Sets the phase, for errors and metrics. */
 void co_run_enter(co_run *run, sluice_phase phase);
-/* CANCELLED when the user took the job back, FENCED when this process was fenced. */
-sluice_status co_run_check(co_run *run, sluice_error *err);
-/* Staged objects may now be named by nothing. */
+/* Calls an optional method of the target. */
+sluice_status co_run_call(co_run *run, co_stage_fn *method, sluice_error *err);
+/* FENCED if this process was fenced. */
+sluice_status co_run_check_fence(const co_run *run, sluice_error *err);
+/* The same, and CANCELLED. */
+sluice_status co_run_check(const co_run *run, sluice_error *err);
+/* RESOURCE_LIMIT if the actor or the message is too long. */
+sluice_status co_run_check_limits(const co_run *run, sluice_error *err);
+/* READ_SET_CHANGED if the branch was deleted or recreated. */
+co_stage_fn co_run_check_branch;
+/* co_target.explain for any directory: FENCED if files are missing because the graph was moved or deleted. */
+sluice_status co_run_explain_root(co_run *run, sluice_status failed, sluice_error *err);
+/* Is it certain that the branch of the base was deleted or recreated? */
+bool co_run_branch_is_gone(const co_run *run);
+/* Repairs the log if it is suspect. */
+co_stage_fn co_run_repair_log;
+/* Makes all that the handle has seen of the log durable, before an answer without a commit (invariant 7). */
+co_stage_fn co_run_rely_on_log;
+/* A request that fits the commit queue, on a local graph. */
+bool co_run_is_small(const co_run *run);
+/* Some adapters learn the request's digest only in their payload step. */
+bool co_run_request_known(const co_run *run);
+/* Staged files may now be orphaned. */
 void co_run_note_litter(co_run *run);
-/* Frees the plan (delta, reads, gates, effects, base) and lets go of the gates; the payload stays. */
+/* Ends the leadership of a commit queue, if the run has it. */
+void co_run_resign(co_run *run);
+/* Frees the plan, closes its base and releases its gates. The payload stays. */
 void co_run_drop_plan(co_run *run);
 /* Releases all locks of the branch in one call, if the run holds gates. */
 void co_run_release_locks(co_run *run);
-/* WRITE_CONFLICT: a read of a kind that ends the write was met. */
-sluice_status co_run_fail_ends(const co_found *found, sluice_error *err);
-/* An acknowledged answer from a commit that stands: makes its generation acknowledged first. */
-sluice_status co_run_answer_found(co_run *run, const co_found *found, bool repeated, sluice_error *err);
+/* Releases everything, and removes the files that the run alone has orphaned. */
+void co_run_close(co_run *run);
 
-/* Before an answer without a commit: makes all that the handle has seen of the branch's log durable. */
-sluice_status co_run_rely_on_log(co_run *run, sluice_error *err);
-
-/* The operation's first look-up: has it a receipt? Then the run is done, or IDEMPOTENCY_CONFLICT. */
-sluice_status co_run_look_up(co_run *run, sluice_error *err);
-/* Is it known what the request's content is (its digest)? Some writers learn it in their payload half. */
-bool co_run_request_known(const co_run *run);
-
-/* A request that fits the commit queue, on a local graph. */
-bool co_run_is_small(const co_run *run);
-
-/* Repairs the log if it is suspect. */
-sluice_status co_run_repair_log(co_run *run, sluice_error *err);
-/* Stage A: settles the branch's dead intents (and heals its log). */
-sluice_status co_stage_barrier(co_run *run, sluice_error *err);
-/* Stage B: pins the base, looks the operation up, runs payload and plan. */
-sluice_status co_stage_prepare(co_run *run, co_next *ret_next, sluice_error *err);
-/* Stage B for a guest, whose base is set. The commit gets its owner's epoch. */
-sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err);
-/* RESOURCE_LIMIT if the actor or the message is too long. */
-sluice_status co_run_check_limits(const co_run *run, sluice_error *err);
-/* Stage C: takes the gates and lists the intents again. */
-sluice_status co_stage_gates(co_run *run, co_next *ret_next, sluice_error *err);
-/* Stage D. */
-sluice_status co_stage_revalidate(co_run *run, co_next *ret_next, sluice_error *err);
-/* What a finding means: go on, again, done, or an error. */
-sluice_status co_run_judge(co_run *run, co_next *ret_next, sluice_error *err);
-/* Stages E and F. */
-sluice_status co_stage_arm(co_run *run, sluice_error *err);
-/* Stage G. */
-sluice_status co_stage_publish(co_run *run, co_next *ret_next, sluice_error *err);
-/* ---- a write that makes its branch, publish_new.c ---- */
-
-/* The source of the new branch, instead of the branch. ALREADY_EXISTS, unless this operation made it. */
-sluice_status co_new_find_source(co_run *run, sluice_error *err);
-/* Has this operation made the branch before? Then the run is done. */
-sluice_status co_new_look_up(co_run *run, sluice_error *err);
-/* Instead of the plan's gates: keeps the source from being deleted. */
-sluice_status co_new_hold_source(co_run *run, sluice_error *err);
-/* Ids for the branch, and its ref as the effect that will be visible: before E. */
-sluice_status co_new_mint(co_run *run, sluice_error *err);
-/* Instead of F and G: builds the branch with the commit in it, confirms the intent, and makes the ref. */
-sluice_status co_new_publish(co_run *run, sluice_error *err);
-
-/* Stage H, after success; never fails. */
-void co_stage_finalize(co_run *run);
-/* Before a failure or a restart is answered: undoes what was applied and retires the intent. When it cannot, the slot
- * is let go of for recovery, and the outcome is unknown: RECOVERY_REQUIRED. */
-sluice_status co_run_give_up(co_run *run, sluice_error *err);
+/* WRITE_CONFLICT for a terminal read. */
+sluice_status co_fail_terminal(const co_found *found, sluice_error *err);
+/* READ_SET_CHANGED for a conditional write. */
+sluice_status co_fail_other_head(sluice_error *err);
 
 #endif

@@ -1,6 +1,6 @@
 /* Speculation for a lone writer (coord/stages/speculate.h). */
 #include "coord/stages/speculate.h"
-#include "coord/queue/combine.h"
+#include "platform/check.h"
 #include "platform/sabotage.h"
 #include "store/state/commit_edit.h"
 
@@ -22,19 +22,21 @@ bool co_speculation_is_stale(const co_run *run)
     return end.number != base->generation || !pf_sha256_equal(&end.digest, &base->digest);
 }
 
-bool co_speculation_retract(co_run *run, sluice_status status, co_next next, sluice_error *err)
+bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err)
 {
-    bool doubtful = status == SLUICE_OK ? next == CO_AGAIN
+    bool doubtful = status == SLUICE_OK ? run->restart == CO_RESTART_FREE
                                         : run->phase == SLUICE_PHASE_PREPARE && status != SLUICE_CANCELLED &&
                                               !PF_SABOTAGE(speculation_believed);
     if (!run->speculative || !doubtful)
         return false;
+    PF_ASSERT(!run->armed);
     pf_error_clear(err);
-    co_combine_resign(run);
+    co_run_resign(run);
     co_run_drop_plan(run);
     co_run_note_litter(run);
     run->speculative = run->pinned = run->looked_up = run->has_payload = false;
     run->speculated = true;
+    run->restart = CO_NO_RESTART;
     run->committed = run->acknowledged = SLUICE_FALSE;
     return true;
 }

@@ -14,11 +14,11 @@
 
 #include "coord/stages/run.h"
 
-/* Before stage B: sets run->speculative and the base, if the write qualifies. */
+/* In stage B: sets run->speculative and the base, if the write qualifies. */
 void co_speculation_begin(co_run *run);
 /* In stage G, with the log refreshed. False for a run that does not speculate. */
 bool co_speculation_is_stale(const co_run *run);
-/* After a pass that ended with `status` and `next`. True if the write has been reset and must start over. */
-bool co_speculation_retract(co_run *run, sluice_status status, co_next next, sluice_error *err);
+/* After a pass that ended with `status`. True if the write has been reset and must start over. */
+bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err);
 
 #endif

@@ -1,6 +1,5 @@
 /*
- * A write that makes its branch: what it does instead of the stages that concern a branch that is there (DESIGN 4, D-6;
- * OW-039, OW-058).
+ * The target of a write that creates its branch.
  *
  * Its base is a commit of another branch, captured once: that branch may go on, so there is nothing to arbitrate. The
  * branch is built whole, with this commit as its first generation, before its name makes it exist:
@@ -15,16 +14,17 @@
  * From the arming on under the refs lock (below the intent's slot in the order), and from C on under the source's
  * branch gate, shared. A branch of the name that is there ends it, unless this very operation made it.
  */
-#include "coord/branch/branch_impl.h"
 #include "coord/commit/append.h"
-#include "coord/stages/run.h"
+#include "coord/stages/outcome.h"
+#include "coord/targets/targets.h"
+#include "locks/held.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-sluice_status co_new_find_source(co_run *run, sluice_error *err)
+static sluice_status find_source(co_run *run, sluice_error *err)
 {
     st_graph *graph = run->write.graph;
     sluice_error taken = {0};
@@ -43,92 +43,31 @@ sluice_status co_new_find_source(co_run *run, sluice_error *err)
     if (run->incarnation)
         return SLUICE_OK;
     PF_TRY(co_source_find(graph, run->request.from, NULL, &run->source, err));
+    run->base_branch = run->source.name;
     PF_TRY(st_graph_log(graph, run->source.incarnation, &run->log, err));
     PF_TRY(co_branch_locks(graph, run->source.incarnation, &run->locks, err));
     run->incarnation = run->source.incarnation;
     return SLUICE_OK;
 }
 
-/* How many rows the commit of a receipt has; unknown once the branch is deleted and collected. */
-static void count_rows(const co_run *run, co_receipt *receipt)
+static sluice_status pin(co_run *run, sluice_error *err)
 {
-    st_log *log = NULL;
-    st_record record = {0};
-    st_generation generation = {0};
-    if (st_graph_log(run->write.graph, receipt->incarnation, &log, NULL) != SLUICE_OK ||
-        st_log_read_lineage(log, receipt->generation, &record, NULL) != SLUICE_OK)
-        return;
-    if (st_generation_decode(&record, &generation, NULL) == SLUICE_OK && generation.commit_count > 0) {
-        receipt->inserted = generation.commits[0].inserted;
-        receipt->updated = generation.commits[0].updated;
-        receipt->deleted = generation.commits[0].deleted;
-    }
-    st_generation_free(&generation);
-    st_record_free(&record);
+    return st_snapshot_open(run->write.graph, run->source.name, run->source.at, &run->write.base, err);
 }
 
-/* The operation made an empty branch: files without rows. */
-static void answer_empty(co_run *run, const st_control_receipt *receipt)
-{
-    run->receipt = (co_receipt){.repeated = true,
-                                .operation = run->request.operation,
-                                .incarnation = receipt->incarnation,
-                                .acknowledged = true};
-    run->done = true;
-}
-
-static void answer(co_run *run, const st_control_receipt *receipt, bool repeated)
-{
-    if (strcmp(receipt->kind, CO_BRANCH_CREATE) == 0) {
-        answer_empty(run, receipt);
-        return;
-    }
-    run->receipt = (co_receipt){.committed = true,
-                                .repeated = repeated,
-                                .commit = receipt->commit,
-                                .operation = run->request.operation,
-                                .incarnation = receipt->incarnation,
-                                .generation = receipt->generation,
-                                .time_us = receipt->time_us,
-                                .acknowledged = true};
-    count_rows(run, &run->receipt);
-    if (run->write.attempt) /* what it staged is named there: also by a conductor that died before this one */
-        run->write.attempt->incarnation = receipt->incarnation;
-    run->committed = run->acknowledged = SLUICE_TRUE;
-    run->done = true;
-}
-
-sluice_status co_new_look_up(co_run *run, sluice_error *err)
-{
-    st_control_receipt receipt = {0};
-    bool found = false, stands = false;
-    PF_TRY(co_receipt_look_up(run->write.graph, &run->request.operation, run->request.operation_given,
-                              &run->request.request, run->request.branch, &found, &receipt, err));
-    run->looked_up = true;
-    if (found)
-        PF_TRY(co_receipt_stands(run->write.graph, &receipt, run->request.branch, &stands, err));
-    if (stands)
-        answer(run, &receipt, run->request.operation_given);
-    else
-        PF_TRY(co_branch_check_free(run->write.graph, run->request.branch, err));
-    return SLUICE_OK;
-}
-
-sluice_status co_new_hold_source(co_run *run, sluice_error *err)
+static sluice_status hold_source(co_run *run, sluice_error *err)
 {
     return co_source_hold(run->write.graph, &run->source, st_snapshot_view(run->write.base), &run->request.operation,
                           co_run_deadline(run), err);
 }
 
-sluice_status co_new_mint(co_run *run, sluice_error *err)
+/* Ids for the branch, and its ref as the visible effect. */
+static sluice_status declare_ref(co_run *run, sluice_error *err)
 {
     PF_TRY(co_branch_mint(run->write.graph, NULL, &run->made, &run->row_block, co_run_deadline(run), err));
-    run->write.effects = calloc(1, sizeof *run->write.effects);
-    if (!run->write.effects)
-        return pf_fail_memory(err);
+    PF_TRY(PF_RESIZE(run->write.effects, 1, err));
     run->write.effect_count = 1;
-    run->write.effects[0].kind = AD_EFFECT_CREATE_REF;
-    run->write.effects[0].incarnation = run->made;
+    run->write.effects[0] = (ad_effect){.kind = AD_EFFECT_CREATE_REF, .incarnation = run->made};
     (void)snprintf(run->write.effects[0].branch, sizeof run->write.effects[0].branch, "%s", run->request.branch);
     return SLUICE_OK;
 }
@@ -152,6 +91,7 @@ static sluice_status build(co_run *run, sluice_error *err)
                         .epoch = &run->write.executor->epoch,
                         .deadline = co_run_deadline(run)};
     PF_TRY(co_branch_locks(graph, run->made, &locks, err));
+    append.locks = locks;
     PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, append.deadline, err));
     status = co_append_deltas(&append, err);
     if (status == SLUICE_OK && append.needs_block) /* more rows than a block has were refused before */
@@ -177,14 +117,14 @@ static sluice_status give_to_twin(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Under the refs lock, armed. */
 static sluice_status publish_locked(co_run *run, sluice_error *err)
 {
     st_graph *graph = run->write.graph;
     const co_adapter *adapter = run->adapter;
     const st_commit *commit = &run->write.delta.commit;
     const st_view *view = st_snapshot_view(run->write.base);
-    PF_TRY(co_new_look_up(run, err));
+    PF_ASSERT(run->armed && lk_holds(run->graph_locks, LK_GRAPH_REFS));
+    PF_TRY(co_outcome_in_control(run, err));
     if (run->done)
         return give_to_twin(run, err);
     PF_TRY(co_source_check(graph, &run->source, err));
@@ -214,18 +154,26 @@ static sluice_status publish_locked(co_run *run, sluice_error *err)
             return co_branch_check_free(graph, run->request.branch, err);
         return status;
     }
-    answer(run, &receipt, false);
+    co_outcome_accept_branch(run, &receipt, false);
     run->receipt.restarts = run->restarts;
     return SLUICE_OK;
 }
 
-sluice_status co_new_publish(co_run *run, sluice_error *err)
+static sluice_status publish(co_run *run, sluice_error *err)
 {
-    const wk_executor *executor = run->write.executor;
-    if (executor->allowed && !executor->allowed(executor->context))
-        return pf_fail(err, SLUICE_FENCED, "this process was fenced");
+    PF_TRY(co_run_check_fence(run, err));
     PF_TRY(lk_take(run->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err));
     sluice_status status = publish_locked(run, err);
     lk_release(run->graph_locks, LK_GRAPH_REFS);
     return status;
 }
+
+/* Nobody else writes to the branch, so there is no admission and nothing to revalidate. Its effect is part of G. */
+const co_target co_new_branch = {.open = find_source,
+                                 .pin = pin,
+                                 .look_up = co_outcome_in_control,
+                                 .hold = hold_source,
+                                 .declare = declare_ref,
+                                 .publish = publish,
+                                 .explain = co_run_explain_root,
+                                 .rule_out = co_outcome_rule_out_in_control};

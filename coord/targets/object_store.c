@@ -1,5 +1,5 @@
 /*
- * A write on an object store (docs/internals/object-store.md).
+ * The target of a write on an object store (docs/internals/object-store.md).
  *
  * Stage G runs unchanged on the handle's copy of the metadata, and the swap of ROOT commits it. After a lost race it
  * runs again: the winner's generations are arbitrated and the record is rebuilt, while the plan and uploads stay.
@@ -7,7 +7,9 @@
  * Nothing can check that objects exist at the instant of a swap. Instead the ROOT being replaced must still hold the
  * attempt's lease, which covers its uploads, and retain each generation that the write has pinned, which covers the rest.
  */
-#include "coord/targets/object_store.h"
+#include "coord/files/lease.h"
+#include "coord/targets/summary.h"
+#include "coord/targets/targets.h"
 #include "platform/sabotage.h"
 #include "platform/tally.h"
 #include "store/state/page.h"
@@ -17,17 +19,16 @@
 typedef struct publishing {
     co_run *run;
     const co_run before;
-    co_next next;
     bool appended, expired;
 } publishing;
 
-sluice_status co_swap_begin(co_run *run, sluice_error *err)
+static sluice_status begin(co_run *run, sluice_error *err)
 {
     run->lock_count = st_bucket_lock_count(run->volume);
     return st_bucket_refresh(run->volume, err);
 }
 
-sluice_status co_swap_lease(co_run *run, sluice_error *err)
+static sluice_status take_lease(co_run *run, sluice_error *err)
 {
     bool leased = false;
 
@@ -45,7 +46,8 @@ static sluice_status note_other(void *context, const pf_id *attempt, int64_t tak
     return run->write.attempt && pf_id_equal(attempt, &run->write.attempt->id) ? SLUICE_OK : SLUICE_WRITER_BUSY;
 }
 
-bool co_swap_is_alone(co_run *run)
+/* Without another lease, no optimize is likely to lose its work to a compaction that merges. */
+static bool is_alone(co_run *run)
 {
     return co_leases_list(run->write.graph, note_other, run, NULL) == SLUICE_OK;
 }
@@ -90,6 +92,7 @@ static void restore(const publishing *state)
     run->committed = state->before.committed;
     run->acknowledged = state->before.acknowledged;
     run->done = state->before.done;
+    run->restart = state->before.restart;
     run->applied = state->before.applied;
     run->receipt = state->before.receipt;
     run->row_block = state->before.row_block;
@@ -101,16 +104,17 @@ static sluice_status fail_expired(sluice_error *err)
     return pf_fail(err, SLUICE_READ_SET_CHANGED, "gc has expired history that this write read");
 }
 
-sluice_status co_swap_explain(co_run *run, sluice_status failed, sluice_error *err)
+static sluice_status explain(co_run *run, sluice_status failed, sluice_error *err)
 {
     bool expired = false;
+    failed = run->target.inner->explain(run, failed, err);
     if (failed == SLUICE_NOT_FOUND && run->committed == SLUICE_FALSE && run->pinned &&
         st_bucket_refresh(run->volume, NULL) == SLUICE_OK)
         (void)co_pins_expired(run->write.graph, run->lock_count, &expired, NULL); /* else the failure stands */
     return expired ? fail_expired(err) : failed;
 }
 
-static sluice_status publish(void *context, sluice_error *err)
+static sluice_status publish_once(void *context, sluice_error *err)
 {
     publishing *state = context;
     co_run *run = state->run;
@@ -120,9 +124,8 @@ static sluice_status publish(void *context, sluice_error *err)
     state->appended = state->expired = false;
     PF_TRY(check_substitutions(run, &hold, err));
     if (!hold)
-        return co_run_judge(run, &state->next, err);
-    state->next = CO_DONE;
-    sluice_status status = run->request.creates ? co_new_publish(run, err) : co_stage_publish(run, &state->next, err);
+        return co_run_judge(run, err);
+    sluice_status status = run->target.inner->publish(run, err);
     state->appended = st_bucket_has_changes(run->volume) && (status != SLUICE_OK || run->done);
     if (status != SLUICE_OK || !state->appended)
         return status;
@@ -135,13 +138,12 @@ static sluice_status publish(void *context, sluice_error *err)
     return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);
 }
 
-sluice_status co_swap_publish(co_run *run, co_next *ret_next, sluice_error *err)
+static sluice_status publish(co_run *run, sluice_error *err)
 {
     publishing state = {.run = run, .before = *run};
     sluice_error failure = {0};
-    sluice_status status = st_graph_transact(run->write.graph, publish, &state, co_run_deadline(run), &failure);
+    sluice_status status = st_graph_transact(run->write.graph, publish_once, &state, co_run_deadline(run), &failure);
 
-    *ret_next = state.next;
     if (status == SLUICE_OK) {
         pf_tally_add(PF_TALLY_COMMITS, state.appended);
         return SLUICE_OK;
@@ -149,8 +151,8 @@ sluice_status co_swap_publish(co_run *run, co_next *ret_next, sluice_error *err)
     const co_receipt tried = run->receipt;
     if (state.appended)
         restore(&state);
-    if (state.expired && status == SLUICE_READ_SET_CHANGED && run->barriers < EXPIRIES_MAX) {
-        *ret_next = CO_AGAIN;
+    if (state.expired && status == SLUICE_READ_SET_CHANGED && run->free_restarts < EXPIRIES_MAX) {
+        run->restart = CO_RESTART_FREE;
         return SLUICE_OK;
     }
     if (state.appended && failure.committed == SLUICE_UNKNOWN) {
@@ -166,4 +168,23 @@ sluice_status co_swap_publish(co_run *run, co_next *ret_next, sluice_error *err)
     if (err)
         *err = failure;
     return status;
+}
+
+static void update_summaries(co_run *run)
+{
+    co_summaries_follow(&run->write, run->receipt.incarnation ? run->receipt.incarnation : run->incarnation);
+}
+
+co_target co_in_object_store(const co_target *inner)
+{
+    co_target target = *inner;
+    target.inner = inner;
+    target.begin = begin;
+    target.lease = take_lease;
+    target.may_merge = is_alone;
+    target.publish = publish;
+    target.follow = NULL; /* part of the transaction */
+    target.close = update_summaries;
+    target.explain = explain;
+    return target;
 }

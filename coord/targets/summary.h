@@ -7,7 +7,7 @@
 #ifndef COORD_TARGETS_SUMMARY_H
 #define COORD_TARGETS_SUMMARY_H
 
-#include "coord/write.h"
+#include "coord/stages/step.h"
 
 /* After a write has succeeded: for the tables that it changed, or for all if it was a job that changed none. */
 void co_summaries_follow(const co_write *write, uint64_t incarnation);

@@ -9,8 +9,8 @@
  * power away (what was not synced is there or not, a torn record or frame is the one before).
  *
  *   step of the model                         code
- *   barrier, recover                          coord/stages/prepare.c, recover.c, resolve.c; slot locks: coord/intent/intent.c
- *   plan                                      coord/stages/prepare.c (base, look-up of the operation), arbitrate.c
+ *   barrier, recover                          coord/stages/barrier.c, recover.c, resolve.c; slot locks: coord/intent/intent.c
+ *   plan                                      coord/stages/prepare.c (base), outcome.c, arbitrate.c
  *   arm, apply, confirm                       coord/stages/arm.c, intent.c, coord/effects.c
  *   settle, append                            coord/commit/append.c, store/log/append.c, mark.c
  *   publish                                   coord/stages/publish.c

@@ -5,7 +5,7 @@ from pathlib import Path
 LINES = (Path(__file__).parents[2] / "cmake/layers.txt").read_text().splitlines()
 MODULES = {name: rank for rank, line in enumerate(LINES) if line[:1].isalpha() for name in line.split()}
 ORDERS = {
-    line.split(":")[0].strip(): {name: rank for rank, group in enumerate(line.split()[1:]) for name in group.split("+")}
+    line.split(":")[0].strip(): {name: rank for rank, name in enumerate(line.split()[1:])}
     for line in LINES
     if line.startswith(" ")
 }

@@ -125,6 +125,13 @@ def only_the_commit_builder_names_conflict_spaces():
                 yield "%s:%d: names a conflict space; use adapters/common/commit.h" % (path, number)
 
 
+def the_state_machine_does_not_know_its_target():
+    for path in files("coord/write.c", "coord/stages/prepare.c", folders=["coord/write.c", "coord/stages/prepare.c"]):
+        for number, line in enumerate(code_of(path).split("\n"), 1):
+            for name in re.findall(r"\b(creates|st_is_bucket|st_graph_in_bucket)\b", line):
+                yield "%s:%d: tests %s, which belongs in a method of co_target" % (path, number, name)
+
+
 def no_banned_function():
     for path in files(".c", ".h"):
         for number, name in calls(path, BANNED):
@@ -201,6 +208,7 @@ RULES = {
     adapters_neither_take_gates_nor_append: ("adapters/load/x.c", "int f(void)\n{\n    return st_log_append(0);\n}\n"),
     adapters_leave_results_to_the_task_runner: ("adapters/load/x.c", "int f(void)\n{\n    return wk_spool_put(0);\n}\n"),
     only_the_commit_builder_names_conflict_spaces: ("adapters/load/x.c", "int x = ST_SPACE_KEY_INSERTED;\n"),
+    the_state_machine_does_not_know_its_target: ("coord/write.c", "int f(t *r)\n{\n    return r->creates;\n}\n"),
     no_banned_function: ("platform/x.c", "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n"),
     nothing_is_left_to_do: ("cli/x.c", "/* TO" + "DO: all */\n"),
     files_are_of_a_size_to_be_read: ("cli/x.c", "\n" * (LINES_MAX + 1)),

@@ -1,0 +1,65 @@
+#include "coord/commit/receipts.h"
+#include "coord/base/request.h"
+#include "store/graph/transaction.h"
+#include <string.h>
+
+/* The list in control/ is bounded: what is older than its oldest entry may have been there. */
+static bool has_expired(const st_control *control, const pf_id *operation)
+{
+    return control->receipt_count == ST_CONTROL_RECEIPTS_MAX && pf_id_has_time(operation) &&
+           pf_id_time_ms(operation) * 1000 < control->receipts[0].time_us;
+}
+
+sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool given, const pf_sha256 *request,
+                                 const char *name, bool *ret_found, st_control_receipt *ret_receipt, sluice_error *err)
+{
+    st_control control = {0};
+    pf_sha256 ref = pf_sha256_of(name, strlen(name));
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_control_read_durable(graph, pf_deadline_in_ms(CO_WAIT_MS), &control, err));
+    const st_control_receipt *receipt = st_control_find_receipt(&control, operation, &ref);
+    *ret_found = receipt != NULL;
+    if (receipt)
+        *ret_receipt = *receipt;
+    if (receipt && given && request && !pf_sha256_equal(&receipt->request, request))
+        status = co_fail_other_request(err);
+    else if (!receipt && given && has_expired(&control, operation)) {
+        status = pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
+                         "this operation id is older than the receipts kept: expired, its outcome is unknown");
+        if (err)
+            err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    }
+    st_control_free(&control);
+    return status;
+}
+
+sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *receipt, const char *name, bool *ret_stands,
+                                sluice_error *err)
+{
+    uint64_t incarnation = 0;
+    sluice_error read_error = {0};
+    bool deletes = strcmp(receipt->kind, CO_BRANCH_DELETE) == 0;
+    *ret_stands = receipt->done;
+    if (receipt->done)
+        return SLUICE_OK;
+    sluice_status status = st_ref_read(graph, name, &incarnation, &read_error);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND) {
+        if (err)
+            *err = read_error;
+        return status;
+    }
+    *ret_stands = (status == SLUICE_OK && incarnation == receipt->incarnation) != deletes;
+    return SLUICE_OK;
+}
+
+static sluice_status put_receipt(void *context, st_control *control, sluice_error *err)
+{
+    return st_control_add_receipt(control, context, err);
+}
+
+sluice_status co_receipt_put(st_graph *graph, const st_control_receipt *receipt, pf_deadline deadline,
+                             sluice_error *err)
+{
+    st_control_receipt copy = *receipt;
+    return st_control_update(graph, put_receipt, &copy, deadline, err);
+}

@@ -1,0 +1,210 @@
+/*
+ * The usual target: an existing branch, which other writers change concurrently.
+ *
+ * Progress. Some system-wide progress is certain, since a write restarts only because another one has committed. Two
+ * locks also keep a single write from starving. Neither affects any result, so both are waited for only briefly:
+ *
+ *   the turn    A write of an adapter that `reruns` holds it from its first conflict on. New writes of such adapters
+ *               wait until it is free, so that those which have lost go first, one at a time.
+ *   admission   A write that still loses takes it exclusively, which stops all other writers for one pass.
+ */
+#include "coord/base/kept_files.h"
+#include "coord/stages/outcome.h"
+#include "coord/targets/targets.h"
+#include "locks/line.h"
+#include "platform/join.h"
+
+#define BYTE_TURN    LK_FOLDER /* the compaction lock of no table: first in the lock order */
+#define TURN_MS      2000
+#define ADMISSION_MS 500
+
+/* ---- A ---- */
+
+/* The incarnation behind the branch's name. A load that was to make the branch may have died before its name stood:
+ * recovery makes it then. */
+static sluice_status find_incarnation(co_run *run, uint64_t *ret_incarnation, sluice_error *err)
+{
+    PF_ERROR(missing);
+    sluice_status status = st_ref_recall(run->write.graph, run->request.branch, ret_incarnation, &missing);
+    if (status == SLUICE_NOT_FOUND) {
+        PF_TRY(co_branch_settle(run->write.graph, 0, co_run_deadline(run), err));
+        return st_ref_read(run->write.graph, run->request.branch, ret_incarnation, err);
+    }
+    if (status != SLUICE_OK && err)
+        *err = missing;
+    return status;
+}
+
+static sluice_status open_branch(co_run *run, uint64_t incarnation, sluice_error *err)
+{
+    char folder[64], path[96];
+    st_branch_folder(incarnation, folder);
+    (void)PF_JOIN(path, sizeof path, folder, "/locks");
+    PF_TRY(co_locks_open(run->write.graph, path, &run->locks, err));
+    PF_TRY(st_graph_log(run->write.graph, incarnation, &run->log, err));
+    return SLUICE_OK;
+}
+
+/* The branch as it is called now: its incarnation, log and lock file. One that was deleted since its name was read may
+ * be collected under our eyes: what is missing then says nothing. */
+static sluice_status find_branch(co_run *run, sluice_error *err)
+{
+    for (;;) {
+        uint64_t incarnation = 0, now = 0;
+        PF_ERROR(failed);
+        PF_TRY(find_incarnation(run, &incarnation, err));
+        if (run->incarnation == incarnation)
+            return SLUICE_OK;
+        if (run->incarnation) /* a write never moves to another branch of the same name */
+            return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
+        sluice_status status = open_branch(run, incarnation, &failed);
+        if (status == SLUICE_OK) {
+            run->incarnation = incarnation;
+            return SLUICE_OK;
+        }
+        co_locks_close(run->write.graph, run->locks);
+        run->locks = NULL;
+        run->log = NULL;
+        sluice_status name = st_ref_read(run->write.graph, run->request.branch, &now, NULL);
+        if (name == SLUICE_NOT_FOUND || (name == SLUICE_OK && now != incarnation))
+            continue;
+        if (err)
+            *err = failed;
+        return status;
+    }
+}
+
+static bool take_briefly(co_run *run, uint64_t byte, pf_lock_mode mode, int64_t wait_ms)
+{
+    if (run->request.wait_ms && run->request.wait_ms < wait_ms)
+        wait_ms = run->request.wait_ms;
+    return lk_take(run->locks, byte, mode, pf_deadline_in_ms(wait_ms), NULL) == SLUICE_OK;
+}
+
+static void leave_admission(co_run *run)
+{
+    if (run->admitted)
+        lk_release(run->locks, LK_BYTE_ADMISSION);
+    run->admitted = false;
+}
+
+static void await_turn(co_run *run)
+{
+    bool vacant = true;
+    if (run->restarts > 0 && !run->has_turn) {
+        leave_admission(run);
+        run->has_turn = take_briefly(run, BYTE_TURN, PF_LOCK_EXCLUSIVE, TURN_MS);
+    } else if (!run->admitted && !run->has_turn && lk_is_free(run->locks, BYTE_TURN, 1, &vacant, NULL) == SLUICE_OK &&
+               !vacant && take_briefly(run, BYTE_TURN, PF_LOCK_SHARED, TURN_MS)) {
+        lk_release(run->locks, BYTE_TURN);
+    }
+}
+
+static sluice_status open_target(co_run *run, sluice_error *err)
+{
+    run->base_branch = run->request.branch;
+    PF_TRY(find_branch(run, err));
+    if (run->adapter->reruns && st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC)
+        await_turn(run);
+    return SLUICE_OK;
+}
+
+static sluice_status check_run(void *context, sluice_error *err)
+{
+    return co_run_check(context, err);
+}
+
+/* Optimistic writers share the admission lock. Single and queued ones take it exclusively, queued ones in order. */
+static sluice_status admit(co_run *run, sluice_error *err)
+{
+    st_write_mode mode = st_graph_mode(run->write.graph);
+    PF_ERROR(busy);
+    if (run->starves && mode == ST_MODE_OPTIMISTIC) {
+        leave_admission(run);
+        run->admitted = take_briefly(run, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE, ADMISSION_MS);
+    }
+    run->starves = false;
+    if (run->admitted)
+        return SLUICE_OK;
+    pf_lock_mode lock = mode == ST_MODE_OPTIMISTIC ? PF_LOCK_SHARED : PF_LOCK_EXCLUSIVE;
+    pf_deadline deadline = mode == ST_MODE_SINGLE ? PF_AT_ONCE : co_run_deadline(run);
+    sluice_status status = mode == ST_MODE_QUEUED
+                               ? lk_line_take(run->locks, LK_BYTE_ADMISSION, deadline, check_run, run, &busy)
+                               : lk_take(run->locks, LK_BYTE_ADMISSION, lock, deadline, &busy);
+    run->admitted = status == SLUICE_OK;
+    if (status == SLUICE_LIVE_WRITER_CONTENTION && mode == ST_MODE_SINGLE)
+        return pf_fail(err, SLUICE_WRITER_BUSY, "another writer is active on this branch");
+    if (status != SLUICE_OK && err)
+        *err = busy;
+    return status;
+}
+
+/* ---- B to D ---- */
+
+static sluice_status pin(co_run *run, sluice_error *err)
+{
+    PF_TRY(st_snapshot_open_base(run->write.graph, run->request.branch, &run->write.base, err));
+    if (st_snapshot_view(run->write.base)->incarnation != run->incarnation)
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
+    return SLUICE_OK;
+}
+
+/* Members of a commit queue must not wait for gates that only their leader needs. */
+static bool resign(void *context)
+{
+    co_run_resign(context);
+    return false;
+}
+
+/* Under the gates the intents are listed again, since an owner may have died since stage A. */
+static sluice_status hold(co_run *run, sluice_error *err)
+{
+    const co_overlap overlap = {
+        .incarnation = run->incarnation, .tables = run->tables, .table_count = run->table_count};
+    bool orphaned = false, due = false;
+    lk_while_waiting(run->locks, resign, run);
+    sluice_status status =
+        lk_gates_take(run->locks, run->write.executor->gates, run->write.gates, run->write.gate_count,
+                      &run->request.operation, co_run_deadline(run), &run->gates, &orphaned, err);
+    lk_while_waiting(run->locks, NULL, NULL);
+    PF_TRY(status);
+    PF_TRY(co_recovery_is_due(run->write.graph, &overlap, &due, err));
+    if (due)
+        run->restart = CO_RESTART_FREE;
+    else
+        lk_gates_settle(run->gates);
+    return SLUICE_OK;
+}
+
+/* A write that does not arm has no effect before G, so it leaves unacknowledged records to G. Main is never deleted. */
+static sluice_status revalidate(co_run *run, sluice_error *err)
+{
+    if (run->write.arms || run->incarnation != ST_MAIN_INCARNATION)
+        PF_TRY(co_run_check_branch(run, err));
+    if (run->speculative)
+        return SLUICE_OK;
+    PF_TRY(run->write.arms ? st_log_refresh(run->log, err) : st_log_catch_up(run->log, err));
+    PF_TRY(co_arbitrate(&run->claim, 0, &run->finding, &run->found, err));
+    return co_run_judge(run, err);
+}
+
+/* gc removes the lock file of a deleted branch, which makes the next lock fail with FENCED. */
+static sluice_status explain(co_run *run, sluice_status failed, sluice_error *err)
+{
+    if (failed == SLUICE_FENCED && run->incarnation && pf_volume_check_identity(run->volume, NULL) != SLUICE_FENCED &&
+        co_run_branch_is_gone(run))
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted while the write was prepared");
+    return co_run_explain_root(run, failed, err);
+}
+
+const co_target co_existing_branch = {.open = open_target,
+                                      .admit = admit,
+                                      .pin = pin,
+                                      .look_up = co_outcome_in_log,
+                                      .hold = hold,
+                                      .revalidate = revalidate,
+                                      .apply = co_run_apply_effects,
+                                      .publish = co_run_append,
+                                      .follow = co_run_follow_up,
+                                      .explain = explain,
+                                      .rule_out = co_outcome_rule_out_in_log};

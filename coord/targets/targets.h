@@ -1,0 +1,16 @@
+/*
+ * The targets of a write (co_target in coord/stages/run.h). An object store wraps either of the other two.
+ */
+#ifndef COORD_TARGETS_TARGETS_H
+#define COORD_TARGETS_TARGETS_H
+
+#include "coord/stages/run.h"
+
+extern const co_target co_existing_branch;            /* branch.c */
+extern const co_target co_new_branch;                 /* new_branch.c */
+co_target co_in_object_store(const co_target *inner); /* object_store.c */
+
+/* targets.c */
+co_target co_target_for(st_graph *graph, const co_request *request);
+
+#endif
