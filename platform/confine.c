@@ -122,13 +122,12 @@ static sluice_status confine_files(const char *folder, bool networked, bool *ret
     int ruleset = (int)syscall(PF_SYS_LANDLOCK_CREATE_RULESET, &handled, sizeof handled, 0);
     if (ruleset < 0)
         return pf_fail_errno(err, errno, "confining a process");
-    bool good = allow(ruleset, folder, OWNING & handled) == 0 && allow(ruleset, "/", READ_DIR) == 0 &&
-                allow(ruleset, "/proc", READING) == 0 && allow(ruleset, "/sys", READING) == 0 &&
-                allow(ruleset, "/dev/urandom", READ_FILE) == 0 &&
-                allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 && allow_encodings(ruleset) == 0 &&
-                allow_reading(ruleset, pf_zoneinfo_directory()) == 0 &&
-                (!networked || allow_client_files(ruleset) == 0) &&
-                syscall(PF_SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0) == 0;
+    bool good =
+        allow(ruleset, folder, OWNING & handled) == 0 && allow(ruleset, "/", READ_DIR) == 0 &&
+        allow(ruleset, "/proc", READING) == 0 && allow(ruleset, "/sys", READING) == 0 &&
+        allow(ruleset, "/dev/urandom", READ_FILE) == 0 && allow(ruleset, "/dev/null", READ_FILE | WRITE_FILE) == 0 &&
+        allow_encodings(ruleset) == 0 && allow_reading(ruleset, pf_zoneinfo_directory()) == 0 &&
+        (!networked || allow_client_files(ruleset) == 0) && syscall(PF_SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0) == 0;
     int error_number = errno;
     (void)close(ruleset);
     *ret_done = good;

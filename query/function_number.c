@@ -29,7 +29,8 @@ static double haversin(double x)
 
 #define UNARY(X)                                                                                                       \
     X(ceil)                                                                                                            \
-    X(floor) X(sqrt) X(exp) X(log) X(log10) X(sin) X(cos) X(tan) X(cot) X(asin) X(acos) X(atan) X(degrees) X(radians)  \
+    X(floor)                                                                                                           \
+    X(sqrt) X(exp) X(log) X(log10) X(sin) X(cos) X(tan) X(cot) X(asin) X(acos) X(atan) X(degrees) X(radians)           \
         X(haversin)
 #define UNARY_VARIANT(name) UNARY_##name,
 #define UNARY_POINTER(name) name,

@@ -11,7 +11,7 @@
 #include "adapters/query/statement.h"
 #include "store/graph/transaction.h"
 
-static sluice_status plan_rows(co_write *write, const qy_effect *effect, const ad_pool *pool, st_watch watch,
+static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                sluice_error *err)
 {
     static const mut_op ops[] = {
@@ -105,14 +105,14 @@ static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, 
     PF_TRY(stage_schema(write, effect->schema, err));
     PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
     write->base = recast;
-    sluice_status status = plan_rows(write, effect, &(ad_pool){0}, watch, err);
+    sluice_status status = plan_rows(write, effect, &(co_caller){0}, watch, err);
     write->base = base;
     st_snapshot_close(recast);
     PF_TRY(status);
     return ad_gate_schema(write, err);
 }
 
-sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const ad_pool *pool, st_watch watch,
+sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                              sluice_error *err)
 {
     PF_TRY(effect->schema ? plan_with_schema(write, effect, watch, err) : plan_rows(write, effect, pool, watch, err));

@@ -73,7 +73,7 @@ static sluice_status plan_offer(co_write *write, co_query_result *guest, ad_writ
                         summary->column_count == 0 && summary->warning_count == 0, summary->changes};
     write->note.length = sizeof reply;
     memcpy(write->note.bytes, &reply, sizeof reply);
-    return ad_plan_effect(write, &writer->effect, &(ad_pool){0}, (st_watch){0}, err);
+    return ad_plan_effect(write, &writer->effect, &(co_caller){0}, (st_watch){0}, err);
 }
 
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)

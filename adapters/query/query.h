@@ -8,7 +8,7 @@
 #ifndef ADAPTERS_QUERY_QUERY_H
 #define ADAPTERS_QUERY_QUERY_H
 
-#include "adapters/common/tasks.h"
+#include "coord/pool/fork.h"
 #include "query/query.h"
 
 typedef struct co_query_result co_query_result;
@@ -25,7 +25,7 @@ typedef struct co_commit_options {
     const char *message;
     const char *actor;     /* NULL: the default */
     wk_executor *executor; /* NULL: this process, which cannot be cancelled */
-    ad_pool pool;
+    co_caller pool;
 } co_commit_options;
 
 typedef struct co_query_options {

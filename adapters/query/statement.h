@@ -118,7 +118,7 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
 
 /* ---- effect.c ---- */
 
-sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const ad_pool *pool, st_watch watch,
+sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                              sluice_error *err);
 
 /* ---- transaction.c ---- */
