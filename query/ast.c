@@ -55,6 +55,8 @@ bool qy_name_equal(const qy_name *a, const qy_name *b)
 
 sluice_status qy_names_add(pf_arena *arena, qy_names *names, qy_name name, sluice_error *err)
 {
+    if (names->count == QY_MAX_NAMES)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a pattern lists more than %d labels or types", QY_MAX_NAMES);
     size_t capacity = names->count; /* it is full at each power of two */
     if (!(capacity & (capacity - 1)) && !qy_grow(arena, &names->items, &capacity, sizeof name))
         return pf_fail_memory(err);
@@ -66,6 +68,13 @@ qy_clause *qy_branch_return(const qy_branch *branch)
 {
     qy_clause *last = branch->clauses.items[branch->clauses.count - 1];
     return last->kind == QY_C_RETURN ? last : NULL;
+}
+
+sluice_status qy_fail_length(sluice_error *err)
+{
+    pf_fail(err, SLUICE_RESOURCE_LIMIT, "the statement has more than %d clauses or operators", QY_MAX_OPERATORS);
+    pf_hint(err, "pass repeated data as a parameter, and UNWIND it");
+    return SLUICE_RESOURCE_LIMIT;
 }
 
 sluice_status qy_fail_nesting(sluice_error *err)

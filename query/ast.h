@@ -215,6 +215,7 @@ bool qy_name_equal(const qy_name *a, const qy_name *b);
 sluice_status qy_names_add(pf_arena *arena, qy_names *names, qy_name name, sluice_error *err);
 /* The RETURN clause of the branch, or NULL. */
 qy_clause *qy_branch_return(const qy_branch *branch);
+sluice_status qy_fail_length(sluice_error *err);
 sluice_status qy_fail_nesting(sluice_error *err);
 
 #endif

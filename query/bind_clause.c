@@ -121,6 +121,8 @@ static sluice_status bind_branch(qy_binder *b, const qy_branch *branch, bool mus
 {
     QY_EACH (each, branch->clauses) {
         qy_clause *clause = *each;
+        if (b->time == QY_MAX_OPERATORS)
+            return qy_fail_length(b->err);
         clause->time = ++b->time;
         clause->first_slot = qy_slot_count(b);
         PF_TRY(bind_clause(b, clause));

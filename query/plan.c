@@ -13,11 +13,8 @@ static sluice_status plan_query(qy_planner *p, const qy_query *query);
 
 sluice_status qy_add_op(qy_planner *p, const qy_op_type *type)
 {
-    if (p->plan->op_count == QY_MAX_OPERATORS) {
-        pf_fail(p->err, SLUICE_RESOURCE_LIMIT, "the statement needs more than %d operators", QY_MAX_OPERATORS);
-        pf_hint(p->err, "pass repeated data as a parameter, and UNWIND it");
-        return SLUICE_RESOURCE_LIMIT;
-    }
+    if (p->plan->op_count == QY_MAX_OPERATORS)
+        return qy_fail_length(p->err);
     qy_op *op;
     PF_TRY(QY_NEW(p, op));
     *op = (qy_op){.type = type, .input = p->last, .id = p->plan->op_count++, .clause = p->clause, .rows = p->rows};

@@ -10,7 +10,7 @@
 #include <math.h>
 
 #define MAX_KEYS       8  /* of one seek */
-#define MAX_SEARCHED   24 /* nodes and relationships; in a larger pattern, the first move is greedy too */
+#define MAX_SEARCHED   32 /* elements, or eight conditions for each; in a larger pattern, the first move is greedy too */
 #define UNKNOWN_LENGTH 10 /* of a list */
 #define MAX_ESTIMATE   1e30
 
@@ -36,7 +36,8 @@ typedef struct lookup {
 typedef struct vertex {
     uint32_t slot;
     qy_names labels;
-    double count; /* of nodes with the labels */
+    const qy_names *likely; /* the labels to assume in estimates */
+    double count;           /* of nodes with those */
     PF_ARRAY(lookup) lookups;
     uint32_t bound_by; /* 1 + the id of its operator; 0 for an earlier clause */
 } vertex;
@@ -202,13 +203,25 @@ static st_direction direction_from(const edge *e, int side)
 static double estimate_degree(const matcher *m, const edge *e, int side)
 {
     const qy_element *element = e->element;
-    const qy_names *near = &e->ends[side]->labels, *far = &e->ends[!side]->labels;
+    const qy_names *near = e->ends[side]->likely, *far = &e->ends[!side]->labels;
     double degree = qy_graph_estimate_degree(m->p->graph, near, &element->names, direction_from(e, side),
                                              element->variable_length ? NULL : far);
     double total = 0;
     for (uint64_t length = element->least; length <= element->most && length <= (uint64_t)element->least + 4; length++)
         total += pow(degree, (double)length);
     return fmin(fmax(total, 0.01), MAX_ESTIMATE);
+}
+
+/* Its own, or those of its earlier pattern, or those of a variable that it is compared with. May be NULL. */
+static const qy_names *likely_labels(const matcher *m, const vertex *v)
+{
+    uint32_t slot = v->slot;
+    QY_EACH (l, v->lookups) {
+        const qy_expr *value = l->value->kind == QY_X_LIST ? l->value->args.items[0] : l->value;
+        if (l->subject->kind == QY_X_VARIABLE && value->kind == QY_X_VARIABLE)
+            slot = value->slot;
+    }
+    return v->labels.count ? &v->labels : m->p->ast->variables.items[slot].labels;
 }
 
 static sluice_status study(matcher *m)
@@ -223,10 +236,8 @@ static sluice_status study(matcher *m)
     QY_EACH (c, m->conditions)
         PF_TRY(study_condition(m, c));
     QY_EACH (v, m->vertices) {
-        const qy_names *known = m->p->ast->variables.items[v->slot].labels;
-        if (!in_pattern(m, v->slot) && known)
-            v->labels = *known;
-        v->count = fmax(qy_graph_estimate_nodes(m->p->graph, &v->labels), 2);
+        v->likely = likely_labels(m, v);
+        v->count = fmax(qy_graph_estimate_nodes(m->p->graph, v->likely), 2);
     }
     QY_EACH (pattern, clause->patterns)
         for (size_t i = 1; i < pattern->elements.count; i += 2) {
@@ -371,7 +382,7 @@ static move first_move(const matcher *m)
     const slot_set none = {0};
     move best = {0};
     double least = 0;
-    if (m->vertices.count > 1 && m->vertices.count + m->edges.count <= MAX_SEARCHED) {
+    if (m->vertices.count > 1 && m->vertices.count + m->edges.count + m->conditions.count / 8 <= MAX_SEARCHED) {
         QY_EACH (e, m->edges)
             for (int side = 0; side < 2; side++)
                 try_first(m, expansion(m, &none, e, side), &best, &least);

@@ -124,6 +124,8 @@ sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_st
     made->owners = 1;
     sluice_status status = compile(made, cache, text, length, err);
     if (status != SLUICE_OK) {
+        if (made->arena.failed)
+            pf_hint(err, "the statement is too large to compile; pass its data as parameters");
         qy_mark_compile_time(err);
         qy_release(made);
         return status;

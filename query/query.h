@@ -17,8 +17,9 @@
 
 #define QY_MAX_TEXT_BYTES ((size_t)4 << 20)
 #define QY_MAX_NESTING    400  /* of expressions, subqueries and FOREACH */
-#define QY_MAX_OPERATORS  4000 /* in a plan */
+#define QY_MAX_OPERATORS  4000 /* in a plan; also clauses in a statement */
 #define QY_MAX_PATTERN    256  /* nodes, relationships and paths that one MATCH binds */
+#define QY_MAX_NAMES      128  /* labels of a node pattern, or types of a relationship pattern */
 #define QY_MAX_CONDITIONS 2000 /* of one MATCH */
 
 typedef struct qy_cache qy_cache;

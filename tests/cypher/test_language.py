@@ -145,6 +145,7 @@ class Language(unittest.TestCase):
                      "RETURN " + "-" * many + "x", "RETURN 1" + " + 1" * many, "RETURN {}" + ".a" * many, "CALL { " * many,
                      "RETURN " + "EXISTS { RETURN " * many, "FOREACH (x IN [] | " * many, "MATCH (n:" + "!" * many + "A) RETURN n",
                      "MATCH (n:A" + "|A" * many + ") RETURN n", "MATCH ()" + "--()" * many + " RETURN 1", "WITH 1 AS x " * many + "RETURN x",
+                     "MATCH ()-[:T" + "|T" * many + "]-() RETURN 1", "MATCH (n) WHERE " + "n.a AND " * many + "true RETURN n",
                      "RETURN " + ", ".join(map(str, range(many))), "RETURN 1" + " " * 2**22):
             with self.subTest(text[:30]):
                 self.assertEqual(self.failure(text).code, "RESOURCE_LIMIT")
