@@ -70,15 +70,15 @@ DEFECTS = {
 SIMULATED = {
     "record_not_synced": (500, 1), "intent_not_synced": (500, 1), "plan_not_synced": (500, 19), "fragment_not_synced": (500, 1),
     "opening_not_synced": (1000, 91), "current_not_synced": (1000, 88), "fragment_name_not_synced": (500, 37),
-    "segment_name_not_synced": (500, 1), "document_name_not_synced": (500, 1), "end_believed": (500, 37),
-    "ref_believed": (500, 40), "retirements_believed": (500, 43), "undone_effects_believed": (2000, 373),
-    "mark_before_flush": (500, 37), "retired_before_publish": (500, 1), "retired_before_audit": (1000, 79),
-    "torn_frame_accepted": (500, 46), "torn_record_accepted": (1000, 147), "absent_key_not_in_read_set": (500, 25),
-    "verdict_not_renewed": (500, 25), "incarnation_not_compared": (1000, 64), "receipts_not_looked_up": (1000, 60),
+    "segment_name_not_synced": (500, 1), "document_name_not_synced": (500, 1), "end_believed": (500, 160),
+    "ref_believed": (500, 40), "retirements_believed": (500, 43), "undone_effects_believed": (2000, 22),
+    "mark_before_flush": (500, 84), "retired_before_publish": (500, 1), "retired_before_audit": (1000, 79),
+    "torn_frame_accepted": (500, 46), "torn_record_accepted": (1000, 418), "absent_key_not_in_read_set": (500, 25),
+    "verdict_not_renewed": (500, 25), "incarnation_not_compared": (1000, 64), "receipts_not_looked_up": (1000, 34),
     "operation_not_compared": (1000, 100), "recovery_judges_nothing": (1000, 67), "effects_not_undone": (500, 28),
-    "objects_not_looked_at": (1000, 70), "fence_not_checked": (1000, 115), "living_owner_taken_for_dead": (500, 21),
-    "living_attempt_collected": (500, 36), "pins_not_looked_at": (1000, 82), "pins_looked_at_once": (1000, 85),
-    "lineage_not_kept": (1000, 162),
+    "objects_not_looked_at": (1000, 70), "fence_not_checked": (1000, 115), "living_owner_taken_for_dead": (500, 12),
+    "living_attempt_collected": (500, 15), "pins_not_looked_at": (1000, 82), "pins_looked_at_once": (1000, 85),
+    "lineage_not_kept": (1000, 84),
 }
 OUTSIDE = {
     "base_believed": "a kill, an empty write and a power loss seldom follow each other; a kept history has them",
@@ -130,7 +130,8 @@ class Defects(unittest.TestCase):
     def test_every_defect_is_seen(self):
         for defect, (test, name) in DEFECTS.items():
             with self.subTest(defect=defect):
-                passed, said = run(test, name, defect)
+                # The queue's simulation stops at the first history that shows the defect, which any change of the code may move.
+                passed, said = run(test, name, defect, **({"SLUICE_SIM_HISTORIES": "1000"} if test == "queue" else {}))
                 self.assertIsNotNone(passed, "no such test: %s %s" % (test, name))
                 self.assertFalse(passed, "nobody saw it: %s" % said[-2000:].decode("utf-8", "replace"))
 
