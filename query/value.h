@@ -52,10 +52,9 @@ typedef uint32_t qy_kinds;
 #define QY_TEMPORALS  (QY_INSTANTS | QY_IS(QY_DURATION))
 #define QY_CONTAINERS (QY_IS(QY_LIST) | QY_IS(QY_MAP) | QY_IS(QY_PATH))
 
-/* A node or relationship, valid for one qy_graph. It is identified by `table` and `id`; `hint` is the graph's cache. */
+/* A node or relationship, valid for one qy_graph. */
 typedef struct qy_ref {
     uint64_t id;
-    uint32_t hint;
     uint16_t table;
 } qy_ref;
 
@@ -67,10 +66,7 @@ typedef struct qy_value {
         int16_t offset;  /* private to temporal values */
         uint16_t weight; /* private to lists and maps */
     };
-    union {
-        uint32_t length; /* bytes of a string or byte array, items of a list or path, entries of a map */
-        uint32_t hint;   /* node, relationship */
-    };
+    uint32_t length; /* bytes of a string or byte array, items of a list or path, entries of a map */
     union {
         bool boolean;
         int64_t integer;
@@ -137,17 +133,17 @@ static inline qy_value qy_cstring(const char *text)
 
 static inline qy_value qy_node(qy_ref ref)
 {
-    return (qy_value){.kind = QY_NODE, .table = ref.table, .hint = ref.hint, .id = ref.id};
+    return (qy_value){.kind = QY_NODE, .table = ref.table, .id = ref.id};
 }
 
 static inline qy_value qy_relationship(qy_ref ref)
 {
-    return (qy_value){.kind = QY_RELATIONSHIP, .table = ref.table, .hint = ref.hint, .id = ref.id};
+    return (qy_value){.kind = QY_RELATIONSHIP, .table = ref.table, .id = ref.id};
 }
 
 static inline qy_ref qy_ref_of(qy_value entity)
 {
-    return (qy_ref){.id = entity.id, .hint = entity.hint, .table = entity.table};
+    return (qy_ref){.id = entity.id, .table = entity.table};
 }
 
 /* Borrows `count` items: 2n + 1 for n relationships. */
