@@ -170,7 +170,8 @@ sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint3
         PF_TRY(look_in_tiers(&probe_, &tiers, err));
     PF_TRY(st_candidates_open(reader, use, unique, probe_.hash, &candidates, err));
     for (uint32_t i = 0; !probe_.stop && st_candidates_next(&candidates, &i);)
-        if (!tiers || !st_key_tiers_cover(tiers, i))
+        if (reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows && /* not an old version of a row */
+            (!tiers || !st_key_tiers_cover(tiers, i)))
             PF_TRY(look_in(&probe_, i, err));
     return SLUICE_OK;
 }
