@@ -26,7 +26,6 @@ const co_adapter ad_query = {
     .arms = false,
     .replays = true,
     .reruns = true,
-    .retry_budget = 100000,
     .plan = ad_query_plan,
     .plan_text = ad_query_plan_text,
 };

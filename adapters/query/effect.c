@@ -1,8 +1,7 @@
 /*
  * The plan of a write from the effect of its statements (adapters/query/statement.h).
  *
- * The rows go through the mutation model, which checks constraints and adds its own reads. No read ends the write: after
- * any conflict the statements run again.
+ * The rows go through the mutation model, which checks constraints and adds its own reads to the probes.
  */
 #include "adapters/common/commit.h"
 #include "adapters/common/record_limits.h"
@@ -54,18 +53,6 @@ static sluice_status add_read(co_write *write, const qy_probe *probe, sluice_err
                                : ad_commit_read_table(write, kinds[probe->kind], probe->table, err);
 }
 
-static sluice_status add_reads(co_write *write, const qy_effect *effect, sluice_error *err)
-{
-    for (uint32_t i = 0; i < write->reads.count; i++)
-        if (co_read_kind_ends(write->reads.reads[i].kind)) {
-            write->reads.reads[i].kind = CO_READ_ROW;
-            write->reads.reads[i].set.property = 0;
-        }
-    for (size_t i = 0; i < effect->probes.count; i++)
-        PF_TRY(add_read(write, &effect->probes.items[i], err));
-    return SLUICE_OK;
-}
-
 /* ---- a grown schema ---- */
 
 /* Growth demands nothing of stored rows, except for new unique constraints. */
@@ -97,15 +84,15 @@ static sluice_status stage_schema(co_write *write, st_schema *grown, sluice_erro
     return st_graph_store_schema(write->graph, grown, &write->delta.new_schema, err);
 }
 
-/* Workers would open the base under its own schema, so this process does all the work. */
-static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, st_watch watch, sluice_error *err)
+static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
+                                      sluice_error *err)
 {
     st_snapshot *base = write->base, *recast = NULL;
     PF_TRY(check_stored_rows(base, effect->schema, err));
     PF_TRY(stage_schema(write, effect->schema, err));
     PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
     write->base = recast;
-    sluice_status status = plan_rows(write, effect, &(co_caller){0}, watch, err);
+    sluice_status status = plan_rows(write, effect, pool, watch, err);
     write->base = base;
     st_snapshot_close(recast);
     PF_TRY(status);
@@ -115,6 +102,9 @@ static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, 
 sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                              sluice_error *err)
 {
-    PF_TRY(effect->schema ? plan_with_schema(write, effect, watch, err) : plan_rows(write, effect, pool, watch, err));
-    return add_reads(write, effect, err);
+    PF_TRY(effect->schema ? plan_with_schema(write, effect, pool, watch, err)
+                          : plan_rows(write, effect, pool, watch, err));
+    for (size_t i = 0; i < effect->probes.count; i++)
+        PF_TRY(add_read(write, &effect->probes.items[i], err));
+    return SLUICE_OK;
 }
