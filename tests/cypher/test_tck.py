@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The openCypher TCK, unchanged, through the Python package. `test_tck.py Match1 temporal` runs a feature and a directory.
 
-Each scenario starts on an empty open graph. Its columns, rows and side effects are checked, and the class, phase and detail of its
+Each scenario starts on an empty branch of an open graph. Its columns, rows and side effects are checked, and the class, phase and detail of its
 error. Side effects are the difference between two reads of the entire graph. The scenarios in refused.txt must fail as unsupported.
 """
 
@@ -9,7 +9,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import sys
 import tempfile
 import zipfile
@@ -23,7 +22,7 @@ from notation import normal, parse
 
 SOURCE, BUILD = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"]
 SCENARIOS = 3897
-PROCEDURES = "SLUICE_TEST_PROCEDURES"  # read by test builds when a graph is opened
+PROCEDURES = "SLUICE_TEST_PROCEDURES"  # read by test builds at a handle's first statement
 
 
 class Mismatch(Exception):
@@ -35,9 +34,9 @@ def expect(what: str, actual: Any, expected: Any) -> None:
         raise Mismatch(f"{what}: got {actual}, expected {expected}")
 
 
-def contents(graph: sluice.Graph) -> dict[str, set[Any]]:
-    nodes = [row[0] for row in graph.query("MATCH (n) RETURN n")]
-    relationships = [row[0] for row in graph.query("MATCH ()-[r]->() RETURN r")]
+def contents(graph: sluice.Graph, branch: str) -> dict[str, set[Any]]:
+    nodes = [row[0] for row in graph.query("MATCH (n) RETURN n", branch=branch)]
+    relationships = [row[0] for row in graph.query("MATCH ()-[r]->() RETURN r", branch=branch)]
     return {"nodes": {node.id for node in nodes}, "relationships": {each.id for each in relationships},
             "labels": {label for node in nodes for label in node.labels},
             "properties": {(each.id, name, normal(value)) for each in nodes + relationships
@@ -53,8 +52,8 @@ def procedure(step: Step) -> dict[str, Any]:
 class Run:
     """The steps of one scenario."""
 
-    def __init__(self, graph: sluice.Graph, tck: zipfile.ZipFile) -> None:
-        self.graph, self.tck = graph, tck
+    def __init__(self, graph: sluice.Graph, branch: str, tck: zipfile.ZipFile) -> None:
+        self.graph, self.branch, self.tck = graph, branch, tck
         self.parameters: dict[str, Any] = {}
         self.columns: list[str] = []
         self.rows: list[Any] = []
@@ -63,17 +62,18 @@ class Run:
         self.has_written = False
 
     def execute(self, text: str) -> None:
-        result = self.graph.query(text, self.parameters)
+        result = self.graph.query(text, self.parameters, branch=self.branch)
         self.columns, self.rows = result.columns, result.all()
         self.has_written |= result.receipt is not None
 
     def observe(self, text: str) -> None:
-        before = contents(self.graph) if self.has_written else {}
+        before = contents(self.graph, self.branch) if self.has_written else {}
         try:
             self.execute(text)
         except sluice.SluiceError as error:
             self.error = error
-        for kind, after in contents(self.graph).items():
+        self.effects = {}
+        for kind, after in contents(self.graph, self.branch).items():
             known = before.get(kind, set())
             self.effects.update({sign + kind: len(difference) for sign, difference in
                                  (("+", after - known), ("-", known - after)) if difference})
@@ -114,35 +114,65 @@ class Run:
             raise ValueError(f"unknown step {step.text!r}")
 
 
-def run_all(selected: list[Scenario], tck: zipfile.ZipFile, path: str, refused: set[str]) -> int:
-    """Returns the number of failures. A graph serves further scenarios until one of them has written to it."""
-    failures, graph = 0, None
-    for scenario in selected:
+class Runner:
+    """Runs scenarios on branches of one graph. A branch serves further scenarios until one of them has written to it."""
+
+    def __init__(self, tck: zipfile.ZipFile, path: str) -> None:
+        os.environ[PROCEDURES] = "[]"
+        self.tck, self.graph, self.count, self.branch = tck, sluice.Graph.create(path), 0, ""
+
+    def problem(self, scenario: Scenario, refused: bool = False) -> str:
+        """Empty if the scenario behaves as it should."""
         procedures = json.dumps([procedure(step) for step in scenario.steps if step.text.startswith("there exists")])
-        if graph is None or procedures != os.environ[PROCEDURES]:
-            if graph is not None:
-                graph.close()
+        if procedures != os.environ[PROCEDURES]:
             os.environ[PROCEDURES] = procedures
-            shutil.rmtree(path, ignore_errors=True)
-            graph = sluice.Graph.create(path)
-        run = Run(graph, tck)
+            self.graph.close()
+            self.graph = sluice.Graph.open(self.graph.path)
+        if not self.branch:
+            self.count += 1
+            self.branch = f"b{self.count}"
+            self.graph.create_branch(self.branch)
+        run = Run(self.graph, self.branch, self.tck)
         try:
             for step in scenario.steps:
                 run.step(step)
-            problem = "it passes: remove it from refused.txt" if scenario.name in refused else ""
-        except (Mismatch, sluice.SluiceError) as error:
-            unsupported = isinstance(error, sluice.SluiceError) and error.details.get("class") == "Unsupported"
-            problem = "" if unsupported and scenario.name in refused else str(error)
-        if problem:
-            failures += 1
-            query = next(step.document for step in scenario.steps if step.text == "executing query:")
-            print(f"FAILED {scenario.name}: {problem}\n    {' '.join(query.split())}", flush=True)
-        if run.has_written:
-            graph.close()
-            graph = None
-    if graph is not None:
-        graph.close()
-    return failures
+            return "it passes: remove it from refused.txt" if refused else ""
+        except Mismatch as mismatch:
+            return str(mismatch)
+        except sluice.SluiceError as error:
+            return "" if refused and error.details.get("class") == "Unsupported" else str(error)
+        finally:
+            self.branch = "" if run.has_written else self.branch
+
+
+def check_harness(runner: Runner) -> None:
+    """Each planted change to a passing scenario must be reported."""
+    text = """
+        Scenario: [1]
+          When executing query:
+            '''
+            CREATE p = (:A)-[:T {k: 1}]->() WITH p UNWIND [1, 2] AS x RETURN p, [x, 3] AS y ORDER BY x
+            '''
+          Then the result should be, in order:
+            | p                      | y      |
+            | <(:A)-[:T {k: 1}]->()> | [1, 3] |
+            | <(:A)-[:T {k: 1}]->()> | [2, 3] |
+          And the side effects should be:
+            | +nodes | 2 |
+            | +relationships | 1 |
+            | +labels | 1 |
+            | +properties | 1 |
+          When executing query:
+            '''
+            RETURN z
+            '''
+          Then a SyntaxError should be raised at compile time: UndefinedVariable
+        """.replace("'''", '"""')
+    for old, new in (("", ""), ("AS y", "AS w"), ("BY x", "BY -x"), ("[1, 3]", "[3, 1]"), ("[1, 3]", "[1.0, 3]"),
+                     ("-[:T {k: 1}]->()>", "<-[:T {k: 1}]-()>"), ("<(:A)", "<(:B)"), ("+nodes | 2", "+nodes | 1"),
+                     ("RETURN z", "RETURN 1"), ("Syntax", "Type"), ("compile time", "runtime"), ("Undefined", "Unknown")):
+        problem = runner.problem(*scenarios("Planted", text.replace(old, new)))
+        assert bool(problem) == bool(old), (old, new, problem)
 
 
 def main(names: list[str]) -> int:
@@ -154,7 +184,14 @@ def main(names: list[str]) -> int:
     lines = pathlib.Path(__file__).with_name("refused.txt").read_text(encoding="utf-8").splitlines()
     refused = {line for line in lines if not line.startswith("#")} & {scenario.name for scenario in selected}
     with tempfile.TemporaryDirectory(prefix="sluice-tck-", dir=os.environ.get("SLUICE_TEST_DIR") or BUILD) as directory:
-        failures = run_all(selected, tck, os.path.join(os.path.realpath(directory), "graph"), refused)
+        runner, failures = Runner(tck, os.path.join(os.path.realpath(directory), "graph")), 0
+        check_harness(runner)
+        for scenario in selected:
+            if problem := runner.problem(scenario, scenario.name in refused):
+                failures += 1
+                query = next(step.document for step in scenario.steps if step.text == "executing query:")
+                print(f"FAILED {scenario.name}: {problem}\n    {' '.join(query.split())}", flush=True)
+        runner.graph.close()
     print(f"{len(selected)} scenarios: {failures} failed, {len(refused)} are listed as refused")
     return 1 if failures else 0
 
