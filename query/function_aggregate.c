@@ -93,7 +93,7 @@ sluice_status qy_aggregate_result(qy_context *cx, const qy_function *function, q
         return qy_apply(cx, QY_DIVIDE, state->value, qy_integer(state->count), ret);
     if (variant == COUNT || (variant == SUM && state->count == 0))
         *ret = qy_integer(state->count);
-    else if (variant == SAMPLE || variant == POPULATION)
+    else if ((variant == SAMPLE || variant == POPULATION) && state->count > 0)
         *ret = qy_float(state->count < 2 ? 0 : sqrt(state->squares / (double)(state->count - (variant == SAMPLE))));
     else if (variant >= CONTINUOUS && state->count > 0)
         *ret = percentile(state, variant == DISCRETE);

@@ -121,7 +121,8 @@ sluice_status qy_temporal_component(qy_context *cx, qy_value value, qy_value nam
 
 /* ---- ISO 8601 (temporal_text.c) ---- */
 
-size_t qy_temporal_format(qy_value value, char text[QY_SCALAR_TEXT]);
+/* `with_seconds`: as toString() does, 12:00:00 and 12:00:00.5. Otherwise 12:00 and 12:00:00.500. */
+size_t qy_temporal_format(qy_value value, bool with_seconds, char text[QY_SCALAR_TEXT]);
 size_t qy_offset_format(int32_t offset, char text[QY_SCALAR_TEXT]);
 /* `stored`: an offset beside a zone's name is not checked, since the zone's rules may have changed. */
 sluice_status qy_temporal_parse(qy_context *cx, qy_kind kind, qy_value text, bool stored, qy_value *ret);

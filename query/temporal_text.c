@@ -1,6 +1,6 @@
 /*
  * Temporal values in ISO 8601 (temporal.h). Reading takes calendar, week, quarter and ordinal dates, with or without
- * separators. Writing omits seconds that are zero, and gives fractions of instants in groups of three digits.
+ * separators.
  */
 #include "query/temporal.h"
 #include <stdio.h>
@@ -54,7 +54,7 @@ static size_t format_duration(qy_duration d, char *text)
     return PRINT("S");
 }
 
-size_t qy_temporal_format(qy_value value, char text[QY_SCALAR_TEXT])
+size_t qy_temporal_format(qy_value value, bool with_seconds, char text[QY_SCALAR_TEXT])
 {
     if (value.kind == QY_DURATION)
         return format_duration(qy_duration_of(value), text);
@@ -68,9 +68,9 @@ size_t qy_temporal_format(qy_value value, char text[QY_SCALAR_TEXT])
     }
     if (qy_has_kind(value, QY_WITH_TIME))
         PRINT("%02d:%02d", (int)(moment.time / QY_HOUR), (int)(moment.time / QY_MINUTE % 60));
-    if (moment.time % QY_MINUTE != 0)
+    if (moment.time % QY_MINUTE != 0 || (with_seconds && value.kind != QY_DATE))
         PRINT(":%02d", (int)(moment.time / QY_SECOND % 60));
-    length = put_fraction(moment.time % QY_SECOND, 3, text, length);
+    length = put_fraction(moment.time % QY_SECOND, with_seconds ? 1 : 3, text, length);
     if (qy_has_kind(value, QY_WITH_ZONE))
         length = put_offset(moment.offset, text, length);
     return moment.zone ? PRINT("[%s]", moment.zone) : length;

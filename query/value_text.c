@@ -50,7 +50,7 @@ size_t qy_format_scalar(qy_value value, char text[QY_SCALAR_TEXT])
     if (value.kind == QY_FLOAT)
         return format_float(value.real, text);
     if (qy_has_kind(value, QY_TEMPORALS))
-        return qy_temporal_format(value, text);
+        return qy_temporal_format(value, false, text);
     return (size_t)snprintf(text, QY_SCALAR_TEXT, "%s",
                             value.kind == QY_NULL ? "null"
                             : value.boolean       ? "true"
@@ -60,7 +60,9 @@ size_t qy_format_scalar(qy_value value, char text[QY_SCALAR_TEXT])
 sluice_status qy_to_string(qy_context *cx, qy_value value, qy_value *ret)
 {
     char text[QY_SCALAR_TEXT];
-    if (qy_has_kind(value, QY_NUMBERS | QY_IS(QY_BOOLEAN) | QY_TEMPORALS))
+    if (qy_has_kind(value, QY_TEMPORALS))
+        return qy_string_copy(cx, text, qy_temporal_format(value, true, text), ret);
+    if (qy_has_kind(value, QY_NUMBERS | QY_IS(QY_BOOLEAN)))
         return qy_string_copy(cx, text, qy_format_scalar(value, text), ret);
     if (value.kind != QY_STRING && value.kind != QY_NULL)
         return qy_fail(cx->err, QY_TYPE_ERROR, "InvalidArgumentValue", "cannot convert %s to String",

@@ -38,6 +38,7 @@ datetime('2021-10-31T02:30[Europe/Rome]') => '2021-10-31T02:30+02:00[Europe/Rome
 datetime('2021-10-31T02:30[Europe/Rome]') + duration('PT1H') => '2021-10-31T02:30+01:00[Europe/Rome]'
 datetime('2021-03-27T12:00[Europe/Rome]') + duration('P1D') => '2021-03-28T12:00+02:00[Europe/Rome]'
 datetime({epochMillis: -1}), datetime('2020-01-01T01:00+01:00') = datetime('2020-01-01T00:00Z') => '1969-12-31T23:59:59.999Z', false
+toString(localtime('12:00')), toString(time('12:00:00.5')), stDev(null) => '12:00:00', '12:00:00.5Z', null
 duration('P10D') * 0.3, -duration('P1DT1S'), duration('P1M') < duration('P2M') => 'P3D', 'P-1DT-1S', null
 """
 
@@ -122,7 +123,7 @@ class Values(unittest.TestCase):
 
     def test_aggregates(self) -> None:
         row = self.graph.query("""UNWIND [2, 4, 4, 4, 5, 5, 7, 9, null] AS x
-                                  RETURN stDevP(x), percentileCont(x, 0.5), percentileDisc(x, 0.5), avg(duration({days: x})),
+                                  RETURN stDevP(x), percentileCont(x, 0.5), percentileDisc(x, 0.5), avg(duration('P1D') * x),
                                          avg(x * 1000000000000000000)""").single()
         self.assertEqual(normal(row), normal([2.0, 4.5, 4, "P5D", 5e18]))
 
