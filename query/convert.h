@@ -51,7 +51,6 @@ typedef enum qy_json_style {
 } qy_json_style;
 sluice_status qy_to_json(qy_context *cx, qy_value value, qy_json_style style, pf_buffer *buffer);
 sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_json_style style, qy_value *ret);
-sluice_status qy_from_node(qy_context *cx, const st_node *node, qy_json_style style, qy_value *ret);
 
 /* Writes null, a boolean, a number or a temporal value, unterminated, and returns the length. */
 #define QY_SCALAR_TEXT 160

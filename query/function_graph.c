@@ -70,14 +70,14 @@ static sluice_status length(const qy_call *call, qy_value *ret)
 }
 
 const qy_function qy_graph_functions[] = {
-    {"labels", 1, 1, {T(NODE)}, T(LIST), labels, QY_VOLATILE, 0},
-    {"type", 1, 1, {T(RELATIONSHIP)}, T(STRING), type, QY_VOLATILE, 0},
-    {"id", 1, 1, {QY_ENTITIES}, T(INTEGER), id, QY_VOLATILE, 0},
-    {"elementId", 1, 1, {QY_ENTITIES}, T(STRING), element_id, QY_VOLATILE, 0},
-    {"startNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, QY_VOLATILE, 0},
-    {"endNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, QY_VOLATILE, 1},
-    {"properties", 1, 1, {QY_ENTITIES | T(MAP)}, T(MAP), properties, QY_VOLATILE, 0},
-    {"keys", 1, 1, {QY_ENTITIES | T(MAP)}, T(LIST), keys, QY_VOLATILE, 0},
+    {"labels", 1, 1, {T(NODE)}, T(LIST), labels, 0, 0},
+    {"type", 1, 1, {T(RELATIONSHIP)}, T(STRING), type, 0, 0},
+    {"id", 1, 1, {QY_ENTITIES}, T(INTEGER), id, 0, 0},
+    {"elementId", 1, 1, {QY_ENTITIES}, T(STRING), element_id, 0, 0},
+    {"startNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, 0, 0},
+    {"endNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, 0, 1},
+    {"properties", 1, 1, {QY_ENTITIES | T(MAP)}, T(MAP), properties, 0, 0},
+    {"keys", 1, 1, {QY_ENTITIES | T(MAP)}, T(LIST), keys, 0, 0},
     {"nodes", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 0},
     {"relationships", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 1},
     {"length", 1, 1, {T(PATH)}, T(INTEGER), length, 0, 0},

@@ -30,8 +30,7 @@ static double haversin(double x)
 #define UNARY(X)                                                                                                       \
     X(ceil)                                                                                                            \
     X(floor)                                                                                                           \
-    X(sqrt) X(exp) X(log) X(log10) X(sin) X(cos) X(tan) X(cot) X(asin) X(acos) X(atan) X(degrees) X(radians)           \
-        X(haversin)
+    X(sqrt) X(exp) X(log) X(log10) X(sin) X(cos) X(tan) X(cot) X(asin) X(acos) X(atan) X(degrees) X(radians) X(haversin)
 #define UNARY_VARIANT(name) UNARY_##name,
 #define UNARY_POINTER(name) name,
 #define UNARY_ROW(name)     {#name, 1, 1, {QY_NUMBERS}, T(FLOAT), unary, 0, UNARY_##name},

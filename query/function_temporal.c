@@ -311,11 +311,11 @@ static sluice_status between(const qy_call *call, qy_value *ret)
 
 /* clang-format off */
 #define INSTANT(name, kind, sources)                                                                                   \
-    {name, 0, 1, {T(STRING) | T(MAP) | (sources)}, T(kind), make_instant, QY_VOLATILE, QY_##kind},                     \
-    {name ".transaction", 0, 1, {T(STRING)}, T(kind), read_clock, QY_VOLATILE, QY_##kind},                             \
-    {name ".statement", 0, 1, {T(STRING)}, T(kind), read_clock, QY_VOLATILE, QY_##kind},                               \
-    {name ".realtime", 0, 1, {T(STRING)}, T(kind), read_clock, QY_VOLATILE, QY_##kind},                                \
-    {name ".truncate", 1, 3, {T(STRING), (sources), T(MAP)}, T(kind), truncate_instant, QY_VOLATILE, QY_##kind}
+    {name, 0, 1, {T(STRING) | T(MAP) | (sources)}, T(kind), make_instant, 0, QY_##kind},                               \
+    {name ".transaction", 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind},                                       \
+    {name ".statement", 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind},                                         \
+    {name ".realtime", 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind},                                          \
+    {name ".truncate", 1, 3, {T(STRING), (sources), T(MAP)}, T(kind), truncate_instant, 0, QY_##kind}
 /* clang-format on */
 
 const qy_function qy_temporal_functions[] = {
@@ -326,7 +326,7 @@ const qy_function qy_temporal_functions[] = {
     INSTANT("localtime", LOCAL_TIME, QY_WITH_TIME),
     {"datetime.fromEpoch", 2, 2, {T(INTEGER), T(INTEGER)}, T(DATETIME), from_epoch_count, 0, QY_DATETIME},
     {"datetime.fromEpochMillis", 1, 1, {T(INTEGER)}, T(DATETIME), from_epoch_count, 0, QY_DATETIME},
-    {"timestamp", 0, 0, {0}, T(INTEGER), timestamp, QY_VOLATILE, 0},
+    {"timestamp", 0, 0, {0}, T(INTEGER), timestamp, 0, 0},
     {"duration", 1, 1, {T(STRING) | T(MAP) | T(DURATION)}, T(DURATION), make_duration, 0, 0},
     {"duration.between", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, MONTHS | DAYS | SECONDS},
     {"duration.inMonths", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, MONTHS},

@@ -11,8 +11,7 @@
 
 enum {
     QY_TAKES_NULL = 1, /* without it, a null argument makes the result null */
-    QY_RANDOM = 2,     /* differs between calls: refused in an aggregate, never folded */
-    QY_VOLATILE = 4    /* reads the clock or the graph: never folded into a cached plan */
+    QY_RANDOM = 2,     /* differs between calls: refused in an aggregate */
 };
 
 typedef struct qy_call qy_call;

@@ -5,7 +5,6 @@
 #include "query/convert.h"
 #include "query/graph.h"
 #include "query/temporal.h"
-#include "store/format/json.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
 #include <math.h>
@@ -228,15 +227,5 @@ sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_j
         status = resolve_tags(cx, ret);
 done:
     PF_ARRAY_FREE(&r.stack);
-    return status;
-}
-
-sluice_status qy_from_node(qy_context *cx, const st_node *node, qy_json_style style, qy_value *ret)
-{
-    pf_buffer text = {0};
-    sluice_status status = st_node_write(node, ST_JSON_DEPTH, &text, cx->err);
-    if (status == SLUICE_OK)
-        status = qy_from_json(cx, (const char *)text.data, text.length, style, ret);
-    pf_buffer_free(&text);
     return status;
 }
