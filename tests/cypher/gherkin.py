@@ -20,16 +20,20 @@ class Scenario:
 
 def cells(line: str) -> list[str]:
     escapes = {"n": "\n", "|": "|", "\\": "\\"}
-    return [re.sub(r"\\([n|\\])", lambda match: escapes[match[1]], cell.strip())
-            for cell in re.findall(r"((?:\\.|[^|\\])*)\|", line[1:])]
+    return [
+        re.sub(r"\\([n|\\])", lambda match: escapes[match[1]], cell.strip())
+        for cell in re.findall(r"((?:\\.|[^|\\])*)\|", line[1:])
+    ]
 
 
 def fill(steps: list[Step], values: dict[str, str]) -> list[Step]:
     def filled(text: str) -> str:
         return re.sub(r"<(\w+)>", lambda match: values.get(match[1], match[0]), text) if "<" in text else text
 
-    return [Step(filled(step.text), filled(step.document), [[filled(cell) for cell in row] for row in step.table])
-            for step in steps]
+    return [
+        Step(filled(step.text), filled(step.document), [[filled(cell) for cell in row] for row in step.table])
+        for step in steps
+    ]
 
 
 def scenarios(feature: str, text: str) -> list[Scenario]:
@@ -40,7 +44,7 @@ def scenarios(feature: str, text: str) -> list[Scenario]:
         word, _, rest = line.partition(" ")
         if word in ("Scenario:", "Scenario"):
             steps = list(background)
-            outlines.append(Scenario(f"{feature} {line[line.index('['):line.index(']') + 1]}", steps))
+            outlines.append(Scenario(f"{feature} {line[line.index('[') : line.index(']') + 1]}", steps))
         elif word in ("Given", "When", "Then", "And", "Examples:"):
             steps.append(Step(rest.strip() or word))
         elif line == '"""':
@@ -58,6 +62,8 @@ def scenarios(feature: str, text: str) -> list[Scenario]:
             found.append(outline)
             continue
         header, *rows = outline.steps[-1].table
-        found += [Scenario(f"{outline.name} {number}", fill(outline.steps[:-1], dict(zip(header, row))))
-                  for number, row in enumerate(rows, 1)]
+        found += [
+            Scenario(f"{outline.name} {number}", fill(outline.steps[:-1], dict(zip(header, row))))
+            for number, row in enumerate(rows, 1)
+        ]
     return found

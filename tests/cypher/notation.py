@@ -85,8 +85,10 @@ def normal(value: Any, sort_lists: bool = False) -> str:
     if isinstance(value, sluice.Relationship):
         return f"[:{value.type} {normal(value.properties, sort_lists)}]"
     if isinstance(value, sluice.Path):
-        steps = [("-{}->{}" if relationship.start == before.id else "<-{}-{}").format(normal(relationship), normal(after))
-                 for before, relationship, after in zip(value.nodes, value.relationships, value.nodes[1:])]
+        steps = [
+            ("-{}->{}" if relationship.start == before.id else "<-{}-{}").format(normal(relationship), normal(after))
+            for before, relationship, after in zip(value.nodes, value.relationships, value.nodes[1:])
+        ]
         return f"<{normal(value.nodes[0])}{''.join(steps)}>"
     if isinstance(value, float):
         return repr(value + 0.0)  # -0.0 equals 0.0

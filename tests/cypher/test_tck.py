@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""The openCypher TCK, unchanged, through the Python package. `test_tck.py Match1 temporal` runs a feature and a directory.
+"""The openCypher TCK, unchanged, through the Python package. Arguments select features or directories: Match1 temporal.
 
-Each scenario starts on an empty branch of an open graph. Its columns, rows and side effects are checked, and the class, phase and detail of its
-error. Side effects are the difference between two reads of the entire graph. The scenarios in refused.txt must fail as unsupported.
+Each scenario starts on an empty branch of an open graph. Its columns, rows and side effects are checked, and the class,
+phase and detail of its error. Side effects are the difference between two reads of the entire graph. The scenarios in
+refused.txt must fail as unsupported.
 """
 
 import json
@@ -37,16 +38,24 @@ def expect(what: str, actual: Any, expected: Any) -> None:
 def contents(graph: sluice.Graph, branch: str) -> dict[str, set[Any]]:
     nodes = [row[0] for row in graph.query("MATCH (n) RETURN n", branch=branch)]
     relationships = [row[0] for row in graph.query("MATCH ()-[r]->() RETURN r", branch=branch)]
-    return {"nodes": {node.id for node in nodes}, "relationships": {each.id for each in relationships},
-            "labels": {label for node in nodes for label in node.labels},
-            "properties": {(each.id, name, normal(value)) for each in nodes + relationships
-                           for name, value in each.properties.items()}}
+    return {
+        "nodes": {node.id for node in nodes},
+        "relationships": {each.id for each in relationships},
+        "labels": {label for node in nodes for label in node.labels},
+        "properties": {
+            (each.id, name, normal(value)) for each in nodes + relationships for name, value in each.properties.items()
+        },
+    }
 
 
 def procedure(step: Step) -> dict[str, Any]:
     name, inputs, outputs = re.findall(r"procedure (\S+)\((.*)\) :: \((.*)\)", step.text)[0]
-    return {"name": name, "inputs": re.findall(r"(\w+) :: (\w+)", inputs), "outputs": re.findall(r"(\w+) :: (\w+)", outputs),
-            "rows": [[parse(cell) for cell in row] for row in step.table[1:]]}
+    return {
+        "name": name,
+        "inputs": re.findall(r"(\w+) :: (\w+)", inputs),
+        "outputs": re.findall(r"(\w+) :: (\w+)", outputs),
+        "rows": [[parse(cell) for cell in row] for row in step.table[1:]],
+    }
 
 
 class Run:
@@ -75,22 +84,33 @@ class Run:
         self.effects = {}
         for kind, after in contents(self.graph, self.branch).items():
             known = before.get(kind, set())
-            self.effects.update({sign + kind: len(difference) for sign, difference in
-                                 (("+", after - known), ("-", known - after)) if difference})
+            self.effects.update(
+                {
+                    sign + kind: len(difference)
+                    for sign, difference in (("+", after - known), ("-", known - after))
+                    if difference
+                }
+            )
         self.has_written |= bool(self.effects)
 
     def check_error(self, name: str, phase: str, detail: str) -> None:
         if not self.error:
             raise Mismatch(f"got {normal(self.rows)}, expected {name} {detail}")
         got = [self.error.details.get(key) for key in ("class", "phase", "detail")]
-        expect(f"error ({self.error})", got, [name, got[1] if phase == "any" else phase, got[2] if detail == "*" else detail])
+        expect(
+            f"error ({self.error})",
+            got,
+            [name, got[1] if phase == "any" else phase, got[2] if detail == "*" else detail],
+        )
         expect("side effects", self.effects, {})
 
     def check_rows(self, step: Step) -> None:
         if step.table:
             expect("columns", self.columns, step.table[0])
-        actual, expected = ([", ".join(normal(value, "ignoring element order" in step.text) for value in row) for row in rows]
-                            for rows in (self.rows, [map(parse, row) for row in step.table[1:]]))
+        actual, expected = (
+            [", ".join(normal(value, "ignoring element order" in step.text) for value in row) for row in rows]
+            for rows in (self.rows, [map(parse, row) for row in step.table[1:]])
+        )
         expect("rows", *((actual, expected) if ", in order" in step.text else (sorted(actual), sorted(expected))))
 
     def step(self, step: Step) -> None:
@@ -115,7 +135,7 @@ class Run:
 
 
 class Runner:
-    """Runs scenarios on branches of one graph. A branch serves further scenarios until one of them has written to it."""
+    """Runs scenarios on branches of one graph. A branch is used again until a scenario has written to it."""
 
     def __init__(self, tck: zipfile.ZipFile, path: str) -> None:
         os.environ[PROCEDURES] = "[]"
@@ -168,9 +188,20 @@ def check_harness(runner: Runner) -> None:
             '''
           Then a SyntaxError should be raised at compile time: UndefinedVariable
         """.replace("'''", '"""')
-    for old, new in (("", ""), ("AS y", "AS w"), ("BY x", "BY -x"), ("[1, 3]", "[3, 1]"), ("[1, 3]", "[1.0, 3]"),
-                     ("-[:T {k: 1}]->()>", "<-[:T {k: 1}]-()>"), ("<(:A)", "<(:B)"), ("+nodes | 2", "+nodes | 1"),
-                     ("RETURN z", "RETURN 1"), ("Syntax", "Type"), ("compile time", "runtime"), ("Undefined", "Unknown")):
+    for old, new in (
+        ("", ""),
+        ("AS y", "AS w"),
+        ("BY x", "BY -x"),
+        ("[1, 3]", "[3, 1]"),
+        ("[1, 3]", "[1.0, 3]"),
+        ("-[:T {k: 1}]->()>", "<-[:T {k: 1}]-()>"),
+        ("<(:A)", "<(:B)"),
+        ("+nodes | 2", "+nodes | 1"),
+        ("RETURN z", "RETURN 1"),
+        ("Syntax", "Type"),
+        ("compile time", "runtime"),
+        ("Undefined", "Unknown"),
+    ):
         problem = runner.problem(*scenarios("Planted", text.replace(old, new)))
         assert bool(problem) == bool(old), (old, new, problem)
 
@@ -178,8 +209,12 @@ def check_harness(runner: Runner) -> None:
 def main(names: list[str]) -> int:
     tck = zipfile.ZipFile(os.path.join(SOURCE, "build/tck/tck.jar"))  # from scripts/setup
     features = [pathlib.PurePosixPath(name) for name in sorted(tck.namelist()) if name.endswith(".feature")]
-    selected = [scenario for feature in features if not names or {feature.stem, *feature.parts} & set(names)
-                for scenario in scenarios(feature.stem, tck.read(str(feature)).decode())]
+    selected = [
+        scenario
+        for feature in features
+        if not names or {feature.stem, *feature.parts} & set(names)
+        for scenario in scenarios(feature.stem, tck.read(str(feature)).decode())
+    ]
     assert selected if names else len(selected) == SCENARIOS, f"{len(selected)} scenarios"
     lines = pathlib.Path(__file__).with_name("refused.txt").read_text(encoding="utf-8").splitlines()
     refused = {line for line in lines if not line.startswith("#")} & {scenario.name for scenario in selected}
