@@ -10,7 +10,9 @@
 #include "adapters/common/unique_ids.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
+#include "store/graph/transaction.h"
 #include "store/read/diff.h"
+#include "store/schema/grow.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,13 +86,32 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     return type ? ad_commit_replace(write, table, after, err) : ad_commit_change_table(write, table, err);
 }
 
+/* The schema of the target. What statements have added since then stays hidden in the base's files, so its ids are
+ * retired: a statement that adds the same names again must not find that data (store/schema/grow.h). */
+static sluice_status restore_schema(co_write *write, const st_view *base, const st_view *target,
+                                    pf_sha256 *ret_identity, sluice_error *err)
+{
+    st_schema *schema = NULL;
+    *ret_identity = target->schema_identity;
+    if (pf_sha256_equal(&base->schema_identity, ret_identity))
+        return SLUICE_OK;
+    PF_TRY(st_schema_copy(target->schema, &schema, err));
+    sluice_status status = st_schema_inherit_retired(schema, base->schema, err);
+    if (status == SLUICE_OK && schema->retired_count > target->schema->retired_count)
+        status = st_graph_store_schema(write->graph, schema, ret_identity, err);
+    st_schema_free(schema);
+    return status;
+}
+
 sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
 {
     revert_job *job = context;
     if (!job->target)
         PF_TRY(st_snapshot_open(write->graph, job->request->branch, job->request->to, &job->target, err));
     const st_view *base = st_snapshot_view(write->base), *target = st_snapshot_view(job->target);
-    bool schema_moves = !pf_sha256_equal(&base->schema_identity, &target->schema_identity);
+    pf_sha256 schema;
+    PF_TRY(restore_schema(write, base, target, &schema, err));
+    bool schema_moves = !pf_sha256_equal(&base->schema_identity, &schema);
     for (uint32_t i = 0; i < target->schema->type_count; i++)
         PF_TRY(revert_table(job, write, target->schema->types[i].table, err));
     for (uint32_t i = 0; i < base->schema->type_count; i++)
@@ -99,7 +120,7 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
     if (write->delta.edit_count == 0 && !schema_moves)
         return SLUICE_OK;
     if (schema_moves)
-        write->delta.new_schema = target->schema_identity;
+        write->delta.new_schema = schema;
     write->reads.reads_head = true;
     write->reads.head = base->head;
     PF_TRY(ad_gate_schema(write, err));

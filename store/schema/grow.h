@@ -39,7 +39,7 @@ sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const cha
 sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,
                                    sluice_error *err);
 
-/* ---- for store/schema itself ---- */
+/* ---- for whatever drops types or properties ---- */
 
 bool st_schema_is_retired(const st_schema *schema, uint64_t id);
 /* Retires in `schema` the derived ids that `older` has or has retired, unless `schema` uses them. */
