@@ -33,7 +33,7 @@ static const char help[] =
     ":schema            print the schema\n"
     ":param NAME=VALUE  bind $NAME; without an argument, list the parameters\n"
     ":branch B, :at PLACE, :format table|csv|jsonl, :memory SIZE, :timeout SECONDS\n"
-    "                   as the flags of `sluice query`; without an argument, return to the default\n"
+    "                   as the flags of the command query; without an argument, return to the default\n"
     ":timing on|off     print the time of each statement\n"
     ":help, :quit\n";
 

@@ -175,13 +175,27 @@ static void print_hint(const cli_run *run, const char *hint)
     pf_buffer_free(&line);
 }
 
+/* The text of a statement's error ends with two lines: an excerpt, and a caret below it. Any other newline is a user's. */
+static void print_failure(const sluice_error *error, const char *text, const char *suffix)
+{
+    char head[sizeof error->text], *lines[2] = {0};
+    (void)snprintf(head, sizeof head, "%s", text);
+    bool located = strstr(error->details, "\"class\"") && strstr(error->details, "\"line\"");
+    for (int i = 1; located && i >= 0 && (lines[i] = strrchr(head, '\n')); i--)
+        *lines[i]++ = '\0';
+    print_styled(RED, "sluice: ", head, suffix);
+    for (int i = 0; i < 2; i++)
+        if (lines[i])
+            print_line("", lines[i], "");
+}
+
 void cli_print_error(const cli_run *run, const sluice_error *error)
 {
     char suffix[64];
     bool reads = run && run->call.op && !(run->call.op->traits & OP_WRITES);
     const char *text = error->text[0] ? error->text : error->message;
     (void)snprintf(suffix, sizeof suffix, " (%s)", sluice_status_name(error->code));
-    print_styled(RED, "sluice: ", text, suffix);
+    print_failure(error, text, suffix);
     if (error->hint[0])
         print_hint(run, error->hint);
     else if (reads && (error->code == SLUICE_CANCELLED ||

@@ -42,7 +42,8 @@ class SluiceError(Exception):
         self.action: str = string(lib.sluice_action_name(lib.sluice_status_action(status)))
         self.details: Document = err.get("details") or {}
         self.report: Document = {}
-        super().__init__(f"{self.text} ({self.code})" + (f"; {self.hint}" if self.hint else ""))
+        head, *excerpt = self.text.rsplit("\n", 2 if "class" in self.details and "line" in self.details else 0)
+        super().__init__("\n".join([f"{head} ({self.code})" + (f"; {self.hint}" if self.hint else ""), *excerpt]))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _unpickled, (type(self), self.args), self.__dict__

@@ -166,7 +166,7 @@ static bool check_hidden(const wk_check *check, const char *name, const st_value
             continue;
         wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: type %s does not have the label %s", name,
                      check->owner->name, wk_shown(item.bytes, item.length, shown));
-        wk_hint(fault, "add it to the type's \"other_labels\" with `sluice schema apply`");
+        wk_hint(fault, "add it to \"other_labels\" of the type in the schema");
         return false;
     }
     return true;
