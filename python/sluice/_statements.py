@@ -7,6 +7,7 @@ bypasses _call.Call and allocates nothing in cffi.
 
 from __future__ import annotations
 
+import functools
 import re
 from typing import Any, Callable, Generator, Mapping
 
@@ -18,6 +19,8 @@ from .errors import from_c
 from .result import Result
 from .results import Receipt
 
+_query, _read, _close = lib.sluice_query, lib.sluice_result_read, lib.sluice_result_close
+_unpack, _NULL = ffi.unpack, ffi.NULL
 _WRITE_OPTIONS = ("branch", "message", "actor", "operation", "if_head")
 
 
@@ -25,7 +28,7 @@ def _bytes_of(size: int | str) -> int:
     parts = re.fullmatch(r"(\d+) ?(?:([KMGT])(?:iB)?)?", str(size), re.IGNORECASE)
     if not parts or int(parts[1]) == 0:
         raise ValueError(f"memory is a positive number of bytes, or a size such as '512M', not {size!r}")
-    return int(parts[1]) * 1024 ** int(" KMGT".index((parts[2] or " ").upper()))
+    return int(parts[1]) << 10 * " KMGT".index((parts[2] or " ").upper())
 
 
 class Session:
@@ -37,8 +40,9 @@ class Session:
         self._result, self._lines = ffi.new("sluice_result **"), ffi.new("char **")
         self._length = ffi.new("size_t *")
         self._actor = c_text("python")
-        self._interrupt: Any = Exception()  # receives what the callback raises, as in Call
-        self._poll = ffi.callback("bool(void *)", lambda _context: False, error=True, onerror=self._interrupt.__init__)
+        self._interrupt = Exception()  # receives what the callback raises, as in Call
+        self._poll = ffi.callback("bool(void *)", lambda _context: False, error=True,
+                                  onerror=functools.partial(Exception.__init__, self._interrupt))
         self._defaults = self.options([])
 
     def options(self, kept: list[Any], *, at: str | None = None, memory: int | str | None = None,
@@ -49,7 +53,8 @@ class Session:
             raise ValueError("timeout is a positive number of seconds")
         options = ffi.new("sluice_query_options *", {
             "size": ffi.sizeof("sluice_query_options"), "transaction": transaction,
-            "memory": 0 if memory is None else _bytes_of(memory), "timeout_ms": max(round(timeout * 1000), 1) if timeout else 0,
+            "memory": 0 if memory is None else _bytes_of(memory),
+            "timeout_ms": max(round(timeout * 1000), 1) if timeout else 0,
             "write": {"actor": self._actor, "dry_run": bool(dry_run), "cancelled": self._poll}})
         for name, text in {**texts, "at": at}.items():
             if text is not None:
@@ -66,45 +71,43 @@ class Session:
         if status:
             raise from_c(self._err)
 
-    def _read(self, result: Any) -> bytes:
-        status = lib.sluice_result_read(result, self._lines, self._length, self._err)
-        if status or self._interrupt.args:
-            self.check(status)
-        lines: bytes = ffi.unpack(self._lines[0], self._length[0])
-        return lines
-
     def run(self, text: str, parameters: Mapping[str, Any] | None, options: Any, idle: list[Session] | None) -> Result:
         """Appends this session to `idle` once the statement has ended."""
-        self._result[0] = ffi.NULL
+        slot, err, lines, length = self._result, self._err, self._lines, self._length
         streams = False
         try:
             if "\0" in text:
-                raise ValueError("the statement contains U+0000; write \\u0000, or pass the string as a parameter")
-            status = lib.sluice_query(self.graph, text.encode(),
-                                      ffi.NULL if parameters is None else parameters_text(parameters).encode(),
-                                      options or self._defaults, self._result, self._err)
+                raise ValueError("the statement contains U+0000")
+            values = _NULL if parameters is None else parameters_text(parameters).encode()
+            options = self._defaults if options is None else options
+            status = (_query(self.graph, text.encode(), values, options, slot, err)
+                      or _read(slot[0], lines, length, err))
             if status or self._interrupt.args:
                 self.check(status)
-            first = self._read(self._result[0])
-            if first.endswith(b"}\n"):  # the summary
+            first = _unpack(lines[0], length[0])
+            if first[-2:] == b"}\n":  # the summary
                 return Result(first)
-            rest = self._rest(self._result[0], idle)
-            next(rest)  # from here on it closes the result
-            streams = True
+            rest = self._rest(slot[0], idle)
+            streams = True  # first, so that an interrupt cannot make both close the result
+            next(rest)  # from here on it does
             return Result(first, rest)
         finally:
+            result, slot[0] = slot[0], _NULL
             if not streams:
-                lib.sluice_result_close(self._result[0])
+                _close(result)
                 if idle is not None:
                     idle.append(self)
 
     def _rest(self, result: Any, idle: list[Session] | None) -> Generator[bytes, None, None]:
         try:
             yield b""
-            while lines := self._read(result):
-                yield lines
+            while True:
+                self.check(_read(result, self._lines, self._length, self._err))
+                if not self._length[0]:
+                    return
+                yield _unpack(self._lines[0], self._length[0])
         finally:
-            lib.sluice_result_close(result)
+            _close(result)
             if idle is not None:
                 idle.append(self)
 
@@ -126,9 +129,15 @@ class Sessions:
             return Session(self._open_handle())
 
     def run(self, text: str, parameters: Mapping[str, Any] | None, options: dict[str, Any] | None) -> Result:
-        idle, session = self.idle, self.take()
+        idle = self.idle
+        try:
+            session = idle.pop()
+        except IndexError:
+            session = self.take()
+        if options is None:
+            return session.run(text, parameters, None, idle)
         kept: list[Any] = []
-        return session.run(text, parameters, options and session.options(kept, **options), idle)
+        return session.run(text, parameters, session.options(kept, **options), idle)
 
 
 class Transaction:

@@ -11,7 +11,7 @@ import math
 import re
 import sys
 import uuid
-from typing import Any, Callable, Mapping
+from typing import Any, Callable, Iterable, Mapping
 
 from ._values import Document
 
@@ -190,20 +190,20 @@ def _untag_from_top(value: Any) -> Any:
     return members if literal else _untag(members)
 
 
-_parse_plain = json.JSONDecoder().raw_decode
-_parse_tagged = json.JSONDecoder(object_hook=_untag).raw_decode
+_parse_plain = json.JSONDecoder().scan_once  # type: ignore[attr-defined]
+_parse_tagged = json.JSONDecoder(object_hook=_untag).scan_once  # type: ignore[attr-defined]
 
 
 def parse_lines(lines: bytes) -> list[Any]:
     """The values of complete lines of tagged JSON."""
-    text = "[" + lines[:-1].replace(b"\n", b",").decode() + "]"
+    text = "[" + lines.decode()[:-1].replace("\n", ",") + "]"
     values: list[Any]
     if '{"$' not in text:
-        values = _parse_plain(text)[0]
+        values = _parse_plain(text, 0)[0]
     elif '{"$map"' not in text:
-        values = _parse_tagged(text)[0]
+        values = _parse_tagged(text, 0)[0]
     else:  # a hook works from the inside, so it would take the escaped map for a tag
-        values = _untag_from_top(_parse_plain(text)[0])
+        values = _untag_from_top(_parse_plain(text, 0)[0])
     return values
 
 
@@ -255,7 +255,19 @@ def _tag(value: Any) -> Any:
     raise TypeError(f"a value of type {type(value).__name__} cannot be a parameter{hint}")
 
 
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":")).encode
+def _make_encoder() -> Callable[[Any, int], Iterable[str]]:
+    """JSONEncoder.encode makes its C encoder again at each call, which takes longer than encoding a few parameters."""
+    plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":"))
+    make: Any = getattr(json.encoder, "c_make_encoder", None)
+    try:
+        encode: Callable[[Any, int], Iterable[str]] = make(None, plain_json.default, json.encoder.encode_basestring,
+                                                           None, ":", ",", False, False, False)
+    except TypeError:  # this Python has none, or another signature
+        return lambda value, _level: plain_json.iterencode(value)
+    return encode
+
+
+_encode = _make_encoder()
 
 
 def parameters_text(parameters: Mapping[str, Any]) -> str:
@@ -263,12 +275,12 @@ def parameters_text(parameters: Mapping[str, Any]) -> str:
     if type(parameters) is not dict and not isinstance(parameters, Mapping):
         raise TypeError(f"parameters are a dict by name, not a {type(parameters).__name__}")
     try:
-        text = _encode(parameters)
+        text = "".join(_encode(parameters, 0))
         if '{"$' not in text:
             return text
     except (TypeError, ValueError):
         pass  # some value needs a tag
-    return _encode(_tag(parameters))
+    return "".join(_encode(_tag(parameters), 0))
 
 
 def plain(value: Any) -> Any:

@@ -86,6 +86,7 @@ class Graph:
     def __init__(self, handle: Local, path: str) -> None:
         self._local = handle
         self._sessions = Sessions(handle.open_another)
+        self._query = self._sessions.run
         self.path = path
 
     @classmethod
@@ -140,9 +141,6 @@ class Graph:
         return self._query(text, parameters, {
             "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message, "actor": actor,
             "operation": operation, "if_head": if_head, "dry_run": bool(dry_run)})
-
-    def _query(self, text: str, parameters: Mapping[str, Any] | None, options: Document | None) -> Result:
-        return self._sessions.run(text, parameters, options)
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None) -> Transaction:

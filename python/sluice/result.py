@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     import polars
     import pyarrow
 
+_CONSUMED = "a loop has consumed these rows; to use them again, call all() first"
+
 
 class Changes(NamedTuple):
     """What a statement did, counted as it happened."""
@@ -63,6 +65,11 @@ def _row_class(*columns: str) -> type[Row]:
     return type("Row", (Row,), {**names, "__slots__": (), "_fields": columns, "_positions": positions})
 
 
+@functools.lru_cache(maxsize=1024)
+def _row_class_of_line(names: bytes) -> type[Row]:
+    return _row_class(*json.loads(names))
+
+
 def _row(columns: tuple[str, ...], values: tuple[Any, ...]) -> Row:
     return _row_class(*columns)(values)
 
@@ -91,17 +98,22 @@ class Result:
     first read all rows, and keep them.
     """
 
-    __slots__ = ("columns", "_class", "_rows", "_pieces", "_summary", "_streamed")
+    __slots__ = ("_class", "_rows", "_pieces", "_summary", "_streamed")
 
     def __init__(self, first: bytes, pieces: Generator[bytes, None, None] | None = None) -> None:
-        """`first` and each of `pieces` are complete lines."""
-        lines = parse_lines(first)
-        self.columns: list[str] = lines.pop(0)
-        self._class = _row_class(*self.columns)
+        """`first` and each of `pieces` are complete lines. Without pieces, `first` is the whole result."""
+        names, _, rest = first.partition(b"\n")
+        lines = parse_lines(rest)
+        self._class = row = _row_class_of_line(names)
         self._pieces = pieces
-        self._summary: Document | None = None
         self._streamed = False
-        self._rows = self._take(lines)
+        self._summary: Document | None = None if pieces else lines.pop()
+        self._rows = self._take(lines) if pieces else [*map(row, lines)]
+
+    @property
+    def columns(self) -> list[str]:
+        """The names of the columns."""
+        return list(self._class._fields)
 
     def _take(self, lines: list[Any]) -> list[Row]:
         if lines and type(lines[-1]) is dict:
@@ -116,12 +128,9 @@ class Result:
             raise ValueError("the result is closed, or its statement has failed")
         return self._take(parse_lines(lines))
 
-    def _check_unread(self) -> None:
-        if self._streamed:
-            raise ValueError("a loop has consumed these rows; to use them again, call all() first")
-
     def __iter__(self) -> Iterator[Row]:
-        self._check_unread()
+        if self._streamed:
+            raise ValueError(_CONSUMED)
         return iter(self._rows) if self._summary is not None else self._stream()
 
     def _stream(self) -> Iterator[Row]:
@@ -135,7 +144,8 @@ class Result:
 
     def all(self) -> list[Row]:
         """All rows."""
-        self._check_unread()
+        if self._streamed:
+            raise ValueError(_CONSUMED)
         while self._summary is None:
             self._rows += self._read()
         return self._rows
@@ -198,7 +208,7 @@ class Result:
                        summary["deleted"], 0, summary["repeated"], summary["acknowledged"], summary["restarts"])
 
     def _by_column(self) -> dict[str, list[Any]]:
-        return dict(zip(self.columns, map(list, zip(*self.all())))) if self.all() else {name: [] for name in self.columns}
+        return dict(zip(self.columns, map(list, zip(*self.all()) if self.all() else [()] * len(self.columns))))
 
     def to_arrow(self) -> pyarrow.Table:
         """The rows as a table. Nodes, relationships, paths and mixed values become JSON text."""

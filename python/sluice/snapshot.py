@@ -186,7 +186,8 @@ class Snapshot:
         graph = self._graph()
         try:  # on a handle of its own, which blocks no other read and can be interrupted
             if graph and graph._local._is_at_path():
-                return graph.query(text, parameters, branch=self._branch, at=self.commit, memory=memory, timeout=timeout)
+                return graph.query(text, parameters, branch=self._branch, at=self.commit, memory=memory,
+                                   timeout=timeout)
         except SluiceError as error:
             if error.code != "NOT_FOUND" or "class" in error.details:
                 raise
