@@ -56,6 +56,22 @@ def of_queries(case):
     yield Bar("full breadth-first search, " + case, "load --index", key("sluice", "search"), key("sluice", "load"), 1)
 
 
+def of_cypher():
+    def read(subject, work):
+        return ("cypher", "reads", subject, work)
+    for work in ("by key", "1 hop", "2 hops"):
+        for subject, style, limit in (("sluice", "parameters", 1), ("sluice", "literals", 0.2), ("sluice, C", "parameters", 0.5)):
+            name = "%s, %s" % (work, style)
+            yield Bar("openCypher %s, from %s" % (name, "Python" if subject == "sluice" else "C"), "ladybug, from Python",
+                      read(subject, name), read("ladybug", name), limit)
+    for work in ("grouped edges", "two-hop count", "triangles"):
+        yield Bar("openCypher " + work, "SQL", read("sluice", work), read("sluice, SQL", work), 2)
+    yield Bar("openCypher filtered count", "ladybug", read("sluice", "filtered count"), read("ladybug", "filtered count"), 5)
+    for case, measure, limit in (("one row, 1 writing", "commits", 0.8), ("one row, 16 writing", "commits", 0.8), ("one batch", "batch", 2)):
+        yield Bar("MERGE by key, " + case, "mutate", ("cypher", case, "sluice, query", measure), ("cypher", case, "sluice, mutate", measure),
+                  limit, least=measure == "commits")
+
+
 def of_scale(small, large, steps):
     for step in steps:
         yield Bar("%s of %s, --memory 1G: time per edge" % (step, large), small, ("scale", large, step, "wall per edge"),
@@ -129,7 +145,7 @@ def all_bars(sizes, depth, commits, fragments):
                  0.5, least=True),
              Bar("gate enter + leave, uncontended", "", ("gates", "1 process", "sluice", "enter + leave"), None, 100, unit=" ns"),
              Bar("kill -9 of a gate's holder to the next commit", "", ("gates", "2 processes", "sluice", "death to next commit"), None, 10, unit=" ms")]
-    bars += [*of_queries("integer keys"), *of_queries("text keys")]
+    bars += [*of_queries("integer keys"), *of_queries("text keys"), *of_cypher()]
     largest = sizes[-1]
     bars.append(Bar("sluice get as a process, %s" % largest, "", ("command", largest, "sluice get", "wall"), None, 20, unit=" ms"))
     return bars

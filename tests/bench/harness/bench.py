@@ -13,7 +13,7 @@ SOURCES = os.path.join(ROOT, "tests/bench")
 SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "int64", "name": "string", "age": "int32", "score": "float64",
                                                       "created": "timestamp"}}},
           "edges": {"E": {"from": "N", "to": "N", "properties": {"weight": "float64", "since": "int64"}}}}
-PROGRAMS = ("bench_commits", "bench_kinds", "bench_gate", "peer_sluice")
+PROGRAMS = ("bench_commits", "bench_kinds", "bench_gate", "bench_statements", "peer_sluice")
 
 
 class Sizes:
