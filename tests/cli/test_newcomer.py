@@ -130,7 +130,7 @@ class Asked(ProgramTest):
             self.assertIn("check the path", self.hint(2, *words))
 
     def test_what_other_stores_call_it_leads_to_what_it_is_called_here(self):
-        for word, said in (("query", "`neighbors`"), ("insert", "`mutate`"),  ("ls", "`describe`"), ("dump", "`export`"), ("vacuum", "`optimize`"),
+        for word, said in (("cypher", "`query`"), ("insert", "`mutate`"),  ("ls", "`describe`"), ("dump", "`export`"), ("vacuum", "`optimize`"),
                            ("checkout", "--branch"), ("fsck", "`verify`"), ("cout", "did you mean count?"), ("zzz", "`sluice help`")):
             self.assertIn(said, self.hint(2, word, "G"))
         self.assertIn("sluice init nowhere --schema", self.hint(8, "schema", "show", "nowhere"))
