@@ -53,7 +53,7 @@ sluice_status(qy_unexpected)(qy_parser *p, const char *expected)
 {
     static const struct {
         const char *words, *hint;
-    } habits[] = {{"SELECT", "this is openCypher, as in MATCH (n:Person) RETURN n.name; for SQL use `sluice sql`"},
+    } habits[] = {{"SELECT", "this is openCypher, as in MATCH (n:Person) RETURN n.name; for SQL use the command sql"},
                   {"GROUP BY", "leave out GROUP BY: rows are grouped by the columns that have no aggregate"},
                   {"HAVING", "filter groups with WITH ... WHERE"},
                   {"LIKE", "use STARTS WITH, ENDS WITH, CONTAINS or =~"},
