@@ -254,6 +254,19 @@ static bool demands(const mrg_job *job, const st_step *step)
     return entry && entry->rows > 0;
 }
 
+/* The source may have written rows without a unique constraint of the target. */
+static sluice_status check_extras(mrg_job *job, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(job->merged)->schema;
+    if (pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity,
+                        &st_snapshot_view(job->write->base)->schema_identity))
+        return SLUICE_OK;
+    for (uint32_t t = 0; t < schema->type_count; t++)
+        for (uint32_t i = 0; i < schema->types[t].unique_count; i++)
+            PF_TRY(co_schema_check_extra(job->merged, &schema->types[t], &schema->types[t].uniques[i], err));
+    return SLUICE_OK;
+}
+
 sluice_status mrg_check_schema(mrg_job *job, sluice_error *err)
 {
     staying rows = {.job = job};
@@ -267,7 +280,7 @@ sluice_status mrg_check_schema(mrg_job *job, sluice_error *err)
         rows.table = &job->tables[step->after - job->schema->types];
         PF_TRY(co_schema_look(job->merged, &one, &watch, err));
     }
-    return SLUICE_OK;
+    return check_extras(job, err);
 }
 
 /* ---- the delta ---- */

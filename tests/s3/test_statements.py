@@ -15,8 +15,9 @@ class Statements(GraphTest):
         resume = self.stopped_at("prepare.after_plan", "query", self.graph, append % "b", SLUICE_CHECK_READS="1")
         self.beside("query", self.graph, append % "a")
         self.assertEqual(resume().code, 0)
-        self.assertEqual(self.query(self.graph, "MATCH (p:P {id: 1}) RETURN p.name AS name"), [{"name": "ab"}])
-        self.assertEqual(self.query(self.graph, "MATCH (p:P {id: 1}) RETURN p.name AS name", "--at", "2"), [{"name": ""}])
+        name = "MATCH (p:P {id: 1}) RETURN p.name AS name"
+        self.assertEqual(self.query(self.graph, name), [{"name": "ab"}])
+        self.assertEqual(self.query(self.graph, name, "--at", "2"), [{"name": ""}])
 
     def test_an_open_schema_grows(self) -> None:
         graph = self.url("open")

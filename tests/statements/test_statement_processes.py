@@ -110,6 +110,22 @@ class Processes(unittest.TestCase):
         self.assertEqual(list(graph.query(read)), [(0, None, None), (1, 1, "same"), (2, 2, "same")])
         self.assertEqual(list(graph.query(read, at="early")), [(0, None, None)])
 
+    def test_no_unique_constraint_covers_a_value_outside_its_column(self) -> None:
+        graph = self.create()
+        graph.query("CREATE (:A {x: 1})")
+        graph.create_branch("side")
+        graph.query("CREATE (:A {x: 'one'})", branch="side")
+        graph.query("CREATE CONSTRAINT FOR (a:A) REQUIRE a.x IS UNIQUE")
+        with graph.snapshot(branch="side") as snapshot:
+            schema = snapshot.schema()
+        schema["nodes"]["A"]["unique"] = [["x"]]
+        for change in lambda: graph.merge("side"), lambda: graph.apply_schema(schema, branch="side"):
+            with self.assertRaisesRegex(sluice.SluiceError, "A.x cannot be unique"):
+                change()
+        graph.query("MATCH (a:A {x: 'one'}) SET a.x = 2", branch="side")
+        graph.merge("side")
+        self.assertEqual(list(graph.query("MATCH (a:A {x: 2}) RETURN a.x")), [(2,)])
+
     def test_an_idle_handle_keeps_nothing_from_gc(self) -> None:
         graph = self.create(KEYED)
         graph.query("CREATE (:N {id: 1, c: 0})")
