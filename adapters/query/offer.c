@@ -34,6 +34,19 @@ static bool scans(const qy_effect *effect)
     return false;
 }
 
+/* Rows without ORDER BY follow the plan, and a cached plan follows old statistics. So the leader and the owner of a
+ * statement that returns rows both plan it afresh. */
+static sluice_status forget_plan(ad_statement *statement, st_datum text, sluice_error *err)
+{
+    qy_statement *fresh = NULL;
+    if (qy_describe(statement->compiled)->column_count == 0)
+        return SLUICE_OK;
+    PF_TRY(qy_prepare(NULL, text.bytes, text.length, &fresh, err));
+    qy_release(statement->compiled);
+    statement->compiled = fresh;
+    return SLUICE_OK;
+}
+
 /* ---- the leader ---- */
 
 static bool take_part(st_datum *rest, st_datum *ret_part)
@@ -59,7 +72,7 @@ static sluice_status read_offer(const co_write *write, ad_statement *ret_stateme
     ret_statement->options.now_ns = (int64_t)pf_get_u64((const uint8_t *)request->text);
     ret_statement->options.seed = ad_seed_of(&request->operation, 0);
     ret_statement->options.max_steps = GUEST_STEPS;
-    return SLUICE_OK;
+    return forget_plan(ret_statement, text, err);
 }
 
 static sluice_status plan_offer(co_write *write, co_query_result *guest, ad_writer *writer, sluice_error *err)
@@ -90,7 +103,7 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 
 /* ---- the owner ---- */
 
-static sluice_status replay(co_query_result *result, const co_receipt *receipt, const st_reach *place,
+static sluice_status replay(co_query_result *result, st_datum text, const co_receipt *receipt, const st_reach *place,
                             sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
@@ -98,6 +111,7 @@ static sluice_status replay(co_query_result *result, const co_receipt *receipt, 
     sluice_status status;
     result->limits = (ad_limits){.deadline = PF_FOREVER}; /* it is short, and too late to cancel */
     result->statement.options.memory_bytes = 0;
+    PF_GOTO(status, done, forget_plan(&result->statement, text, err));
     PF_GOTO(status, done, st_snapshot_open_commit(result->handle, place, &snapshot, err));
     PF_GOTO(status, done, qy_graph_open(snapshot, &receipt->operation, &graph, err));
     status = run_statement(result, graph, err);
@@ -110,7 +124,8 @@ done:
 }
 
 /* For a commit that is not this process's last plan. */
-static sluice_status recover_outcome(co_query_result *result, const co_receipt *receipt, sluice_error *err)
+static sluice_status recover_outcome(co_query_result *result, st_datum text, const co_receipt *receipt,
+                                     sluice_error *err)
 {
     const qy_description *description = qy_describe(result->statement.compiled);
     note reply = {.complete = receipt->repeated}; /* of an earlier call, whose clock is unknown */
@@ -121,7 +136,7 @@ static sluice_status recover_outcome(co_query_result *result, const co_receipt *
         before = (st_reach){receipt->incarnation, reply.base, ST_INDEX_LAST};
     }
     if (!reply.complete)
-        return replay(result, receipt, &before, err);
+        return replay(result, text, receipt, &before, err);
     ad_outcome_free(&result->outcome);
     result->outcome.summary = (co_query_summary){.columns = description->columns,
                                                  .column_count = description->column_count,
@@ -130,9 +145,10 @@ static sluice_status recover_outcome(co_query_result *result, const co_receipt *
     return SLUICE_OK;
 }
 
-static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_request *request, uint64_t text_hash,
+static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_request *request, st_datum text,
                                  sluice_error *err)
 {
+    const uint64_t text_hash = pf_xxh64_of(text.bytes, text.length);
     ad_session *session = NULL;
     co_receipt receipt = {0};
     PF_TRY(ad_session_of(result->handle, &session, err));
@@ -145,7 +161,7 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
     else if (*slow == text_hash)
         *slow = 0;
     if (receipt.committed && !pf_id_equal(&receipt.commit, &writer->planned))
-        PF_TRY(recover_outcome(result, &receipt, err));
+        PF_TRY(recover_outcome(result, text, &receipt, err));
     result->outcome.summary.receipt = receipt;
     return SLUICE_OK;
 }
@@ -169,7 +185,7 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
     PF_GOTO(status, done, ad_request_add(&offer, text, length, options, err));
     request.text = (const char *)offer.data;
     request.text_length = offer.length;
-    status = commit_text(result, &writer, &request, pf_xxh64_of(text, length), err);
+    status = commit_text(result, &writer, &request, (st_datum){text, length}, err);
 done:
     qy_effect_free(&writer.effect);
     pf_buffer_free(&offer);
