@@ -31,11 +31,12 @@ typedef struct co_commit_options {
 typedef struct co_query_options {
     const char *parameters; /* a tagged JSON object (query/convert.h); NULL: none */
     size_t parameters_length;
-    co_row_fn *encode;  /* NULL: a tagged JSON array and a newline */
-    uint64_t memory;    /* bytes; 0: no limit */
-    int64_t timeout_ms; /* from the start, for all attempts; 0: none */
-    st_watch watch;     /* may cancel; must outlive the result */
-    bool read_only;     /* a statement that writes is refused with PERMISSION */
+    co_row_fn *encode;   /* NULL: a tagged JSON array and a newline */
+    uint64_t memory;     /* bytes; 0: no limit */
+    int64_t timeout_ms;  /* from the start, for all attempts; 0: none */
+    st_watch watch;      /* may cancel; must outlive the result */
+    bool read_only;      /* a statement that writes is refused with PERMISSION */
+    bool no_constraints; /* and likewise one that adds a constraint */
     /* At most one of these; without any, the head of commit.branch. The first two cannot be written to. */
     const char *at;
     st_snapshot *snapshot; /* must outlive the result */

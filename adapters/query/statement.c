@@ -32,7 +32,8 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
                                 ad_statement *ret_statement, sluice_error *err)
 {
     ad_session *session = NULL;
-    *ret_statement = (ad_statement){.encode = options->encode ? options->encode : encode_json};
+    *ret_statement = (ad_statement){.encode = options->encode ? options->encode : encode_json,
+                                    .no_constraints = options->no_constraints};
     PF_TRY(ad_session_of(handle, &session, err));
     ret_statement->options = (qy_options){.memory_bytes = options->memory,
                                           .now_ns = pf_wall_us() * 1000,
@@ -98,7 +99,10 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
             return pf_fail_memory(err);
     summary->warnings = copies;
     summary->warning_count = count;
-    return qy_graph_end(run->graph, &summary->changes, err);
+    PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
+    if (run->statement->no_constraints && summary->changes.constraints_added > 0)
+        return pf_fail(err, SLUICE_PERMISSION, "the statement adds a constraint, but this access may only write rows");
+    return SLUICE_OK;
 }
 
 static sluice_status encode_row(ad_run *run, const qy_value *row, pf_buffer *buffer, sluice_error *err)

@@ -32,6 +32,7 @@ typedef struct ad_statement { /* all that decides an outcome, beside the graph *
     qy_statement *compiled;
     qy_options options;
     co_row_fn *encode;
+    bool no_constraints;
     pf_arena arena; /* parameters */
 } ad_statement;
 

@@ -138,14 +138,17 @@ static const op_def *find_command(const char *command, const st_node *first)
     return found;
 }
 
-static bool statement_may_write(const st_node *params)
+/* Any word may be the statement, so the one that needs the highest role decides. */
+static const op_def *find_statement(const st_node *params)
 {
     const st_node *request = op_member(params, "request");
     const char *text = op_member_text(request, "query");
-    bool writes = text && !op_member_text(request, "at") && op_query_may_write(text);
-    for (const st_node *word = op_member_first(params, "words"); word; word = word->next)
-        writes |= op_query_may_write(word->text);
-    return writes;
+    const op_def *found = text && !op_member_text(request, "at") ? op_query_def_for(text) : &op_query_def;
+    for (const st_node *word = op_member_first(params, "words"); word; word = word->next) {
+        const op_def *def = op_query_def_for(word->text);
+        found = host_role_of(def) > host_role_of(found) ? def : found;
+    }
+    return found;
 }
 
 const op_def *host_find_operation(const char *command, const st_node *params)
@@ -157,8 +160,8 @@ const op_def *host_find_operation(const char *command, const st_node *params)
     if (!words && strcmp(name, host_copy_def.name) == 0)
         return &host_copy_def;
     const op_def *op = words ? find_command(name, words->first) : op_find(name);
-    if (op == &op_query_def && statement_may_write(params))
-        return &op_query_write_def;
+    if (op == &op_query_def)
+        return find_statement(params);
     return op && !(op->traits & OP_LOCAL) ? op : NULL;
 }
 

@@ -115,3 +115,5 @@ done:
 const op_def op_query_def = {.name = "query", .fields = fields, .run = run_query};
 const op_def op_query_write_def = {
     .name = "query", .traits = OP_WRITES | OP_COMMITS, .fields = fields, .run = run_query};
+const op_def op_query_schema_def = {
+    .name = "query", .traits = OP_WRITES | OP_COMMITS, .fields = fields, .run = run_query};

@@ -39,9 +39,10 @@ static bool is_keyword(const char *word, size_t length, const char *keyword)
     return length == strlen(keyword) && strncasecmp(word, keyword, length) == 0;
 }
 
-bool op_query_may_write(const char *text)
+const op_def *op_query_def_for(const char *text)
 {
     static const char *const keywords[] = {"CREATE", "MERGE", "SET", "DELETE", "REMOVE", "DROP"};
+    const op_def *def = &op_query_def;
     char before = '\0'; /* the last byte that is no space or comment */
     for (const char *at = text, *end; *at; at = end) {
         end = skip_quoted(at);
@@ -53,15 +54,17 @@ bool op_query_may_write(const char *text)
             end++;
         size_t length = (size_t)(end - at);
         if (!before && is_keyword(at, length, "EXPLAIN"))
-            return false;
+            return def;
+        if (def == &op_query_write_def && length > 0) /* the word after the first clause's keyword */
+            return is_keyword(at, length, "CONSTRAINT") && isalpha((unsigned char)before) ? &op_query_schema_def : def;
         bool is_name = before == '.' || before == ':' || before == '$' || *end == ':';
         for (size_t i = 0; length > 0 && !is_name && i < sizeof keywords / sizeof *keywords; i++)
             if (is_keyword(at, length, keywords[i]))
-                return true;
+                def = &op_query_write_def;
         end += length == 0;
         before = isspace((unsigned char)*at) ? before : *at;
     }
-    return false;
+    return def;
 }
 
 size_t op_query_length(const char *text)
@@ -71,9 +74,8 @@ size_t op_query_length(const char *text)
 
 void op_query_route(op_call *call)
 {
-    if (call->op == &op_query_def && op_given(call, "query") && !call->snapshot && !op_given(call, "at") &&
-        op_query_may_write(op_text(call, "query")))
-        call->op = &op_query_write_def;
+    if (call->op == &op_query_def && op_given(call, "query") && !call->snapshot && !op_given(call, "at"))
+        call->op = op_query_def_for(op_text(call, "query"));
 }
 
 /* ---- the summary ---- */
@@ -163,6 +165,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .timeout_ms = statement->timeout_ms,
                                       .watch = {check_cancelled, statement},
                                       .read_only = !writes && !pinned, /* those have their own refusal */
+                                      .no_constraints = call->op != &op_query_schema_def,
                                       .at = op_text(call, "at"),
                                       .snapshot = call->snapshot,
                                       .transaction = statement->transaction,

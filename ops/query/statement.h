@@ -2,8 +2,9 @@
  * A running statement of the query language: what the operation `query` and the library's sluice_query share.
  *
  * Hosts, guards and error messages decide by an operation's traits whether it writes, but for `query` that depends on
- * the text. So it has two definitions with one name and the same fields. op_query_def is in the table and refuses every
- * write. A front end calls op_query_route to replace it with op_query_write_def; a mistake there can only refuse.
+ * the text. So it has three definitions with one name and the same fields. op_query_def is in the table and refuses every
+ * write; op_query_write_def refuses to add a constraint. A front end calls op_query_route to choose; a mistake there can
+ * only refuse.
  */
 #ifndef OPS_QUERY_STATEMENT_H
 #define OPS_QUERY_STATEMENT_H
@@ -12,10 +13,10 @@
 #include "ops/operation.h"
 #include "ops/table.h"
 
-extern const op_def op_query_write_def;
+extern const op_def op_query_write_def, op_query_schema_def;
 
-/* Whether the text has the keyword of a clause that writes. It only scans, so a host's supervisor may call it. */
-bool op_query_may_write(const char *text);
+/* The definition that the text's keywords call for. It only scans, so a host's supervisor may call it. */
+const op_def *op_query_def_for(const char *text);
 /* The length of the first statement with its semicolon; 0 if there is none yet. */
 size_t op_query_length(const char *text);
 /* No effect on other operations, or on a read of a snapshot. */

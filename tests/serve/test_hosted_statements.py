@@ -64,6 +64,16 @@ class Hosted(ApiTest):
         self.ok("POST", "query", "EXPLAIN CREATE (:Q)", token="G-read")
         self.assertEqual(len(self.ok("GET", "log").lines), 1)
 
+    def test_a_constraint_needs_admin(self) -> None:
+        rest = "FOR (q:Q) REQUIRE q.a IS UNIQUE"
+        for text in (f"CREATE CONSTRAINT {rest}", f"// x\ncreate /* y */\u00a0constraint named IF NOT EXISTS {rest}"):
+            self.assertEqual(self.ask("POST", "query", text, token="G-write").outcome, (403, "PERMISSION"), text)
+        self.assertEqual(self.ask("GET", "query", query=f"CREATE CONSTRAINT {rest}").outcome, (405, "USAGE"))
+        self.assertEqual(len(self.ok("GET", "log").lines), 1)
+        self.ok("POST", "query", "CREATE (:Constraint {constraint: 1})", token="G-write")
+        made = self.ok("POST", "query", f"CREATE /* y */ CONSTRAINT {rest}", token="G-admin")
+        self.assertEqual(made.document["changes"]["constraints_added"], 1)
+
     def test_the_command_and_the_socket(self) -> None:
         self.assertIn("nodes created: 1", self.client("query", "G", "CREATE (:Q)").out)
         self.assertEqual([job["command"] for job in self.jobs()], ["query"])

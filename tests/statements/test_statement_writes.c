@@ -199,6 +199,11 @@ static void reads_follow_the_head_and_never_write(void **state)
                      SLUICE_PERMISSION);
     assert_int_equal(attempt_statement(at.graph, "RETURN 1", &(co_query_options){.commit.branch = "none"}).status,
                      SLUICE_NOT_FOUND);
+    assert_int_equal(attempt_statement(at.graph, "CREATE CONSTRAINT FOR (a:A) REQUIRE a.x IS UNIQUE",
+                                       &(co_query_options){.no_constraints = true})
+                         .status,
+                     SLUICE_PERMISSION);
+    check(&at, "SHOW CONSTRAINTS", "");
     check(&at, "MATCH (n) RETURN n.x", "[2]");
     end(&at);
 }
