@@ -42,7 +42,7 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
                 "or restore a backup",
                 pf_word(word, state->salvage));
     else if (state->incomplete && !state->derived)
-        pf_hint(err, "`sluice index GRAPH --branch BRANCH` replaces the run on each branch that lists it");
+        pf_hint(err, "`sluice index GRAPH` replaces the run; repeat that for each branch that lists it");
     else if (state->derived)
         pf_hint(err, "remove the damaged file: `sluice index GRAPH` rebuilds it; older generations lack it until "
                      "`sluice gc GRAPH --keep 1` expires them");

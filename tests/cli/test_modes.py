@@ -118,7 +118,7 @@ class Modes(ProgramTest):
             self.assertEqual(result, first, (workers, piece, equal))
             again = self.done(*words, env=env).document
             self.assertIsNone(again["commit"])
-            self.clean(graph)
+            self.assertEqual(self.done("verify", graph, "--json", env=env).document["problems"], [])  # with the same hashes
             shutil.rmtree(self.path(graph))
 
     def test_a_repeated_request_gives_the_first_result(self):
