@@ -28,7 +28,7 @@ def _bytes_of(size: int | str) -> int:
     parts = re.fullmatch(r"(\d+) ?(?:([KMGT])(?:iB)?)?", str(size), re.IGNORECASE)
     if not parts or int(parts[1]) == 0:
         raise ValueError(f"memory is a positive number of bytes, or a size such as '512M', not {size!r}")
-    return int(parts[1]) << 10 * " KMGT".index((parts[2] or " ").upper())
+    return int(parts[1]) << 10 * " KMGT".index(str(parts[2] or " ").upper())
 
 
 class Session:

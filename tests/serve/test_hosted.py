@@ -69,6 +69,7 @@ class Hosted(ServeTest):
             (0, "merge", "GRAPH", "b", "--on-conflict", "ours"), (0, "load", "GRAPH", "P=p.csv"), (2, "load", "GRAPH", "P=no.csv"),
             (0, "get", "GRAPH", "P", "1"), (8, "get", "GRAPH", "P", "99"), (2, "scan", "GRAPH", "Nobody"),
             (0, "scan", "GRAPH", "P", "--order-by", "key"), (0, "count", "GRAPH"), (0, "describe", "GRAPH", "P"),
+            (0, "query", "GRAPH", "MATCH (p:P) RETURN count(p) AS n"),
             (0, "sql", "GRAPH", "SELECT count(*) AS n FROM P"), (8, "path", "GRAPH", "P", "1", "P", "2"),
             (0, "import", "GRAPH", "P=more.csv"),
             (0, "neighbors", "GRAPH", "P", "1"), (0, "log", "GRAPH"), (0, "show", "GRAPH", "head"),
@@ -90,7 +91,7 @@ class Hosted(ServeTest):
                     self.assertEqual((answer["exit"], answer["stdout"]), (result.code, result.out), answer["stderr"])
         read.close()
         listed = self.say(self.start("help")).out.partition("commands:\n")[2].partition("\n\n")[0].splitlines()
-        about_itself = {"init", "serve", "jobs", "cancel", "top", "token", "version", "completion", "help"}
+        about_itself = {"init", "serve", "jobs", "cancel", "top", "token", "shell", "version", "completion", "help"}
         self.assertEqual({line.split()[0] for line in listed} - about_itself, {words[0] for _, *words in rows})
         self.end()
         self.clean()
