@@ -5,7 +5,7 @@
 #include "cli/output.h"
 #include "host/socket/call.h"
 #include "ops/remote/remote.h"
-#include "platform/local_socket.h"
+#include "platform/net/local_socket.h"
 #include <stdlib.h>
 #include <string.h>
 

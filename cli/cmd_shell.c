@@ -10,8 +10,8 @@
 #include "cli/words.h"
 #include "ops/query/sql.h"
 #include "ops/query/statement.h"
-#include "platform/terminal.h"
-#include "platform/watch.h"
+#include "platform/process/terminal.h"
+#include "platform/process/watch.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <strings.h>

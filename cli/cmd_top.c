@@ -6,7 +6,7 @@
 #include "cli/plot.h"
 #include "host/socket/call.h"
 #include "platform/clock.h"
-#include "platform/terminal.h"
+#include "platform/process/terminal.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #include "cli/delegate.h"
 #include "ops/op.h"
 #include "platform/failpoint.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 #include "store/schema/scalar.h"
 #include <limits.h>
 #include <stdio.h>

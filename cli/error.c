@@ -3,7 +3,7 @@
  */
 #include "cli/error.h"
 #include "cli/output.h"
-#include "platform/terminal.h"
+#include "platform/process/terminal.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,9 +9,9 @@
 #include "ops/remote/remote.h"
 #include "ops/remote/upload.h"
 #include "ops/table.h"
-#include "platform/local_socket.h"
-#include "platform/s3.h"
-#include "platform/spill.h"
+#include "platform/files/spill.h"
+#include "platform/net/local_socket.h"
+#include "platform/s3/s3.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,13 +3,13 @@
  */
 #include "cli/delegate.h"
 #include "cli/words.h"
-#include "platform/terminal.h"
+#include "platform/process/terminal.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #if SLUICE_JEMALLOC
-/* Read by the allocator when it starts. Every process here is of one thread; and a bound of memory (platform/memory.h)
+/* Read by the allocator when it starts. Every process here is of one thread; and a bound of memory (platform/process/memory.h)
  * counts what is mapped, so nothing is mapped ahead or kept mapped for later. */
 const char *malloc_conf = "narenas:1,retain:false";
 #endif

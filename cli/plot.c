@@ -4,7 +4,7 @@
 #include "cli/plot.h"
 #include "cli/hosted.h"
 #include "cli/output.h"
-#include "platform/local_socket.h"
+#include "platform/net/local_socket.h"
 #include <stdlib.h>
 
 #define PATIENCE_MS 2000u /* a reader does not depend on a supervisor */

@@ -6,7 +6,7 @@
 
 #include "cli/command.h"
 #include "platform/array.h"
-#include "platform/line_editor.h"
+#include "platform/process/line_editor.h"
 
 /* Settings are flags of `query` and `sql`. Each is an option of the shell, and a command in it. */
 enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_SETTINGS };

@@ -9,7 +9,7 @@
 #include "cli/hosted.h"
 #include "cli/render.h"
 #include "platform/failpoint.h"
-#include "platform/terminal.h"
+#include "platform/process/terminal.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include "coord/targets/targets.h"
 #include "platform/check.h"
 #include "platform/clock.h"
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 #define STARVING_RESTARTS 2u

@@ -3,10 +3,10 @@
  * ends it.
  */
 #include "host/config.h"
-#include "platform/local_socket.h"
-#include "platform/process.h"
-#include "platform/s3.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
+#include "platform/net/local_socket.h"
+#include "platform/process/process.h"
+#include "platform/s3/s3.h"
 #include "store/format/tree.h"
 #include "store/schema/nearest.h"
 #include "store/schema/scalar.h"

@@ -12,8 +12,8 @@
 #include "host/socket/socket.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/memory.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
+#include "platform/process/memory.h"
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "lib/call.h"
 #include "ops/query/statement.h"
-#include "platform/interruption.h"
+#include "platform/process/interruption.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

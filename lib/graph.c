@@ -2,7 +2,7 @@
  * Graph handles: creating, opening and closing.
  */
 #include "lib/call.h"
-#include "platform/s3.h"
+#include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "lib/guard.h"
 #include "platform/check.h"
 #include "platform/clock.h"
-#include "platform/process.h"
+#include "platform/process/process.h"
 
 enum { IN_CALL = 1, IN_CLOSE = 2, OCCUPANT = IN_CALL | IN_CLOSE };
 

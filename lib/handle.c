@@ -2,7 +2,7 @@
 #include "lib/handle.h"
 #include "platform/check.h"
 #include "platform/event.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 #include <stdlib.h>
 #include <string.h>
 

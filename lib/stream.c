@@ -2,7 +2,7 @@
  * Arrow C streams that a program may hold: each keeps its snapshot open and reads inside the graph's guard.
  */
 #include "lib/handle.h"
-#include "platform/process.h"
+#include "platform/process/process.h"
 #include "store/arrow/c_stream.h"
 #include <errno.h>
 #include <stdio.h>

@@ -24,7 +24,7 @@
 #define LOCKS_CLAIM_H
 
 #include "platform/ids.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 #define LK_CLAIMS_FILE "claims"
 #define LK_CLAIM_SIZE  4096u /* of a slot */

@@ -9,7 +9,7 @@
  */
 #include "locks/gates.h"
 #include "platform/check.h"
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -18,7 +18,7 @@
 #ifndef LOCKS_OSLOCK_H
 #define LOCKS_OSLOCK_H
 
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 #define LK_BYTE_SCHEMA    0u
 #define LK_BYTE_BRANCH    1u

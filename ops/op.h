@@ -10,7 +10,7 @@
 
 #include "coord/write.h"
 #include "ops/field.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
 #include <sluice/sluice.h>

@@ -1,6 +1,6 @@
 #include "ops/pool.h"
-#include "platform/memory.h"
-#include "platform/process.h"
+#include "platform/process/memory.h"
+#include "platform/process/process.h"
 
 co_caller op_caller(const op_call *call)
 {

@@ -5,7 +5,7 @@
  * where it came from.
  */
 #include "platform/allocation.h"
-#include "platform/spill.h"
+#include "platform/files/spill.h"
 
 #include <errno.h>
 #include <malloc.h>

@@ -1,6 +1,6 @@
 /* See blocks.h. */
 #include "platform/blocks.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <stdlib.h>
 
 #define KEPT  4u

@@ -4,7 +4,7 @@
  */
 #include "platform/clock.h"
 #include "platform/check.h"
-#include "platform/kernel.h"
+#include "platform/linux/kernel.h"
 #include <errno.h>
 #include <sys/random.h>
 #include <time.h>

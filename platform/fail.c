@@ -3,7 +3,7 @@
  * may be an argument of its new one; what does not fit is cut at a character's edge, never inside one.
  */
 #include "platform/fail.h"
-#include "platform/kernel.h"
+#include "platform/linux/kernel.h"
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>

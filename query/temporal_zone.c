@@ -5,7 +5,7 @@
  * that they put there, so such times are refused.
  */
 #include "platform/array.h"
-#include "platform/zoneinfo.h"
+#include "platform/files/zoneinfo.h"
 #include "query/temporal.h"
 
 #define HEADER_BYTES 44

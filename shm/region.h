@@ -8,7 +8,7 @@
 #ifndef SHM_REGION_H
 #define SHM_REGION_H
 
-#include "platform/process.h"
+#include "platform/process/process.h"
 #include "shm/edit.h"
 
 #define SHM_WORKERS_MAX 256u

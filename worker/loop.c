@@ -7,8 +7,8 @@
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/memory.h"
-#include "platform/watch.h"
+#include "platform/process/memory.h"
+#include "platform/process/watch.h"
 #include "worker/pool_worker.h"
 #include <string.h>
 

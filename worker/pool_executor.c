@@ -4,7 +4,7 @@
  *
  * A conductor that loses its region or its token is told FENCED by every call and has to end; its successor goes on.
  */
-#include "platform/interruption.h"
+#include "platform/process/interruption.h"
 #include "worker/pool_worker.h"
 
 static sluice_status fail_cancelled(sluice_error *err)

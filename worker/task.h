@@ -19,7 +19,7 @@
 #include "locks/gates.h"
 #include "platform/fail.h"
 #include "platform/ids.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 #include <stdint.h>
 
 #define WK_TASK_TRIES 5u

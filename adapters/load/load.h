@@ -6,7 +6,7 @@
 
 #include "coord/pool/pool.h"
 #include "coord/write.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 #include "worker/ingest/format.h"
 
 /* X(identifier, name, its load_mode in a strict load, in a skipping one). Requests hold the position: add rows last. */

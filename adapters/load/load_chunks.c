@@ -2,7 +2,7 @@
  * Inputs as chunks: how many there are, where the records in them begin, and the digest of the request.
  */
 #include "adapters/load/load_job.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/format/json.h"
 #include <inttypes.h>
 #include <stdio.h>

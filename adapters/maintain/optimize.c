@@ -7,10 +7,10 @@
  * or more, or one of those rewritten for its own sake. So what optimize has made is nothing for the next one to do.
  */
 #include "adapters/maintain/maintain_job.h"
-#include "platform/allowance.h"
 #include "platform/check.h"
-#include "platform/disk_usage.h"
 #include "platform/failpoint.h"
+#include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
 #include "store/state/codec.h" /* st_add_copy */
 #include "store/state/places.h"
 #include "worker/maintain/compact.h"

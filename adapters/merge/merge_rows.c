@@ -8,7 +8,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/fragment_format.h"
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <stdlib.h>
 
 #define UNPACKED_PART 8u /* of the process's memory, for decompressed columns */

@@ -154,7 +154,7 @@ typedef struct mut_chunk {
     uint64_t words[];
 } mut_chunk;
 
-/* Zeroed, until the model is freed; NULL without memory. Large chunks can spill (platform/spill.h), single objects
+/* Zeroed, until the model is freed; NULL without memory. Large chunks can spill (platform/files/spill.h), single objects
  * could not. */
 static void *allocate(mut_job *job, size_t bytes)
 {

@@ -8,7 +8,7 @@
 #include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #ifndef COORD_CONTROL_READERS_H
 #define COORD_CONTROL_READERS_H
 
-#include "platform/lock_holder.h"
+#include "platform/linux/lock_holder.h"
 #include "store/graph/graph.h"
 
 typedef struct co_reader {

@@ -8,7 +8,7 @@
  */
 #include "coord/pool/supervisor.h"
 #include "platform/check.h"
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 #include <stdio.h>
 #include <sys/wait.h>
 

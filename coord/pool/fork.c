@@ -1,8 +1,8 @@
 /* See fork.h. In builds with failpoints, SLUICE_TEST_BULK makes any amount of work worth a worker. */
 #include "coord/pool/fork.h"
 #include "coord/pool/memory.h"
-#include "platform/memory.h"
-#include "platform/process.h"
+#include "platform/process/memory.h"
+#include "platform/process/process.h"
 #include "store/read/reader.h"
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
  * not depend on their number.
  */
 #include "coord/pool/memory.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <string.h>
 
 #define MIB               (UINT64_C(1) << 20)

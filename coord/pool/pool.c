@@ -7,8 +7,8 @@
  */
 #include "coord/pool/supervisor.h"
 #include "platform/check.h"
-#include "platform/memory.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
+#include "platform/process/memory.h"
 #include <stdlib.h>
 #include <string.h>
 

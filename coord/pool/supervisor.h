@@ -8,7 +8,7 @@
 #define COORD_POOL_SUPERVISOR_H
 
 #include "coord/pool/pool.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 #include "shm/gate_table.h"
 #include "shm/tasks.h"
 #include "worker/loop.h"

@@ -9,8 +9,8 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/process/tally.h"
 #include "platform/sabotage.h"
-#include "platform/tally.h"
 #include <stdlib.h>
 #include <string.h>
 

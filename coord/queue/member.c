@@ -7,7 +7,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 #include "store/bucket/bucket.h"
 #include "store/state/commit_edit.h"
 #include <stdio.h>

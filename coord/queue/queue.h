@@ -15,7 +15,7 @@
 #define COORD_QUEUE_QUEUE_H
 
 #include "coord/stages/run.h"
-#include "platform/file_futex.h"
+#include "platform/linux/file_futex.h"
 
 #define CO_QUEUE_SLOTS    128u
 #define CO_QUEUE_TEXT_MAX CO_SMALL_TEXT_MAX

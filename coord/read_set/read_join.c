@@ -8,7 +8,7 @@
 #include "coord/read_set/read_join.h"
 #include "platform/array.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/key.h"
 #include <stdlib.h>
 #include <string.h>

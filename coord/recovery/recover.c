@@ -14,7 +14,7 @@
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -10,7 +10,7 @@
 #include "coord/stages/run.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 #include <stdio.h>
 
 static sluice_status retire(co_run *run, sluice_error *err)

@@ -3,8 +3,8 @@
 #include "coord/recovery/audit.h"
 #include "coord/stages/fate.h"
 #include "platform/check.h"
+#include "platform/process/tally.h"
 #include "platform/sabotage.h"
-#include "platform/tally.h"
 #include "store/bucket/bucket.h"
 #include <string.h>
 

@@ -3,8 +3,8 @@
 #include "coord/base/events.h"
 #include "coord/base/kept_files.h"
 #include "platform/check.h"
+#include "platform/process/tally.h"
 #include "platform/sabotage.h"
-#include "platform/tally.h"
 #include "store/bucket/bucket.h"
 #include <stdlib.h>
 #include <string.h>

@@ -10,8 +10,8 @@
 #include "coord/files/lease.h"
 #include "coord/targets/summary.h"
 #include "coord/targets/targets.h"
+#include "platform/process/tally.h"
 #include "platform/sabotage.h"
-#include "platform/tally.h"
 #include "store/state/page.h"
 
 #define EXPIRIES_MAX 8u /* plans in a row whose base gc may expire */

@@ -4,7 +4,7 @@
  */
 #include "host/api/api.h"
 #include "platform/check.h"
-#include "platform/local_socket.h"
+#include "platform/net/local_socket.h"
 #include <stdio.h>
 #include <string.h>
 

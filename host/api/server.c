@@ -10,8 +10,8 @@
 #include "host/api/server.h"
 #include "host/api/api.h"
 #include "platform/check.h"
-#include "platform/local_socket.h"
-#include "platform/watch.h"
+#include "platform/net/local_socket.h"
+#include "platform/process/watch.h"
 #include "store/schema/scalar.h"
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* The home of a hosted graph (host/catalog/bucket.h). Like all of the cache, it may be deleted while no host runs. */
 #include "host/catalog/bucket.h"
-#include "platform/cache_directory.h"
 #include "platform/digest.h"
-#include "platform/s3.h"
+#include "platform/s3/cache_directory.h"
+#include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

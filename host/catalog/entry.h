@@ -17,7 +17,7 @@
 #define HOST_CATALOG_ENTRY_H
 
 #include "platform/buffer.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 /* Creates the directory ID/ with a durable graph in it. */
 typedef sluice_status host_init_fn(const void *context, sluice_error *err);

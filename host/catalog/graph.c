@@ -14,7 +14,7 @@
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
-#include "platform/s3.h"
+#include "platform/s3/s3.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /*
  * The metrics of a supervisor as Prometheus text (see host/host.h, docs/monitoring.md).
  *
- * What a graph's processes did comes from its tallies (platform/tally.h), which they add to when it happens; what the
+ * What a graph's processes did comes from its tallies (platform/process/tally.h), which they add to when it happens; what the
  * supervisor did itself from its own counters. Labels are numbers, ids and words of ours: no name, path, key or value.
  * Every graph has four series, and a bounded number of graphs have the rest (host_graph_is_detailed).
  * A histogram's count is the sum of its cells as they
@@ -10,7 +10,7 @@
 #include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "shm/gate_table.h"
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
 #include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "shm/gate_table.h"
 #include <stdio.h>
 #include <string.h>

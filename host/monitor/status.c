@@ -5,7 +5,7 @@
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "shm/gate_table.h"
 #include <string.h>
 

@@ -8,7 +8,7 @@
 #ifndef HOST_RUNNER_FILES_H
 #define HOST_RUNNER_FILES_H
 
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
 

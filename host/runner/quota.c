@@ -3,8 +3,8 @@
 #include "adapters/load/load.h"
 #include "ops/operation.h"
 #include "ops/table.h"
-#include "platform/allowance.h"
-#include "platform/disk_usage.h"
+#include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
 #include <string.h>
 
 #define VALID_NS     INT64_C(1000000000)

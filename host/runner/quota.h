@@ -12,7 +12,7 @@
 #include "ops/op.h"
 
 typedef struct host_account { /* shared by a graph's runners; zero at first */
-    uint64_t used;            /* measured, plus what they wrote since (platform/allowance.h) */
+    uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
     _Atomic uint64_t quota, ceiling;
     _Atomic int64_t valid_until_ns; /* of the measurement */
 } host_account;

@@ -9,9 +9,9 @@
 #include "ops/operation.h"
 #include "ops/query/statement.h"
 #include "ops/table.h"
-#include "platform/allowance.h"
 #include "platform/failpoint.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
+#include "platform/volume/allowance.h"
 #include <stdio.h>
 #include <string.h>
 

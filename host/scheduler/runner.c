@@ -13,7 +13,7 @@
 #include "ops/table.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,9 +3,9 @@
  */
 #include "adapters/maintain/maintain.h"
 #include "ops/operation.h"
-#include "platform/allowance.h"
-#include "platform/disk_usage.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
+#include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
 
 #define COMMON_FIELDS                                                                                                  \
     {"types", 0, OP_LIST, "TYPE", "the types (default: all)", OP_OPERAND}, OP_WRITE_BRANCH_FIELD, OP_WORKERS_FIELD,    \

@@ -4,8 +4,8 @@
 #include "coord/recovery/recover.h"
 #include "locks/oslock.h"
 #include "ops/admin/readers.h"
-#include "platform/allowance.h"
-#include "platform/disk_usage.h"
+#include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
 #include "store/graph/format.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "store/read/verify.h"
 #include "coord/files/objects.h"
 #include "ops/admin/verify_pool.h"
-#include "platform/spill.h"
+#include "platform/files/spill.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -6,7 +6,7 @@
  */
 #include "ops/operation.h"
 #include "ops/output/changes_arrow.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * diff: the changes between two places, one document per type or per row.
  */
 #include "ops/pool.h"
-#include "platform/spill.h"
+#include "platform/files/spill.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * Inputs on S3: listed and downloaded by the process that the user started, never by a host.
  */
 #include "ops/import/import.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 
 static pf_s3_files *files_of(imp_job *job)
 {

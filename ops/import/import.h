@@ -15,7 +15,7 @@
 #include "adapters/load/load_spec.h"
 #include "ops/operation.h"
 #include "platform/arena.h"
-#include "platform/s3_files.h"
+#include "platform/s3/s3_files.h"
 #include "store/fragment/key.h"
 #include "worker/load/stage.h"
 

@@ -4,7 +4,7 @@
 #include "ops/import/infer.h"
 #include "ops/write/inputs.h"
 #include "platform/check.h"
-#include "platform/user_tree.h"
+#include "platform/files/user_tree.h"
 
 #define PENDING_MAX ((size_t)4 << 20)
 

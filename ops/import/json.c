@@ -4,7 +4,7 @@
  * was converted from another format.
  */
 #include "ops/import/infer.h"
-#include "platform/user_tree.h"
+#include "platform/files/user_tree.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
 

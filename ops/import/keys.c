@@ -3,8 +3,8 @@
  * testing a key against many sets costs one cache miss. A large table lives in a temporary file.
  */
 #include "ops/import/import.h"
-#include "platform/memory.h"
-#include "platform/user_tree.h"
+#include "platform/files/user_tree.h"
+#include "platform/process/memory.h"
 
 #define HEAP_SLOTS (UINT64_C(1) << 18) /* 8 MiB */
 

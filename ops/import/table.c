@@ -2,7 +2,7 @@
  * An input as rows of named cells. CSV and typed formats go through the loader's own readers; JSON through json.c.
  */
 #include "ops/import/infer.h"
-#include "platform/user_tree.h"
+#include "platform/files/user_tree.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"

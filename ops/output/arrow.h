@@ -7,7 +7,7 @@
 #ifndef OPS_OUTPUT_ARROW_H
 #define OPS_OUTPUT_ARROW_H
 
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 #include "store/arrow/column.h"
 
 typedef struct op_arrow op_arrow;

@@ -1,7 +1,7 @@
 #include "ops/output/table.h"
 #include "ops/output/text.h"
 #include "platform/check.h"
-#include "platform/terminal.h"
+#include "platform/process/terminal.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #ifndef OPS_OUTPUT_TABLE_H
 #define OPS_OUTPUT_TABLE_H
 
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 
 /*
  * A table for people. Cells are added left to right, row by row; the first row is the heading. Widths come from the

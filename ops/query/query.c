@@ -3,7 +3,7 @@
  */
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 #include <inttypes.h>
 
 static const op_field fields[] = {

@@ -10,9 +10,9 @@
 #include "ops/output/table.h"
 #include "ops/query/parameters.h"
 #include "ops/query/session.h"
-#include "platform/memory.h"
-#include "platform/thread.h"
-#include "platform/watch.h"
+#include "platform/process/memory.h"
+#include "platform/process/thread.h"
+#include "platform/process/watch.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>

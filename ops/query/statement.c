@@ -2,8 +2,8 @@
  * Starting a statement from a request, and its result in the format "typed" (statement.h).
  */
 #include "ops/query/statement.h"
-#include "platform/interruption.h"
-#include "platform/memory.h"
+#include "platform/process/interruption.h"
+#include "platform/process/memory.h"
 #include <ctype.h>
 #include <stdatomic.h>
 #include <strings.h>

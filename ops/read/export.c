@@ -7,7 +7,7 @@
 #include "ops/output/rows.h"
 #include "ops/pool.h"
 #include "ops/query/sql.h"
-#include "platform/s3_files.h"
+#include "platform/s3/s3_files.h"
 #include <stdlib.h>
 
 static const op_field fields[] = {

@@ -4,7 +4,7 @@
 #include "ops/operation.h"
 #include "ops/output/table.h"
 #include "ops/read/node.h"
-#include "platform/spill.h"
+#include "platform/files/spill.h"
 #include "store/read/filter.h"
 #include <stdlib.h>
 

@@ -6,8 +6,8 @@
 #include "ops/operation.h"
 #include "ops/remote/response.h"
 #include "ops/remote/upload.h"
-#include "platform/interruption.h"
-#include "platform/watch.h"
+#include "platform/process/interruption.h"
+#include "platform/process/watch.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>

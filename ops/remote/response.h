@@ -5,7 +5,7 @@
 #define OPS_REMOTE_RESPONSE_H
 
 #include "ops/remote/protocol.h"
-#include "platform/http_client.h"
+#include "platform/net/http_client.h"
 
 typedef struct op_response {
     op_call *call;

@@ -10,7 +10,7 @@
 typedef struct op_upload_file {
     const char *type; /* "": none is given */
     const char *path; /* as in the request */
-    pf_input *input;  /* parked (platform/user_file.h) from number OP_UPLOAD_OPEN on, unless it is a stream */
+    pf_input *input;  /* parked (platform/files/user_file.h) from number OP_UPLOAD_OPEN on, unless it is a stream */
 } op_upload_file;
 
 #define OP_UPLOAD_OPEN 32u

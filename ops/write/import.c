@@ -12,9 +12,9 @@
 #include "adapters/schema/schema_change.h"
 #include "coord/stages/fate.h"
 #include "ops/write/inputs.h"
-#include "platform/s3.h"
-#include "platform/user_tree.h"
-#include "platform/watch.h"
+#include "platform/files/user_tree.h"
+#include "platform/process/watch.h"
+#include "platform/s3/s3.h"
 #include "store/state/init.h"
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
  */
 #include "ops/import/import.h"
 #include "ops/write/inputs.h"
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 
 static const op_field fields[] = {
     OP_LOAD_FIELDS_WITH(

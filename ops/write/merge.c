@@ -4,8 +4,8 @@
 #include "ops/write/merge.h"
 #include "adapters/merge/merge.h"
 #include "ops/pool.h"
-#include "platform/spill.h"
-#include "platform/watch.h"
+#include "platform/files/spill.h"
+#include "platform/process/watch.h"
 #include <string.h>
 
 static const op_field fields[] = {

@@ -4,8 +4,8 @@
 #include "ops/write/mutate.h"
 #include "adapters/mutate/mutate_input.h"
 #include "ops/pool.h"
-#include "platform/spill.h"
-#include "platform/watch.h"
+#include "platform/files/spill.h"
+#include "platform/process/watch.h"
 
 #define HEAP_BLOCK_PART 16u
 

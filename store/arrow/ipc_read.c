@@ -6,8 +6,8 @@
  * be, then what a reader relies on is checked: null counts are those of the bits, offsets ascend and end within the
  * data.
  */
-#include "platform/allowance.h"
-#include "platform/user_tree.h"
+#include "platform/files/user_tree.h"
+#include "platform/volume/allowance.h"
 #include "store/arrow/bits.h"
 #include "store/arrow/ipc.h"
 

@@ -12,7 +12,7 @@
 #ifndef STORE_BUCKET_BUCKET_H
 #define STORE_BUCKET_BUCKET_H
 
-#include "platform/objects.h"
+#include "platform/s3/objects.h"
 
 #define ST_BUCKET_ROOT   "ROOT"
 #define ST_BUCKET_IMAGES "log/" /* the prefix of metadata that has moved out of ROOT */

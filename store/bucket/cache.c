@@ -11,11 +11,11 @@
  * they are closed. The total may be too high after a crash or a removal by hand, and each eviction counts again.
  */
 #include "platform/bytes.h"
-#include "platform/cache_directory.h"
 #include "platform/check.h"
 #include "platform/digest.h"
 #include "platform/failpoint.h"
 #include "platform/ids.h"
+#include "platform/s3/cache_directory.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
 #include <search.h>

@@ -12,7 +12,7 @@
 #ifndef STORE_BUCKET_INTERNAL_H
 #define STORE_BUCKET_INTERNAL_H
 
-#include "platform/volume_impl.h"
+#include "platform/volume/volume_impl.h"
 #include "store/bucket/bucket.h"
 
 #define BK_PAGE       4096u

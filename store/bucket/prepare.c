@@ -5,7 +5,7 @@
  * shows that what follows it is ours. It also serves to test the conditional headers, on which every commit relies.
  */
 #include "platform/failpoint.h"
-#include "platform/s3.h"
+#include "platform/s3/s3.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
 #include <stdio.h>

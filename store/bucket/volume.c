@@ -2,11 +2,11 @@
  * The volume's operations, routed by zone (store/bucket/bucket.h). Scratch files and cached copies are files of the
  * cache's own volume, so reading and mapping them costs what it does in a local graph.
  */
-#include "platform/cache_directory.h"
 #include "platform/check.h"
-#include "platform/interruption.h"
-#include "platform/mappings.h"
-#include "platform/s3.h"
+#include "platform/process/interruption.h"
+#include "platform/s3/cache_directory.h"
+#include "platform/s3/s3.h"
+#include "platform/volume/mappings.h"
 #include "store/bucket/internal.h"
 #include "store/schema/scalar.h"
 #include <errno.h>

@@ -5,7 +5,7 @@
 #define STORE_FORMAT_DOCUMENT_H
 
 #include "platform/buffer.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 /* Reads a whole file of at most `max` bytes (more: CORRUPT); NOT_FOUND when absent. What pf_open refuses is refused.
  * The buffer is emptied first. */

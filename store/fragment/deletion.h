@@ -10,7 +10,7 @@
 
 #include "platform/buffer.h"
 #include "platform/digest.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 /* At most a bit for each row of a stretch that it touches, and at most two bytes for each that it has. To who only
  * looks, NULL is the empty set. */

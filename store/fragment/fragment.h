@@ -16,7 +16,7 @@
 
 #include "platform/buffer.h"
 #include "platform/digest.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 #include "store/arrow/column.h"
 
 /* What an edit records about a fragment. */

@@ -10,7 +10,7 @@
  */
 #include "store/fragment/key_set.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/same_bytes.h"
 #include "store/fragment/sorter.h"
 #include <stdlib.h>

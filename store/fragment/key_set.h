@@ -9,7 +9,7 @@
 #ifndef STORE_FRAGMENT_KEY_SET_H
 #define STORE_FRAGMENT_KEY_SET_H
 
-#include "platform/spill_buffer.h"
+#include "platform/files/spill_buffer.h"
 #include "store/fragment/key.h"
 #include "store/fragment/run.h"
 

@@ -14,14 +14,14 @@
  * The footer is bound by its SHA-256, which the edit holds, and binds everything else. Blocks are checked on first
  * touch, in touch(), the only way to the bytes of a block. Fences let a seek touch one packet.
  *
- * A run that was mapped beyond the process's budget (platform/mappings.h) is mapped only during each call. Cursors
+ * A run that was mapped beyond the process's budget (platform/volume/mappings.h) is mapped only during each call. Cursors
  * therefore hold copies of their entries.
  *
  * A run may also be one fragment's share of an adjacency file (adjacency.h). Its cursors count that file's entries.
  */
 #include "platform/bytes.h"
 #include "platform/check.h"
-#include "platform/mappings.h"
+#include "platform/volume/mappings.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"

@@ -10,7 +10,7 @@
 #define STORE_FRAGMENT_RUN_H
 
 #include "platform/digest.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 typedef struct st_run_entry {
     uint64_t hash;

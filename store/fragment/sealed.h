@@ -10,7 +10,7 @@
 #define STORE_FRAGMENT_SEALED_H
 
 #include "platform/buffer.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "sealed files are mapped as they are: little-endian");
 

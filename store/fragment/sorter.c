@@ -3,8 +3,8 @@
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/memory.h"
-#include "platform/spill_buffer.h"
+#include "platform/files/spill_buffer.h"
+#include "platform/process/memory.h"
 #include "store/fragment/heap.h"
 #include "store/fragment/sealed.h"
 #include <inttypes.h>

@@ -13,7 +13,7 @@ typedef struct st_sorter st_sorter;
 
 /* For `runs` runs of about `expected` entries each. It spills into the attempt directory `folder` of `volume`, where a
  * worker that dies may leave a file "spill-..." for the sweep; both must outlive it. With `folder` NULL it spills to a
- * temporary file (platform/spill_buffer.h), and takes at most 128 MiB. In builds with failpoints
+ * temporary file (platform/files/spill_buffer.h), and takes at most 128 MiB. In builds with failpoints
  * SLUICE_TEST_SPILL=ENTRIES makes little fit. */
 sluice_status st_sorter_open(pf_volume *volume, const char *folder, uint32_t runs, uint64_t expected,
                              st_sorter **ret_sorter, sluice_error *err);

@@ -4,7 +4,7 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
-#include "platform/s3.h"
+#include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include <stdio.h>

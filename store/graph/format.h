@@ -7,7 +7,7 @@
 #ifndef STORE_GRAPH_FORMAT_H
 #define STORE_GRAPH_FORMAT_H
 
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 #define ST_FORMAT_FILE   "FORMAT"
 #define ST_FORMAT_PREFIX "sluice-graph/"

@@ -9,7 +9,7 @@
 #define STORE_GRAPH_GRAPH_H
 
 #include "platform/ids.h"
-#include "platform/preflight.h"
+#include "platform/volume/preflight.h"
 #include "store/log/log.h"
 #include "store/schema/schema.h"
 

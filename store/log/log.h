@@ -23,7 +23,7 @@
 
 #include "platform/buffer.h"
 #include "platform/digest.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 #define ST_FORMAT         2u /* the newest version of a graph, and of the segments of its logs */
 #define ST_RECORD_ALIGN   4096u

@@ -9,7 +9,7 @@
  * Cost: fragments that both sides list, with the same deletions, are not opened unless `to` has a new property. Where fragments were rewritten, the log
  * tells which of their rows to compare (touched.h). Of these only keys are read, and the values of rows that both have.
  * Memory: a key set (store/fragment/key_set.h) of such rows of `from`, which spills; a few bits for each row of either
- * side; and decompressed columns up to an eighth of the process's share (platform/memory.h) on each side.
+ * side; and decompressed columns up to an eighth of the process's share (platform/process/memory.h) on each side.
  */
 #ifndef STORE_READ_DIFF_H
 #define STORE_READ_DIFF_H

@@ -16,7 +16,7 @@
 #ifndef STORE_READ_FEED_H
 #define STORE_READ_FEED_H
 
-#include "platform/notify.h"
+#include "platform/volume/notify.h"
 #include "store/read/cursor.h"
 #include "store/read/snapshot.h"
 

@@ -11,7 +11,7 @@
  * readers go by their last use when all have too many fragments, hashes or bytes of records. A kept run or fragment
  * stays mapped when collection removes its file.
  */
-#include "platform/mappings.h"
+#include "platform/volume/mappings.h"
 #include "store/read/attached_index.h"
 #include "store/state/page.h"
 #include "store/state/places.h"

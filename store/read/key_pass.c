@@ -3,7 +3,7 @@
  */
 #include "store/read/key_pass.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sorter.h"
 #include "store/read/row_cursor.h"

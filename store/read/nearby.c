@@ -1,7 +1,7 @@
 #include "store/read/nearby.h"
 
 #include "platform/check.h"
-#include "platform/mappings.h"
+#include "platform/volume/mappings.h"
 #include "store/fragment/mix.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "store/read/node_set.h"
 #include "platform/bytes.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/key.h"
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* See row_cursor.h. */
 #include "store/read/row_cursor.h"
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <stdlib.h>
 
 #define UNPACKED_PART 8u /* of the process's memory */

@@ -8,7 +8,7 @@
  */
 #include "store/read/row_sort.h"
 #include "platform/bytes.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/heap.h"
 #include <stdlib.h>
 

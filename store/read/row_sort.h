@@ -1,13 +1,13 @@
 /*
  * An external sort of rows, by key columns and then by row id. Keys order as st_value_compare has it.
  *
- * It takes a part of the process's memory bound (platform/memory.h) and spills the rest to an unnamed temporary file.
+ * It takes a part of the process's memory bound (platform/process/memory.h) and spills the rest to an unnamed temporary file.
  * One thread at a time. After an error it can only be closed.
  */
 #ifndef STORE_READ_ROW_SORT_H
 #define STORE_READ_ROW_SORT_H
 
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 #include "store/arrow/column.h"
 
 typedef struct st_row_sort st_row_sort;

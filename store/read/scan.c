@@ -8,7 +8,7 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
-#include "platform/mappings.h"
+#include "platform/volume/mappings.h"
 #include "store/fragment/fragment_format.h"
 #include "store/read/filter.h"
 #include "store/read/reader.h"

@@ -66,7 +66,7 @@ typedef struct st_scan st_scan;
 sluice_status st_scan_open(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns, uint32_t count,
                            st_scan **ret_scan, sluice_error *err);
 /* For whoever scans again and again: fragments that are not compressed stay open with the snapshot, within the budget
- * of platform/mappings.h, so that nothing is mapped and checked twice; without `row_ids` batches have none. */
+ * of platform/volume/mappings.h, so that nothing is mapped and checked twice; without `row_ids` batches have none. */
 sluice_status st_scan_open_kept(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns, uint32_t count,
                                 bool row_ids, st_scan **ret_scan, sluice_error *err);
 /* One fragment of the table's list; all columns come with the commits of the rows: for rewriting it. */

@@ -8,7 +8,7 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
-#include "platform/mappings.h"
+#include "platform/volume/mappings.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"

@@ -11,7 +11,7 @@
 
 #include "platform/buffer.h"
 #include "platform/digest.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 #include "store/arrow/column.h"
 
 struct st_json;

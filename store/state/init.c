@@ -7,7 +7,7 @@
  * afresh. A folder that holds anything and neither of the two names is somebody else's: refused, nothing is touched.
  */
 #include "store/state/init.h"
-#include "platform/s3.h"
+#include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/internal.h"
 

@@ -80,7 +80,7 @@ class OfTheTree(unittest.TestCase):
         self.damaged(lambda m: m["filesystems"].update(best_effort=True), "best effort")
         self.damaged(lambda m: m["filesystems"]["admitted"].append("zfs"), "zfs")
         self.damaged(lambda m: m["filesystems"]["refused"].remove("tmpfs"), "tmpfs")
-        self.edited("platform/preflight.c", '{0x2fc12fc1, false, "zfs"', '{0x2fc12fc1, true, "zfs"', "platform/preflight.c", "zfs")
+        self.edited("platform/volume/preflight.c", '{0x2fc12fc1, false, "zfs"', '{0x2fc12fc1, true, "zfs"', "platform/volume/preflight.c", "zfs")
         self.edited(gate.CONTRACT, "| supported | ext4,", "| supported | zfs, ext4,", gate.CONTRACT, "zfs")
 
     def test_a_failpoint_needs_a_cell(self):

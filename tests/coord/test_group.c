@@ -9,7 +9,7 @@
  */
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 #include "tests/support/child.h"
 #include "tests/support/crew.h"
 #include "tests/support/folder.h"

@@ -4,7 +4,7 @@
  *
  * "test_fragment --write-sample DIR" writes the files that tests/interop opens with other programs.
  */
-#include "platform/allowance.h"
+#include "platform/volume/allowance.h"
 #include "sample.h"
 #include "store/arrow/metadata.h"
 #include "table_dir.h"

@@ -2,8 +2,8 @@
  * What a host program does with descriptors, files and mappings must not damage a graph.
  */
 #include "lib_fixture.h"
-#include "platform/user_file.h"
-#include "platform/volume.h"
+#include "platform/files/user_file.h"
+#include "platform/volume/volume.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 

@@ -4,7 +4,7 @@
  */
 #include "adapters/maintain/maintain.h"
 #include "lib/handle.h"
-#include "platform/mappings.h"
+#include "platform/volume/mappings.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
 #include <sluice/sluice.h>

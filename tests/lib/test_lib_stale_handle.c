@@ -7,7 +7,7 @@
 #include "lib_fixture.h"
 #include "platform/clock.h"
 #include "platform/failpoint.h"
-#include "platform/volume_posix.h"
+#include "platform/volume/volume_posix.h"
 #include "tests/support/folder.h"
 #include <sched.h>
 #include <sluice/call.h>

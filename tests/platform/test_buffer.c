@@ -1,8 +1,8 @@
 /* The growable buffer and the checked arithmetic under it. */
-#include "platform/allowance.h"
 #include "platform/buffer.h"
 #include "platform/check.h"
-#include "platform/spill_buffer.h"
+#include "platform/files/spill_buffer.h"
+#include "platform/volume/allowance.h"
 #include "tests/support/test.h"
 #include <string.h>
 

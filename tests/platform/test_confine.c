@@ -1,7 +1,7 @@
 /*
- * A confined process: what it still does, and what it is refused (platform/confine.h). Each case is a child of its own.
+ * A confined process: what it still does, and what it is refused (platform/linux/confine.h). Each case is a child of its own.
  */
-#include "platform/confine.h"
+#include "platform/linux/confine.h"
 #include "tests/support/test.h"
 #include <errno.h>
 #include <fcntl.h>

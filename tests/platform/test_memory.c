@@ -1,6 +1,6 @@
 /* Memory: limits of control groups of both versions, and a bound that the kernel holds a process to. */
-#include "platform/cgroup.h"
-#include "platform/memory.h"
+#include "platform/linux/cgroup.h"
+#include "platform/process/memory.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"

@@ -5,8 +5,8 @@
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
 
-#include "platform/mountinfo.h"
-#include "platform/preflight.h"
+#include "platform/linux/mountinfo.h"
+#include "platform/volume/preflight.h"
 
 #include <stdio.h>
 #include <stdlib.h>

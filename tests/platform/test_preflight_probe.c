@@ -7,7 +7,7 @@
 #include "tests/support/test.h"
 
 #include "platform/failpoint.h"
-#include "platform/preflight_impl.h"
+#include "platform/volume/preflight_impl.h"
 
 #include <dirent.h>
 #include <fcntl.h>

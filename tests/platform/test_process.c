@@ -1,5 +1,5 @@
 /* Forked workers, the sealed shared memory and futex waits. */
-#include "platform/process.h"
+#include "platform/process/process.h"
 #include "tests/support/child.h"
 #include "tests/support/test.h"
 #include <errno.h>

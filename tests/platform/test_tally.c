@@ -1,6 +1,6 @@
 /* Tallies: what many processes add is there as a whole, also what a killed one added; without a share nothing counts.
  */
-#include "platform/tally.h"
+#include "platform/process/tally.h"
 #include "tests/support/child.h"
 #include "tests/support/test.h"
 

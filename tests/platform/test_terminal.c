@@ -1,6 +1,6 @@
 /* The standard descriptors of a command: closed ones and broken pipes are errors, never silence and never a file of
  * ours. */
-#include "platform/terminal.h"
+#include "platform/process/terminal.h"
 #include "tests/support/child.h"
 #include "tests/support/test.h"
 #include <errno.h>

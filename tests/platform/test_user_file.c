@@ -6,7 +6,7 @@
 #include "tests/support/test.h"
 
 #include "platform/clock.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -8,8 +8,8 @@
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
 
-#include "platform/preflight.h"
-#include "platform/volume.h"
+#include "platform/volume/preflight.h"
+#include "platform/volume/volume.h"
 
 #include <dirent.h>
 #include <fcntl.h>

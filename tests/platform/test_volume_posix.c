@@ -8,7 +8,7 @@
 #include "volume_conformance.h"
 
 #include "platform/failpoint.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The supervisor's one wait, the death pipe, and descriptors of a forked worker. */
-#include "platform/watch.h"
+#include "platform/process/watch.h"
 #include "tests/support/child.h"
 #include "tests/support/test.h"
 #include <errno.h>

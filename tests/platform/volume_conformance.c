@@ -1,5 +1,5 @@
 /*
- * The shared battery of the volume port (see volume_conformance.h). A case uses nothing but platform/volume.h, and
+ * The shared battery of the volume port (see volume_conformance.h). A case uses nothing but platform/volume/volume.h, and
  * closes what it opened.
  */
 #include "volume_conformance.h"

@@ -1,11 +1,11 @@
 /*
  * One battery of tests of the volume port, run alike on real files and on the simulated disk: what callers of
- * platform/volume.h may rely on wherever they stand.
+ * platform/volume/volume.h may rely on wherever they stand.
  */
 #ifndef TESTS_PLATFORM_VOLUME_CONFORMANCE_H
 #define TESTS_PLATFORM_VOLUME_CONFORMANCE_H
 
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 typedef struct conformance_place {
     void *context;

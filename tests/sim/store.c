@@ -2,7 +2,7 @@
 #include "store.h"
 #include "platform/check.h"
 #include "platform/digest.h"
-#include "platform/objects_impl.h"
+#include "platform/s3/objects_impl.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

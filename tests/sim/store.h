@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_STORE_H
 #define TESTS_SIM_STORE_H
 
-#include "platform/objects.h"
+#include "platform/s3/objects.h"
 
 typedef struct sim_store sim_store;
 

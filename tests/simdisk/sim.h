@@ -26,7 +26,7 @@
 #ifndef TESTS_SIMDISK_SIM_H
 #define TESTS_SIMDISK_SIM_H
 
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 
 typedef struct pf_sim_disk pf_sim_disk;
 

@@ -15,7 +15,7 @@
 #ifndef TESTS_SIMDISK_SIM_DISK_H
 #define TESTS_SIMDISK_SIM_DISK_H
 
-#include "platform/volume_impl.h"
+#include "platform/volume/volume_impl.h"
 #include "tests/simdisk/sim.h"
 
 #define SIM_PAGE    4096u

@@ -220,7 +220,7 @@ RULES = {
 }
 HARMLESS = {
     "store/x.h": "/* A call of fsync(), in words. */\n#ifndef STORE_X_H\n#define STORE_X_H\nint (*open)(int fd);\n#endif\n",
-    "store/x.c": '/* strcpy( and TO DO. */\n#include "platform/volume.h"\nconst char *f(t *x)\n{\n'
+    "store/x.c": '/* strcpy( and TO DO. */\n#include "platform/volume/volume.h"\nconst char *f(t *x)\n{\n'
                  '    return x->open(3) ? "rename(" : pf_open(x);\n}\n',
 }
 

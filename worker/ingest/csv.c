@@ -1,7 +1,7 @@
 #include "worker/ingest/csv.h"
 
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <stdlib.h>
 #include <string.h>
 

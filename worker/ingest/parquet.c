@@ -1,7 +1,7 @@
 #include "worker/ingest/parquet.h"
 #include "platform/duckdb.h"
-#include "platform/memory.h"
-#include "platform/user_file.h"
+#include "platform/files/user_file.h"
+#include "platform/process/memory.h"
 #include "store/arrow/c_stream.h"
 #include "store/format/utf8.h"
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 #include "worker/ingest/unpack.h"
 
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include <stdlib.h>
 #include <string.h>
 #include <zlib.h>

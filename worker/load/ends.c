@@ -1,7 +1,7 @@
 #include "worker/load/ends.h"
 
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/same_bytes.h"
 #include "worker/load/texts.h"
 #include <stdlib.h>

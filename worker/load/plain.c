@@ -1,7 +1,7 @@
 #include "worker/load/plain.h"
 
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/state/layout.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 #include "worker/load/side.h"
 
 #include "platform/check.h"
-#include "platform/mappings.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
+#include "platform/volume/mappings.h"
 #include "store/state/layout.h"
 #include "worker/load/plain.h"
 #include <stdlib.h>

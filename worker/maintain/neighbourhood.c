@@ -1,7 +1,7 @@
 #include "worker/maintain/neighbourhood.h"
 
 #include "platform/check.h"
-#include "platform/memory.h"
+#include "platform/process/memory.h"
 #include "store/fragment/fragment.h"
 #include "store/fragment/key.h"
 #include "store/fragment/sorter.h"

@@ -8,7 +8,7 @@
 
 #include "platform/buffer.h"
 #include "platform/ids.h"
-#include "platform/volume.h"
+#include "platform/volume/volume.h"
 #include <stdbool.h>
 
 #define WK_SPOOL_NAME 64u  /* room for a name */

@@ -5,7 +5,7 @@
  *   put KEY FILE [ETAG | *]    get KEY FILE [OFFSET LENGTH]    head KEY    delete KEY
  *   fill PREFIX COUNT          list PREFIX                     location    fork COMMAND
  */
-#include "platform/s3.h"
+#include "platform/s3/s3.h"
 #include <cjson/cJSON.h>
 #include <fcntl.h>
 #include <stdio.h>

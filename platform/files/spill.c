@@ -1,0 +1,90 @@
+/*
+ * See spill.h. A file's space is allocated before it is mapped, so a full disk fails the allocation instead of raising
+ * SIGBUS later. In builds with failpoints, SLUICE_TEST_BULK spills every block that may.
+ */
+#include "platform/files/spill.h"
+#include "platform/files/user_file.h"
+#include "platform/process/memory.h"
+#include "platform/volume/allowance.h"
+#include <fcntl.h>
+#include <sys/mman.h>
+
+#define BLOCKS_MAX  4096u
+#define PAGE        4096u
+#define RESERVE_MAX (UINT64_C(128) << 20) /* of the bound, for blocks that cannot spill */
+
+static struct spilled {
+    void *data;
+    size_t bytes;
+} blocks[BLOCKS_MAX];
+unsigned pf_spilled_blocks;
+static bool spills;
+static size_t heap_block_max;
+
+void pf_spill_allow(bool allowed)
+{
+    spills = allowed;
+    heap_block_max = SIZE_MAX;
+}
+
+void pf_spill_above(size_t bytes)
+{
+    heap_block_max = bytes;
+}
+
+/* Asks the kernel, which enforces the bound. */
+static bool heap_has_room(size_t bytes)
+{
+    size_t wanted = bytes + pf_memory_part(2, 0, RESERVE_MAX);
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_BULK"))
+        return false;
+#endif
+    if (bytes > heap_block_max)
+        return false;
+    void *probe = mmap(NULL, wanted, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return probe != MAP_FAILED && munmap(probe, wanted) == 0;
+}
+
+void *pf_spill_take(size_t bytes)
+{
+    pf_scratch *file = NULL;
+    void *data = MAP_FAILED;
+    if (!spills || bytes > INT64_MAX || pf_spilled_blocks == BLOCKS_MAX || heap_has_room(bytes) ||
+        !pf_allowance_reserve(bytes))
+        return NULL;
+    if (pf_scratch_open(&file, NULL) == SLUICE_OK && posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
+        data = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(file), 0);
+    pf_scratch_close(file);
+    if (data == MAP_FAILED) {
+        pf_allowance_release(bytes);
+        return NULL;
+    }
+    blocks[pf_spilled_blocks++] = (struct spilled){data, bytes};
+    return data;
+}
+
+static struct spilled *find(const void *block)
+{
+    for (unsigned i = (uintptr_t)block % PAGE == 0 ? pf_spilled_blocks : 0; i-- > 0;)
+        if (blocks[i].data == block)
+            return &blocks[i];
+    return NULL;
+}
+
+size_t pf_spill_size(const void *block)
+{
+    const struct spilled *found = find(block);
+    return found ? found->bytes : 0;
+}
+
+bool pf_spill_free(void *block)
+{
+    struct spilled *found = find(block);
+    if (!found)
+        return false;
+    (void)munmap(found->data, found->bytes);
+    pf_allowance_release(found->bytes);
+    *found = blocks[--pf_spilled_blocks];
+    return true;
+}

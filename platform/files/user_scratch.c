@@ -1,0 +1,155 @@
+/*
+ * Scratch files (see platform/files/user_file.h): made without a name, or unlinked at once where the file system cannot do
+ * that.
+ */
+#include "platform/check.h"
+#include "platform/clock.h"
+#include "platform/files/user_file.h"
+#include "platform/linux/kernel.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct pf_scratch {
+    int fd;
+    uint64_t bytes;
+};
+
+static sluice_status fail_scratch(int error_number, sluice_error *err)
+{
+    const char *why = pf_errno_text(error_number);
+    sluice_status status = error_number == ENOSPC ? SLUICE_NO_SPACE : error_number == EDQUOT ? SLUICE_QUOTA : SLUICE_IO;
+
+    (void)pf_fail(err, status, "a temporary file: %s", why);
+    pf_hint(err, "TMPDIR names the directory for temporary files");
+    return status;
+}
+
+static int open_named(const char *folder)
+{
+    char path[4096];
+    int length = snprintf(path, sizeof path, "%s/sluice-XXXXXX", folder);
+
+    if (length < 0 || (size_t)length >= sizeof path) {
+        errno = ENAMETOOLONG;
+        return -1;
+    }
+    int fd = PF_DESCRIPTOR(mkostemp(path, O_CLOEXEC));
+    if (fd >= 0)
+        (void)unlink(path);
+    return fd;
+}
+
+static const char *scratch_directory(void)
+{
+    const char *chosen = getenv("TMPDIR");
+    return chosen && chosen[0] ? chosen : "/var/tmp";
+}
+
+void pf_spill_directory(char ret_path[PF_SPILL_PATH])
+{
+    struct stat found;
+    int length = snprintf(ret_path, PF_SPILL_PATH, "%s/sluice-%u", scratch_directory(), (unsigned)geteuid());
+    if (length > 0 && length < PF_SPILL_PATH - 20 && (mkdir(ret_path, 0700) == 0 || errno == EEXIST) &&
+        lstat(ret_path, &found) == 0 && S_ISDIR(found.st_mode) && found.st_uid == geteuid() && !(found.st_mode & 077))
+        (void)snprintf(ret_path + length, 20, "/%016llx", (unsigned long long)pf_random_u64());
+    else
+        ret_path[0] = '\0';
+}
+
+sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
+{
+    const char *folder = scratch_directory();
+    pf_scratch *scratch = calloc(1, sizeof *scratch);
+
+    if (scratch == NULL)
+        return pf_fail_memory(err);
+    scratch->fd = PF_DESCRIPTOR(open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+    if (scratch->fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL))
+        scratch->fd = open_named(folder);
+    if (scratch->fd < 0) {
+        int error_number = errno;
+        free(scratch);
+        return fail_scratch(error_number, err);
+    }
+    *ret_scratch = scratch;
+    return SLUICE_OK;
+}
+
+sluice_status pf_scratch_adopt(int descriptor, pf_scratch **ret_scratch, sluice_error *err)
+{
+    off_t bytes = lseek(descriptor, 0, SEEK_END);
+    if (bytes < 0)
+        return fail_scratch(errno, err);
+    *ret_scratch = malloc(sizeof **ret_scratch);
+    if (*ret_scratch == NULL)
+        return pf_fail_memory(err);
+    **ret_scratch = (pf_scratch){.fd = descriptor, .bytes = (uint64_t)bytes};
+    return SLUICE_OK;
+}
+
+sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err)
+{
+    const char *from = bytes;
+
+    while (length > 0) {
+        ssize_t n = pwrite(scratch->fd, from, length, (off_t)scratch->bytes);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return fail_scratch(errno, err);
+        from += n;
+        length -= (size_t)n;
+        scratch->bytes += (uint64_t)n;
+    }
+    return SLUICE_OK;
+}
+
+void pf_scratch_expect(pf_scratch *scratch, uint64_t bytes)
+{
+    (void)fallocate(scratch->fd, FALLOC_FL_KEEP_SIZE, (off_t)scratch->bytes,
+                    (off_t)bytes); /* an append reports any problem */
+}
+
+sluice_status pf_scratch_read_at(pf_scratch *scratch, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
+                                 sluice_error *err)
+{
+    char *to = bytes;
+    size_t got = 0;
+
+    while (got < length) {
+        ssize_t n = pread(scratch->fd, to + got, length - got, (off_t)(offset + got));
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return fail_scratch(errno, err);
+        if (n == 0)
+            break;
+        got += (size_t)n;
+    }
+    *ret_got = got;
+    return SLUICE_OK;
+}
+
+uint64_t pf_scratch_bytes(const pf_scratch *scratch)
+{
+    return scratch->bytes;
+}
+
+int pf_scratch_descriptor(const pf_scratch *scratch)
+{
+    return scratch->fd;
+}
+
+void pf_scratch_close(pf_scratch *scratch)
+{
+    if (scratch == NULL)
+        return;
+    (void)close(scratch->fd);
+    free(scratch);
+}

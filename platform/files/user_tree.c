@@ -1,0 +1,211 @@
+#include "platform/files/user_tree.h"
+
+#include "platform/failpoint.h"
+#include "platform/linux/kernel.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool pf_path_exists(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0;
+}
+
+typedef struct expansion {
+    struct stat except;
+    pf_path_fn *each;
+    void *context;
+} expansion;
+
+static sluice_status expand(const expansion *e, const char *path, int depth, sluice_error *err);
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static int is_fatal(const char *path, int error_number)
+{
+    (void)path;
+    return error_number != ENOENT && error_number != ENOTDIR;
+}
+
+static sluice_status expand_pattern(const expansion *e, const char *pattern, int depth, sluice_error *err)
+{
+    glob_t found = {0};
+    int result = glob(pattern, GLOB_NOSORT, is_fatal, &found);
+    sluice_status status = SLUICE_OK;
+
+    if (result == 0)
+        qsort(found.gl_pathv, found.gl_pathc, sizeof(char *), compare_paths);
+    else if (result != GLOB_NOMATCH || depth == 0)
+        status = pf_fail_private(err, SLUICE_USAGE, "cannot list the input files", "%s: %s", pattern,
+                                 result == GLOB_NOMATCH ? "no file matches" : "cannot read the directory");
+    for (size_t i = 0; i < found.gl_pathc && status == SLUICE_OK; i++)
+        status = expand(e, found.gl_pathv[i], depth, err);
+    globfree(&found);
+    return status;
+}
+
+static sluice_status expand(const expansion *e, const char *path, int depth, sluice_error *err)
+{
+    struct stat st;
+    char pattern[2 * PATH_MAX + 8], *end = pattern;
+
+    if (stat(path, &st) != 0 || !S_ISDIR(st.st_mode))
+        return e->each(e->context, path, depth > 0, err);
+    if (st.st_dev == e->except.st_dev && st.st_ino == e->except.st_ino)
+        return SLUICE_OK;
+    if (depth == PF_TREE_DEPTH)
+        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "input directories are nested too deeply",
+                               "%s: more than %d levels of directories", path, PF_TREE_DEPTH);
+    for (const char *at = path; *at && strcmp(at, "/") != 0; *end++ = *at++)
+        if (strchr("*?[\\", *at))
+            *end++ = '\\';
+    memcpy(end, "/[!_]*", sizeof "/[!_]*");
+    return expand_pattern(e, pattern, depth + 1, err);
+}
+
+sluice_status pf_path_expand(const char *path, const char *except, pf_path_fn *each, void *context, sluice_error *err)
+{
+    expansion e = {.each = each, .context = context};
+
+    (void)stat(except, &e.except); /* it need not exist */
+    return (strpbrk(path, "*?[") && !pf_path_exists(path) ? expand_pattern : expand)(&e, path, 0, err);
+}
+
+/* ---- drafts ---- */
+
+struct pf_draft {
+    int lock;
+    const char *target;
+    char directory[PATH_MAX], path[PATH_MAX + 8];
+};
+
+static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *walk)
+{
+    (void)st;
+    (void)kind;
+    (void)walk;
+    return remove(path);
+}
+
+static bool discard(const pf_draft *draft)
+{
+    return nftw(draft->path, remove_entry, 4, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0 || errno == ENOENT;
+}
+
+static sluice_status lock_draft(pf_draft *draft, sluice_error *err)
+{
+    struct stat opened, named;
+
+    if (mkdir(draft->directory, 0700) != 0 && errno != EEXIST)
+        return pf_fail_errno(err, errno, "creating the graph's directory");
+    draft->lock = PF_DESCRIPTOR(open(draft->directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    if (draft->lock < 0 || fstat(draft->lock, &opened) != 0)
+        return pf_fail_errno(err, errno, "opening the graph's temporary directory");
+    if (opened.st_uid != geteuid() || flock(draft->lock, LOCK_EX | LOCK_NB) != 0 ||
+        lstat(draft->directory, &named) != 0 || named.st_ino != opened.st_ino)
+        return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "another process is creating the graph",
+                               "another process is creating the graph in %s", draft->directory);
+    return discard(draft) ? SLUICE_OK : pf_fail_errno(err, errno, "removing an unfinished graph");
+}
+
+sluice_status pf_draft_open(const char *target, pf_draft **ret_draft, sluice_error *err)
+{
+    int end = (int)strnlen(target, PATH_MAX);
+    if (end > PATH_MAX - 16)
+        return pf_fail(err, SLUICE_USAGE, "the graph's path is too long");
+    while (end > 1 && target[end - 1] == '/')
+        end--;
+    int name = end;
+    while (name > 0 && target[name - 1] != '/')
+        name--;
+    pf_draft *draft = calloc(1, sizeof *draft);
+    if (!draft)
+        return pf_fail_memory(err);
+    draft->lock = -1;
+    draft->target = target;
+    (void)snprintf(draft->directory, sizeof draft->directory, "%.*s.%.*s.draft", name, target, end - name,
+                   target + name);
+    (void)snprintf(draft->path, sizeof draft->path, "%s/graph", draft->directory);
+    sluice_status status = lock_draft(draft, err);
+    if (status == SLUICE_OK) {
+        *ret_draft = draft;
+        return SLUICE_OK;
+    }
+    if (draft->lock >= 0)
+        (void)close(draft->lock);
+    free(draft);
+    return status;
+}
+
+const char *pf_draft_path(const pf_draft *draft)
+{
+    return draft->path;
+}
+
+/* The old name must be gone for good, too, or a later draft would empty the published directory through it. */
+static sluice_status sync_names(const pf_draft *draft, sluice_error *err)
+{
+    PF_TRY(PF_FAILPOINT(VOLUME_SYNC_DIR, err));
+    int parent = PF_DESCRIPTOR(openat(draft->lock, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    int error_number = parent < 0 || fsync(parent) != 0 || fsync(draft->lock) != 0 ? errno : 0;
+    if (parent >= 0)
+        (void)close(parent);
+    return error_number ? pf_fail_errno(err, error_number, "sync of the graph's name") : SLUICE_OK;
+}
+
+sluice_status pf_draft_publish(pf_draft *draft, sluice_error *err)
+{
+    PF_TRY(PF_FAILPOINT(VOLUME_PUBLISH, err));
+    if (renameat2(AT_FDCWD, draft->path, AT_FDCWD, draft->target, RENAME_NOREPLACE) != 0)
+        return pf_fail_errno(err, errno, "moving the new graph into place");
+    sluice_status status = sync_names(draft, err);
+    if (status != SLUICE_OK && err)
+        err->committed = SLUICE_TRUE;
+    return status;
+}
+
+void pf_draft_close(pf_draft *draft)
+{
+    if (!draft)
+        return;
+    if (discard(draft)) /* otherwise the next draft reports it */
+        (void)rmdir(draft->directory);
+    (void)close(draft->lock);
+    free(draft);
+}
+
+/* ---- spilled memory ---- */
+
+sluice_status pf_spill_map(size_t bytes, void **ret_memory, sluice_error *err)
+{
+    pf_scratch *file = NULL;
+    PF_TRY(pf_scratch_open(&file, err));
+    int fd = pf_scratch_descriptor(file), error_number = posix_fallocate(fd, 0, (off_t)bytes); /* else SIGBUS if full */
+    void *memory = error_number ? NULL : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (memory == MAP_FAILED)
+        error_number = errno;
+    pf_scratch_close(file);
+    if (error_number)
+        return pf_fail_errno(err, error_number, "a temporary file in TMPDIR");
+    *ret_memory = memory;
+    return SLUICE_OK;
+}
+
+void pf_spill_unmap(void *memory, size_t bytes)
+{
+    if (memory)
+        (void)munmap(memory, bytes);
+}

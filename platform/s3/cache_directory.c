@@ -1,0 +1,97 @@
+/*
+ * Finding and creating the cache directory. The files are in a subdirectory named after their layout, so the user's
+ * directory may be shared with other programs and other versions.
+ */
+#include "platform/s3/cache_directory.h"
+#include "platform/volume/volume_posix.h"
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define LAYOUT "sluice-cache-1"
+
+static const char *setting(const char *name)
+{
+    const char *value = getenv(name);
+    return value && value[0] ? value : NULL;
+}
+
+static sluice_status unusable(const char *path, int error_number, sluice_error *err)
+{
+    char reason[128];
+    pf_fail_private(err, SLUICE_USAGE, "the cache directory cannot be created", "the cache directory %s: %s", path,
+                    strerror_r(error_number, reason, sizeof reason));
+    pf_hint(err, "set SLUICE_CACHE_DIR to a writable directory on a local disk");
+    return SLUICE_USAGE;
+}
+
+/* `path` ends with a slash. */
+static sluice_status make_folders(char *path, sluice_error *err)
+{
+    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+            return unusable(path, errno, err);
+        *slash = '/';
+    }
+    return SLUICE_OK;
+}
+
+sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
+{
+    const char *own = setting("SLUICE_CACHE_DIR"), *shared = setting("XDG_CACHE_HOME"), *home = setting("HOME");
+    char path[PATH_MAX];
+
+    if (!own && !shared && !home)
+        return unusable("~/.cache/sluice", ENOENT, err);
+    int length = own      ? snprintf(path, sizeof path, "%s/" LAYOUT "/", own)
+                 : shared ? snprintf(path, sizeof path, "%s/sluice/" LAYOUT "/", shared)
+                          : snprintf(path, sizeof path, "%s/.cache/sluice/" LAYOUT "/", home);
+    if (length < 0 || (size_t)length >= sizeof path)
+        return unusable(path, ENAMETOOLONG, err);
+    if ((*ret_path = pf_adopt_text(realpath(path, NULL))))
+        return SLUICE_OK;
+    PF_TRY(make_folders(path, err));
+    *ret_path = pf_adopt_text(realpath(path, NULL));
+    return *ret_path ? SLUICE_OK : unusable(path, errno, err);
+}
+
+sluice_status pf_cache_directory_move(const char *folder, sluice_error *err)
+{
+    return setenv("SLUICE_CACHE_DIR", folder, 1) == 0 ? SLUICE_OK : pf_fail_memory(err);
+}
+
+sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err)
+{
+    char *path = NULL;
+    PF_TRY(pf_cache_directory(&path, err));
+    sluice_status status = pf_volume_open(path, PF_WRITE, ret_volume, err);
+    free(path);
+    if (status != SLUICE_OK)
+        pf_hint(err, "this is the cache directory: set SLUICE_CACHE_DIR to one that only this user can write");
+    return status;
+}
+
+sluice_status pf_cache_directory_renew(pf_volume *cache, sluice_error *err)
+{
+    pf_posix_volume *own = pf_posix_of(cache);
+    pf_volume *opened = NULL;
+    char path[PATH_MAX + 1];
+
+    (void)snprintf(path, sizeof path, "%s/", own->path);
+    PF_TRY(make_folders(path, err));
+    PF_TRY(pf_volume_open(own->path, PF_WRITE, &opened, err));
+    pf_posix_volume *made = pf_posix_of(opened);
+    pf_posix_fork_hold(own);
+    int deleted = own->root;
+    own->root = made->root;
+    own->device = made->device;
+    own->inode = made->inode;
+    made->root = deleted;
+    pf_posix_fork_allow(own);
+    pf_volume_close(opened);
+    return SLUICE_OK;
+}

@@ -1,0 +1,66 @@
+/*
+ * The allowance of this process (see platform/volume/allowance.h).
+ */
+#include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
+#include <string.h>
+
+static pf_allowance allowance;
+static uint64_t unnamed; /* reserved bytes */
+
+void pf_allowance_set(const pf_allowance *given)
+{
+    allowance = given ? *given : (pf_allowance){0};
+}
+
+uint64_t pf_allowance_quota(void)
+{
+    return allowance.quota;
+}
+
+pf_charge pf_allowance_charge(const char *path)
+{
+    if (!allowance.used)
+        return PF_CHARGE_NONE;
+    for (const char *const *prefix = allowance.limited; *prefix; prefix++) {
+        if (strncmp(path, *prefix, strlen(*prefix)) == 0)
+            return PF_CHARGE_LIMITED;
+    }
+    return PF_CHARGE_COUNTED;
+}
+
+bool pf_allowance_reserve(uint64_t bytes)
+{
+    uint64_t total = __atomic_add_fetch(&unnamed, bytes, __ATOMIC_RELAXED);
+    if (!allowance.used || __atomic_load_n(allowance.used, __ATOMIC_RELAXED) + total <= allowance.limit)
+        return true;
+    pf_allowance_release(bytes);
+    return false;
+}
+
+void pf_allowance_release(uint64_t bytes)
+{
+    (void)__atomic_sub_fetch(&unnamed, bytes, __ATOMIC_RELAXED);
+}
+
+sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err)
+{
+    if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||
+        charge != PF_CHARGE_LIMITED)
+        return SLUICE_OK;
+    uint64_t used = pf_folder_bytes(allowance.folder);
+    bool fits = used <= allowance.limit && bytes <= allowance.limit - used;
+    __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
+    if (fits)
+        return SLUICE_OK;
+    if (allowance.limit == allowance.quota)
+        (void)pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk and needs %llu more, but its quota is %llu",
+                      (unsigned long long)used, (unsigned long long)bytes, (unsigned long long)allowance.quota);
+    else
+        (void)pf_fail(err, SLUICE_QUOTA,
+                      "with this job's own files the graph needs over %llu bytes of disk, the most that its quota of "
+                      "%llu allows for such a job",
+                      (unsigned long long)allowance.limit, (unsigned long long)allowance.quota);
+    pf_hint(err, PF_QUOTA_HINT);
+    return SLUICE_QUOTA;
+}

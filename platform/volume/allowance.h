@@ -1,0 +1,40 @@
+/*
+ * Disk space that the processes of a graph may take together: counted as files grow, so that the write that would go
+ * beyond it is refused and nothing of it is made.
+ *
+ * One per process. Every file that the process creates is counted, but only those in the named directories are refused:
+ * logs, intents and what recovery writes never fail for a quota. What is removed is seen when the count reaches the
+ * limit, because the disk is then measured again.
+ */
+#ifndef PLATFORM_VOLUME_ALLOWANCE_H
+#define PLATFORM_VOLUME_ALLOWANCE_H
+
+#include "platform/fail.h"
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct pf_allowance {
+    uint64_t *used;             /* in memory that the processes share */
+    uint64_t limit, quota;      /* the limit may exceed the quota, which messages name */
+    const char *folder;         /* an absolute path: what is measured */
+    const char *const *limited; /* prefixes of paths below a volume's root; ends with NULL */
+} pf_allowance;
+
+/* What makes room. */
+#define PF_QUOTA_HINT                                                                                                  \
+    "`sluice gc GRAPH` removes unused files, `sluice gc GRAPH --keep 1` also expires history; "                        \
+    "or give the graph a larger \"quota\" in the supervisor's configuration"
+
+/* Copied, but not what it points to; NULL: no bound. */
+void pf_allowance_set(const pf_allowance *allowance);
+uint64_t pf_allowance_quota(void); /* 0: none is set */
+typedef enum pf_charge { PF_CHARGE_NONE, PF_CHARGE_COUNTED, PF_CHARGE_LIMITED } pf_charge;
+/* How a file that is created now is charged. */
+pf_charge pf_allowance_charge(const char *path);
+/* Counts so many more bytes of this process's unnamed files, which no measurement sees. False: they exceed the limit. */
+bool pf_allowance_reserve(uint64_t bytes);
+void pf_allowance_release(uint64_t bytes);
+/* QUOTA when so much more is not allowed. */
+sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err);
+
+#endif

@@ -1,0 +1,82 @@
+/* See platform/volume/disk_usage.h. */
+#include "platform/volume/disk_usage.h"
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DEPTH_MAX 16u
+
+struct pf_usage_walk {
+    DIR *stack[DEPTH_MAX];
+    unsigned depth;
+    dev_t device;
+    uint64_t bytes;
+};
+
+static bool descend(pf_usage_walk *walk, int parent, const char *name)
+{
+    int fd = walk->depth < DEPTH_MAX ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
+    if (directory)
+        walk->stack[walk->depth++] = directory;
+    else if (fd >= 0)
+        (void)close(fd);
+    return directory != NULL;
+}
+
+pf_usage_walk *pf_usage_open(const char *path)
+{
+    struct stat st;
+    pf_usage_walk *walk = calloc(1, sizeof *walk);
+    if (!walk || lstat(path, &st) != 0 || !descend(walk, AT_FDCWD, path)) {
+        free(walk);
+        return NULL;
+    }
+    walk->device = st.st_dev;
+    walk->bytes = (uint64_t)st.st_blocks * 512;
+    return walk;
+}
+
+bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
+{
+    while (walk->depth > 0 && *budget > 0) {
+        DIR *directory = walk->stack[walk->depth - 1];
+        const struct dirent *entry = readdir(directory);
+        struct stat st;
+        if (!entry) {
+            (void)closedir(walk->stack[--walk->depth]);
+            continue;
+        }
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+            continue;
+        --*budget;
+        if (fstatat(dirfd(directory), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+            (S_ISDIR(st.st_mode) && st.st_dev != walk->device))
+            continue;
+        walk->bytes += (uint64_t)st.st_blocks * 512;
+        if (S_ISDIR(st.st_mode))
+            (void)descend(walk, dirfd(directory), entry->d_name);
+    }
+    return walk->depth == 0;
+}
+
+uint64_t pf_usage_close(pf_usage_walk *walk)
+{
+    uint64_t bytes = walk ? walk->bytes : 0;
+    while (walk && walk->depth > 0)
+        (void)closedir(walk->stack[--walk->depth]);
+    free(walk);
+    return bytes;
+}
+
+uint64_t pf_folder_bytes(const char *path)
+{
+    uint64_t budget = UINT64_MAX;
+    pf_usage_walk *walk = pf_usage_open(path);
+    if (walk)
+        (void)pf_usage_step(walk, &budget);
+    return pf_usage_close(walk);
+}

@@ -1,0 +1,19 @@
+/*
+ * Bytes of disk below a directory. Links and mounts are not followed, and what vanishes meanwhile does not count.
+ */
+#ifndef PLATFORM_VOLUME_DISK_USAGE_H
+#define PLATFORM_VOLUME_DISK_USAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+uint64_t pf_folder_bytes(const char *path);
+
+/* The same in steps, for a process that must stay responsive. */
+typedef struct pf_usage_walk pf_usage_walk;
+pf_usage_walk *pf_usage_open(const char *path); /* NULL: the directory cannot be read */
+/* Examines at most *budget entries and subtracts them. True when the walk is complete. */
+bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget);
+uint64_t pf_usage_close(pf_usage_walk *walk); /* returns the bytes found; NULL allowed */
+
+#endif

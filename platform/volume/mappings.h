@@ -1,0 +1,26 @@
+/*
+ * The budget for this process's mappings of graph files.
+ *
+ * Within it, readers keep what they have mapped. Beyond it they still map what they need, and release it when they move
+ * on. So the first files stay, which suits repeated passes over all files better than evicting the oldest would.
+ * Any thread may call these functions.
+ */
+#ifndef PLATFORM_VOLUME_MAPPINGS_H
+#define PLATFORM_VOLUME_MAPPINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Less than a fifth of the default vm.max_map_count. */
+#define PF_MAPPINGS_BUDGET 12288u
+
+/* Replaces the budget, which begins as PF_MAPPINGS_BUDGET files of any size. */
+void pf_mappings_budget(uint64_t files, uint64_t bytes);
+bool pf_mappings_over_budget(void);
+
+/* For volumes. pf_mappings_add returns false, and counts nothing, if a test's limit forbids the mapping. */
+bool pf_mappings_add(uint64_t bytes);
+void pf_mappings_remove(uint64_t bytes);
+uint64_t pf_mappings_count(void);
+
+#endif
