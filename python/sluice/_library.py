@@ -7,7 +7,7 @@ from typing import Any
 
 from .interface import ffi as _declarations
 
-VERSION = "0.2.0"
+VERSION = "0.3.0"
 SONAME = "libsluice.so.0"
 
 ffi: Any = _declarations
