@@ -29,6 +29,8 @@ static void put_conflict(op_call *call, const co_conflict *conflict)
     op_put_text(json, "kind", co_conflict_kind_name(conflict->kind));
     op_put_text(json, "type", conflict->type);
     op_put_json(json, "key", conflict->key);
+    if (call->detail)
+        op_put_text(json, "key_text", conflict->key);
     op_put_text(json, "property", conflict->property);
     op_put_id(json, "ours", &conflict->ours);
     op_put_id(json, "theirs", &conflict->theirs);
