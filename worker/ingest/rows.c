@@ -198,10 +198,21 @@ sluice_status wk_rows_reject(const wk_target *target, const sluice_error *cause,
     return cause->code;
 }
 
-static sluice_status add_default(wk_rows *rows, uint32_t column, const st_property *property, sluice_error *err)
+/* A default is checked like any value: a merge by release 0.2.0 could store one that fails its property's checks.
+ * Without `fault` it is not: a partial row may never use it, and worker/load/upsert.c decides. */
+static sluice_status add_default(wk_rows *rows, uint32_t column, const st_property *property, wk_fault *fault,
+                                 sluice_error *err)
 {
+    st_column view;
+
     rows->default_bytes += property->default_value.length;
-    return st_value_append(&property->default_value, rows->builders[column], err);
+    PF_TRY(st_value_append(&property->default_value, rows->builders[column], err));
+    if (!fault || !rows->checks[column].any || property->default_value.is_null)
+        return SLUICE_OK;
+    st_builder_view(rows->builders[column], &view);
+    if (!wk_check_value(&rows->checks[column], property->name, &view, view.length - 1, fault))
+        wk_hint(fault, "this is the property's default: give a value, or correct the default with `schema apply`");
+    return SLUICE_OK;
 }
 
 sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_default, wk_fault *fault,
@@ -211,7 +222,7 @@ sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_d
     const st_property *property = column < rows->ends ? NULL : &rows->columns->type->properties[column - rows->ends];
 
     if (target->kind == WK_TARGET_COLUMN && may_default && property && property->default_value.present)
-        return add_default(rows, column, property, err);
+        return add_default(rows, column, property, fault, err);
     if (target->kind == WK_TARGET_COLUMN && property && property->nullable)
         return st_append_null(rows->builders[column], err);
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_NULL, target->name, "there is no value, and it may not be null");
@@ -390,9 +401,9 @@ static sluice_status add_generated_id(wk_rows *rows, uint32_t column, sluice_err
 }
 
 /* Ends given by members are closed; what no input column fills gets its default, a generated key, or null. */
-static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, sluice_error *err)
+static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, wk_fault *fault, sluice_error *err)
 {
-    for (uint32_t i = 0; i < rows->count; i++) {
+    for (uint32_t i = 0; i < rows->count && !fault->present; i++) {
         if (i < rows->ends) {
             if (rows->specs[i].child_count > 0 && has_members(mapping, i))
                 PF_TRY(st_append_struct(rows->builders[i], err));
@@ -402,7 +413,7 @@ static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, sluice_e
             continue;
         const st_property *property = &rows->columns->type->properties[i - rows->ends];
         if (property->default_value.present)
-            PF_TRY(add_default(rows, i, property, err));
+            PF_TRY(add_default(rows, i, property, rows->columns->partial ? NULL : fault, err));
         else if (!property->nullable && st_property_is_hidden(property))
             PF_TRY(add_generated_id(rows, i, err));
         else
@@ -536,7 +547,11 @@ static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *faul
         PF_TRY(add_names(rows, record, fault, err));
         if (fault->present)
             return SLUICE_OK;
-        PF_TRY(add_rest(rows, record->mapping, err));
+        PF_TRY(add_rest(rows, record->mapping, fault, err));
+        if (fault->present) {
+            fault->column = UINT32_MAX; /* of no column of the input */
+            return SLUICE_OK;
+        }
     }
     /* No text is longer than what it was made of. */
     if (record->length + rows->default_bytes + ST_KEY_LEAVES_MAX * MEMBER_BYTES > ST_KEY_BYTES_MAX)

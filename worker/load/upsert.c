@@ -4,6 +4,7 @@
 #include "worker/load/upsert.h"
 
 #include "store/arrow/bits.h"
+#include "worker/ingest/check.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/gone.h"
 #include "worker/load/plain.h"
@@ -32,6 +33,30 @@ static void free_builders(st_column_builder **builders, st_column *views, uint32
     free(views);
 }
 
+/* A property needs a value unless it may be null or has a default, and also if its default fails its checks. */
+static sluice_status is_required(const st_property *property, const st_column_spec *spec, bool *ret_required,
+                                 sluice_error *err)
+{
+    st_column_builder *builder = NULL;
+    wk_check check = {0};
+    wk_fault fault = {0};
+    st_column view;
+    sluice_status status;
+
+    *ret_required = !property->nullable && !property->default_value.present;
+    if (!property->default_value.present || property->default_value.is_null)
+        return SLUICE_OK;
+    PF_GOTO(status, done, wk_check_make(property, spec->type, false, &check, err));
+    PF_GOTO(status, done, st_column_builder_new(spec, &builder, err));
+    PF_GOTO(status, done, st_value_append(&property->default_value, builder, err));
+    st_builder_view(builder, &view);
+    *ret_required = check.any && !wk_check_value(&check, property->name, &view, 0, &fault);
+done:
+    st_column_builder_free(builder);
+    wk_check_free(&check);
+    return status;
+}
+
 sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_error *err)
 {
     static char row_id[] = "_row_id", commit[] = "_commit";
@@ -45,6 +70,11 @@ sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_er
     specs[upsert->count + 1] = (st_column_spec){.name = commit, .type = ST_COMMIT_ID};
     upsert->specs = specs;
     upsert->stride = wk_rows_absent_stride(upsert->count);
+    upsert->required = calloc((size_t)upsert->count + 1, sizeof *upsert->required);
+    if (!upsert->required)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < chunk->type->property_count; i++)
+        PF_TRY(is_required(&chunk->type->properties[i], &specs[i + upsert->endpoints], &upsert->required[i], err));
     return SLUICE_OK;
 }
 
@@ -70,6 +100,7 @@ sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
 void wk_upsert_close(wk_upsert *upsert)
 {
     free_builders(upsert->stored_builders, upsert->stored, upsert->count);
+    free(upsert->required);
     free(upsert->in_key);
     free(upsert->batch);
     free(upsert->changed);
@@ -98,20 +129,22 @@ uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position)
 {
     const st_type_def *type = upsert->slice.type;
 
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const st_property *property = &type->properties[i];
-        if (!property->nullable && !property->default_value.present &&
-            is_absent(upsert, position, i + upsert->endpoints))
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (upsert->required[i] && is_absent(upsert, position, i + upsert->endpoints))
             return i;
-    }
     return WK_UPSERT_NONE;
 }
 
 void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_fault *ret_fault)
 {
-    wk_fault_set(ret_fault, SLUICE_CONSTRAINT_NULL,
-                 "column %s: the key is new, and there is no value for this column, which may not be null",
-                 type->properties[property].name);
+    if (type->properties[property].default_value.present)
+        wk_fault_set(ret_fault, SLUICE_CONSTRAINT_CHECK,
+                     "column %s: the key is new, and the default fails this column's checks",
+                     type->properties[property].name);
+    else
+        wk_fault_set(ret_fault, SLUICE_CONSTRAINT_NULL,
+                     "column %s: the key is new, and there is no value for this column, which may not be null",
+                     type->properties[property].name);
     ret_fault->column = UINT32_MAX; /* sorts after faults in the record's own columns */
 }
 

@@ -19,6 +19,7 @@ typedef struct wk_upsert {
     uint32_t endpoints;    /* columns before the first property */
     pf_buffer absent;      /* per row of the slice, a bit for each column that its record omits */
     size_t stride;
+    bool *required; /* per property: a new row must give a value */
     /* From wk_upsert_open_rows on: */
     st_table_reader *reader;
     st_fragment *fragment;
