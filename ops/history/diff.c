@@ -124,11 +124,41 @@ static sluice_status compare_type(comparison *state, st_snapshot *from, st_snaps
     return changed && !state->keys ? report_counts(state, schema, err) : SLUICE_OK;
 }
 
+/* "added", "changed" or NULL. Definitions are compared as `schema show` prints them, because the ids of unique
+ * constraints mean different things on different branches. */
+static sluice_status compare_definition(const st_schema *older, const st_schema *newer, const st_type_def *type,
+                                        const char **ret_word, sluice_error *err)
+{
+    const st_schema *schemas[2] = {older, newer};
+    const st_type_def *types[2] = {st_schema_find_table(older, type->table), type};
+    pf_buffer texts[2] = {0}, scratch = {0};
+    sluice_status status = SLUICE_OK;
+    *ret_word = types[0] ? NULL : "added";
+    if (!types[0] || types[0] == type)
+        return SLUICE_OK;
+    for (unsigned i = 0; i < 2 && status == SLUICE_OK; i++) {
+        st_json json;
+        st_json_begin(&json, &texts[i]);
+        st_json_object(&json);
+        st_schema_show_type(&json, schemas[i], types[i], &scratch);
+        st_json_object_end(&json);
+        status = st_json_end(&json, false, err);
+    }
+    if (status == SLUICE_OK &&
+        (texts[0].length != texts[1].length || memcmp(texts[0].data, texts[1].data, texts[0].length) != 0))
+        *ret_word = "changed";
+    pf_buffer_free(&texts[0]);
+    pf_buffer_free(&texts[1]);
+    pf_buffer_free(&scratch);
+    return status;
+}
+
 static sluice_status compare_types(comparison *state, st_snapshot *from, st_snapshot *to, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
     for (uint32_t i = 0; i < newer->type_count; i++) {
-        const char *schema = st_schema_find_table(older, newer->types[i].table) ? NULL : "added";
+        const char *schema = NULL;
+        PF_TRY(compare_definition(older, newer, &newer->types[i], &schema, err));
         PF_TRY(compare_type(state, from, to, &newer->types[i], schema, state->counted ? state->counted[i] : NULL, err));
     }
     for (uint32_t i = 0; i < older->type_count; i++) {
