@@ -1,5 +1,5 @@
 /*
- * Finding the roots (coord/files/roots.h). Changes nothing; whoever may write makes durable what it finds, since he relies on
+ * Finding the roots (coord/files/roots.h). Changes no data; whoever may write makes durable what it finds, since he relies on
  * what is not there: a name that went, with a process that died before that was synced, would come back with the next
  * loss of power, to what has been collected since.
  *
@@ -9,6 +9,7 @@
  */
 #include "coord/files/roots.h"
 #include "coord/base/request.h"
+#include "coord/commit/durable.h"
 #include "coord/files/lease.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
@@ -48,6 +49,12 @@ sluice_status co_settled_view(st_graph *graph, st_log *log, st_view **ret_view, 
 {
     PF_TRY(st_log_refresh(log, err));
     uint64_t settled = co_settled_end(log);
+    if (settled == 0) {
+        pf_fail(err, SLUICE_CORRUPT, "branches/%llu/acknowledged is missing or damaged",
+                (unsigned long long)st_log_incarnation(log));
+        pf_hint(err, "no data is lost: `sluice gc GRAPH` or the next write to the branch rewrites the file");
+        return SLUICE_CORRUPT;
+    }
     return settled == st_log_end(log).number ? st_view_load(graph, log, false, ret_view, err)
                                              : st_view_load_kept(graph, log, settled, ret_view, err);
 }
@@ -155,6 +162,15 @@ done:
     return status;
 }
 
+/* Without its durable watermark nothing in a log counts as settled, so it is rewritten as the next writer would. */
+static sluice_status restore_watermark(st_graph *graph, uint64_t incarnation, sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    return co_settled_end(log) > 0 ? SLUICE_OK : co_log_settle(graph, log, NULL, pf_deadline_in_ms(CO_WAIT_MS), err);
+}
+
 /* Everything that a root was forked from or has merged, until none is new. Who makes a branch keeps the one that it
  * forks from. */
 static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error *err)
@@ -163,6 +179,8 @@ static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error 
         st_log *log = NULL;
         st_fork fork = {0};
         sluice_error local = {0};
+        if (st_graph_access(graph) == PF_WRITE && !co_roots_may_be_half_made(roots, i))
+            PF_TRY(restore_watermark(graph, roots->incarnations[i], err));
         if (roots->incarnations[i] == ST_MAIN_INCARNATION)
             continue;
         sluice_status status = st_graph_log(graph, roots->incarnations[i], &log, &local);
