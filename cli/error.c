@@ -64,8 +64,9 @@ static const char *hint_of_code(sluice_status code)
         sluice_status code;
         const char *hint;
     } hints[] = {
-        {SLUICE_MERGE_CONFLICT,
-         "the conflicts are listed: change one of the branches, or resolve with --on-conflict ours or theirs"},
+        {SLUICE_MERGE_CONFLICT, "the conflicts are listed: change one of the branches, then merge again"},
+        {SLUICE_CORRUPT,
+         "`sluice verify GRAPH` names the damaged files; repair them as it advises, or restore a backup"},
         {SLUICE_CONSTRAINT_NULL, "give it a value; `sluice schema show GRAPH` shows which properties are nullable"},
         {SLUICE_CONSTRAINT_UNIQUE, "another row has this value: change or delete it first, or in the same file"},
         {SLUICE_CONSTRAINT_CARDINALITY,
@@ -112,6 +113,8 @@ static const char *safe_hint(const sluice_error *error)
 {
     if (hint_of_object_store(error))
         return hint_of_object_store(error);
+    if (error->code == SLUICE_MERGE_CONFLICT && error->hint[0]) /* fixed text, chosen by the kind of conflict */
+        return error->hint;
     if (hint_of_code(error->code))
         return hint_of_code(error->code);
     switch (sluice_status_action(error->code)) {

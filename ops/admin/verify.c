@@ -22,6 +22,7 @@ typedef struct verifying {
     bool derived;      /* is anything that `index` makes anew? */
     bool incomplete;   /* a run that `index` replaces without its removal */
     op_work count;
+    bool ref; /* a branch ref is damaged or lost */
 } verifying;
 
 /* What leads on from a damaged file: keys and indexes are made anew from the rows, rows are salvaged. */
@@ -46,8 +47,11 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
     else if (state->derived)
         pf_hint(err, "remove the damaged file: `sluice index GRAPH` rebuilds it; older generations lack it until "
                      "`sluice gc GRAPH --keep 1` expires them");
+    else if (state->ref)
+        pf_hint(err, "restore the file in refs/ from a backup, or write this line to it, for the branch in branches/N: "
+                     "{\"format\":\"sluice-ref/1\",\"name\":\"NAME\",\"incarnation\":\"N\"}");
     else
-        pf_hint(err, "`sluice recover GRAPH` resolves interrupted writes; the damage is listed on standard output");
+        pf_hint(err, "the damage is listed on standard output: restore a backup, or salvage the intact rows");
 }
 
 static sluice_status note_problem(void *context, const char *object, const char *type, const char *problem,
@@ -55,6 +59,7 @@ static sluice_status note_problem(void *context, const char *object, const char 
 {
     verifying *state = context;
     state->problems++;
+    state->ref |= strcmp(object, "refs") == 0;
     if (strcmp(problem, ST_RUN_MISMATCH) == 0)
         state->incomplete = true;
     else if (type)

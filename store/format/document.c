@@ -34,6 +34,17 @@ done:
     return status;
 }
 
+sluice_status st_document_blame(const char *path, sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_CORRUPT || !err)
+        return status;
+    const sluice_error cause = *err;
+    pf_error_clear(err);
+    pf_fail(err, status, "%s is damaged: %s", path, cause.message);
+    pf_hint(err, "restore %s from a backup of this graph", path);
+    return status;
+}
+
 static sluice_status write_temporary(pf_volume *volume, const char *path, const void *bytes, size_t length,
                                      sluice_error *err)
 {

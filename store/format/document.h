@@ -11,6 +11,8 @@
  * The buffer is emptied first. */
 sluice_status st_document_read(pf_volume *volume, const char *path, size_t max, pf_buffer *ret_bytes,
                                sluice_error *err);
+/* Returns `status`, the result of decoding the file. If it is CORRUPT, the error now names the file and advises a backup. */
+sluice_status st_document_blame(const char *path, sluice_status status, sluice_error *err);
 /* Exclusive creation of folder/name: written and synced under a temporary name, renamed without replace, the folder
  * synced. ALREADY_EXISTS when the name is there. After any other error the file may be there all the same, whole (only
  * the sync of its folder failed): who needs to know looks. */

@@ -21,7 +21,7 @@ sluice_status st_cut_read(pf_volume *volume, const char *file, st_cut *ret_cut, 
     pf_buffer bytes = {0};
     sluice_status status = st_document_read(volume, file, ST_BACKUP_MAX, &bytes, err);
     if (status == SLUICE_OK)
-        status = st_cut_decode(bytes.data, bytes.length, ret_cut, err);
+        status = st_document_blame(file, st_cut_decode(bytes.data, bytes.length, ret_cut, err), err);
     pf_buffer_free(&bytes);
     return status;
 }

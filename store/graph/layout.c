@@ -204,10 +204,13 @@ sluice_status st_info_read(pf_volume *volume, st_graph_info *ret_info, sluice_er
 {
     pf_buffer bytes = {0};
     sluice_status status = st_document_read(volume, ST_INFO_FILE, INFO_MAX, &bytes, err);
-    if (status == SLUICE_NOT_FOUND)
+    if (status == SLUICE_NOT_FOUND) {
         status = pf_fail(err, SLUICE_CORRUPT, "the graph has no graph.json");
+        pf_hint(err, "restore graph.json from a backup of this graph");
+    }
     if (status == SLUICE_OK)
-        status = st_fields_decode(info_fields, bytes.data, bytes.length, ret_info, err);
+        status = st_document_blame(ST_INFO_FILE, st_fields_decode(info_fields, bytes.data, bytes.length, ret_info, err),
+                                   err);
     pf_buffer_free(&bytes);
     return status;
 }

@@ -7,6 +7,7 @@
 #include "store/graph/internal.h"
 
 #include "platform/array.h"
+#include "platform/check.h"
 #include "platform/join.h"
 #include <inttypes.h>
 
@@ -95,6 +96,25 @@ sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnat
     *ret_agrees =
         !receipt || too_old || (receipt->incarnation == incarnation && pf_sha256_equal(&receipt->ref, &digest));
     return SLUICE_OK;
+}
+
+void st_ref_hint_at_repair(st_graph *graph, const char *file_name, sluice_error *err)
+{
+    const pf_sha256 of_main = pf_sha256_of(ST_MAIN_BRANCH, strlen(ST_MAIN_BRANCH));
+    const st_control_receipt *receipt = NULL;
+    char text[PF_SHA256_TEXT] = {0};
+    pf_sha256 digest;
+    memcpy(text, file_name, PF_SHA256_TEXT - 1);
+    PF_ALWAYS(pf_sha256_parse(text, &digest));
+    bool is_main = pf_sha256_equal(&digest, &of_main);
+    if (is_main || (find_receipt(graph, &digest, UINT64_MAX, &receipt, NULL) == SLUICE_OK && receipt))
+        pf_hint(err,
+                "restore it from a backup, or write this line to it%s: "
+                "{\"format\":\"sluice-ref/1\",\"name\":\"%s\",\"incarnation\":\"%" PRIu64 "\"}",
+                is_main ? "" : ", with the branch's NAME", is_main ? ST_MAIN_BRANCH : "NAME",
+                is_main ? (uint64_t)ST_MAIN_INCARNATION : receipt->incarnation);
+    else
+        pf_hint(err, ST_REF_REPAIR_HINT);
 }
 
 /* A creator that died before it made the ref leaves a receipt too, but no later generation. */

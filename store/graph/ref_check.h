@@ -17,4 +17,12 @@ sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnat
 /* CORRUPT if this branch has been written to and was never deleted, yet has no ref. Needs no lock. */
 sluice_status st_branch_check_ref(st_graph *graph, uint64_t incarnation, sluice_error *err);
 
+/* Sets the hint for a damaged file of refs/: the line that repairs it, if control/ knows the incarnation. */
+void st_ref_hint_at_repair(st_graph *graph, const char *file_name, sluice_error *err);
+/* st_ref_list, but an unreadable ref goes to `damaged` with the error of reading it. */
+typedef sluice_status st_ref_damage_fn(void *context, const char *file_name, const sluice_error *cause,
+                                       sluice_error *err);
+sluice_status st_ref_list_checked(st_graph *graph, st_ref_fn *each, st_ref_damage_fn *damaged, void *context,
+                                  sluice_error *err);
+
 #endif

@@ -57,7 +57,7 @@ static sluice_status read_ref(pf_volume *volume, const char *file_name, ref_docu
     (void)snprintf(path, sizeof(path), ST_REFS_FOLDER "/%s", file_name);
     sluice_status status = st_document_read(volume, path, REF_MAX, &bytes, err);
     if (status == SLUICE_OK)
-        status = st_fields_decode(ref_fields, bytes.data, bytes.length, ret_ref, err);
+        status = st_document_blame(path, st_fields_decode(ref_fields, bytes.data, bytes.length, ret_ref, err), err);
     pf_buffer_free(&bytes);
     PF_TRY(status);
     st_ref_file_name(ret_ref->name, expected);
@@ -87,7 +87,10 @@ static sluice_status read_checked_ref(st_graph *graph, const char *file_name, re
 {
     bool agrees = false;
     for (uint64_t before = 0; !agrees; before = ret_ref->incarnation) {
-        PF_TRY(read_ref(graph->volume, file_name, ret_ref, err));
+        sluice_status status = read_ref(graph->volume, file_name, ret_ref, err);
+        if (status == SLUICE_CORRUPT)
+            st_ref_hint_at_repair(graph, file_name, err);
+        PF_TRY(status);
         if (ret_ref->incarnation == before) {
             pf_fail(err, SLUICE_CORRUPT, "refs/%s is damaged: it names another branch's directory", file_name);
             pf_hint(err, ST_REF_REPAIR_HINT);
@@ -284,6 +287,7 @@ sluice_status st_ref_remove(st_graph *graph, const char *name, uint64_t incarnat
 typedef struct listing {
     st_graph *graph;
     st_ref_fn *each;
+    st_ref_damage_fn *damaged; /* NULL: `each` is called without a name */
     void *context;
 } listing;
 
@@ -306,12 +310,13 @@ static sluice_status list_one(void *context, const char *file_name, pf_kind kind
 
     if (!is_ref_file(file_name))
         return SLUICE_OK;
-    sluice_status status =
-        kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, &ref, &local) : SLUICE_CORRUPT;
+    sluice_status status = kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, &ref, &local)
+                                                : pf_fail(&local, SLUICE_CORRUPT, "it is not a file");
     if (status == SLUICE_NOT_FOUND) /* deleted meanwhile */
         return SLUICE_OK;
     if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_PERMISSION)
-        return list->each(list->context, NULL, 0, err);
+        return list->damaged ? list->damaged(list->context, file_name, &local, err)
+                             : list->each(list->context, NULL, 0, err);
     if (status != SLUICE_OK) {
         if (err)
             *err = local;
@@ -322,7 +327,13 @@ static sluice_status list_one(void *context, const char *file_name, pf_kind kind
 
 sluice_status st_ref_list(st_graph *graph, st_ref_fn *each, void *context, sluice_error *err)
 {
-    listing list = {.graph = graph, .each = each, .context = context};
+    return st_ref_list_checked(graph, each, NULL, context, err);
+}
+
+sluice_status st_ref_list_checked(st_graph *graph, st_ref_fn *each, st_ref_damage_fn *damaged, void *context,
+                                  sluice_error *err)
+{
+    listing list = {.graph = graph, .each = each, .damaged = damaged, .context = context};
     for (uint32_t i = 0; graph->cut && i < graph->cut->ref_count; i++)
         PF_TRY(each(context, graph->cut->refs[i].name, graph->cut->refs[i].incarnation, err));
     if (graph->cut)

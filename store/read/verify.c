@@ -352,9 +352,16 @@ static sluice_status note_ref(void *context, const char *name, uint64_t incarnat
 {
     ref_walk *walk = context;
     walk->verify->checked++;
-    if (!name)
-        return st_verify_report(walk->verify, "refs", err, "a branch ref cannot be read");
     return st_cut_add_ref(&walk->listed, name, incarnation, err);
+}
+
+static sluice_status note_damaged_ref(void *context, const char *file_name, const sluice_error *cause,
+                                      sluice_error *err)
+{
+    ref_walk *walk = context;
+    walk->verify->checked++;
+    return st_verify_report(walk->verify, "refs", err, "a branch ref cannot be read: refs/%s; %s", file_name,
+                            cause->hint[0] ? cause->hint : cause->message);
 }
 
 static sluice_status check_unnamed(void *context, uint64_t incarnation, sluice_error *err)
@@ -470,7 +477,7 @@ static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_check
     sluice_error found = {0};
     sluice_status status, listed;
     PF_GOTO(status, done, verify_control(&verify, err));
-    listed = st_ref_list(graph, note_ref, &refs, &found);
+    listed = st_ref_list_checked(graph, note_ref, note_damaged_ref, &refs, &found);
     PF_GOTO(status, done, st_verify_judge(&verify, "refs", listed, &found, err));
     listed = st_branch_list(graph, check_unnamed, &refs, &found);
     PF_GOTO(status, done, st_verify_judge(&verify, "branches", listed, &found, err));
