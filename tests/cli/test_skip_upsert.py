@@ -223,7 +223,7 @@ class SkipUpsert(ProgramTest):
                 model, messages = self.check(files, base, env, "--workers", workers, *dice.choice(((), ("--compress",))))
                 said = said or messages
                 self.assertEqual(messages, said)
-                self.clean("G")
+                self.done("verify", "G", env=self.hashes)
                 self.check_remainder(files, model, "again")
                 shutil.rmtree(self.path("again"))
 
