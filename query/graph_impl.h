@@ -247,7 +247,7 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
 /* Prepares the table for a row whose `_labels` are these. */
 sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels, sluice_error *err);
 /* The column for a value that is not null: the property's own, or `_extra`. *value becomes what will be read back. */
-sluice_status qy_place_value(qy_graph *graph, qy_table *table, qy_name *name, qy_value *value, int *ret_column,
+sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err);
 
 /* ---- graph_write.c ---- */

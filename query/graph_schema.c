@@ -6,6 +6,7 @@
  * type that has such a rule and only one label "owns" that label: all nodes with the label are its rows.
  */
 #include "query/graph_impl.h"
+#include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 
@@ -173,17 +174,6 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
 
 /* ---- properties ---- */
 
-static bool has_rule(const st_type_def *type, uint32_t column)
-{
-    const st_property *property = &type->properties[column];
-    for (uint32_t u = 0; u < type->unique_count; u++)
-        for (uint32_t i = 0; i < type->uniques[u].count; i++)
-            if (type->uniques[u].properties[i] == column)
-                return true;
-    return !property->nullable || property->minimum.present || property->maximum.present || property->has_min_length ||
-           property->has_max_length || property->pattern || property->enumeration_count > 0;
-}
-
 typedef struct sighting {
     int column;
     const qy_name *name; /* if set, only an entry of this name in `_extra` counts */
@@ -212,7 +202,8 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
     sighting sought = {.column = column};
     st_type type = ST_STRING;
     if (property->type != ST_STRING || value.kind == QY_STRING || !graph->schema->open ||
-        property->id < ST_DERIVED_ID_FIRST || !has_rule(table->type, (uint32_t)column) || !qy_column_type(value, &type))
+        property->id < ST_DERIVED_ID_FIRST || !st_property_has_rule(table->type, (uint32_t)column) ||
+        !qy_column_type(value, &type))
         return SLUICE_OK;
     PF_TRY(qy_table_each(graph, table, look_for_value, &sought, err));
     if (sought.seen)
@@ -235,7 +226,7 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
     qy_fit fit = QY_FIT_NONE;
     sluice_status status = qy_to_datum(&cx, property->type, *value, &room, &datum, &fit);
     *ret_fits = fit == QY_FIT_EXACT || (fit != QY_FIT_NONE && property->id < ST_DERIVED_ID_FIRST) ||
-                (fit == QY_FIT_EQUAL && has_rule(table->type, (uint32_t)column));
+                (fit == QY_FIT_EQUAL && st_property_has_rule(table->type, (uint32_t)column));
     if (status == SLUICE_OK && *ret_fits && fit != QY_FIT_EXACT) {
         status = qy_from_datum(&cx, property->type, datum, value);
         if (status == SLUICE_OK)
@@ -270,9 +261,10 @@ static sluice_status add_named_column(qy_graph *graph, qy_table *table, const qy
     return text ? add_column(graph, table, text, type, err) : pf_fail_memory(err);
 }
 
-sluice_status qy_place_value(qy_graph *graph, qy_table *table, qy_name *name, qy_value *value, int *ret_column,
+sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err)
 {
+    qy_table *table = qy_table_of(graph, row);
     int column = qy_table_column(table, name);
     st_type type = ST_STRING;
     bool fits = false;
@@ -287,8 +279,11 @@ sluice_status qy_place_value(qy_graph *graph, qy_table *table, qy_name *name, qy
         PF_TRY(try_column(graph, table, column, value, &fits, err));
     if (fits)
         return SLUICE_OK;
-    const bool has_room = graph->schema->open || table->extra_column >= 0;
-    if (column >= 0 && (!has_room || has_rule(table->type, (uint32_t)column)))
+    qy_value old = qy_null(); /* a closed schema lets a row keep a property without a column, but not get one */
+    if (!graph->schema->open && column < 0)
+        PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
+    const bool has_room = graph->schema->open || (column >= 0 ? table->extra_column >= 0 : old.kind != QY_NULL);
+    if (column >= 0 && (!has_room || st_property_has_rule(table->type, (uint32_t)column)))
         return qy_fail(err, QY_TYPE_ERROR, "InvalidPropertyType", "%s.%s has type %s, which cannot hold this %s",
                        table->type->name, table->type->properties[column].name,
                        st_type_name(table->type->properties[column].type), qy_kind_name((qy_kind)value->kind));

@@ -230,7 +230,7 @@ sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_va
     PF_TRY(qy_check_not_deleted(graph, element, err));
     pf_arena_reset(&graph->scratch);
     PF_TRY(value.kind == QY_NULL ? qy_row_property(graph, element, name, &graph->scratch, &old, err)
-                                 : qy_place_value(graph, table, name, &value, &target, err));
+                                 : qy_place_value(graph, element, name, &value, &target, err));
     if (old.kind == QY_NULL)
         return SLUICE_OK;
     graph->changes.properties_set++;

@@ -127,7 +127,9 @@ static qy_fit fit_number(st_type type, qy_value value, number *n)
             return QY_FIT_NONE;
         if (type == ST_FLOAT32)
             real = widen(n->f32 = (float)real);
-        return qy_order(value, qy_float(real)) != 0 ? QY_FIT_ROUNDED : integer ? QY_FIT_EQUAL : QY_FIT_EXACT;
+        if (qy_order(value, qy_float(real)) != 0)
+            return integer ? QY_FIT_NONE : QY_FIT_ROUNDED;
+        return integer ? QY_FIT_EQUAL : QY_FIT_EXACT;
     }
     int64_t whole = value.integer;
     if (!integer && (!qy_truncate(value.real, &whole) || (double)whole != value.real))

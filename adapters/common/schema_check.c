@@ -4,8 +4,8 @@
  */
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
+#include "store/read/extra_scan.h"
 #include "store/read/semi_join.h"
-#include "store/schema/labels.h"
 #include "worker/ingest/check.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -131,42 +131,18 @@ static sluice_status check_values(const schema_check *check)
 
 /* ---- values outside their column ---- */
 
-static sluice_status check_extra_value(const st_type_def *type, const st_unique *unique, st_datum json,
-                                       sluice_error *err)
-{
-    st_tree *tree = NULL;
-    sluice_status status =
-        st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < unique->count && st_tree_root(tree)->kind == ST_NODE_OBJECT; i++) {
-        const char *name = type->properties[unique->properties[i]].name;
-        if (!st_node_member(st_tree_root(tree), name))
-            continue;
-        status = pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a unique property has values of several types",
-                                 "%s.%s cannot be unique: some of its values do not fit its column", type->name, name);
-        pf_hint(err, "convert them to the column's type first; nothing has changed");
-    }
-    st_tree_free(tree);
-    return status;
-}
-
 sluice_status co_schema_check_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
                                     sluice_error *err)
 {
-    const int property = st_type_find_property(type, ST_PROPERTY_EXTRA);
-    st_scan *scan = NULL;
-    const st_batch *batch = NULL;
-    sluice_status status;
-    if (property < 0)
+    const char *name = NULL;
+    for (uint32_t i = 0; i < unique->count && !name; i++)
+        PF_TRY(st_extra_search(rows, type, type->properties[unique->properties[i]].name, &name, err));
+    if (!name)
         return SLUICE_OK;
-    const uint32_t column = (type->edge ? 2 : 0) + (uint32_t)property;
-    PF_TRY(st_scan_open(rows, type, &column, 1, &scan, err));
-    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
-        for (uint64_t row = 0; row < batch->rows; row++)
-            if (!st_column_is_null(batch->columns, row))
-                PF_GOTO(status, done, check_extra_value(type, unique, st_column_datum(batch->columns, row), err));
-done:
-    st_scan_close(scan);
-    return status;
+    pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a unique property has values of several types",
+                    "%s.%s cannot be unique: some of its values do not fit its column", type->name, name);
+    pf_hint(err, "convert them to the column's type first; nothing has changed");
+    return SLUICE_CONSTRAINT_TYPE;
 }
 
 /* ---- rows of one value ---- */

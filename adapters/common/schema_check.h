@@ -30,6 +30,8 @@ typedef struct co_schema_plan {
 
 /* Would existing rows have no value for this added property? */
 bool co_schema_lacks_value(const st_property *added);
+/* Would the step miss or hide values of its property that lie in `_extra`? It is refused if there are any. */
+bool co_schema_misses_extra(const st_step *step);
 /* What the rows make of one step. */
 sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err);
 /* Looks for rows that break what the plan newly demands: CONSTRAINT_NULL, _CHECK, _UNIQUE, _CARDINALITY, naming the

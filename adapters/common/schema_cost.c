@@ -3,6 +3,7 @@
  */
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
+#include "store/read/extra_scan.h"
 
 static uint64_t count_rows(const st_snapshot *base, const st_type_def *type)
 {
@@ -68,9 +69,39 @@ static co_schema_step judge_added(const st_snapshot *base, const st_step *step)
                    "existing rows would have no value: make it nullable (\"?\") or give it a \"default\"");
 }
 
+bool co_schema_misses_extra(const st_step *step)
+{
+    if (!step->before || !step->after || st_hidden_column(step->before, ST_PROPERTY_EXTRA) < 0 ||
+        st_hidden_column(step->after, ST_PROPERTY_EXTRA) < 0)
+        return false;
+    if (step->kind == ST_STEP_ADD_PROPERTY)
+        return step->after->properties[step->property_after].default_value.present ||
+               st_property_has_rule(step->after, (uint32_t)step->property_after);
+    return step->kind == ST_STEP_DROP_PROPERTY || step->kind == ST_STEP_RENAME_PROPERTY ||
+           step->kind == ST_STEP_TIGHTEN_CHECKS;
+}
+
+static sluice_status find_extra(st_snapshot *base, const st_step *step, const char **ret_name, sluice_error *err)
+{
+    const char *names[] = {step->property_before < 0 ? NULL : step->before->properties[step->property_before].name,
+                           step->property_after < 0 ? NULL : step->after->properties[step->property_after].name};
+    for (unsigned i = 0; i < 2 && !*ret_name; i++)
+        if (names[i] && names[i][0] != '_')
+            PF_TRY(st_extra_search(base, step->before, names[i], ret_name, err));
+    return SLUICE_OK;
+}
+
 sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err)
 {
+    const char *outside = NULL;
     *ret_step = (co_schema_step){.cost = CO_COST_METADATA};
+    if (co_schema_misses_extra(step))
+        PF_TRY(find_extra(base, step, &outside, err));
+    if (outside) {
+        *ret_step = refused(SLUICE_CONSTRAINT_TYPE, "some values of this property are in _extra, not in a column: "
+                                                    "first convert them with SET, or REMOVE them");
+        return SLUICE_OK;
+    }
     switch (step->kind) {
     case ST_STEP_ADD_PROPERTY:
         *ret_step = judge_added(base, step);

@@ -118,6 +118,7 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
     if (job->result->conflicts_found > 0) /* the rules are judged on a result, and there is none */
         return SLUICE_OK;
     PF_TRY(mrg_check_rows(job, err));
+    PF_TRY(mrg_check_owners(job, err));
     return mrg_check_schema(job, err);
 }
 

@@ -91,7 +91,11 @@ static sluice_status copy_row(copier *copy, const mrg_change *change, sluice_err
     for (uint32_t i = 0; i < table->count; i++) {
         bool ours = change->action == MRG_COMBINE && (i < table->ends || !st_bit(marks, i - table->ends));
         const st_row_cursor *from = ours ? &copy->target : &copy->source;
-        PF_TRY(st_append_from(copy->builders[i], &from->columns[i], from->row, err));
+        const mrg_blend *blend = change->action == MRG_COMBINE ? change->blends : NULL;
+        while (blend && blend->column != i)
+            blend = blend->next;
+        PF_TRY(blend ? st_append_datum(copy->builders[i], blend->value, err)
+                     : st_append_from(copy->builders[i], &from->columns[i], from->row, err));
     }
     PF_TRY(st_append_u64(copy->builders[table->count], change->id, err));
     return st_append_bytes(copy->builders[table->count + 1], commit->bytes, sizeof commit->bytes, err);

@@ -11,8 +11,9 @@
  * |         |         | different values is a conflict. In one: a conflict of delete against update   |
  *
  * `ours` and `theirs` settle such a conflict for the entire row. Values are compared typed, properties by their ids.
+ * A property's column and its member of `_extra` are one value. The other members, and labels, are merged one by one.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_members.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include <stdlib.h>
@@ -31,12 +32,15 @@ typedef struct row {
 
 typedef struct comparing {
     mrg_job *job;
-    const mrg_block *block;
+    mrg_block *block;
     const mrg_table *table;
     mrg_change *change;
     st_row_cursor cursors[CURSORS];
     const st_row_cursor **values; /* of one row for each cursor */
     row source, base, target;
+    int labels_column, extra_column; /* -1: none */
+    st_extra extras[CO_SIDES];       /* of these rows, if the base's is known */
+    pf_buffer blend;
 } comparing;
 
 static sluice_status read_row(comparing *with, uint32_t side, uint64_t place, row *ret_row, sluice_error *err)
@@ -74,7 +78,7 @@ static bool same_row(const mrg_table *table, const row *a, const row *b)
     return true;
 }
 
-typedef enum choice { EQUAL, KEEP, TAKE, CLASH } choice;
+typedef enum choice { EQUAL, KEEP, TAKE, BLEND, CLASH } choice;
 
 static choice choose(uint32_t column, const row *base, const row *ours, const row *theirs)
 {
@@ -185,32 +189,95 @@ static sluice_status report_clash(const comparing *with, uint32_t column, sluice
         report(with, inserted ? CO_CONFLICT_INSERT : CO_CONFLICT_UPDATE, with->table->specs[column].name, text, err));
     for (co_merge_side side = 0; side < CO_SIDES; side++) {
         const row *shown = row_of(with, side);
-        if (has_value(shown, column))
-            PF_TRY(mrg_conflict_value(with->job, side, &with->table->specs[column],
-                                      &shown->values[column]->columns[column], shown->values[column]->row, err));
+        const char *name = with->table->specs[column].name;
+        const bool outside = name[0] != '_' && st_extra_find(&with->extras[side], name, strlen(name));
+        const uint32_t at = outside ? (uint32_t)with->extra_column : column;
+        if (has_value(shown, at))
+            PF_TRY(mrg_conflict_value(with->job, side, &with->table->specs[at], &shown->values[at]->columns[at],
+                                      shown->values[at]->row, err));
     }
     return SLUICE_OK;
 }
 
 /* ---- deciding ---- */
 
-static sluice_status decide_properties(const comparing *with, sluice_error *err)
+static void drop_extras(comparing *with)
+{
+    for (co_merge_side side = 0; side < CO_SIDES; side++) {
+        st_tree_free(with->extras[side].tree);
+        with->extras[side] = (st_extra){0};
+    }
+}
+
+static sluice_status read_extras(comparing *with, sluice_error *err)
+{
+    const int column = with->extra_column;
+    drop_extras(with);
+    for (co_merge_side side = 0; side < CO_SIDES && column >= 0 && has_value(&with->base, (uint32_t)column); side++) {
+        const st_row_cursor *cursor = row_of(with, side)->values[column];
+        PF_TRY(st_extra_read(&cursor->columns[column], cursor->row, &with->extras[side], err));
+    }
+    return SLUICE_OK;
+}
+
+/* Of `_labels` or `_extra`, which both sides have changed. */
+static sluice_status blend(comparing *with, uint32_t column, choice *ret_choice, sluice_error *err)
+{
+    const bool labels = (int)column == with->labels_column;
+    const st_row_cursor *rows[CO_SIDES];
+    pf_arena *arena = &with->block->blends;
+    mrg_blend *made;
+    bool clashes = false;
+    for (co_merge_side side = 0; side < CO_SIDES; side++)
+        rows[side] = row_of(with, side)->values[column];
+    with->blend.length = 0;
+    PF_TRY(labels ? mrg_blend_labels(with->table->type, rows, column, &with->blend, err)
+                  : mrg_blend_extra(with->table->type, with->extras, &with->blend, &clashes, err));
+    *ret_choice = clashes ? CLASH : BLEND;
+    PF_TRY(PF_ARENA_NEW(arena, made, 1, err));
+    *made = (mrg_blend){with->change->blends, column, {labels ? "" : NULL, with->blend.length}};
+    with->change->blends = made;
+    if (made->value.length > 0 && !(made->value.bytes = pf_arena_copy(arena, with->blend.data, made->value.length)))
+        return pf_fail_memory(err);
+    return SLUICE_OK;
+}
+
+static sluice_status choose_property(comparing *with, uint32_t column, choice *ret_choice, sluice_error *err)
+{
+    const char *name = with->table->specs[column].name;
+    mrg_likeness member;
+    *ret_choice = choose(column, &with->base, &with->target, &with->source);
+    if ((int)column == with->labels_column || (int)column == with->extra_column)
+        return *ret_choice == CLASH && has_value(&with->base, column) ? blend(with, column, ret_choice, err)
+                                                                      : SLUICE_OK;
+    if (with->extra_column < 0 || name[0] == '_')
+        return SLUICE_OK;
+    PF_TRY(mrg_compare_member(with->extras, name, strlen(name), &member, err));
+    if (!(member.sides && *ret_choice == EQUAL) && !(member.ours && same_value(column, &with->base, &with->target)) &&
+        !(member.theirs && same_value(column, &with->base, &with->source)))
+        *ret_choice = CLASH;
+    return SLUICE_OK;
+}
+
+static sluice_status decide_properties(comparing *with, sluice_error *err)
 {
     const mrg_table *table = with->table;
     const co_merge_rule rule = with->job->options->rule;
     uint8_t *marks = mrg_marks(with->block, with->change);
     bool met[CLASH + 1] = {0};
     memset(marks, 0, with->block->stride);
+    PF_TRY(read_extras(with, err));
     for (uint32_t i = table->ends; i < table->count; i++) {
-        choice chosen = choose(i, &with->base, &with->target, &with->source);
+        choice chosen = EQUAL;
+        PF_TRY(choose_property(with, i, &chosen, err));
         met[chosen] = true;
-        if (chosen == TAKE)
+        if (chosen == TAKE || chosen == BLEND)
             st_bit_set(marks, i - table->ends);
         if (chosen == CLASH && rule == CO_MERGE_FAIL)
             PF_TRY(report_clash(with, i, err));
     }
-    if (!met[CLASH] && met[TAKE])
-        with->change->action = met[KEEP] ? MRG_COMBINE : MRG_TAKE;
+    if (!met[CLASH] && (met[TAKE] || met[BLEND]))
+        with->change->action = met[KEEP] || met[BLEND] ? MRG_COMBINE : MRG_TAKE;
     if (!met[CLASH] || rule != CO_MERGE_THEIRS)
         return SLUICE_OK;
     with->change->action = MRG_TAKE;
@@ -248,6 +315,8 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     const mrg_table *table = block->table;
     comparing with = {
         .job = job, .block = block, .table = table, .cursors = {{.reader = table->source}, {.reader = table->target}}};
+    with.labels_column = st_hidden_column(table->type, ST_PROPERTY_LABELS);
+    with.extra_column = st_hidden_column(table->type, ST_PROPERTY_EXTRA);
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));
     if (!with.values)
         return pf_fail_memory(err);
@@ -260,6 +329,8 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
 done:
     for (uint32_t i = 0; i < CURSORS; i++)
         st_row_cursor_close(&with.cursors[i]);
+    drop_extras(&with);
+    pf_buffer_free(&with.blend);
     free(with.values);
     return status;
 }

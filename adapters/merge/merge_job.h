@@ -10,8 +10,10 @@
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
  *   merge_decide.c    what comes of a row that both sides may have changed
+ *   merge_members.c   `_labels` and `_extra` of such a row, member by member
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
+ *   merge_owners.c    nodes that would escape a constraint on their label
  *   merge_edits.c     the edits, change sets and gates of the commit
  *   merge_conflict.c  the list of conflicts
  *
@@ -22,6 +24,7 @@
 
 #include "adapters/common/commit.h"
 #include "adapters/merge/merge.h"
+#include "platform/arena.h"
 #include "platform/array.h"
 #include "store/read/diff.h"
 #include "store/read/semi_join.h"
@@ -114,11 +117,18 @@ typedef enum mrg_action {
     MRG_COMBINE /* the target's row, with the marked properties of the source's */
 } mrg_action;
 
+typedef struct mrg_blend { /* a cell with members of both sides */
+    const struct mrg_blend *next;
+    uint32_t column;
+    st_datum value;
+} mrg_blend;
+
 typedef struct mrg_change {        /* one key */
     uint64_t base, source, target; /* places, or ST_NOWHERE */
     uint64_t id;                   /* of the target's row; 0: there is none */
     uint32_t marks;                /* its number in the block's marks */
     mrg_action action;
+    const mrg_blend *blends; /* of MRG_COMBINE */
 } mrg_change;
 
 typedef struct mrg_block { /* changes from one base: all deletions in that base's order, or none in the source's */
@@ -130,6 +140,7 @@ typedef struct mrg_block { /* changes from one base: all deletions in that base'
     uint32_t count, room;
     uint8_t *marks; /* per change, a bit for each property that takes the source's value */
     size_t stride;
+    pf_arena blends;
 } mrg_block;
 
 static inline uint8_t *mrg_marks(const mrg_block *block, const mrg_change *change)
@@ -194,6 +205,9 @@ sluice_status mrg_old_rows(const mrg_table *table, const uint32_t *properties, u
 
 /* merge_check.c: lists the merged rows that violate a constraint. */
 sluice_status mrg_check_rows(mrg_job *job, sluice_error *err);
+
+/* merge_owners.c: lists the labels that one side has constrained and the other has given to other types. */
+sluice_status mrg_check_owners(mrg_job *job, sluice_error *err);
 
 /* merge_edits.c */
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */

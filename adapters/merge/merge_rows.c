@@ -215,6 +215,7 @@ static sluice_status finish_block(comparison *with, sluice_error *err)
     if (job->result->conflicts_found == 0)
         PF_TRY(mrg_apply_block(job, &with->block, err));
     with->block.count = 0;
+    pf_arena_free(&with->block.blends);
     return SLUICE_OK;
 }
 
@@ -259,6 +260,7 @@ static sluice_status compare(comparison *with, const st_diff_rows *theirs, sluic
     if (status == SLUICE_OK)
         status = finish_block(with, err);
     st_key_set_free(&with->targets);
+    pf_arena_free(&block->blends);
     free(block->changes);
     return status;
 }

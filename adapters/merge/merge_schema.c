@@ -185,7 +185,7 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
         if (step->kind == ST_STEP_ADD_TYPE || step->kind == ST_STEP_ADD_PROPERTY)
             PF_TRY(mrg_check_restored(job, side, step, err));
         if (step->kind != ST_STEP_ADD_PROPERTY && step->kind != ST_STEP_RETYPE_PROPERTY && step->kind != ST_STEP_KEY &&
-            step->kind != ST_STEP_ENDS)
+            step->kind != ST_STEP_ENDS && !co_schema_misses_extra(step))
             continue;
         PF_TRY(co_schema_judge(side, step, &judged, err));
         const char *property = step->property_after >= 0 ? step->after->properties[step->property_after].name : NULL;

@@ -141,7 +141,7 @@ static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, slui
     const st_schema *older = st_snapshot_view(write->base)->schema;
     for (uint32_t i = 0; i < plan->evolution.count; i++) {
         const st_step *step = &plan->evolution.steps[i];
-        if (!step->before || !depends_on_rows(step))
+        if (!step->before || !(depends_on_rows(step) || co_schema_misses_extra(step)))
             continue;
         PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, step->before->table, err));
         bool of_edges = step->kind == ST_STEP_KEY || step->kind == ST_STEP_RETYPE_PROPERTY;

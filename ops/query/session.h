@@ -21,6 +21,7 @@ typedef struct sql_session {
     pf_duck db;
     pthread_mutex_t lock;
     sluice_error failure; /* the first of a table function; DuckDB would keep only its text */
+    bool *scanned;        /* per type, if not NULL: the query has read it */
     atomic_bool stopped;  /* cancelled or timed out */
 } sql_session;
 

@@ -10,6 +10,7 @@
 #include "ops/output/table.h"
 #include "ops/query/parameters.h"
 #include "ops/query/session.h"
+#include "ops/read/extra_warning.h"
 #include "platform/process/memory.h"
 #include "platform/process/thread.h"
 #include "platform/process/watch.h"
@@ -407,21 +408,31 @@ static sluice_status run_sql(op_call *call, sluice_error *err)
     if (strlen(op_text(call, "query")) > OP_QUERY_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a query has at most %u bytes", OP_QUERY_MAX);
     PF_TRY(op_pin(call, err));
-    query *q = calloc(1, sizeof *q);
-    if (!q)
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    bool *scanned = calloc((size_t)schema->type_count + 1, sizeof *scanned);
+    query *q = scanned ? calloc(1, sizeof *q) : NULL;
+    if (!q) {
+        free(scanned);
         return pf_fail_memory(err);
+    }
     q->session.call = call;
+    q->session.scanned = scanned;
     q->text = op_text(call, "query");
     q->parameters = *op_arg(call, "param");
     q->memory = op_number(call, "memory");
     q->seconds = op_number(call, "timeout");
     if (call->hosted && (!q->seconds || q->seconds > HOSTED_SECONDS))
         q->seconds = HOSTED_SECONDS;
-    PF_TRY(run_query(q, call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL, &csv,
-                     call->out, err));
-    if (csv.has_formula)
+    sluice_status status =
+        run_query(q, call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL, &csv,
+                  call->out, err);
+    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
+        if (scanned[i])
+            status = op_warn_of_extra(call, &schema->types[i], err);
+    free(scanned);
+    if (status == SLUICE_OK && csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
-    return SLUICE_OK;
+    return status;
 }
 
 const op_def op_sql_def = {.name = "sql", .fields = fields, .run = run_sql};

@@ -87,6 +87,8 @@ static sluice_status plan_scan(void *info, const table *bound, sluice_error *err
     uint32_t outputs = (uint32_t)duck.init_get_column_count(info), ahead = op_has_row_id(bound->type);
     st_table_reader *reader = NULL;
     PF_TRY(st_table_reader_get(bound->session->call->snapshot, bound->type->table, &reader, err));
+    if (bound->session->scanned)
+        bound->session->scanned[bound->type - st_snapshot_view(bound->session->call->snapshot)->schema->types] = true;
     table_scan *scan = malloc(sizeof *scan + outputs * sizeof *scan->columns);
     if (!scan)
         return pf_fail_memory(err);

@@ -4,6 +4,7 @@
 #include "ops/operation.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
+#include "ops/read/extra_warning.h"
 #include "store/read/filter.h"
 #include "store/read/row_sort.h"
 #include "store/schema/nearest.h"
@@ -163,7 +164,7 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
     }
     scan->watch = op_watch_rows(call);
     scan->left = limit->given ? limit->number : UINT64_MAX;
-    return SLUICE_OK;
+    return op_warn_of_extra(call, scan->type, err);
 }
 
 static void bind_columns(scan_plan *scan, const st_batch *batch)

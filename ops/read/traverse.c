@@ -3,6 +3,7 @@
  */
 #include "ops/operation.h"
 #include "ops/output/table.h"
+#include "ops/read/extra_warning.h"
 #include "ops/read/node.h"
 #include "platform/files/spill.h"
 #include "store/read/filter.h"
@@ -84,6 +85,8 @@ static sluice_status parse_filters(listing *list, sluice_error *err)
                                              NULL) == SLUICE_RESOURCE_LIMIT)
             return pf_fail_memory(err);
         any |= reader->filter != NULL;
+        if (reader->filter)
+            PF_TRY(op_warn_of_extra(list->call, &list->schema->types[reader - list->readers], err));
     }
     node_reader *own = &list->readers[list->start.type - list->schema->types]; /* fails again, with the reason */
     return any ? SLUICE_OK : st_filter_parse(list->where, own->row.specs, own->row.count, &own->filter, err);

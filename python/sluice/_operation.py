@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
+import warnings
 from typing import IO, Any, Callable, Sequence
 
 from ._sources import Input
@@ -44,6 +45,13 @@ class Operation:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:
             self.progress(event["rows" if "rows" in event else "done"], event["bytes"])
+
+    def warn(self) -> Operation:
+        """Raises its warnings as Python's."""
+        for text in self.info:
+            if text.startswith("warning: "):
+                warnings.warn(text.removeprefix("warning: "), RuntimeWarning, stacklevel=3)
+        return self
 
     @property
     def writes(self) -> bool:

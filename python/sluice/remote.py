@@ -192,7 +192,7 @@ class RemoteSnapshot(Snapshot):
     def _read_arrow(self, name: str, /, **request: Any) -> pyarrow.RecordBatchReader:
         """Downloads first, so that a slow consumer holds no worker of the host and never sees a partial result."""
         operation = self._operation(name, format="arrow", **request)
-        return read_through_file(lambda file: self._host.run(dataclasses.replace(operation, sink=file)))
+        return read_through_file(lambda file: self._host.run(dataclasses.replace(operation, sink=file)).warn())
 
     def schema(self) -> Document:
         return self._run("schema_show").document

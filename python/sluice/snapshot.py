@@ -171,13 +171,20 @@ class Snapshot:
         pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
         request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout,
                    "param": [sql_parameter(name, value) for name, value in pairs]}
-        return pyarrow.ipc.open_stream(self._sql(request).output).read_all()
+        return pyarrow.ipc.open_stream(self._sql(request).warn().output).read_all()
+
+    def _property_names(self, type: str) -> list[str]:
+        schema = self.schema()
+        return list({**schema.get("nodes", {}), **schema.get("edges", {})}[type].get("properties", ()))
 
     def _sql(self, request: Document) -> Operation:
+        return self._run_apart("sql", request)
+
+    def _run_apart(self, name: str, request: Document) -> Operation:
         self._handle.pointer()
         local = self._local()
-        done = local and local.run_apart(Operation("sql", {**request, "branch": self._branch, "at": self.commit}))
-        return done or self._run("sql", **request)
+        done = local and local.run_apart(Operation(name, {**request, "branch": self._branch, "at": self.commit}))
+        return done or self._run(name, **request)
 
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:
@@ -222,6 +229,8 @@ class Snapshot:
         finally:
             if stream.release:
                 stream.release(stream)
+        if "_extra" in (reader.schema.names if columns is None else self._property_names(type)):
+            self._run_apart("scan", {"type": type, "limit": 0}).warn()  # a stream has no warnings
         if limit != 0:
             return reader
         empty = pyarrow.RecordBatch.from_pylist([], reader.schema)

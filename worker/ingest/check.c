@@ -2,6 +2,7 @@
 
 #include "store/arrow/list.h"
 #include "store/schema/constant.h"
+#include "store/schema/extra.h"
 #include "store/schema/labels.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
@@ -151,6 +152,29 @@ static bool check_property(const wk_check *check, const char *name, const st_val
     return false;
 }
 
+static bool check_extra(const st_type_def *type, const char *name, const st_column *column, uint64_t row,
+                        wk_fault *fault)
+{
+    sluice_error error = {0};
+    st_extra extra;
+    bool valid = true;
+    const sluice_status status = st_extra_read(column, row, &extra, &error);
+
+    if (status != SLUICE_OK) {
+        wk_fault_set(fault, status, "column %s: %.200s", name, error.message);
+        return false;
+    }
+    for (const st_node *member = extra.first; member && valid; member = member->next) {
+        const int property = st_extra_property(type, member);
+        valid = property < 0 || !st_property_has_rule(type, (uint32_t)property);
+        if (!valid)
+            wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: %s has a constraint, so it must be in its column",
+                         name, member->name);
+    }
+    st_tree_free(extra.tree);
+    return valid;
+}
+
 static bool check_hidden(const wk_check *check, const char *name, const st_value *value, wk_fault *fault)
 {
     st_datum rest = {value->bytes, value->length}, item;
@@ -177,7 +201,8 @@ bool wk_check_value(const wk_check *check, const char *name, const st_column *co
     st_value value = st_constant_view(column->type, st_column_datum(column, row));
 
     if (check->owner)
-        return check_hidden(check, name, &value, fault);
+        return check_hidden(check, name, &value, fault) &&
+               (value.type != ST_JSON || check_extra(check->owner, name, column, row, fault));
     if (check->is_key && !isfinite(value.f64))
         return refuse(fault, name, &value, "not a valid key value", NULL);
     return check->property == NULL || check_property(check, name, &value, fault);

@@ -4,6 +4,7 @@
 #include "worker/load/upsert.h"
 
 #include "store/arrow/bits.h"
+#include "store/schema/extra.h"
 #include "worker/ingest/check.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/gone.h"
@@ -80,6 +81,7 @@ sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_er
 
 sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
 {
+    upsert->extra_column = st_hidden_column(upsert->slice.type, ST_PROPERTY_EXTRA);
     const wk_match *slice = &upsert->slice;
     const st_type_def *type = slice->type;
 
@@ -254,6 +256,17 @@ static sluice_status compare_tuple(wk_upsert *upsert, wk_upsert_output *out, uin
     return status;
 }
 
+typedef struct staged_row {
+    const wk_upsert *upsert;
+    uint64_t position;
+} staged_row;
+
+static bool is_given(const void *context, uint32_t column)
+{
+    const staged_row *row = context;
+    return !is_absent(row->upsert, row->position, column);
+}
+
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
                                  wk_upsert_change *ret_change, sluice_error *err)
 {
@@ -265,8 +278,15 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
     for (uint32_t i = 0; i < upsert->count; i++) {
         const st_column *staged = &upsert->batch[i], *stored = &upsert->stored[i];
         bool keep = upsert->in_key[i] || is_absent(upsert, position, i) || st_value_same(staged, row, stored, 0);
-        PF_TRY(append(out, i, keep ? stored : staged, keep ? 0 : row, err));
-        if (!keep) {
+        bool superseded = false; /* a value that the record gives replaces one in `_extra` */
+        if ((int)i == upsert->extra_column && is_absent(upsert, position, i))
+            PF_TRY(st_extra_supersede(upsert->slice.type, stored, 0, is_given, &(staged_row){upsert, position},
+                                      out->builders[i], &superseded, err));
+        if (superseded)
+            out->row_bytes += st_column_datum(stored, 0).length;
+        else
+            PF_TRY(append(out, i, keep ? stored : staged, keep ? 0 : row, err));
+        if (!keep || superseded) {
             upsert->changed[i / 64] |= UINT64_C(1) << i % 64;
             ret_change->any = true;
         }

@@ -26,6 +26,7 @@ typedef struct wk_upsert {
     st_column *batch; /* the staged positions [batch_low, batch_high) */
     uint64_t batch_low, batch_high;
     bool *in_key;
+    int extra_column; /* -1: none */
     st_column_builder **stored_builders;
     st_column *stored; /* the stored row that was read last */
     uint64_t *changed; /* a bit for each column that any completed row has changed */

@@ -1,0 +1,40 @@
+/*
+ * Finding values that lie in `_extra` instead of their column (extra_scan.h).
+ */
+#include "store/read/extra_scan.h"
+#include <string.h>
+
+static const char *find_member(const st_type_def *type, const st_extra *extra, const char *name)
+{
+    if (name)
+        return st_extra_find(extra, name, strlen(name)) ? name : NULL;
+    for (const st_node *member = extra->first; member; member = member->next) {
+        const int property = st_extra_property(type, member);
+        if (property >= 0)
+            return type->properties[property].name;
+    }
+    return NULL;
+}
+
+sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
+                              sluice_error *err)
+{
+    const int column = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    sluice_status status = SLUICE_OK;
+    *ret_found = NULL;
+    if (column < 0)
+        return SLUICE_OK;
+    PF_TRY(st_scan_open(rows, type, &(uint32_t){(uint32_t)column}, 1, &scan, err));
+    while (!*ret_found && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
+        for (uint64_t row = 0; row < batch->rows && !*ret_found; row++) {
+            st_extra extra;
+            PF_GOTO(status, done, st_extra_read(batch->columns, row, &extra, err));
+            *ret_found = find_member(type, &extra, name);
+            st_tree_free(extra.tree);
+        }
+done:
+    st_scan_close(scan);
+    return status;
+}

@@ -1,0 +1,15 @@
+/*
+ * Finding values that lie in `_extra` instead of their column (store/schema/extra.h).
+ */
+#ifndef STORE_READ_EXTRA_SCAN_H
+#define STORE_READ_EXTRA_SCAN_H
+
+#include "store/read/snapshot.h"
+#include "store/schema/extra.h"
+
+/* Has any row of the type a member with this name or, if `name` is NULL, with that of any of its columns? *ret_found is
+ * `name`, or the column's name in `type`, or NULL. Reads nothing if the type has no `_extra`. */
+sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
+                              sluice_error *err);
+
+#endif

@@ -1,0 +1,107 @@
+/*
+ * The members of `_extra` (extra.h). The cell is tagged JSON, in which an object with a name that starts with `$` may be
+ * wrapped in {"$map": ...}, so that it is not taken for a tag.
+ */
+#include "store/schema/extra.h"
+#include "store/schema/value.h"
+#include <string.h>
+
+#define WRAPPER "{\"$map\":"
+
+int st_hidden_column(const st_type_def *type, const char *name)
+{
+    const int property = st_type_find_property(type, name);
+    return property >= 0 && type->edge ? property + 2 : property;
+}
+
+bool st_property_has_rule(const st_type_def *type, uint32_t property)
+{
+    const st_property *own = &type->properties[property];
+    for (uint32_t u = 0; u < type->unique_count; u++)
+        for (uint32_t i = 0; i < type->uniques[u].count; i++)
+            if (type->uniques[u].properties[i] == property)
+                return true;
+    return !own->nullable || own->minimum.present || own->maximum.present || own->has_min_length ||
+           own->has_max_length || own->pattern || own->enumeration_count > 0;
+}
+
+sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret_extra, sluice_error *err)
+{
+    *ret_extra = (st_extra){0};
+    if (st_column_is_null(column, row))
+        return SLUICE_OK;
+    const st_datum json = st_column_datum(column, row);
+    PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &ret_extra->tree, &(const char *){0},
+                         &(uint64_t){0}, err));
+    const st_node *root = st_tree_root(ret_extra->tree);
+    if (root->kind == ST_NODE_OBJECT && root->count == 1 && st_node_member(root, "$map"))
+        root = root->first;
+    ret_extra->first = root->kind == ST_NODE_OBJECT ? root->first : NULL;
+    return SLUICE_OK;
+}
+
+const st_node *st_extra_find(const st_extra *extra, const char *name, size_t length)
+{
+    const st_node *member = extra->first;
+    while (member && (member->name_length != length || memcmp(member->name, name, length) != 0))
+        member = member->next;
+    return member;
+}
+
+int st_extra_property(const st_type_def *type, const st_node *member)
+{
+    const bool may_be_column = member->name[0] != '_' && strlen(member->name) == member->name_length;
+    return may_be_column ? st_type_find_property(type, member->name) : -1;
+}
+
+sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err)
+{
+    pf_buffer text = {0};
+    *ret_same = a == b;
+    if (!a || !b)
+        return SLUICE_OK;
+    sluice_status status = st_node_write(a, ST_JSON_VALUE_DEPTH, &text, err);
+    const size_t half = text.length;
+    if (status == SLUICE_OK)
+        status = st_node_write(b, ST_JSON_VALUE_DEPTH, &text, err);
+    *ret_same = status == SLUICE_OK && text.length == 2 * half && memcmp(text.data, text.data + half, half) == 0;
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error *err)
+{
+    const bool first = json->length == 0;
+    const bool wrapped = first ? member->name[0] == '$'
+                               : json->length > strlen(WRAPPER) && !memcmp(json->data, WRAPPER, strlen(WRAPPER));
+    if (!first)
+        json->length -= wrapped ? 2 : 1;
+    PF_TRY(pf_buffer_append_text(json, !first ? "," : wrapped ? WRAPPER "{" : "{", err));
+    PF_TRY(st_datum_json(ST_STRING, (st_datum){member->name, member->name_length}, json, err));
+    PF_TRY(pf_buffer_append_text(json, ":", err));
+    PF_TRY(st_node_write(member, ST_JSON_VALUE_DEPTH, json, err));
+    return pf_buffer_append_text(json, wrapped ? "}}" : "}", err);
+}
+
+sluice_status st_extra_supersede(const st_type_def *type, const st_column *column, uint64_t row,
+                                 st_extra_written_fn *written, const void *context, st_column_builder *builder,
+                                 bool *ret_appended, sluice_error *err)
+{
+    st_extra extra;
+    pf_buffer rest = {0};
+    sluice_status status = SLUICE_OK;
+    *ret_appended = false;
+    PF_TRY(st_extra_read(column, row, &extra, err));
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
+        const int property = st_extra_property(type, member);
+        if (property >= 0 && written(context, (uint32_t)property + (type->edge ? 2 : 0)))
+            *ret_appended = true;
+        else
+            status = st_extra_put(&rest, member, err);
+    }
+    if (status == SLUICE_OK && *ret_appended)
+        status = st_append_datum(builder, (st_datum){rest.data, rest.length}, err);
+    pf_buffer_free(&rest);
+    st_tree_free(extra.tree);
+    return status;
+}

@@ -1,0 +1,42 @@
+/*
+ * The members of `_extra` (labels.h), for code that sees rows as columns.
+ *
+ * A property's column and the member with its name are one value. So whatever writes the column removes the member, and
+ * a property with a rule has no members, which the rule would miss.
+ */
+#ifndef STORE_SCHEMA_EXTRA_H
+#define STORE_SCHEMA_EXTRA_H
+
+#include "store/arrow/column.h"
+#include "store/format/tree.h"
+#include "store/schema/labels.h"
+
+typedef struct st_extra { /* zeroed: no members */
+    st_tree *tree;
+    const st_node *first; /* the others follow by `next` */
+} st_extra;
+
+/* The position of a hidden property in the type's layout, or -1. */
+int st_hidden_column(const st_type_def *type, const char *name);
+/* Is the property required, checked or part of a unique constraint? */
+bool st_property_has_rule(const st_type_def *type, uint32_t property);
+
+/* The cell may be null. On success the caller frees `tree`. */
+sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret_extra, sluice_error *err);
+const st_node *st_extra_find(const st_extra *extra, const char *name, size_t length); /* NULL if absent */
+/* The index of the property whose column has the member's name, or -1. */
+int st_extra_property(const st_type_def *type, const st_node *member);
+/* Either may be NULL. */
+sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err);
+
+/* Adds a member to a buffer that starts empty and always holds a complete value. */
+sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error *err);
+
+/* If `written` is true of a column (by its position in the layout) that has a member in the cell, appends the cell without
+ * those members to `builder`, which may be the one that `column` views. */
+typedef bool st_extra_written_fn(const void *context, uint32_t column);
+sluice_status st_extra_supersede(const st_type_def *type, const st_column *column, uint64_t row,
+                                 st_extra_written_fn *written, const void *context, st_column_builder *builder,
+                                 bool *ret_appended, sluice_error *err);
+
+#endif
