@@ -118,7 +118,8 @@ class Language(unittest.TestCase):
                 text, column = marked.replace("^", ""), marked.index("^")
                 error = self.failure("\n" + text)
                 self.assertIn(words, f"{error} {error.hint}")
-                self.assertIn(f"(line 2, column {column + 1})\n  {text}\n  {' ' * column}^", str(error))
+                self.assertIn(f"(line 2, column {column + 1})", str(error))
+                self.assertEqual(str(error).split("\n")[-2:], [f"  {text}", f"  {' ' * column}^"])
 
     def test_plans(self) -> None:
         schema = {"open": True, "nodes": {"P": {"key": "id", "properties": {"id": "int64", "age": "int64"}}}}
