@@ -27,8 +27,10 @@ sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_val
 
 static inline sluice_status qy_from_column(qy_context *cx, const st_column *column, uint64_t row, qy_value *ret)
 {
-    return qy_from_datum(cx, column->type,
-                         st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row), ret);
+    st_datum datum = {0};
+    if (!st_column_is_null(column, row))
+        datum = st_column_datum(column, row);
+    return qy_from_datum(cx, column->type, datum, ret);
 }
 
 typedef enum qy_fit {

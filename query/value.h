@@ -171,7 +171,7 @@ static inline double qy_real(qy_value number)
 /* Rounds towards zero. False if that is no 64-bit integer. */
 static inline bool qy_truncate(double real, int64_t *ret)
 {
-    bool fits = real >= -0x1p63 && real < 0x1p63;
+    bool fits = real >= -0x1p63 && real < 0x1p63; // cppcheck-suppress incorrectLogicOperator
     *ret = fits ? (int64_t)real : 0;
     return fits;
 }

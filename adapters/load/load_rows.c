@@ -112,7 +112,7 @@ static bool is_end_of_earlier(const load_job *job, const st_type_def *type, uint
  * it may name. The mark is the first fault met, not the least; so what lies before the least is always read. */
 static sluice_status is_behind_stop(load_job *job, uint32_t input, uint32_t chunk, bool *ret_behind, sluice_error *err)
 {
-    uint32_t stop[2];
+    uint32_t stop[2] = {0};
 
     *ret_behind = false;
     if (!job->spec->options->skip_bad_rows)

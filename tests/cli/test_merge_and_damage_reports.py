@@ -46,7 +46,9 @@ class Reports(ProgramTest):
         self.done("merge", graph, "b")
 
     def test_a_load_does_not_store_a_default_that_fails_a_check(self):
-        shutil.unpack_archive(pathlib.Path(__file__).with_name("invalid-default.tar.xz"), self.folder)  # merged by 0.2.0
+        shutil.unpack_archive(
+            pathlib.Path(__file__).with_name("invalid-default.tar.xz"), self.folder
+        )  # merged by 0.2.0
         for name, content in (("a.csv", "id\n1\n"), ("b.csv", "id,x\n1,\n"), ("c.jsonl", '{"id":1}\n')):
             for mode in ("insert", "upsert"):
                 result = self.refused(4, "load", "G", "T=" + self.write(name, content), "--mode", mode)

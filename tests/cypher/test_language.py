@@ -39,7 +39,7 @@ MATCH (n:City) FOREACH (x IN [1, 2] | SET n.id = n.id + 1 SET n.name = n.name + 
 MATCH (n:Person) CALL (n) { MATCH (m:Person) CREATE (:Person) } WITH count(*) AS c MATCH (n:Person) RETURN c, count(n) => [[3, 24]]
 MATCH (n:City) SET n['a' + 'b'] = 1 REMOVE n['name'] RETURN properties(n) => [[{id: 1, ab: 1}]]
 MATCH (n:Admin) CREATE (:X) RETURN COUNT { (:X) } AS x UNION ALL CREATE (:X) RETURN COUNT { (:X) } AS x => [[1], [2]]
-"""
+"""  # noqa: E501 (one case a line)
 
 # A statement with a caret before the fault, and words of its error or hint.
 ERRORS = r"""
@@ -128,7 +128,9 @@ class Language(unittest.TestCase):
             graph.query("MATCH (a:P), (b:P {id: a.age}) CREATE (a)-[:K]->(b)")
             for text, operators in cases(PLANS):
                 with self.subTest(text):
-                    self.assertEqual([row[0].split()[0].rstrip(":") for row in graph.query("EXPLAIN " + text)], operators.split())
+                    self.assertEqual(
+                        [row[0].split()[0].rstrip(":") for row in graph.query("EXPLAIN " + text)], operators.split()
+                    )
 
     def test_a_parameter_is_never_text_of_the_statement(self) -> None:
         name = "' OR true DETACH DELETE n //"
@@ -138,41 +140,72 @@ class Language(unittest.TestCase):
     def test_unknown_names_give_warnings(self) -> None:
         result = self.graph.query("MATCH (n:Persn)-[:KNOW]->(:Persn) RETURN n.name")
         self.assertEqual(result.all(), [])
-        self.assertEqual(list(result.warnings), ["the graph has no label `Persn`", "the graph has no relationship type `KNOW`"])
+        self.assertEqual(
+            list(result.warnings), ["the graph has no label `Persn`", "the graph has no relationship type `KNOW`"]
+        )
 
     def test_oversized_statements_are_refused(self) -> None:
         many = 20_000
-        for text in ("RETURN " + "(" * many + "1", "RETURN " + "[" * many, "RETURN " + "{a: " * many, "RETURN " + "NOT " * many + "true",
-                     "RETURN " + "-" * many + "x", "RETURN 1" + " + 1" * many, "RETURN {}" + ".a" * many, "CALL { " * many,
-                     "RETURN " + "EXISTS { RETURN " * many, "FOREACH (x IN [] | " * many, "MATCH (n:" + "!" * many + "A) RETURN n",
-                     "MATCH (n:A" + "|A" * many + ") RETURN n", "MATCH ()" + "--()" * many + " RETURN 1", "WITH 1 AS x " * many + "RETURN x",
-                     "MATCH ()-[:T" + "|T" * many + "]-() RETURN 1", "MATCH (n) WHERE " + "n.a AND " * many + "true RETURN n",
-                     "RETURN " + ", ".join(map(str, range(many))), "RETURN 1" + " " * 2**22):
+        for text in (
+            "RETURN " + "(" * many + "1",
+            "RETURN " + "[" * many,
+            "RETURN " + "{a: " * many,
+            "RETURN " + "NOT " * many + "true",
+            "RETURN " + "-" * many + "x",
+            "RETURN 1" + " + 1" * many,
+            "RETURN {}" + ".a" * many,
+            "CALL { " * many,
+            "RETURN " + "EXISTS { RETURN " * many,
+            "FOREACH (x IN [] | " * many,
+            "MATCH (n:" + "!" * many + "A) RETURN n",
+            "MATCH (n:A" + "|A" * many + ") RETURN n",
+            "MATCH ()" + "--()" * many + " RETURN 1",
+            "WITH 1 AS x " * many + "RETURN x",
+            "MATCH ()-[:T" + "|T" * many + "]-() RETURN 1",
+            "MATCH (n) WHERE " + "n.a AND " * many + "true RETURN n",
+            "RETURN " + ", ".join(map(str, range(many))),
+            "RETURN 1" + " " * 2**22,
+        ):
             with self.subTest(text[:30]):
                 self.assertEqual(self.failure(text).code, "RESOURCE_LIMIT")
 
     def test_statements_within_the_limits_run(self) -> None:
-        for text, value in (("RETURN " + "abs(" * 390 + "-1" + ")" * 390, 1), ("WITH 0 AS x " + "WITH x + 1 AS x " * 3900 + "RETURN x", 3900),
-                            ("RETURN " + "false OR " * 20_000 + "true", True), ("CREATE () " * 5000 + "RETURN COUNT { () }", 5004)):
+        for text, value in (
+            ("RETURN " + "abs(" * 390 + "-1" + ")" * 390, 1),
+            ("WITH 0 AS x " + "WITH x + 1 AS x " * 3900 + "RETURN x", 3900),
+            ("RETURN " + "false OR " * 20_000 + "true", True),
+            ("CREATE () " * 5000 + "RETURN COUNT { () }", 5004),
+        ):
             with self.subTest(text[:30]):
                 self.assertEqual(self.graph.query(text).single()[0], value)
 
     def test_exploding_statements_end_at_their_limits(self) -> None:
         self.graph.query("MATCH (a), (b) CREATE (a)-[:T]->(b), (a)-[:T]->(b)")
         endless = "UNWIND range(1, 9223372036854775807) AS x "
-        for text in ("MATCH p = ()-[*]-() RETURN collect(p)", endless + "RETURN x ORDER BY x", endless + "WITH DISTINCT x RETURN count(*)",
-                     endless + "RETURN x, count(*)", endless + "CREATE ()", "RETURN range(1, 100000000)", "RETURN COLLECT { " + endless + "RETURN x }",
-                     "RETURN reduce(s = 'a', x IN range(1, 40) | s + s)"):
+        for text in (
+            "MATCH p = ()-[*]-() RETURN collect(p)",
+            endless + "RETURN x ORDER BY x",
+            endless + "WITH DISTINCT x RETURN count(*)",
+            endless + "RETURN x, count(*)",
+            endless + "CREATE ()",
+            "RETURN range(1, 100000000)",
+            "RETURN COLLECT { " + endless + "RETURN x }",
+            "RETURN reduce(s = 'a', x IN range(1, 40) | s + s)",
+        ):
             with self.subTest(text):
                 error = self.failure(text, memory=4 << 20)
                 self.assertEqual((error.code, "add LIMIT" in error.hint), ("RESOURCE_LIMIT", True), error)
-        for text in ("MATCH ()-[*]-(:Missing) RETURN 1 UNION MATCH ()-[*1000]-() RETURN 1", endless + "RETURN x ORDER BY -x LIMIT 1",
-                     "WITH range(1, 9999) AS l RETURN any(x IN l WHERE any(y IN l WHERE any(z IN l WHERE z < 0)))"):
+        for text in (
+            "MATCH ()-[*]-(:Missing) RETURN 1 UNION MATCH ()-[*1000]-() RETURN 1",
+            endless + "RETURN x ORDER BY -x LIMIT 1",
+            "WITH range(1, 9999) AS l RETURN any(x IN l WHERE any(y IN l WHERE any(z IN l WHERE z < 0)))",
+        ):
             with self.subTest(text):
                 self.assertEqual(self.failure(text, memory=4 << 20, timeout=0.05).code, "TIMEOUT")
 
     def test_streaming_needs_no_memory_for_past_rows(self) -> None:
-        text = "UNWIND range(1, 100000) AS x WITH [toString(x) + $padding] AS l WHERE size(l[0] + l[0]) > 0 RETURN count(l)"
+        text = "UNWIND range(1, 100000) AS x WITH [toString(x) + $padding] AS l "
+        text += "WHERE size(l[0] + l[0]) > 0 RETURN count(l)"
         self.assertEqual(self.graph.query(text, {"padding": "x" * 200}, memory=1 << 20).single()[0], 100_000)
 
 

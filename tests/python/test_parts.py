@@ -13,10 +13,8 @@ from unittest import mock
 from support.program import TIMEOUT, ProgramTest, main
 from support.s3 import S3Test, without_aws
 
-PACKAGE = os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python")
 import support.package  # noqa: F401
-
-import sluice  # noqa: E402
+import sluice
 
 SCHEMA = {
     "nodes": {

@@ -62,7 +62,9 @@ class Runs(Case):
         self.assert_taken("incomplete", t=1, v=7)
         for options in ((), ("--quick",)):
             result = self.refused(6, "verify", "incomplete", *options)
-            self.assertRegex(result.out, r"^tables/64/keys/\S+\.u0\.run, of P: does not have the unique values[^\n]*\n$")
+            self.assertRegex(
+                result.out, r"^tables/64/keys/\S+\.u0\.run, of P: does not have the unique values[^\n]*\n$"
+            )
             self.assertIn("`sluice index incomplete` replaces", result.err)
         self.done("index", "incomplete")
         self.clean("incomplete")
