@@ -147,8 +147,8 @@ static sluice_status follow_active(st_log *log, const st_mark *before, sluice_er
         return log_corrupt(log, "CURRENT names another opening record of the same segment", err);
     sluice_status status = st_segment_follow(&log->active, err);
     bool proven = log->mark.number > before->number && log->mark.number <= st_segment_end_number(&log->active);
-    if (st_segment_contradicts(&log->active, &log->mark) ||
-        (!proven && memcmp(before, &log->mark, sizeof(*before)) != 0 && has_lost(log, before)))
+    if (memcmp(before, &log->mark, sizeof(*before)) != 0 &&
+        (st_segment_contradicts(&log->active, &log->mark) || (!proven && has_lost(log, before))))
         return fail_overwritten(log, err);
     return status;
 }
