@@ -445,7 +445,7 @@ static const clause_form *find_form(const qy_parser *p)
 
 static bool only_creates(const qy_clause *clause)
 {
-    return clause && clause->kind == QY_C_UPDATE && clause->updates.items[0].kind == QY_U_CREATE;
+    return clause->kind == QY_C_UPDATE && clause->updates.items[0].kind == QY_U_CREATE;
 }
 
 /* Appends clauses to the last branch, up to RETURN or a token that starts none. */
@@ -468,7 +468,7 @@ static sluice_status parse_clauses(qy_parser *p, qy_query **query)
         clause->end = p->token[-1].end;
         (*query)->writes |= clause->writes;
         /* A script of thousands of CREATE clauses becomes one operator. Only a subquery could notice. */
-        if (only_creates(last) && only_creates(clause) && p->subquery_count == subqueries) {
+        if (last && only_creates(last) && only_creates(clause) && p->subquery_count == subqueries) {
             QY_EACH (update, clause->updates)
                 PF_TRY(QY_PUSH(p, &last->updates, *update));
             (*query)->branches.items[(*query)->branches.count - 1].clauses.count--;

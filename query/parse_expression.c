@@ -453,9 +453,9 @@ static sluice_status parse_call_like(qy_parser *p, qy_expr **ret)
     static const char *const quantifiers[] = {
         [QY_ALL_OF] = "ALL", [QY_ANY_OF] = "ANY", [QY_NONE_OF] = "NONE", [QY_ONE_OF] = "SINGLE"};
     const qy_token *t = p->token;
-    for (uint8_t i = 0; i < sizeof quantifiers / sizeof *quantifiers; i++)
+    for (size_t i = 0; i < sizeof quantifiers / sizeof *quantifiers; i++)
         if (qy_is_words(p, t, quantifiers[i]))
-            return parse_quantifier(p, i, ret);
+            return parse_quantifier(p, (uint8_t)i, ret);
     if (qy_is_words(p, t, "REDUCE"))
         return parse_reduce(p, ret);
     if (qy_is_words(p, t, "EXISTS"))

@@ -31,7 +31,8 @@ bool qy_accept_words(qy_parser *p, const char *words)
 
 sluice_status qy_expect(qy_parser *p, char kind)
 {
-    return qy_accept(p, (uint32_t)kind) ? SLUICE_OK : qy_unexpected(p, (const char[]){'\'', kind, '\'', '\0'});
+    const char quoted[] = {'\'', kind, '\'', '\0'};
+    return qy_accept(p, (uint32_t)kind) ? SLUICE_OK : qy_unexpected(p, quoted);
 }
 
 sluice_status qy_expect_words(qy_parser *p, const char *words)

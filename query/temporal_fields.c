@@ -51,9 +51,9 @@ qy_field qy_field_find(qy_kind kind, qy_value name)
 
 static qy_nanos field_of(qy_moment moment, qy_field field)
 {
-    if (field >= QY_F_EPOCH_SECONDS)
+    if (field == QY_F_EPOCH_SECONDS || field == QY_F_EPOCH_MILLIS)
         return qy_floor_divide(qy_moment_nanos(moment), field_table[field].unit);
-    if (field >= QY_F_HOUR)
+    if (field >= QY_F_HOUR && field <= QY_F_NANOSECOND)
         return moment.time / field_table[field].unit % (field_table[field].most + 1);
     qy_date date = qy_date_of(moment.day);
     int64_t quarter = (date.month + 2) / 3;

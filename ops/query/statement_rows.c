@@ -214,7 +214,7 @@ static sluice_status choose_types(printer *p, pf_arena *arena, sluice_error *err
         if (!p->specs[i].name)
             return pf_fail_memory(err);
     }
-    for (size_t at = 0, column = 0; at < p->cells.length; column = (column + 1) % p->count)
+    for (size_t at = 0, column = 0; at < p->cells.length; column = column + 1 < p->count ? column + 1 : 0)
         p->specs[column].type = common_type(p->specs[column].type, take_cell(&p->cells, &at, &value));
     for (uint32_t i = 0; i < p->count; i++) {
         st_type *type = &p->specs[i].type;

@@ -320,7 +320,8 @@ static sluice_status read_items(const cJSON *array, const st_field *list, char *
 static sluice_status read_value(const cJSON *item, const st_field *field, char *value, sluice_error *err)
 {
     char *member = value + field->offset;
-    PF_TRY(require(item != NULL, field, err));
+    if (!item)
+        return require(false, field, err);
     switch ((int)field->kind) {
     case ST_AS_OBJECT:
         PF_TRY(require(cJSON_IsObject(item), field, err));
@@ -380,7 +381,7 @@ void st_fields_free(const st_field *fields, void *value)
             field->release(value);
         if (field->fields && !field->item_size)
             st_fields_free(field->fields, member);
-        for (uint64_t i = 0; field->item_size && items && i < count_of(field, value); i++) {
+        for (uint64_t i = 0; field->item_size && (!owned || items) && i < count_of(field, value); i++) {
             if (field->fields)
                 st_fields_free(field->fields, items + i * field->item_size);
             else if (field->item == ST_AS_STRING)

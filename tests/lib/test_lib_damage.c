@@ -388,9 +388,9 @@ static void refuses_lost_and_redirected_refs(const char *graph_path)
         sluice_close(graph);
         assert_int_equal(rename(aside, path), 0);
         const size_t digit = read_file(path) - sizeof "\"}\n";
-        for (char other = '1'; other <= '6'; other++) {
-            write_file(path, digit, &other, 1);
-            ASSERT_FAILS(other == branches[i].key[0] ? SLUICE_OK : SLUICE_CORRUPT, read_graph(graph_path, i, &err));
+        for (const char *other = "123456"; *other; other++) {
+            write_file(path, digit, other, 1);
+            ASSERT_FAILS(*other == branches[i].key[0] ? SLUICE_OK : SLUICE_CORRUPT, read_graph(graph_path, i, &err));
         }
         write_file(path, digit, branches[i].key, 1);
         free(path);
