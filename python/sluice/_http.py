@@ -77,7 +77,8 @@ def _frames(response: http.client.HTTPResponse, operation: Operation) -> Generat
         if line.strip().isdigit():
             yield response.read(int(line))
         elif (event := dict(json.loads(line)))["event"] in ("end", "error"):
-            response.read()
+            if event["event"] == "end":  # after an error the host may close the connection before the last chunk
+                response.read()
             return event
         else:
             operation.on_event(event)

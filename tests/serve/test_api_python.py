@@ -133,7 +133,8 @@ class Connect(ApiTest):
         with sluice.Graph.open(self.path("G"), write=False) as local:
             for call in calls:
                 self.assertEqual(eval("remote." + call), eval("local." + call), call)
-            for call in ("count('Q')", "get('P', 'x')", "snapshot('absent')", "changes('sc1x')", "sql('selec')"):
+            late = """sql("SELECT if(i < 900000, i, error('after some rows')) FROM range(1000000) t(i)")"""
+            for call in ("count('Q')", "get('P', 'x')", "snapshot('absent')", "changes('sc1x')", "sql('selec')", late):
                 codes = [self.code(eval, "graph." + call, {"graph": graph}) for graph in (remote, local)]
                 self.assertEqual(*codes, call)
         self.assertIsNotNone(remote.revert("c").commit)
