@@ -165,7 +165,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .timeout_ms = statement->timeout_ms,
                                       .watch = {check_cancelled, statement},
                                       .read_only = !writes && !pinned, /* those have their own refusal */
-                                      .no_constraints = call->op != &op_query_schema_def,
+                                      .no_constraints = call->op == &op_query_write_def,
                                       .at = op_text(call, "at"),
                                       .snapshot = call->snapshot,
                                       .transaction = statement->transaction,
