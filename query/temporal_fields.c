@@ -11,7 +11,7 @@
 #define FRACTIONS   (BIT(MILLISECOND) | BIT(MICROSECOND) | BIT(NANOSECOND))
 #define DATE_FIELDS (BIT(HOUR) - 1)
 
-static const struct {
+static const struct field_row {
     const char *name;
     int64_t least, most;
     int64_t unit; /* of a time field */
@@ -51,10 +51,11 @@ qy_field qy_field_find(qy_kind kind, qy_value name)
 
 static qy_nanos field_of(qy_moment moment, qy_field field)
 {
-    if (field == QY_F_EPOCH_SECONDS || field == QY_F_EPOCH_MILLIS)
-        return qy_floor_divide(qy_moment_nanos(moment), field_table[field].unit);
-    if (field >= QY_F_HOUR && field <= QY_F_NANOSECOND)
-        return moment.time / field_table[field].unit % (field_table[field].most + 1);
+    const struct field_row *row = field_table + field;
+    if (field >= QY_F_EPOCH_SECONDS)
+        return qy_floor_divide(qy_moment_nanos(moment), row->unit);
+    if (field >= QY_F_HOUR)
+        return moment.time / row->unit % (row->most + 1);
     qy_date date = qy_date_of(moment.day);
     int64_t quarter = (date.month + 2) / 3;
     const int64_t values[] = {date.year,
