@@ -15,8 +15,8 @@ SOURCE = os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python")
 LIBRARY = os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
 sys.path.insert(0, SOURCE)
 
-if SANITIZED and "san.so" not in os.environ.get("LD_PRELOAD", ""):
+if SANITIZED and "libasan" not in os.environ.get("LD_PRELOAD", ""):
     needed = subprocess.check_output(["ldd", LIBRARY], text=True)
-    os.environ["LD_PRELOAD"] = " ".join(re.findall(r"=> (\S*/lib(?:asan|tsan|stdc\+\+)\.so\S*)", needed))
+    os.environ["LD_PRELOAD"] = " ".join(re.findall(r"=> (\S*/lib(?:asan|stdc\+\+)\.so\S*)", needed))
     os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + NO_LEAK_CHECK
     os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])
