@@ -55,6 +55,7 @@ struct st_table_reader {
     st_opened *opened;            /* per fragment of the list */
     st_attached_index *attached;  /* one for each use that was probed */
     st_column_builder **initials; /* per property, once a fragment lacked it */
+    uint32_t initial_count;       /* `type` may be gone when the reader is freed */
     /* Fragments that were opened beyond the budget for mappings. The least recently used makes room for the next. */
     uint32_t transient[ST_READER_KEPT + 1], transient_count;
     uint64_t clock;

@@ -27,6 +27,7 @@ sluice_status st_reader_absent(st_table_reader *reader, uint32_t column, st_colu
         return st_layout_append_absent(type, column, 0, NULL, err);
     if (!reader->initials && !(reader->initials = calloc(type->property_count, sizeof(st_column_builder *))))
         return pf_fail_memory(err);
+    reader->initial_count = type->property_count;
     st_column_builder **builder = &reader->initials[column - ends];
     if (!*builder) {
         const st_property *added = &type->properties[column - ends];
@@ -69,10 +70,11 @@ sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_
 
 void st_table_reader_free_initials(st_table_reader *reader)
 {
-    for (uint32_t i = 0; reader->initials && i < reader->type->property_count; i++)
+    for (uint32_t i = 0; i < reader->initial_count; i++)
         st_column_builder_free(reader->initials[i]);
     free(reader->initials);
     reader->initials = NULL;
+    reader->initial_count = 0;
 }
 
 void st_table_reader_free(st_table_reader *reader)
