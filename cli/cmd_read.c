@@ -1,9 +1,13 @@
 /*
  * The commands that read rows.
  */
+#include "cli/error.h"
 #include "cli/render.h"
 #include "ops/query/sql.h"
+#include "ops/query/sql_text.h"
 #include "ops/query/statement.h"
+#include "platform/process/line_editor.h"
+#include "platform/process/terminal.h"
 
 static sluice_status render_count(cli_run *run, const st_node *counts, sluice_error *err)
 {
@@ -33,11 +37,38 @@ const cli_command cli_scan = {.name = "scan",
                               .most = 2,
                               .forms = {{.op = &op_scan_def}}};
 
+static void complete_nothing(void *context, const char *line, size_t *ret_length, pf_buffer *words)
+{
+    (void)context, (void)line, (void)words;
+    *ret_length = 0;
+}
+
+/* Prompts for lines up to a semicolon or Ctrl-D. */
+static sluice_status read_typed(cli_run *run, sluice_error *err)
+{
+    size_t (*statement_length)(const char *) = run->call.op == &op_sql_def ? sql_statement_length : op_query_length;
+    pf_buffer *text = &run->text;
+    pf_editor *editor = NULL;
+    sluice_status status;
+    size_t before;
+    cli_say("End the statement with a semicolon. For more than one, run `sluice shell GRAPH`.");
+    PF_GOTO(status, done, pf_editor_open(NULL, complete_nothing, NULL, &editor, err));
+    do {
+        before = text->length;
+        PF_GOTO(status, done, pf_editor_read(editor, before ? "...> " : "> ", OP_QUERY_MAX, text, err));
+        PF_GOTO(status, done, pf_buffer_append(text, "", 1, err));
+    } while (--text->length > before && statement_length((const char *)text->data) == 0);
+done:
+    pf_editor_close(editor);
+    return status;
+}
+
 static sluice_status read_query(cli_run *run, sluice_error *err)
 {
     if (op_given(&run->call, "query") && strcmp(op_text(&run->call, "query"), "-") != 0)
         return SLUICE_OK;
-    PF_TRY(pf_input_read_all("-", OP_QUERY_MAX, &run->text, err));
+    PF_TRY(pf_is_terminal(0) && !run->hosted ? read_typed(run, err)
+                                             : pf_input_read_all("-", OP_QUERY_MAX, &run->text, err));
     PF_TRY(pf_buffer_append(&run->text, "", 1, err));
     const char *text = (const char *)run->text.data;
     if (strlen(text) + 1 < run->text.length)

@@ -9,6 +9,7 @@
 #include "cli/shell.h"
 #include "cli/words.h"
 #include "ops/query/sql.h"
+#include "ops/query/sql_text.h"
 #include "ops/query/statement.h"
 #include "platform/process/terminal.h"
 #include "platform/process/watch.h"
@@ -59,22 +60,6 @@ static bool is_sql(const char *text)
 {
     return begins_with(text, "SELECT") || begins_with(text, "FROM") || begins_with(text, "DESCRIBE") ||
            begins_with(text, "SUMMARIZE") || begins_with(text, "SQL");
-}
-
-/* As op_query_length, for SQL: it has other comments, and no escapes in its strings. */
-static size_t sql_length(const char *text)
-{
-    for (const char *at = text; *at; at++) {
-        if (*at == ';')
-            return (size_t)(at + 1 - text);
-        if (*at == '\'' || *at == '"')
-            at = strchr(at + 1, *at);
-        else if (strncmp(at, "--", 2) == 0 || strncmp(at, "/*", 2) == 0)
-            at = strstr(at + 2, *at == '-' ? "\n" : "*/");
-        if (!at)
-            break;
-    }
-    return 0;
 }
 
 /* SQL refuses a parameter that its statement lacks. */
@@ -223,7 +208,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
     char *text = (char *)pending->data;
     shell->run->exit_status = 0;
     for (text += skip_blanks(text) - text; *text; text += skip_blanks(text) - text) {
-        size_t length = *text == ':' ? strlen(text) : is_sql(text) ? sql_length(text) : op_query_length(text);
+        size_t length = *text == ':' ? strlen(text) : is_sql(text) ? sql_statement_length(text) : op_query_length(text);
         if (length == 0 && !at_end)
             break;
         char *end = text + (length ? length : strlen(text)), next = *end;

@@ -38,10 +38,12 @@ typedef struct duck_decimal { uint8_t width, scale; duck_hugeint value; } duck_d
     X(const char *, prepare_error, (void *)) \
     X(int, prepared_statement_type, (void *)) \
     X(void, destroy_prepare, (void **)) \
+    X(uint64_t, nparams, (void *)) \
     X(int, bind_parameter_index, (void *, uint64_t *, const char *)) \
     X(int, bind_value, (void *, uint64_t, void *)) \
     X(void *, create_null_value, (void)) \
     X(void *, create_bool, (bool)) \
+    X(void *, create_int32, (int32_t)) \
     X(void *, create_int64, (int64_t)) \
     X(void *, create_uint64, (uint64_t)) \
     X(void *, create_double, (double)) \

@@ -50,12 +50,12 @@ static sluice_status add_column(op_arrow *arrow, const st_column_spec *spec, slu
 }
 
 sluice_status op_arrow_begin(pf_output *out, bool file, const st_column_spec *const *specs, uint32_t count, bool row_id,
-                             op_arrow **ret_arrow, sluice_error *err)
+                             const bool *local, op_arrow **ret_arrow, sluice_error *err)
 {
     static char row_id_name[] = "_row_id";
     static const st_column_spec row_id_spec = {.name = row_id_name, .type = ST_ROW_ID};
     op_arrow *arrow = calloc(1, sizeof *arrow);
-    st_ipc_options options = {.file = file, .context = out, .put = put};
+    st_ipc_options options = {.file = file, .local = local, .context = out, .put = put};
     size_t room = (size_t)count + 2;
     sluice_status status;
 

@@ -12,9 +12,9 @@
 
 typedef struct op_arrow op_arrow;
 
-/* Writes the schema. With `row_id`, _row_id is the first column. */
+/* Writes the schema. With `row_id`, _row_id is the first column. `local`: see st_ipc_options. */
 sluice_status op_arrow_begin(pf_output *out, bool file, const st_column_spec *const *specs, uint32_t count, bool row_id,
-                             op_arrow **ret_arrow, sluice_error *err);
+                             const bool *local, op_arrow **ret_arrow, sluice_error *err);
 /* Rows [first, first + count) of `columns`; row_ids are those of these rows. */
 sluice_status op_arrow_add(op_arrow *arrow, const st_column *const *columns, uint64_t first, uint64_t count,
                            const uint64_t *row_ids, sluice_error *err);

@@ -137,7 +137,7 @@ sluice_status op_rows_begin(op_rows *rows, op_format format, pf_output *out, con
         return prepare_json_names(rows, err);
     case OP_FORMAT_ARROW:
     case OP_FORMAT_ARROW_FILE:
-        return op_arrow_begin(out, format == OP_FORMAT_ARROW_FILE, specs, count, row_id, &rows->arrow, err);
+        return op_arrow_begin(out, format == OP_FORMAT_ARROW_FILE, specs, count, row_id, NULL, &rows->arrow, err);
     }
     return SLUICE_OK;
 }

@@ -1,4 +1,5 @@
 #include "ops/query/parameters.h"
+#include "ops/query/sql_text.h"
 #include "ops/query/vectors.h"
 #include "store/arrow/list.h"
 #include "store/schema/scalar.h"
@@ -7,27 +8,42 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* DuckDB multiplies narrower decimals in 64 bits, where a number with many digits soon overflows. */
+#define WIDE_DIGITS 19u
+
+typedef struct parameter_use {
+    bool compared, narrow;
+} parameter_use;
+
 /* ---- types of JSON values ---- */
 
 /* Of a number, or of all numbers from `first` on: the first type that holds them exactly. */
-static st_type number_type(const st_node *first)
+static st_type number_type(const st_node *first, parameter_use use)
 {
     bool is_signed = true, is_unsigned = true;
+    size_t digits = 0, scale = 0; /* before and after the point */
     for (const st_node *node = first; node; node = node->next) {
         int64_t signed_value;
         uint64_t unsigned_value;
         if (node->kind != ST_NODE_NUMBER)
             continue;
-        if (strpbrk(node->text, ".eE"))
+        if (strpbrk(node->text, use.compared ? "eE" : ".eE"))
             return ST_FLOAT64;
+        size_t point = strcspn(node->text, "."), before = point - (node->text[0] == '-');
+        digits = before > digits ? before : digits;
+        scale = node->length > point + 1 + scale ? node->length - point - 1 : scale;
         is_signed &= st_parse_i64(node->text, node->length, &signed_value) == ST_PARSE_OK;
         is_unsigned &= st_parse_u64(node->text, node->length, &unsigned_value) == ST_PARSE_OK;
     }
-    return is_signed ? ST_INT64 : is_unsigned ? ST_UINT64 : ST_DECIMAL_OF(38, 0);
+    if (scale == 0)
+        return is_signed ? ST_INT64 : is_unsigned ? ST_UINT64 : ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, 0);
+    digits += scale;
+    return digits > ST_DECIMAL_DIGITS_MAX ? ST_FLOAT64
+                                          : ST_DECIMAL_OF(digits > WIDE_DIGITS ? digits : WIDE_DIGITS, scale);
 }
 
 /* False for objects and for nested or mixed arrays, which stay text. */
-static bool infer_type(const st_node *root, st_type *ret_type)
+static bool infer_type(const st_node *root, parameter_use use, st_type *ret_type)
 {
     const st_node *first = root->kind == ST_NODE_ARRAY ? root->first : root;
     st_node_kind kind = ST_NODE_NULL;
@@ -38,14 +54,14 @@ static bool infer_type(const st_node *root, st_type *ret_type)
             return false;
         kind = node->kind;
     }
-    st_type type = kind == ST_NODE_NUMBER ? number_type(first) : kind == ST_NODE_BOOL ? ST_BOOL : ST_STRING;
+    st_type type = kind == ST_NODE_NUMBER ? number_type(first, use) : kind == ST_NODE_BOOL ? ST_BOOL : ST_STRING;
     *ret_type = root->kind == ST_NODE_ARRAY ? ST_LIST_OF(type) : type;
     return true;
 }
 
 /* ---- DuckDB's values; NULL without memory ---- */
 
-static void *scalar_value(st_type type, st_datum datum)
+static void *scalar_value(st_type type, st_datum datum, bool narrow)
 {
     union {
         bool boolean;
@@ -64,7 +80,8 @@ static void *scalar_value(st_type type, st_datum datum)
         return duck.create_bool(as.boolean);
     case ST_INT32:
     case ST_INT64:
-        return duck.create_int64(type == ST_INT32 ? as.i32 : as.i64);
+        as.i64 = type == ST_INT32 ? as.i32 : as.i64;
+        return narrow && as.i64 == as.i32 ? duck.create_int32(as.i32) : duck.create_int64(as.i64);
     case ST_UINT64:
         return duck.create_uint64(as.u64);
     case ST_FLOAT32:
@@ -94,7 +111,7 @@ static void *items_value(st_type type, st_datum packed)
     void **items = calloc(count + 1, sizeof *items), *list = NULL;
     if (!items)
         return NULL;
-    while (st_items_next(type, &packed, &item) && (items[made] = scalar_value(st_type_item(type), item)))
+    while (st_items_next(type, &packed, &item) && (items[made] = scalar_value(st_type_item(type), item, false)))
         made++;
     /* A list without values compares with a column of any type. */
     void *item_type = has_values ? sql_logical_type(&(st_column_spec){.type = st_type_item(type)})
@@ -111,7 +128,8 @@ static void *items_value(st_type type, st_datum packed)
 /* ---- binding ---- */
 
 /* `type_name` NULL: inferred. */
-static sluice_status parse_value(const char *type_name, const char *text, void **ret_value, sluice_error *err)
+static sluice_status parse_value(const char *type_name, const char *text, parameter_use use, void **ret_value,
+                                 sluice_error *err)
 {
     st_type type = ST_STRING;
     st_tree *tree = NULL;
@@ -126,12 +144,12 @@ static sluice_status parse_value(const char *type_name, const char *text, void *
         st_tree_parse(text, strlen(text), ST_LIST_ITEMS_MAX + 1, &tree, &problem, &line, NULL) == SLUICE_RESOURCE_LIMIT)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "it has too many items");
     const st_node *json = tree ? st_tree_root(tree) : NULL;
-    if (!json || !infer_type(json, &type))
+    if (!json || !infer_type(json, use, &type))
         status = st_datum_parse(type, (st_text_style){0}, text, strlen(text), &room, &datum, err);
     else if (json->kind != ST_NODE_NULL)
         status = st_datum_from_node(type, json, &room, &datum, err);
     if (status == SLUICE_OK) {
-        *ret_value = st_type_has_items(type) ? items_value(type, datum) : scalar_value(type, datum);
+        *ret_value = st_type_has_items(type) ? items_value(type, datum) : scalar_value(type, datum, use.narrow);
         status = *ret_value ? SLUICE_OK : pf_fail_memory(err);
     }
     pf_buffer_free(&room.buffer);
@@ -139,7 +157,22 @@ static sluice_status parse_value(const char *type_name, const char *text, void *
     return status;
 }
 
-sluice_status sql_bind(void *statement, const char *parameter, sluice_error *err)
+typedef struct binding {
+    void *statement;
+    uint64_t count;
+    bool *compared; /* by DuckDB's index of a parameter, from 1 to count */
+    bool narrow;
+} binding;
+
+static void mark_compared(void *context, const char *name)
+{
+    binding *to = context;
+    uint64_t index = 0;
+    if (!duck.bind_parameter_index(to->statement, &index, name) && index <= to->count)
+        to->compared[index] = true;
+}
+
+static sluice_status bind_one(const binding *to, const char *parameter, sluice_error *err)
 {
     const char *text = strchr(parameter, '=');
     char head[320], *type_name = head;
@@ -150,13 +183,27 @@ sluice_status sql_bind(void *statement, const char *parameter, sluice_error *err
         return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE");
     (void)snprintf(head, sizeof head, "%.*s", (int)(text - parameter), parameter);
     const char *name = strsep(&type_name, ":");
-    if (duck.bind_parameter_index(statement, &index, name))
+    if (duck.bind_parameter_index(to->statement, &index, name))
         return pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
-    sluice_status status = parse_value(type_name, text + 1, &value, &cause);
+    parameter_use use = {.compared = index <= to->count && to->compared[index], .narrow = to->narrow};
+    sluice_status status = parse_value(type_name, text + 1, use, &value, &cause);
     if (status != SLUICE_OK)
         return pf_fail_private(err, status == SLUICE_RESOURCE_LIMIT ? status : SLUICE_USAGE, "invalid parameter",
                                "parameter $%s: %s", name, cause.text);
-    bool failed = duck.bind_value(statement, index, value);
+    bool failed = duck.bind_value(to->statement, index, value);
     duck.destroy_value(&value);
-    return failed ? pf_duck_fail(duck.prepare_error(statement), SLUICE_USAGE, err) : SLUICE_OK;
+    return failed ? pf_duck_fail(duck.prepare_error(to->statement), SLUICE_USAGE, err) : SLUICE_OK;
+}
+
+sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, bool narrow, sluice_error *err)
+{
+    if (parameters->number == 0)
+        return SLUICE_OK;
+    binding to = {statement, duck.nparams(statement), .narrow = narrow};
+    to.compared = calloc(to.count + 1, sizeof *to.compared);
+    sluice_status status = to.compared && sql_each_compared(text, mark_compared, &to) ? SLUICE_OK : pf_fail_memory(err);
+    for (uint64_t i = 0; i < parameters->number && status == SLUICE_OK; i++)
+        status = bind_one(&to, parameters->items[i], err);
+    free(to.compared);
+    return status;
 }

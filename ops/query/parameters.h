@@ -1,13 +1,18 @@
 /*
  * Parameters of a query. They reach DuckDB as values, never as SQL text.
+ *
+ * A number without a given type is an int64 or a float64. In SQL text 0.7 is a DECIMAL, which DuckDB compares in the
+ * type of the other side, so that it equals a float32 0.7 and loses no digit against a wide decimal. A parameter that a
+ * condition uses is therefore a DECIMAL too. Elsewhere it stays a float64, whose arithmetic does not overflow.
  */
 #ifndef OPS_QUERY_PARAMETERS_H
 #define OPS_QUERY_PARAMETERS_H
 
-#include "platform/fail.h"
+#include "ops/field.h"
 
-/* Binds NAME=VALUE, whose type follows from the value's JSON, or NAME:TYPE=VALUE, with a property type and a value in
- * its text form. USAGE if the statement has no such parameter or the value is invalid. */
-sluice_status sql_bind(void *statement, const char *parameter, sluice_error *err);
+/* Binds each NAME=VALUE, whose type follows from the value's JSON, or NAME:TYPE=VALUE, with a property type and a value
+ * in its text form. `text` is the statement's. With `narrow`, an integer that fits is an INTEGER, as its literal is.
+ * USAGE if the statement has no such parameter or a value is invalid. */
+sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, bool narrow, sluice_error *err);
 
 #endif

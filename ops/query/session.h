@@ -2,6 +2,7 @@
  * One query's DuckDB database, whose tables read one pinned snapshot.
  *
  *   sql.c        the operation: confinement, cancelling, results
+ *   sql_text.c   statements and conditions in the text
  *   parameters.c bound values
  *   tables.c     each type as a table
  *   traversal.c  neighbors and path as table functions

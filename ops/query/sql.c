@@ -10,6 +10,7 @@
 #include "ops/output/table.h"
 #include "ops/query/parameters.h"
 #include "ops/query/session.h"
+#include "ops/query/sql_text.h"
 #include "ops/read/extra_warning.h"
 #include "platform/process/memory.h"
 #include "platform/process/thread.h"
@@ -41,6 +42,7 @@ typedef struct query {
     sql_session session;
     const char *text;
     op_value parameters;
+    bool narrow;              /* see sql_bind */
     uint64_t memory, seconds; /* 0: the default */
     pf_watch *watch;
     bool timed_out;
@@ -52,6 +54,7 @@ typedef struct query {
     bool is_plan, at_end;
     uint32_t count; /* of the result's columns, below */
     sql_layout layouts[COLUMNS_MAX];
+    bool local[COLUMNS_MAX];
     st_column_spec specs[COLUMNS_MAX];
     st_column_builder *builders[COLUMNS_MAX];
     st_column views[COLUMNS_MAX];
@@ -90,6 +93,11 @@ static bool has_bare_endpoint(const char *problem)
                                                strcasestr(problem, "near \"to\"") || strcasestr(problem, " from,"));
 }
 
+static bool begins_with(const char *text, const char *keywords)
+{
+    return sql_token_in(sql_first_token(text), keywords);
+}
+
 static sluice_status prepare(query *q, const char *text, sluice_error *err)
 {
     duck.destroy_result(&q->result);
@@ -99,17 +107,23 @@ static sluice_status prepare(query *q, const char *text, sluice_error *err)
         sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
         if (problem && has_bare_endpoint(problem))
             pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
+        else if (begins_with(text, "MATCH OPTIONAL UNWIND RETURN"))
+            pf_hint(err, "this looks like openCypher: run it with query instead of sql");
         return status;
     }
-    for (uint64_t i = 0; i < q->parameters.number; i++)
-        PF_TRY(sql_bind(q->statement, q->parameters.items[i], err));
-    return SLUICE_OK;
+    return sql_bind(q->statement, q->text, &q->parameters, q->narrow, err);
 }
 
 static sluice_status execute(query *q, sluice_error *err)
 {
-    if (duck.execute_prepared_streaming(q->statement, &q->result))
-        return pf_duck_fail(duck.result_error(&q->result), SLUICE_USAGE, err);
+    while (duck.execute_prepared_streaming(q->statement, &q->result)) {
+        const char *problem = duck.result_error(&q->result);
+        if (q->narrow || q->parameters.number == 0 || !problem || !strstr(problem, "Binder Error"))
+            return pf_duck_fail(problem, SLUICE_USAGE, err);
+        q->narrow = true; /* some functions take no BIGINT, as in DATE + $days */
+        duck.destroy_result(&q->result);
+        PF_TRY(sql_bind(q->statement, q->text, &q->parameters, q->narrow, err));
+    }
     if (duck.column_count(&q->result) > COLUMNS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a result has at most %u columns", COLUMNS_MAX);
     q->count = (uint32_t)duck.column_count(&q->result);
@@ -121,10 +135,8 @@ static sluice_status execute(query *q, sluice_error *err)
 /* Runs q->sql, followed by the user's query as a subquery and by `tail`. */
 static sluice_status execute_around(query *q, const char *tail, sluice_error *err)
 {
-    size_t length = strlen(q->text);
-    while (length > 0 && strchr("; \t\r\n", q->text[length - 1]))
-        length--;
-    PF_TRY(pf_buffer_append_format(&q->sql, err, " (%.*s\n)%s%c", (int)length, q->text, tail, '\0'));
+    sql_token body = sql_statement_body(q->text);
+    PF_TRY(pf_buffer_append_format(&q->sql, err, " (%.*s)%s%c", (int)body.length, body.text, tail, '\0'));
     PF_TRY(prepare(q, (const char *)q->sql.data, err));
     return execute(q, err);
 }
@@ -164,9 +176,81 @@ static sluice_status name_column(query *q, uint32_t column, sluice_error *err)
     return SLUICE_OK;
 }
 
-static bool begins_with(const char *text, const char *keyword)
+/* Appends a type as DESCRIBE prints it. DuckDB's Parquet writer would round, shift or obscure the types below, so each is
+ * replaced, at any depth, by the one that it has in the other formats. */
+static sluice_status append_parquet_type(pf_buffer *sql, const char *type, bool *replaced, sluice_error *err)
 {
-    return strncasecmp(text + strspn(text, " \t\r\n"), keyword, strlen(keyword)) == 0;
+    static const struct {
+        const char *from, *to;
+    } casts[] = {{"HUGEINT", "BIGINT"}, {"UHUGEINT", "VARCHAR"}, {"BIGNUM", "VARCHAR"},
+                 {"BIT", "VARCHAR"},    {"INTERVAL", "VARCHAR"}, {"TIME WITH TIME ZONE", "VARCHAR"}};
+    for (sql_token token = sql_first_token(type); token.length > 0; token = sql_next_token(token)) {
+        sql_token put = token;
+        for (size_t i = 0; i < sizeof casts / sizeof *casts; i++) {
+            size_t length = strlen(casts[i].from);
+            if (strncmp(token.text, casts[i].from, length) == 0 && strchr(",)[", token.text[length])) { /* not a name */
+                token.length = length;
+                put = (sql_token){casts[i].to, strlen(casts[i].to)};
+                *replaced = true;
+            }
+        }
+        PF_TRY(pf_buffer_append_format(sql, err, " %.*s", (int)put.length, put.text));
+    }
+    return SLUICE_OK;
+}
+
+/* A row of DESCRIBE as an item of a select list. */
+static sluice_status append_parquet_column(query *q, const st_column *names, const st_column *types, uint64_t row,
+                                           pf_buffer *text, sluice_error *err)
+{
+    st_datum name = st_column_datum(names, row), type = st_column_datum(types, row);
+    bool replaced = false;
+    text->length = 0;
+    PF_TRY(pf_buffer_append_format(text, err, "%.*s%c%.*s%c", (int)type.length, (const char *)type.bytes, '\0',
+                                   (int)name.length, (const char *)name.bytes, '\0'));
+    PF_TRY(pf_buffer_append_format(&q->sql, err, "%s #%u", row ? "," : "COPY (SELECT", (unsigned)row + 1));
+    size_t uncast = q->sql.length;
+    PF_TRY(pf_buffer_append_text(&q->sql, "::", err));
+    PF_TRY(append_parquet_type(&q->sql, (const char *)text->data, &replaced, err));
+    q->sql.length = replaced ? q->sql.length : uncast;
+    PF_TRY(pf_buffer_append_text(&q->sql, " AS ", err));
+    return pf_duck_quote(&q->sql, '"', (const char *)text->data + strlen((const char *)text->data) + 1, err);
+}
+
+static sluice_status start_parquet(query *q, sluice_error *err)
+{
+    st_column_builder *builders[2] = {0}; /* of DESCRIBE's names and types */
+    st_column names, types;
+    pf_buffer text = {0};
+    char target[128];
+    sluice_status status;
+    if (q->is_plan)
+        return pf_fail(err, SLUICE_USAGE, "a plan cannot be written as Parquet: choose another --format");
+    PF_TRY(pf_buffer_append_text(&q->sql, "DESCRIBE FROM", err));
+    PF_TRY(execute_around(q, "", err));
+    for (unsigned i = 0; i < 2; i++)
+        PF_GOTO(status, done, st_column_builder_new(&(st_column_spec){.type = ST_STRING}, &builders[i], err));
+    for (void *chunk; status == SLUICE_OK && (chunk = duck.fetch_chunk(q->result)); duck.destroy_data_chunk(&chunk))
+        for (unsigned i = 0; i < 2 && status == SLUICE_OK; i++)
+            status = sql_read(duck.data_chunk_get_vector(chunk, i), &q->layouts[i], duck.data_chunk_get_size(chunk),
+                              builders[i], err);
+    if (status == SLUICE_OK && duck.result_error(&q->result))
+        status = pf_duck_fail(duck.result_error(&q->result), SLUICE_USAGE, err);
+    if (status != SLUICE_OK)
+        goto done;
+    st_builder_view(builders[0], &names);
+    st_builder_view(builders[1], &types);
+    q->sql.length = 0;
+    for (uint64_t row = 0; row < names.length; row++)
+        PF_GOTO(status, done, append_parquet_column(q, &names, &types, row, &text, err));
+    (void)snprintf(target, sizeof target, ") TO %s (FORMAT parquet, USE_TMP_FILE false)", q->parquet_path);
+    PF_GOTO(status, done, pf_buffer_append_text(&q->sql, " FROM", err));
+    status = execute_around(q, target, err);
+done:
+    st_column_builder_free(builders[0]);
+    st_column_builder_free(builders[1]);
+    pf_buffer_free(&text);
+    return status;
 }
 
 static sluice_status refuse_statement(const query *q, sluice_error *err)
@@ -182,20 +266,16 @@ static sluice_status refuse_statement(const query *q, sluice_error *err)
 static sluice_status start(void *context, sluice_error *err)
 {
     query *q = context;
-    char target[128];
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
-    if (begins_with(q->text, "INSERT") || begins_with(q->text, "UPDATE") || begins_with(q->text, "DELETE"))
+    if (begins_with(q->text, "INSERT UPDATE DELETE"))
         return refuse_statement(q, err);
     PF_TRY(prepare(q, q->text, err));
     int kind = duck.prepared_statement_type(q->statement);
     q->is_plan = kind == DUCK_EXPLAIN;
     if (kind != DUCK_SELECT && !q->is_plan)
         return refuse_statement(q, err);
-    if (q->parquet) {
-        (void)snprintf(target, sizeof target, " TO %s (FORMAT parquet, USE_TMP_FILE false)", q->parquet_path);
-        PF_TRY(pf_buffer_append_text(&q->sql, "COPY", err));
-        return execute_around(q, target, err);
-    }
+    if (q->parquet)
+        return start_parquet(q, err);
     PF_TRY(execute(q, err));
     for (uint32_t i = 0; i < q->count; i++)
         PF_TRY(name_column(q, i, err));
@@ -320,13 +400,27 @@ static sluice_status print_plan(query *q, op_table *table, sluice_error *err)
     return op_table_end(table, err);
 }
 
+static sluice_status begin_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
+{
+    pf_output *out = q->session.call->out;
+    if (format != OP_FORMAT_ARROW)
+        return op_rows_begin(rows, format, out, q->spec_list, q->count, false, csv, err);
+    *rows = (op_rows){.format = format, .out = out};
+    return op_arrow_begin(out, false, q->spec_list, q->count, false, q->local, &rows->arrow, err);
+}
+
 static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
 {
+    for (uint32_t i = 0; i < q->count; i++) {
+        q->local[i] = q->layouts[i].is_local;
+        if (format != OP_FORMAT_ARROW)
+            sql_local_as_text(&q->layouts[i]);
+    }
     PF_TRY(make_builders(q, err));
     while (!q->at_end) {
         PF_TRY(watched(q, fetch, err));
         if (!rows->out) /* after the first rows, so that most failures print no header */
-            PF_TRY(op_rows_begin(rows, format, q->session.call->out, q->spec_list, q->count, false, csv, err));
+            PF_TRY(begin_rows(q, format, rows, csv, err));
         for (uint32_t i = 0; i < q->count; i++)
             st_builder_view(q->builders[i], &q->views[i]);
         PF_TRY(op_rows_add_batch(rows, q->view_list, &(st_batch){.rows = q->views[0].length}, err));
@@ -407,6 +501,8 @@ static sluice_status run_sql(op_call *call, sluice_error *err)
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     if (strlen(op_text(call, "query")) > OP_QUERY_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a query has at most %u bytes", OP_QUERY_MAX);
+    if (csv.spreadsheet && op_number(call, "format") == OP_FORMAT_ARROW)
+        return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
     PF_TRY(op_pin(call, err));
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
     bool *scanned = calloc((size_t)schema->type_count + 1, sizeof *scanned);

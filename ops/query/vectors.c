@@ -1,5 +1,6 @@
 #include "ops/query/vectors.h"
 #include "store/arrow/list.h"
+#include "store/schema/scalar.h"
 #include "store/schema/value.h"
 
 #define INLINE_BYTES 12u
@@ -157,7 +158,10 @@ static sql_layout scalar_layout(int id)
                    {DUCK_BLOB, ST_BYTES, 0, false}};
     for (size_t i = 0; i < sizeof scalars / sizeof *scalars; i++)
         if (scalars[i].id == id)
-            return (sql_layout){.type = scalars[i].type, .width = scalars[i].width, .is_signed = scalars[i].is_signed};
+            return (sql_layout){.type = scalars[i].type,
+                                .width = scalars[i].width,
+                                .is_signed = scalars[i].is_signed,
+                                .is_local = id == DUCK_TIMESTAMP};
     return (sql_layout){.cast = id == DUCK_STRUCT || id == DUCK_MAP ? "JSON" : "VARCHAR"};
 }
 
@@ -184,6 +188,12 @@ sql_layout sql_layout_of(void *logical)
     return layout;
 }
 
+void sql_local_as_text(sql_layout *layout)
+{
+    if (layout->is_local)
+        layout->type = st_type_has_items(layout->type) ? ST_LIST_OF(ST_STRING) : ST_STRING;
+}
+
 static bool is_null(const uint64_t *validity, uint64_t row)
 {
     return validity && !(validity[row / 64] >> row % 64 & 1);
@@ -203,6 +213,7 @@ typedef struct scalar_reader {
     const uint8_t *data;
     const uint64_t *validity;
     __int128 number;
+    char text[ST_SCALAR_TEXT_MAX];
     st_datum_room room;
 } scalar_reader;
 
@@ -226,10 +237,14 @@ static sluice_status read_scalar(scalar_reader *from, uint64_t row, st_datum *re
     const uint8_t *bytes = from->data + row * width;
     from->number = from->layout->is_signed && bytes[width - 1] & 0x80 ? -1 : 0;
     memcpy(&from->number, bytes, width);
-    *ret_value = (st_datum){&from->number, from->type == ST_BOOL ? 1 : st_type_width(from->type)};
-    return in_range(from->type, from->number)
-               ? SLUICE_OK
-               : pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a value is outside the range of %s", st_type_name(from->type));
+    st_type type = from->layout->is_local ? ST_TIMESTAMP : from->type;
+    if (!in_range(type, from->number))
+        return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a value is outside the range of %s", st_type_name(type));
+    if (from->type == ST_STRING) /* a local timestamp, without the final Z */
+        *ret_value = (st_datum){from->text, st_format_timestamp((int64_t)from->number, from->text) - 1};
+    else
+        *ret_value = (st_datum){&from->number, type == ST_BOOL ? 1 : st_type_width(type)};
+    return SLUICE_OK;
 }
 
 static sluice_status read_items(scalar_reader *from, duck_list list, st_datum *ret_value, sluice_error *err)

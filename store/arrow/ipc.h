@@ -27,6 +27,7 @@ typedef struct st_ipc_options {
     bool file;     /* with magic and footer; else a stream */
     bool compress; /* zstd */
     bool packed;   /* lists and vectors stay packed (list.h), as in fragments; else they become Arrow's nested types */
+    const bool *local; /* per column: its timestamps have no time zone; NULL: all are in UTC */
     void *context;
     sluice_status (*put)(void *context, const void *bytes, size_t length, sluice_error *err);
     /* Sees each message (prefix to padding), each buffer as it is stored (also empty ones) and the footer. NULL

@@ -158,6 +158,14 @@ sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err)
     return put_message(writer, err);
 }
 
+static void drop_time_zone(st_arrow_field *field)
+{
+    for (uint32_t i = 0; i < field->child_count; i++)
+        drop_time_zone(&field->children[i]);
+    free(field->timezone);
+    field->timezone = NULL;
+}
+
 sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_spec *specs, uint32_t count,
                                 const st_arrow_pairs *metadata, st_ipc_writer **ret_writer, sluice_error *err)
 {
@@ -174,6 +182,9 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
     for (uint32_t i = 0; i < count; i++)
         if (unpacks(writer, specs[i].type))
             PF_GOTO(status, failed, st_arrow_field_unpack(&writer->schema.fields[i], &specs[i], err));
+    for (uint32_t i = 0; options->local && i < count; i++)
+        if (options->local[i])
+            drop_time_zone(&writer->schema.fields[i]);
     for (uint32_t i = 0; metadata && i < metadata->count; i++)
         PF_GOTO(status, failed,
                 st_arrow_pairs_add(&writer->schema.metadata, metadata->items[i].key, metadata->items[i].value,
