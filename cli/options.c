@@ -78,7 +78,9 @@ static sluice_status take_option(word_parser *parser, uint32_t which, const char
     if (option->kind == OP_FLAG)
         return inline_value ? pf_fail(err, SLUICE_USAGE, "--%s takes no value", shown) : SLUICE_OK;
     if (!inline_value) {
-        if (parser->at == parser->count)
+        /* After an unset variable, an id of any text would swallow the next flag, such as --dry-run. */
+        if (parser->at == parser->count ||
+            (option->traits & OP_DERIVED && strncmp(parser->words[parser->at], "--", 2) == 0))
             return pf_fail(err, SLUICE_USAGE, "--%s requires a value: %s", shown, option->value);
         inline_value = parser->words[parser->at++];
     }

@@ -1,5 +1,6 @@
 /* See lib/handle.h. */
 #include "lib/handle.h"
+#include "ops/field.h"
 #include "platform/check.h"
 #include "platform/event.h"
 #include "platform/volume/volume.h"
@@ -49,6 +50,15 @@ sluice_status lib_id(const char *text, const char *what, pf_id *ret_id, sluice_e
     if (!text || pf_id_parse(text, ret_id))
         return SLUICE_OK;
     return pf_fail(err, SLUICE_USAGE, "%s is not a UUID", what);
+}
+
+sluice_status lib_operation_id(const char *text, pf_id *ret_id, sluice_error *err)
+{
+    if (text && !*text)
+        return pf_fail(err, SLUICE_USAGE, "the operation id is empty: give a UUID or any text");
+    if (lib_id(text, "the operation id", ret_id, NULL) != SLUICE_OK)
+        *ret_id = op_id_of_text(text);
+    return SLUICE_OK;
 }
 
 void lib_id_text(const pf_id *id, char *ret_text)

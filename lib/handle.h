@@ -48,6 +48,8 @@ sluice_status lib_check_snapshot(const sluice_snapshot *snapshot, sluice_error *
 sluice_status lib_need(const void *argument, const char *what, sluice_error *err);
 /* An id as text; NULL gives nil. */
 sluice_status lib_id(const char *text, const char *what, pf_id *ret_id, sluice_error *err);
+/* As the field "op-id", but NULL and the nil UUID give nil, for which a write makes a new id. */
+sluice_status lib_operation_id(const char *text, pf_id *ret_id, sluice_error *err);
 void lib_id_text(const pf_id *id, char *ret_text); /* nil: empty */
 /* Hands a buffer's bytes, with a zero byte behind them, to the caller; frees the buffer in any case. */
 sluice_status lib_give(pf_buffer *buffer, char **ret_text, size_t *ret_length, sluice_error *err);

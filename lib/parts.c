@@ -33,7 +33,7 @@ sluice_status sluice_parts_begin(sluice_graph *graph, const char *branch, const 
     PF_TRY(lib_need(ret_parts, "the place for the handle", err));
     *ret_parts = NULL;
     LIB_ENTER(graph, err);
-    PF_TRY(lib_id(operation, "the operation id", &op_set(&call, "op-id")->id, err));
+    PF_TRY(lib_operation_id(operation, &op_set(&call, "op-id")->id, err));
     op_set_text(&call, "branch", branch);
     op_set_number(&call, "parts", count);
     sluice_parts *parts = calloc(1, sizeof *parts);

@@ -156,7 +156,7 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
                         .context = &walk};
     sluice_status status = parse_key(from.type, key_text, &from.key, &failure);
     if (status == SLUICE_OK)
-        status = op_traverse(snapshot->snapshot, &from, NULL, given.edge, how, &failure);
+        status = op_traverse(snapshot->snapshot, &from, NULL, &given.edge, given.edge != NULL, how, &failure);
     pf_buffer_free(&walk.key);
     st_key_values_free(&from.key);
     if (status == SLUICE_OK || walk.stopped)

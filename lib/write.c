@@ -24,7 +24,7 @@ sluice_status lib_begin_write(sluice_graph *graph, const sluice_write_options *o
     op_set_text(call, "message", options->message);
     op_set_number(call, "dry-run", options->dry_run);
     if (options->operation)
-        PF_TRY(lib_id(options->operation, "the operation id", &op_set(call, "op-id")->id, err));
+        PF_TRY(lib_operation_id(options->operation, &op_set(call, "op-id")->id, err));
     return options->if_head ? lib_id(options->if_head, "if_head", &op_set(call, "if-head")->id, err) : SLUICE_OK;
 }
 

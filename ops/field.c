@@ -1,5 +1,6 @@
 #include "ops/field.h"
 #include "platform/check.h"
+#include "platform/digest.h"
 #include "store/schema/scalar.h"
 #include <stdio.h>
 #include <string.h>
@@ -32,6 +33,17 @@ static bool parse_choice(const char *choices, const char *text, uint64_t *ret_wh
     }
 }
 
+pf_id op_id_of_text(const char *text)
+{
+    pf_id id;
+    if (pf_id_parse(text, &id) && !pf_id_is_nil(&id))
+        return id;
+    memcpy(id.bytes, pf_sha256_of(text, strlen(text)).bytes, sizeof id.bytes);
+    id.bytes[6] = (uint8_t)(0x80 | (id.bytes[6] & 0x0f));
+    id.bytes[8] = (uint8_t)(0x80 | (id.bytes[8] & 0x3f));
+    return id;
+}
+
 sluice_status op_parse_value(const op_field *field, const char *text, op_value *value, sluice_error *err)
 {
     const char *end = "";
@@ -51,7 +63,12 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
         good = st_parse_size(text, &value->number);
         break;
     case OP_ID:
-        good = pf_id_parse(text, &value->id) && !pf_id_is_nil(&value->id);
+        if (field->traits & OP_DERIVED && !*text) /* more likely an unset variable than a choice */
+            return pf_fail(err, SLUICE_USAGE, "--%s is empty: give a UUID or any text", field->name);
+        if (field->traits & OP_DERIVED)
+            value->id = op_id_of_text(text);
+        else
+            good = pf_id_parse(text, &value->id) && !pf_id_is_nil(&value->id);
         break;
     case OP_BYTE:
         if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)

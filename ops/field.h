@@ -30,10 +30,12 @@ enum op_field_trait {
     OP_OPERAND = 1 << 0, /* positional on the command line, in the order of declaration */
     OP_REQUIRED = 1 << 1,
     OP_POSITIVE = 1 << 2,
-    OP_BRANCH = 1 << 3, /* names an existing branch: NOT_FOUND suggests the nearest one */
-    OP_INPUT = 1 << 4,  /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
-    OP_OUTPUT = 1 << 5, /* a file to write; for other users, a host receives it as a descriptor */
-    OP_OBJECT = 1 << 6  /* the text of a JSON object, which a JSON request may also hold as an object */
+    OP_BRANCH = 1 << 3,     /* names an existing branch: NOT_FOUND suggests the nearest one */
+    OP_INPUT = 1 << 4,      /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
+    OP_OUTPUT = 1 << 5,     /* a file to write; for other users, a host receives it as a descriptor */
+    OP_OBJECT = 1 << 6,     /* the text of a JSON object, which a JSON request may also hold as an object */
+    OP_DERIVED = 1 << 7,    /* an id for which any text may stand: op_id_of_text */
+    OP_ONE_OR_MORE = 1 << 8 /* a list that is a string in JSON when it has one item */
 };
 
 typedef struct op_field {
@@ -56,6 +58,9 @@ typedef struct op_value {
 
 /* Parses the text of a scalar field. USAGE names the field and what it expects. */
 sluice_status op_parse_value(const op_field *field, const char *text, op_value *value, sluice_error *err);
+/* The operation id that a text stands for: the UUID that it spells, unless that is nil, or else the version 8 UUID of its
+ * SHA-256. Receipts are stored under the result, so this never changes. */
+pf_id op_id_of_text(const char *text);
 /* The field's name as a JSON member. Returns `name`. */
 const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES]);
 
@@ -66,7 +71,8 @@ const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES]);
 #define OP_WRITE_BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to write (default: main)", OP_BRANCH}
 #define OP_TYPE_FIELD(traits) {"type", 0, OP_TEXT, "TYPE", "a node or edge type", OP_OPERAND | (traits)}
 #define OP_DRY_RUN_FIELD {"dry-run", 0, OP_FLAG, NULL, "check everything and change nothing", 0}
-#define OP_ID_FIELD {"op-id", 0, OP_ID, "UUID", "a retry with the same id and request returns the first result", 0}
+#define OP_ID_FIELD \
+    {"op-id", 0, OP_ID, "ID", "a UUID or any text; a retry with the same id and request returns the first result", OP_DERIVED}
 #define OP_COMMIT_FIELDS OP_ID_FIELD, \
     {"if-head", 0, OP_ID, "COMMIT", "only if this is the head of the branch", 0}, \
     {"message", 'm', OP_TEXT, "TEXT", "the commit message", 0}

@@ -96,6 +96,8 @@ static sluice_status decode_value(const op_field *field, const st_node *node, op
         return node->kind == ST_NODE_BOOL ? SLUICE_OK
                                           : pf_fail(err, SLUICE_USAGE, "\"%s\" must be true or false", node->name);
     }
+    if (field->traits & OP_ONE_OR_MORE && is_scalar(node))
+        return op_append(value, node->text, err);
     if (field->kind == OP_LIST) {
         const st_node *item = node->first;
         for (; item && is_scalar(item); item = item->next)
@@ -171,6 +173,10 @@ static void encode_value(st_json *json, const op_field *field, const op_value *v
         st_json_bytes_text(json, choice, strcspn(choice, "|"));
         break;
     case OP_LIST:
+        if (field->traits & OP_ONE_OR_MORE && value->number == 1) { /* as older hosts need it */
+            st_json_text(json, value->items[0]);
+            break;
+        }
         st_json_array(json);
         for (uint64_t i = 0; i < value->number; i++)
             st_json_text(json, value->items[i]);

@@ -41,7 +41,8 @@ static bool take_value(field_reference *reference)
     if (length == 0 || snprintf(text, sizeof text, "%.*s", (int)length, word) >= (int)sizeof text)
         return false;
     if (!quote && !names &&
-        (field->kind == OP_TEXT || field->kind == OP_LIST || op_parse_value(field, text, &parsed, NULL) != SLUICE_OK))
+        (field->kind == OP_TEXT || field->kind == OP_LIST || field->traits & OP_DERIVED ||
+         op_parse_value(field, text, &parsed, NULL) != SLUICE_OK))
         return false;
     (void)snprintf(reference->value, sizeof text, "%s", field->kind == OP_BYTE && parsed.number == '\t' ? "\t" : text);
     reference->end = word + length + (quote != NULL);

@@ -48,7 +48,7 @@ static sluice_status run_operations(op_call *call, sluice_error *err)
         op_put_object(json, "fields");
         for (const op_field *field = (*op)->fields; field->name; field++) {
             op_put_object(json, op_member_name(field, name));
-            op_put_text(json, "kind", kinds[field->kind]);
+            op_put_text(json, "kind", kinds[field->traits & OP_ONE_OR_MORE ? OP_TEXT : field->kind]);
             op_put_text(json, "choices", field->kind == OP_CHOICE ? field->value : NULL);
             op_put_bool(json, "required", field->traits & OP_REQUIRED);
             op_put_text(json, "help", field->help);

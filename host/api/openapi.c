@@ -50,7 +50,9 @@ static void put_schema(st_json *json, const op_field *field)
     if (field->kind != OP_CHOICE) {
         bool positive = field->kind == OP_NUMBER && field->traits & OP_POSITIVE;
         put_constant(json, "schema",
-                     positive ? "{'type':'integer','format':'int64','minimum':1}" : schemas[field->kind]);
+                     positive                     ? "{'type':'integer','format':'int64','minimum':1}"
+                     : field->traits & OP_DERIVED ? "{'type':'string','minLength':1}"
+                                                  : schemas[field->kind]);
         return;
     }
     op_put_object(json, "schema");

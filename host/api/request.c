@@ -171,12 +171,10 @@ sluice_status api_read_fields(api_request *request, const st_node *object)
 
 /* ---- headers ---- */
 
-/* A key that is no UUID stands for the version 8 UUID of its digest. */
 static sluice_status read_idempotency_key(api_request *request)
 {
     const char *header = api_header(request, "Idempotency-Key");
     char key[KEY_MAX + 1];
-    pf_id id;
     if (!header || op_field_index(request->call.op, "op-id") < 0)
         return SLUICE_OK;
     size_t length = strlen(header);
@@ -185,11 +183,7 @@ static sluice_status read_idempotency_key(api_request *request)
     if (length == 0 || length > KEY_MAX)
         return pf_fail(&request->error, SLUICE_USAGE, "an Idempotency-Key has 1 to %u bytes", KEY_MAX);
     (void)snprintf(key, sizeof key, "%.*s", (int)length, header + quoted);
-    if (!pf_id_parse(key, &id) || pf_id_is_nil(&id)) {
-        memcpy(id.bytes, pf_sha256_of(key, length).bytes, sizeof id.bytes);
-        id.bytes[6] = (uint8_t)(0x80 | (id.bytes[6] & 0x0f));
-        id.bytes[8] = (uint8_t)(0x80 | (id.bytes[8] & 0x3f));
-    }
+    pf_id id = op_id_of_text(key);
     if (op_given(&request->call, "op-id") && !pf_id_equal(&op_arg(&request->call, "op-id")->id, &id))
         return pf_fail(&request->error, SLUICE_USAGE, "Idempotency-Key and --op-id differ");
     op_set(&request->call, "op-id")->id = id;

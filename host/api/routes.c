@@ -8,8 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-static const op_field create_fields[] = {{"op-id", 0, OP_ID, "UUID", "the operation id, which makes a retry safe", 0},
-                                         {0}};
+static const op_field create_fields[] = {
+    {"op-id", 0, OP_ID, "ID", "the operation id, which makes a retry safe", OP_DERIVED}, {0}};
 static const op_def create_def = {.name = "create_graph", .fields = create_fields};
 static const op_def remove_def = {.name = "remove_graph", .fields = op_no_fields};
 

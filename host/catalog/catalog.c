@@ -412,6 +412,8 @@ sluice_status host_catalog_create(host_server *host, const st_node *params, host
     host_graph *graph = host_graph_named(host, name->text);
     if (graph)
         return repeat_creation(host, graph, params, ret_job, err);
+    if (strcmp(name->text, ".") == 0 || strcmp(name->text, "..") == 0) /* existing ones stay usable */
+        return pf_fail(err, SLUICE_USAGE, "a graph cannot be named . or .., which clients remove from a URL");
     if (host->graph_count >= HOST_GRAPHS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a host has at most %u graphs", HOST_GRAPHS_MAX);
     host_change *change = calloc(1, sizeof *change);

@@ -204,8 +204,9 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     memmove(client->descriptors, client->descriptors + order->descriptor_count, client->descriptor_count * sizeof(int));
     order->command = host_find_operation(op_member_text(request->params, "command"), request->params);
     order->has_operation = given != NULL;
-    return enough && order->command && (!inputs || words_are_good(inputs)) &&
-           (!given || pf_id_parse(given, &order->operation));
+    if (given)
+        order->operation = op_id_of_text(given);
+    return enough && order->command && (!inputs || words_are_good(inputs)) && (!given || *given);
 }
 
 static void set_submitter(host_job *job, const host_client *client)
@@ -444,12 +445,11 @@ static void change_catalog(const rpc_request *request, catalog_fn *change)
     sluice_error error = {0};
     host_job *job = NULL;
     const char *given = op_member_text(request->params, "operation_id");
-    pf_id operation;
     if (!is_owner(request->client)) {
         (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator creates and removes graphs");
     } else if (change(request->host, request->params, &job, &error) == SLUICE_OK) {
-        if (given && pf_id_parse(given, &operation))
-            job->operation = operation;
+        if (given)
+            job->operation = op_id_of_text(given);
         if (host_rpc_wait_for(request, job, false, &error) == SLUICE_OK)
             return;
     }

@@ -19,7 +19,7 @@ typedef struct traversal {
     sql_session *session;
     const op_def *op;
     uint32_t count;                     /* of columns */
-    pf_buffer arguments[OP_FIELDS_MAX]; /* zero-terminated; empty if absent or NULL */
+    pf_buffer arguments[OP_FIELDS_MAX]; /* zero-terminated, as is each item of a list; empty if absent or NULL */
 } traversal;
 
 typedef struct traversal_rows {
@@ -64,12 +64,17 @@ static sluice_status list_to_json(void *list, pf_buffer *text, sluice_error *err
     return pf_buffer_append(text, "", 1, err);
 }
 
-/* Destroys `value`. A list is a composite key, and DuckDB's text for it is not JSON. */
-static sluice_status take_argument(void *value, pf_buffer *text, sluice_error *err)
+/* Destroys `value`. Unless the field is a list, a list is a composite key, and DuckDB's text for it is not JSON. */
+static sluice_status take_argument(void *value, bool has_items, pf_buffer *text, sluice_error *err)
 {
-    sluice_status status;
+    sluice_status status = SLUICE_OK;
     if (value && !duck.is_null_value(value) && duck.get_type_id(duck.get_value_type(value)) == DUCK_LIST) {
-        status = list_to_json(value, text, err);
+        if (!has_items)
+            status = list_to_json(value, text, err);
+        for (uint64_t i = 0; has_items && i < duck.get_list_size(value) && status == SLUICE_OK; i++)
+            status = take_argument(duck.get_list_child(value, i), false, text, err);
+        if (status == SLUICE_OK && text->length == 0)
+            status = pf_fail(err, SLUICE_USAGE, "the list of edge types is empty: omit it to follow all types");
         duck.destroy_value(&value);
         return status;
     }
@@ -93,7 +98,7 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
                           ? duck.bind_get_parameter(info, position++)
                           : duck.bind_get_named_parameter(info, op_member_name(&op->fields[i], name));
         sluice_error error;
-        if (take_argument(value, &bound->arguments[i], &error) != SLUICE_OK)
+        if (take_argument(value, op->fields[i].kind == OP_LIST, &bound->arguments[i], &error) != SLUICE_OK)
             duck.bind_set_error(info, sql_note_failure(bound->session, &error));
     }
     for (uint32_t i = 0; i < count; i++)
@@ -139,6 +144,15 @@ static bool is_stopped(void *context)
     return ((sql_session *)context)->stopped;
 }
 
+static sluice_status set_field(const op_field *field, const pf_buffer *texts, op_value *value, sluice_error *err)
+{
+    for (size_t at = 0; at < texts->length; at += strlen((const char *)texts->data + at) + 1) {
+        const char *text = (const char *)texts->data + at;
+        PF_TRY(field->kind == OP_LIST ? op_append(value, text, err) : op_parse_value(field, text, value, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status traverse(void *info, const traversal *bound, sluice_error *err)
 {
     const op_call *outer = bound->session->call;
@@ -159,10 +173,12 @@ static sluice_status traverse(void *info, const traversal *bound, sluice_error *
     for (uint32_t i = 0; i < bound->count; i++)
         PF_TRY(st_column_builder_new(&(st_column_spec){.type = columns[i].type, .nullable = true}, &rows->builders[i],
                                      err));
-    for (uint32_t i = 0; bound->op->fields[i].name; i++)
-        if (bound->arguments[i].length > 0)
-            PF_TRY(op_parse_value(&bound->op->fields[i], (const char *)bound->arguments[i].data, &call.values[i], err));
-    sluice_status status = op_run(&call, err);
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; bound->op->fields[i].name && status == SLUICE_OK; i++)
+        status = set_field(&bound->op->fields[i], &bound->arguments[i], &call.values[i], err);
+    if (status == SLUICE_OK)
+        status = op_run(&call, err);
+    op_request_free(&call);
     return status == SLUICE_NOT_FOUND && strcmp(err->message, OP_NO_PATH) == 0 ? SLUICE_OK : status;
 }
 

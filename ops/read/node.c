@@ -1,4 +1,5 @@
 #include "ops/read/node.h"
+#include <stdlib.h>
 
 static sluice_status refuse_nodes(const st_schema *schema, const char *name, sluice_error *err)
 {
@@ -31,17 +32,31 @@ static sluice_status require_node(st_snapshot *snapshot, const op_node *node, st
     return SLUICE_NOT_FOUND;
 }
 
-sluice_status op_traverse(st_snapshot *snapshot, const op_node *start, const op_node *goal, const char *edge,
-                          st_traversal how, sluice_error *err)
+static sluice_status mark_edge(st_snapshot *snapshot, const char *name, bool *follows, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    const st_type_def *type;
+    PF_TRY(st_snapshot_type(snapshot, name, &type, err));
+    follows[type - schema->types] = true;
+    return type->edge ? SLUICE_OK : refuse_nodes(schema, name, err);
+}
+
+sluice_status op_traverse(st_snapshot *snapshot, const op_node *start, const op_node *goal, const char *const *edges,
+                          size_t edge_count, st_traversal how, sluice_error *err)
 {
     st_node_key from, to;
+    bool *follows = NULL;
+    sluice_status status = SLUICE_OK;
     PF_TRY(require_node(snapshot, start, &from, err));
-    if (edge)
-        PF_TRY(st_snapshot_type(snapshot, edge, &how.edge, err));
-    if (edge && !how.edge->edge)
-        return refuse_nodes(st_snapshot_view(snapshot)->schema, edge, err);
-    if (!goal)
-        return st_neighbours(snapshot, &how, &from, err);
-    PF_TRY(require_node(snapshot, goal, &to, err));
-    return st_shortest_path(snapshot, &how, &from, &to, err);
+    if (edge_count > 0 && !(follows = calloc(st_snapshot_view(snapshot)->schema->type_count, sizeof *follows)))
+        return pf_fail_memory(err);
+    for (size_t i = 0; i < edge_count && status == SLUICE_OK; i++)
+        status = mark_edge(snapshot, edges[i], follows, err);
+    how.follows = follows;
+    if (status == SLUICE_OK && goal)
+        status = require_node(snapshot, goal, &to, err);
+    if (status == SLUICE_OK)
+        status = goal ? st_shortest_path(snapshot, &how, &from, &to, err) : st_neighbours(snapshot, &how, &from, err);
+    free(follows);
+    return status;
 }

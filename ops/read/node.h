@@ -22,8 +22,9 @@ typedef struct op_node {
     st_key_values key;
     const char *text; /* of the key, for errors */
 } op_node;
-/* The neighbors of `start`, or with `goal` a path, over the edge type `edge` (NULL: all). NOT_FOUND: no such node. */
-sluice_status op_traverse(st_snapshot *snapshot, const op_node *start, const op_node *goal, const char *edge,
-                          st_traversal how, sluice_error *err);
+/* The neighbors of `start`, or with `goal` a path, over the named edge types (none: all).
+ * NOT_FOUND: no such node. */
+sluice_status op_traverse(st_snapshot *snapshot, const op_node *start, const op_node *goal, const char *const *edges,
+                          size_t edge_count, st_traversal how, sluice_error *err);
 
 #endif

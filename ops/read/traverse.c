@@ -12,7 +12,7 @@
 /* clang-format off */
 #define START_FIELDS OP_TYPE_FIELD(OP_REQUIRED), \
     {"key", 0, OP_TEXT, "KEY", "the key of the start node", OP_OPERAND | OP_REQUIRED}, \
-    {"edge", 0, OP_TEXT, "E", "follow edges of this type only", 0}, \
+    {"edge", 0, OP_LIST, "E", "follow edges of this type only; repeat it for several types", OP_ONE_OR_MORE}, \
     {"direction", 0, OP_CHOICE, "out|in|both", "the direction to follow edges in (default: out)", 0}
 #define OUTPUT_FIELDS {"columns", 0, OP_TEXT, "A,B", "also print these properties of each node", 0}, \
     {"format", 0, OP_CHOICE, "table|jsonl|dot", "output format (default: table; with --json: jsonl)", 0}, \
@@ -321,8 +321,9 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
     if (list->is_path)
         PF_TRY(parse_node(call, "to-type", "to-key", &list->goal, err));
     PF_TRY(choose_properties(list, op_text(call, "columns"), err));
-    PF_TRY(
-        op_traverse(call->snapshot, &list->start, list->is_path ? &list->goal : NULL, op_text(call, "edge"), how, err));
+    const op_value *edges = op_arg(call, "edge");
+    PF_TRY(op_traverse(call->snapshot, &list->start, list->is_path ? &list->goal : NULL, edges->items, edges->number,
+                       how, err));
     if (list->is_path && !list->begun) {
         pf_fail(err, SLUICE_NOT_FOUND, OP_NO_PATH);
         pf_hint(err, "the search is limited by --direction (out, unless given), --edge and --max-depth");

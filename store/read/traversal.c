@@ -464,7 +464,7 @@ static sluice_status next_level(search *search_, sluice_error *err)
         at->bits = NULL;
     }
     for (uint32_t i = 0; i < schema->type_count && !search_->met; i++)
-        if (schema->types[i].edge && (!search_->how->edge || search_->how->edge == &schema->types[i]))
+        if (schema->types[i].edge && (!search_->how->follows || search_->how->follows[i]))
             PF_TRY(follow_edges(search_, &schema->types[i], err));
     return check_in(search_, err);
 }

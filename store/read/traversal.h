@@ -23,7 +23,7 @@ typedef struct st_hop { /* valid during the callback */
 typedef sluice_status st_hop_fn(void *context, const st_hop *hop, sluice_error *err);
 
 typedef struct st_traversal {
-    const st_type_def *edge; /* NULL: all edge types */
+    const bool *follows; /* per type of the schema; NULL: all edge types */
     st_direction direction;
     uint32_t depth; /* the most edges */
     st_hop_fn *each;

@@ -66,7 +66,7 @@ class Refusals(ProgramTest):
                             (("count", "G", "Person", "x"), "usage"), (("load", "G", "Persn=people.csv"), "Person"),
                             (("load", "G", "Person=people.csv", "--workers=0"), None),
                             (("load", "G", "Person=people.csv", "--mode=replace"), None),
-                            (("load", "G", "Person=people.csv", "--op-id=7"), None),
+                            (("load", "G", "Person=people.csv", "--op-id="), None),
                             (("load", "G", "Person=absent.csv"), None), (("load", "G", "Person=empty"), None), ((), "help"),
                             (("help", "lod"), "help"), (("schema", "paint", "G"), "show")):
             said = self.refused(2, *words)

@@ -150,7 +150,7 @@ static void the_same_operation_gives_the_first_receipt_again(void **state)
     assert_int_equal(lib_count(fixture->graph, "Note"), 1);
     ASSERT_OK(sluice_batch_json(batch, "{\"op\":\"insert\",\"node\":\"Note\"}", 29, &err));
     ASSERT_FAILS(SLUICE_IDEMPOTENCY_CONFLICT, sluice_commit(fixture->graph, batch, &options, &again, &err));
-    options.operation = "no uuid";
+    options.operation = "";
     ASSERT_FAILS(SLUICE_USAGE, sluice_commit(fixture->graph, batch, &options, &again, &err));
     options = (sluice_write_options){.if_head = "01234567-89ab-7def-8123-456789abcdef"};
     ASSERT_FAILS(SLUICE_READ_SET_CHANGED, sluice_commit(fixture->graph, batch, &options, &again, &err));

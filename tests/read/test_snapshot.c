@@ -269,10 +269,12 @@ static void assert_neighbours(st_snapshot *snapshot, int64_t person, const char 
     pf_buffer text = {0};
     st_column column = {.type = ST_INT64, .length = 1, .values = &person};
     const st_column *key[1] = {&column};
-    ASSERT_OK(st_neighbours(
-        snapshot,
-        &(st_traversal){edge ? rows_type(snapshot, edge) : NULL, direction, depth, note_neighbour, NULL, &text},
-        &(st_node_key){rows_type(snapshot, "Person"), key, 1, 0}, &err));
+    bool follows[16] = {0};
+    if (edge)
+        follows[rows_type(snapshot, edge) - st_snapshot_view(snapshot)->schema->types] = true;
+    ASSERT_OK(st_neighbours(snapshot,
+                            &(st_traversal){edge ? follows : NULL, direction, depth, note_neighbour, NULL, &text},
+                            &(st_node_key){rows_type(snapshot, "Person"), key, 1, 0}, &err));
     ASSERT_OK(pf_buffer_append(&text, "", 1, &err));
     assert_string_equal((char *)text.data, wanted);
     pf_buffer_free(&text);
