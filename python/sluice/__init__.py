@@ -10,11 +10,12 @@
 Failures raise SluiceError. Threads may share all objects; a forked child must open the graph again.
 """
 
-from ._library import version
+from ._library import VERSION, version
 from ._sources import Source
 from ._statements import Transaction
 from ._values import Place, Schema
 from .copies import salvage
+from .display import preview
 from .elements import Duration, Node, Path, Relationship, Temporal, temporal
 from .errors import GapError, MergeConflict, SluiceError
 from .errors import _unpickled as _unpickled  # pickles of version 0.1.0 name it here
@@ -29,8 +30,9 @@ from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, C
 from .snapshot import Snapshot
 from .table import Table
 
+__version__ = VERSION
 __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", "Copied", "Feed", "Finding", "GapError",
            "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
            "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path",
-           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal"]
+           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview"]

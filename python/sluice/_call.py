@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import os
 import threading
+import uuid
 import weakref
 from typing import Any, Callable, TypeVar
 
@@ -62,6 +63,10 @@ class Handle:
     def close(self) -> None:
         self._pointer = None
 
+    @property
+    def closed(self) -> bool:
+        return self._pointer is None
+
     def pointer(self) -> Any:
         """The C handle, which stays open for as long as the result is referenced."""
         pointer = self._pointer
@@ -70,10 +75,12 @@ class Handle:
         return pointer
 
 
-def c_text(text: Path | None) -> Any:
+def c_text(text: Path | uuid.UUID | None) -> Any:
     """A C string that lives as long as the result."""
     if text is None:
         return ffi.NULL
+    if isinstance(text, uuid.UUID):
+        text = str(text)
     if not isinstance(text, (str, os.PathLike)):
         raise TypeError(f"a str is wanted, not {type(text).__name__}")
     data = text.encode("utf-8", "surrogateescape") if isinstance(text, str) else os.fsencode(text)

@@ -51,6 +51,9 @@ class Local:
         self.writer.close()
         self.reader.close()
 
+    def __reduce__(self) -> Any:
+        raise TypeError("an open graph cannot be copied to another process: pass graph.path, and open it there")
+
     def open_another(self) -> Handle:
         if not self._is_at_path():
             raise refusal("USAGE", "statements need a graph that this process opened, and that has not moved since",

@@ -10,7 +10,7 @@ import sys
 import urllib.parse
 from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, Union
 
-from ._values import Path
+from ._values import Path, typed_sources
 
 if TYPE_CHECKING:
     import pyarrow
@@ -31,8 +31,7 @@ class Input(NamedTuple):
 
 
 def resolve(data: Sources) -> list[Input]:
-    pairs = data.items() if isinstance(data, Mapping) else data
-    return [Input(name, rows, size) for name, source in pairs for rows, size in _expand(source)]
+    return [Input(name, rows, size) for name, source in typed_sources(data) for rows, size in _expand(source)]
 
 
 def _is_a(value: Any, module: str, name: str) -> bool:

@@ -187,6 +187,9 @@ class Transaction:
             self._open = False
             self._idle.append(self._session)
 
+    def __repr__(self) -> str:
+        return f"<Transaction, {'open' if self._open else 'committed' if self.receipt else 'rolled back'}>"
+
     def __enter__(self) -> Transaction:
         return self
 

@@ -10,13 +10,14 @@ import math
 import os
 import sys
 import uuid
-from typing import Any, Callable, Collection, Mapping, Union
+from typing import Any, Callable, Collection, Iterable, Iterator, KeysView, Mapping, Union, ValuesView
 
 Path = Union[str, "os.PathLike[str]"]
 Place = Union[str, int, datetime.date]
 Schema = Union[Path, Mapping[str, Any]]
 Document = dict[str, Any]
 
+_PLAIN_DIGITS = 20  # so that a decimal of 38 digits also holds any int64 that it is compared with
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 
 
@@ -71,18 +72,32 @@ def _parameter_type(values: list[Any]) -> str | None:
     return None
 
 
+def _literal(value: Any) -> str:
+    """JSON with 0.00001 for 1e-05: in SQL, an exponent makes a number compare as a DOUBLE."""
+    text = to_json(value)
+    small = isinstance(value, float) and "e-" in text
+    plain = format(decimal.Decimal(text), "f") if small else text
+    return plain if len(plain) <= _PLAIN_DIGITS else text
+
+
 def sql_parameter(name: str | int, value: Any) -> str:
     """A value as `sluice sql --param` takes it."""
     if isinstance(value, str):
         return f"{name}:string={value}"
     if isinstance(value, float) and not math.isfinite(value):
         return f"{name}:float64={json.dumps(value)}"
+    if isinstance(value, (set, frozenset, range, KeysView, ValuesView)):
+        value = list(value)
+    elif hasattr(value, "to_pylist"):  # a column of pyarrow
+        value = value.to_pylist()
+    elif hasattr(value, "to_list"):  # of pandas or polars
+        value = value.to_list()
     text = to_json(value)
     if isinstance(value, (list, tuple)):
         item = _parameter_type([each for each in value if each is not None])
-        return f"{name}:list<{item}>={text}" if item else f"{name}={text}"
+        return f"{name}:list<{item}>={text}" if item else f"{name}=[{', '.join(map(_literal, value))}]"
     kind = None if text == "null" else _parameter_type([value])  # pandas.NaT is a datetime
-    return f"{name}:{kind}={json.loads(text)}" if kind else f"{name}={text}"
+    return f"{name}:{kind}={json.loads(text)}" if kind else f"{name}={_literal(value)}"
 
 
 def from_microseconds(microseconds: int) -> datetime.datetime:
@@ -112,9 +127,33 @@ def from_json(value: Any, type_name: str) -> Any:
 
 
 def place(at: Place | None) -> str | None:
+    if isinstance(at, datetime.datetime):  # without a zone it is local time; combine makes pandas' Timestamp agree
+        moment = datetime.datetime.combine(at.date(), at.timetz())
+        return (moment if moment.utcoffset() is not None else moment.astimezone(datetime.timezone.utc)).isoformat()
     if isinstance(at, datetime.date):
         return at.isoformat()
+    if isinstance(at, float) or hasattr(at, "commit"):
+        cure = "datetime.fromtimestamp() converts a time" if isinstance(at, float) else "pass its .commit"
+        raise TypeError(f"a place is a str, generation number or datetime, not a {type(at).__name__}: {cure}")
     return None if at is None else str(at)
+
+
+def typed_sources(data: Any) -> Iterator[tuple[str, Any]]:
+    """The pairs of a type and its source. A frame, a path or rows can be iterated too, but have no type."""
+    def untyped(found: Any) -> TypeError:
+        return TypeError(f"each source needs the name of its type, as in {{'Person': source}}; found {found}")
+
+    if isinstance(data, (str, bytes)) or not isinstance(data, Iterable) or any(
+            hasattr(data, name) for name in ("__arrow_c_stream__", "columns")):
+        raise untyped(f"only a {type(data).__name__}")
+    for pair in data.items() if isinstance(data, Mapping) else data:
+        if not isinstance(pair, (tuple, list)) or len(pair) != 2 or not isinstance(pair[0], str):
+            raise untyped(f"a {type(pair).__name__} that is not a pair of a name and a source")
+        name, source = pair
+        if isinstance(source, (int, float)) or (isinstance(source, (list, tuple, range)) and len(source) > 0
+                                                and isinstance(source[0], (int, float))):
+            raise untyped(f"the values of a column {name!r}")
+        yield name, source
 
 
 def choice(word: str, choices: Collection[str]) -> str:

@@ -69,6 +69,9 @@ class Feed:
     def __exit__(self, *exception: Any) -> None:
         self.close()
 
+    def __repr__(self) -> str:
+        return f"<Feed at cursor {self._cursor!r}>"
+
     def _check_open(self) -> None:
         self._handle.pointer()
 

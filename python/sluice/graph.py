@@ -83,7 +83,9 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
 class Graph:
     """A graph, made by `create` or `open`. A context manager."""
 
-    def __init__(self, handle: Local, path: str) -> None:
+    def __init__(self, handle: Local, path: str = "") -> None:
+        if not isinstance(handle, Local):
+            raise TypeError("use Graph.open(path) for an existing graph, or Graph.create(path, schema) for a new one")
         self._local = handle
         self._sessions = Sessions(handle.open_another)
         self._query = self._sessions.run
@@ -102,6 +104,9 @@ class Graph:
     @classmethod
     def open(cls, path: Path, *, write: bool = True) -> Graph:
         """Opens a graph; write=False changes nothing on disk."""
+        if isinstance(path, str) and path.startswith(("http://", "https://")):
+            raise refusal("USAGE", "Graph.open takes a directory or an s3:// address",
+                          "sluice.connect(url, token=...) opens a graph on a host")
         return cls(Local(path, write), os.fspath(path))
 
     def close(self) -> None:
@@ -114,6 +119,19 @@ class Graph:
 
     def __exit__(self, *exception: Any) -> None:
         self.close()
+
+    def _is_closed(self) -> bool:
+        return self._local.reader.closed
+
+    def __repr__(self) -> str:
+        """Reads nothing, so that it neither waits nor fails."""
+        return f"<Graph {self.path!r}{', closed' if self._is_closed() else ''}>"
+
+    def _repr_html_(self) -> str | None:
+        if self._is_closed():
+            return None
+        with self.snapshot() as snapshot:
+            return snapshot._summary(f"{self!r} at generation {snapshot.generation}")._repr_html_()
 
     @property
     def id(self) -> str:
@@ -153,6 +171,11 @@ class Graph:
         """Pins the head of a branch (default: main), or a commit, generation, checkpoint or time on it."""
         return Snapshot(self, branch, at)
 
+    def schema(self, *, branch: str | None = None, at: Place | None = None) -> Document:
+        """The schema, as in a schema file. apply_schema and create take it back."""
+        with self.snapshot(branch, at) as snapshot:
+            return snapshot.schema()
+
     def count(self, type: str, *, branch: str | None = None, at: Place | None = None) -> int:
         """The number of rows of a type."""
         with self.snapshot(branch, at) as snapshot:
@@ -164,8 +187,8 @@ class Graph:
         with self.snapshot(branch, at) as snapshot:
             return snapshot.get(type, key, typed=typed)
 
-    def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out", depth: int = 1,
-                  where: str | None = None, columns: Sequence[str] = (),
+    def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None, direction: str = "out",
+                  depth: int = 1, where: str | None = None, columns: Sequence[str] = (),
                   branch: str | None = None, at: Place | None = None) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first."""
         with self.snapshot(branch, at) as snapshot:
@@ -179,7 +202,7 @@ class Graph:
             return snapshot.shortest_path(type, key, to_type, to_key, **options)
 
     def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, branch: str | None = None,
-            at: Place | None = None, memory: int | str | None = None, timeout: int | None = None) -> pyarrow.Table:
+            at: Place | None = None, memory: int | str | None = None, timeout: float | None = None) -> pyarrow.Table:
         """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.sql(query, parameters, memory=memory, timeout=timeout)
@@ -206,7 +229,7 @@ class Graph:
                     progress: Progress | None = None) -> pyarrow.RecordBatchReader:
         """Like scan, but ordered by key (edges by both endpoints). The rows are first sorted into a temporary file."""
         return read_through_file(lambda file: self._run(
-            "scan", type=type, columns=joined(columns or ()), where=where, limit=limit, order_by="key", format="arrow",
+            "scan", type=type, columns=joined(columns), where=where, limit=limit, order_by="key", format="arrow",
             branch=branch, at=place(at), workers=workers, memory=memory, progress=progress, sink=file))
 
     def to_arrow(self, type: str, *, branch: str | None = None, at: Place | None = None,
@@ -247,6 +270,10 @@ class Graph:
         """Commits changes atomically: dicts or JSON Lines, as `sluice mutate` takes them."""
         if isinstance(changes, bytes):
             changes = _decoded(changes, "batch")
+        elif isinstance(changes, (Mapping, os.PathLike)) or hasattr(changes, "columns"):
+            cure = ("put one change in a list" if isinstance(changes, Mapping) else "pass the file's text"
+                    if isinstance(changes, os.PathLike) else "load({type: frame}, mode='upsert') writes a frame")
+            raise TypeError(f"mutate takes a list of changes, not a {type(changes).__name__}: {cure}")
         elif not isinstance(changes, str):
             changes = "\n".join(map(to_json, changes))
         if changes and not changes.endswith("\n"):

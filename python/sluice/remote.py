@@ -51,6 +51,8 @@ def connect(url: str, *, token: str | None = None, ca_file: Path | None = None, 
         graph: RemoteGraph = SocketGraph(SocketHost(socket, url), url)
     elif token:
         graph = RemoteGraph(HttpHost(url, token, ca_file), url)
+    elif os.path.isdir(url):
+        raise refusal("PERMISSION", "connect takes the URL of a graph on a host", "Graph.open opens a directory")
     else:
         raise refusal("PERMISSION", "a graph at a URL needs a token",
                       "pass token=, or set SLUICE_TOKEN; a graph's name needs socket= or SLUICE_SOCKET")
@@ -67,6 +69,9 @@ class RemoteGraph(Graph):
 
     def close(self) -> None:
         self._host.close()
+
+    def _is_closed(self) -> bool:
+        return self._host.closed
 
     def _open_host(self) -> Host:
         if self._host.closed:
@@ -181,6 +186,9 @@ class RemoteSnapshot(Snapshot):
     def close(self) -> None:
         self._closed = True
 
+    def _is_closed(self) -> bool:
+        return self._closed
+
     def _operation(self, name: str, **request: Any) -> Operation:
         if self._closed:
             raise ValueError("the snapshot is closed")
@@ -222,12 +230,11 @@ class RemoteSnapshot(Snapshot):
         return from_pieces(self._host.stream(self._operation("query", **request)))
 
     def table(self, type: str, **choice: Any) -> Table:
-        pinned = copy.copy(self)
-        return Table(lambda: pinned.scan(type, **choice))
+        return Table(copy.copy(self), type, choice)
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              limit: int | None = None) -> pyarrow.RecordBatchReader:
-        return self._read_arrow("scan", type=type, columns=joined(columns or ()), where=where, limit=limit)
+        return self._read_arrow("scan", type=type, columns=joined(columns), where=where, limit=limit)
 
     def diff(self, to: Snapshot) -> list[Change]:
         return list(map(change_from_json, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))

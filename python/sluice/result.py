@@ -8,6 +8,7 @@ import json
 from typing import TYPE_CHECKING, Any, Generator, Iterator, NamedTuple
 
 from ._values import Document, from_microseconds
+from .display import ROWS, Preview
 from .elements import Temporal, parse_lines, plain
 from .results import Receipt
 
@@ -179,6 +180,16 @@ class Result:
     def __repr__(self) -> str:
         rows = f"{len(self._rows)} rows" if self._summary is not None and not self._streamed else "streaming"
         return f"<Result {self.columns}, {rows}>"
+
+    def _preview(self, limit: int) -> Preview:
+        """Consumes no row."""
+        while len(self._rows) <= limit and self._summary is None and not self._streamed:
+            self._rows += self._read()
+        whole = self._summary is not None and not self._streamed
+        return Preview(self.columns, self._rows[:limit], len(self._rows) if whole else None)
+
+    def _repr_html_(self) -> str | None:
+        return self._preview(ROWS)._repr_html_() if self.columns and not self._streamed else None
 
     def _summarized(self) -> Document:
         if self._summary is None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
@@ -167,6 +168,22 @@ class Neighbor(_NeighborFields):
     """A node that was reached, and over how many edges. `properties`, not part of the tuple, has the requested columns."""
 
     properties: Optional[Dict[str, Any]] = None
+
+
+@dataclasses.dataclass(init=False, repr=False, eq=False)
+class NeighborWithColumns(Neighbor):  # type: ignore[misc]
+    """Still unpacks into three values. It is also a dataclass, from which pandas takes all four fields."""
+
+    type: str
+    key: Any
+    depth: int
+    properties: Optional[Dict[str, Any]] = None
+
+    def _asdict(self) -> Dict[str, Any]:
+        return {**super()._asdict(), "properties": self.properties}
+
+    def __repr__(self) -> str:
+        return f"Neighbor({', '.join(f'{name}={value!r}' for name, value in self._asdict().items())})"
 
 
 class Hop(NamedTuple):

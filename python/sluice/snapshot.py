@@ -17,11 +17,12 @@ from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
 from ._values import Document, Place, choice, from_json, from_microseconds, place, sql_parameter, to_json
+from .display import Preview, shown_as_table
 from .elements import parameters_text
 from .errors import SluiceError, batches
 from .feed import change_from_c
 from .result import Result
-from .results import Change, Hop, Neighbor
+from .results import Change, Hop, Neighbor, NeighborWithColumns
 from .table import Table, to_networkx
 
 if TYPE_CHECKING:
@@ -40,12 +41,24 @@ def _key_text(key: Any) -> str:
     return str(json.loads(text)) if text.startswith('"') else text
 
 
-def _names(columns: Sequence[str]) -> Sequence[str]:
-    return [columns] if columns and isinstance(columns, str) else columns
+def _names(columns: Sequence[str] | None) -> list[str]:
+    names = [] if columns is None or (isinstance(columns, str) and not columns) else (
+        [columns] if isinstance(columns, str) else list(columns))
+    if not all(isinstance(name, str) for name in names):
+        raise TypeError("columns are chosen by name: pass a list of str")
+    return names
 
 
-def joined(columns: Sequence[str]) -> str | None:
+def joined(columns: Sequence[str] | None) -> str | None:
     return ",".join(_names(columns)) or None
+
+
+def _edges(edge: str | Sequence[str] | None) -> str | list[str] | None:
+    if edge is None or isinstance(edge, str):
+        return edge
+    if not (names := list(edge)):
+        raise ValueError("the list of edge types is empty; edge=None follows all types")
+    return names
 
 
 def read_through_file(write: Callable[[IO[bytes]], Any]) -> pyarrow.RecordBatchReader:
@@ -91,6 +104,24 @@ class Snapshot:
     def __exit__(self, *exception: Any) -> None:
         self.close()
 
+    def _is_closed(self) -> bool:
+        return self._handle.closed
+
+    def __repr__(self) -> str:
+        return (f"<Snapshot of {self._branch or 'main'!r} at generation {self.generation}, commit {self.commit}"
+                f"{', closed' if self._is_closed() else ''}>")
+
+    def _summary(self, title: str) -> Preview:
+        """The types, each with its rows and properties."""
+        schema, rows = self.schema(), []
+        for name, declared in {**schema.get("nodes", {}), **schema.get("edges", {})}.items():
+            kind = f"{declared.get('from')} -> {declared.get('to')}" if name in schema.get("edges", {}) else "node"
+            rows.append((name, kind, self.count(name), ", ".join(declared.get("properties", ()))))
+        return Preview(("type", "kind", "rows", "properties"), rows, len(rows), title)
+
+    def _repr_html_(self) -> str | None:
+        return None if self._is_closed() else self._summary(repr(self))._repr_html_()
+
     def _read_json(self, function: Any, *arguments: Any) -> Any:
         text = ffi.new("char **")
         try:
@@ -130,17 +161,19 @@ class Snapshot:
         node: Document | None = self._read_json(lib.sluice_get, c_text(type), c_text(to_json(key)))
         return node
 
-    def neighbors(self, type: str, key: Any, *, edge: str | None = None, direction: str = "out",
+    def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None, direction: str = "out",
                   depth: int = 1, where: str | None = None, columns: Sequence[str] = ()) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first, that match `where`."""
-        if where is not None or columns:
-            found = []
-            for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
-                                  depth=depth, where=where, columns=joined(columns)).lines:
-                found.append(Neighbor(line["type"], line["key"], line["depth"]))
-                found[-1].properties = line.get("properties")
-            return found
-        return self._neighbors(type, key, edge, direction, depth)
+        edge, names = _edges(edge), joined(columns)
+        plain = where is None and not names and isinstance(depth, int) and 0 < depth < 2**32  # in C, 0 means 1
+        if plain and not isinstance(edge, list):
+            return self._neighbors(type, key, edge, direction, depth)
+        found = []
+        for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
+                              depth=depth, where=where, columns=names).lines:
+            found.append((NeighborWithColumns if names else Neighbor)(line["type"], line["key"], line["depth"]))
+            found[-1].properties = line.get("properties")
+        return found
 
     def _neighbors(self, type: str, key: Any, edge: str | None, direction: str, depth: int) -> list[Neighbor]:
         fields = {"edge": c_text(edge), "depth": depth, "direction": _DIRECTIONS[choice(direction, _DIRECTIONS)]}
@@ -149,12 +182,13 @@ class Snapshot:
                        lib.sluice_neighbors, self._handle, c_text(type), c_text(to_json(key)),
                        ffi.new("sluice_neighbor_options *", fields))
 
-    def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *, edge: str | None = None,
-                      direction: str = "out", max_depth: int | None = None, columns: Sequence[str] = ()) -> list[Hop]:
+    def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *,
+                      edge: str | Sequence[str] | None = None, direction: str = "out",
+                      max_depth: int | None = None, columns: Sequence[str] = ()) -> list[Hop]:
         """The nodes of a path with the fewest edges, both ends included; empty if there is none."""
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
-                             edge=edge, direction=direction, max_depth=max_depth, columns=joined(columns))
+                             edge=_edges(edge), direction=direction, max_depth=max_depth, columns=joined(columns))
         except SluiceError as error:
             if error.message == "there is no path":
                 return []
@@ -162,16 +196,17 @@ class Snapshot:
         return [Hop._make(map(line.get, Hop._fields)) for line in done.lines]
 
     def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, memory: int | str | None = None,
-            timeout: int | None = None) -> pyarrow.Table:
+            timeout: float | None = None) -> pyarrow.Table:
         """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
         import pyarrow.ipc
 
-        if isinstance(parameters, (str, bytes)):
+        parameters = () if parameters is None else parameters
+        if isinstance(parameters, (str, bytes, set, frozenset)) or not hasattr(parameters, "__iter__"):
             raise TypeError("parameters must be a list or a dict; put a single value in a list")
         pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
-        request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout,
+        request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout and math.ceil(timeout),
                    "param": [sql_parameter(name, value) for name, value in pairs]}
-        return pyarrow.ipc.open_stream(self._sql(request).warn().output).read_all()
+        return shown_as_table(pyarrow.ipc.open_stream(self._sql(request).warn().output).read_all())
 
     def _property_names(self, type: str) -> list[str]:
         schema = self.schema()
@@ -206,7 +241,7 @@ class Snapshot:
         """Like scan, but readable repeatedly. It keeps this state pinned until it is deleted."""
         pinned = copy.copy(self)
         pinned._handle = copy.copy(self._handle)
-        return Table(lambda: pinned.scan(type, **choice))
+        return Table(pinned, type, choice)
 
     def to_networkx(self) -> networkx.MultiDiGraph:
         """The whole graph. Nodes are (type, key), edge keys are (type, number), and properties are attributes."""
@@ -217,6 +252,8 @@ class Snapshot:
         """The rows of a type, readable once. `where` is comparisons joined by and: "age >= 18 and name != 'Ada'"."""
         import pyarrow
 
+        if limit is not None and limit < 0:
+            raise ValueError("limit is at least 0; None reads all rows")
         call, stream = Call(), ffi.new("struct ArrowArrayStream *")
         options = ffi.new("sluice_scan_options *", {"where": call.text(where), "limit": limit or 0})
         if columns is not None:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Callable
+from typing import TYPE_CHECKING, Any
 
+from .display import ROWS, Preview, of_arrow
 from .errors import batches
 
 if TYPE_CHECKING:
@@ -16,9 +17,30 @@ if TYPE_CHECKING:
 class Table:
     """Rows of one pinned state that DuckDB, polars and pyarrow can read any number of times."""
 
-    def __init__(self, scan: Callable[[], pyarrow.RecordBatchReader]) -> None:
-        self._scan = scan
-        self.schema: pyarrow.Schema = scan().schema
+    def __init__(self, snapshot: Snapshot, type: str, choice: dict[str, Any]) -> None:
+        """Takes `snapshot` over."""
+        self._snapshot, self._type, self._choice = snapshot, type, choice
+        self.schema: pyarrow.Schema = self._scan().schema
+
+    def _scan(self) -> pyarrow.RecordBatchReader:
+        return self._snapshot.scan(self._type, **self._choice)
+
+    def _preview(self, limit: int) -> Preview:
+        """Reads only the rows that it shows, and one more."""
+        own, where = self._choice.get("limit"), self._choice.get("where")
+        first = self._snapshot.to_arrow(self._type, **{**self._choice, "limit": limit + 1 if own is None else
+                                                       min(own, limit + 1)})
+        if first.num_rows <= limit or where is not None:
+            return of_arrow(first, limit, first.num_rows if first.num_rows <= limit else None)
+        count = self._snapshot.count(self._type)
+        return of_arrow(first, limit, count if own is None else min(own, count))
+
+    def __repr__(self) -> str:
+        columns = ", ".join(f"{field.name!r}: {field.type}" for field in self.schema)
+        return f"<Table {self._type!r} at generation {self._snapshot.generation}: {columns}>"
+
+    def _repr_html_(self) -> str:
+        return self._preview(ROWS)._repr_html_()
 
     def __arrow_c_schema__(self) -> Any:
         return self.schema.__arrow_c_schema__()

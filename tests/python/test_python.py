@@ -112,7 +112,7 @@ class Package(unittest.TestCase):
         self.assertIsInstance(pandas_frame, pandas.DataFrame)
         self.assertEqual(pandas_frame["age"].dropna().astype(int).tolist(), [age for age in table["age"].to_pylist() if age is not None])
         reader = self.graph.scan("Person", where="age >= 50")
-        found = duckdb.from_arrow(reader).aggregate("count(*), sum(age), min(name)").fetchone()
+        found = duckdb.from_arrow(reader).aggregate("count(*), sum(age), min(name)").fetchall()[0]
         rows = [row for row in table.to_pylist() if row["age"] is not None and row["age"] >= 50]
         self.assertEqual(found, (len(rows), sum(row["age"] for row in rows), min(row["name"] for row in rows)))
         self.assertEqual(frame["age"].sum(), int(pandas_frame["age"].sum()))

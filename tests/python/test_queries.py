@@ -134,7 +134,7 @@ class Differential(ProgramTest):
             graph.delete_branch("side")
             self.assertEqual(snapshot.sql("FROM P WHERE id > ?", [1]).to_pylist(), [{"id": 2, "age": 3}])
         for _ in range(2):
-            self.assertEqual(duckdb.sql("SELECT count(*) FROM people a, people b").fetchone(), (4,))
+            self.assertEqual(duckdb.sql("SELECT count(*) FROM people a, people b").fetchall(), [(4,)])
             self.assertEqual(polars.DataFrame(people).height, 2)
         self.assertEqual(snapshot.sql("FROM P").num_rows, 2)
 
