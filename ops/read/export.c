@@ -1,7 +1,8 @@
 /*
- * export: one file per type, or one GraphML file, from one snapshot. Loading the files into a graph of the same schema gives an equal
- * graph, up to row ids.
+ * export: one file per type and a hidden one with the schema, or one GraphML file, from one snapshot. Importing them
+ * gives an equal graph, up to row ids.
  */
+#include "ops/read/export.h"
 #include "ops/operation.h"
 #include "ops/output/graphml.h"
 #include "ops/output/rows.h"
@@ -112,15 +113,15 @@ done:
     return status;
 }
 
-/* `type` NULL: all types, as GraphML. */
-static sluice_status open_file(export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
+/* DIRECTORY/ `stem` `dot` EXTENSION `end` */
+static sluice_status open_path(export_job *job, const char *stem, const char *dot, const char *end, pf_output **ret_out,
+                               sluice_error *err)
 {
     const char *directory = op_text(job->call, "directory");
     bool has_slash = job->to_s3 && directory[strlen(directory) - 1] == '/'; /* two would be part of the key */
     pf_buffer path = {0};
-    sluice_status status =
-        pf_buffer_append_format(&path, err, "%s%s%s.%s%c", directory, has_slash ? "" : "/", type ? type->name : "graph",
-                                extensions[op_number(job->call, "format")], '\0');
+    sluice_status status = pf_buffer_append_format(&path, err, "%s%s%s%s%s%s%c", directory, has_slash ? "" : "/", stem,
+                                                   dot, extensions[op_number(job->call, "format")], end, '\0');
     if (status == SLUICE_OK)
         status = job->to_s3 ? pf_s3_output_open(&job->s3, (const char *)path.data, job->mode, ret_out, err)
                             : pf_output_open((const char *)path.data, job->mode, ret_out, err);
@@ -128,6 +129,35 @@ static sluice_status open_file(export_job *job, const st_type_def *type, pf_outp
         pf_hint(err, "--force replaces existing files");
     pf_buffer_free(&path);
     return status;
+}
+
+/* `type` NULL: all types, as GraphML. */
+static sluice_status open_file(export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
+{
+    return open_path(job, type ? type->name : "graph", ".", "", ret_out, err);
+}
+
+static sluice_status close_file(export_job *job, pf_output *out, sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_OK)
+        return job->to_s3 ? pf_s3_output_close(&job->s3, out, err) : pf_output_close(out, true, err);
+    pf_output_discard(out);
+    return status;
+}
+
+/* Comes last, and replaces the schema of an earlier export, whose files are gone or have other names. */
+static sluice_status export_schema(export_job *job, const st_schema *schema, sluice_error *err)
+{
+    pf_buffer text = {0};
+    pf_output *out = NULL;
+
+    job->mode = PF_OUTPUT_SWAP;
+    PF_TRY(open_path(job, OP_EXPORT_SCHEMA, "", OP_EXPORT_SCHEMA_END, &out, err));
+    sluice_status status = st_schema_format(schema, &text, err);
+    if (status == SLUICE_OK)
+        status = pf_output_write(out, text.data, text.length, err);
+    pf_buffer_free(&text);
+    return close_file(job, out, status, err);
 }
 
 static sluice_status export_type(export_job *job, const st_type_def *type, exported *ret_file, sluice_error *err)
@@ -148,10 +178,7 @@ static sluice_status export_type(export_job *job, const st_type_def *type, expor
     ret_file->has_formula = job->csv.has_formula;
     job->count.done += ret_file->rows;
     job->count.bytes += ret_file->bytes;
-    if (status == SLUICE_OK)
-        return job->to_s3 ? pf_s3_output_close(&job->s3, out, err) : pf_output_close(out, true, err);
-    pf_output_discard(out);
-    return status;
+    return close_file(job, out, status, err);
 }
 
 static sluice_status export_task(const op_task *task, void *context, sluice_error *err)
@@ -282,6 +309,8 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     }
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);
     status = files ? export_all(&job, one_file, files, err) : pf_fail_memory(err);
+    if (status == SLUICE_OK && !one_file)
+        status = export_schema(&job, schema, err);
     if (status == SLUICE_OK)
         status = report_files(call, one_file, files, err);
     free(files);

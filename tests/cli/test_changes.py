@@ -113,7 +113,7 @@ class Changes(ProgramTest):
     def content_at(self, at, *words):
         folder, found = "at-" + at, {}
         self.done("export", "G", folder, "--format", "jsonl", "--at", at, *words)
-        for name in os.listdir(self.path(folder)):
+        for name in set(os.listdir(self.path(folder))) - {".schema.jsonl.json"}:
             rows = [json.loads(line) for line in self.read(os.path.join(folder, name)).splitlines()]
             if rows:
                 found[name.partition(".")[0]] = sorted(json.dumps(row, sort_keys=True) for row in rows)

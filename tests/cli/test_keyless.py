@@ -46,7 +46,7 @@ class Keyless(ProgramTest):
         self.assertEqual([len(first[name]) for name in TYPES], [60, 20, 10, 150, 30, 40])
         for kind in ("csv", "jsonl", "arrow"):
             self.done("export", "G", "out", "--format", kind)
-            self.assertEqual(sorted(os.listdir(self.path("out"))), sorted("%s.%s" % (name, kind) for name in TYPES))
+            self.assertEqual(sorted(os.listdir(self.path("out"))), [".schema.%s.json" % kind, *sorted("%s.%s" % (name, kind) for name in TYPES)])
             self.done("init", "again", "--schema", "schema.json")
             self.load(*("%s=out/%s.%s" % (name, name, kind) for name in TYPES), graph="again")
             self.assertEqual(self.shape("again"), first, kind)

@@ -167,7 +167,7 @@ class Spine(ProgramTest):
             copy = "copy-" + form
             self.done("init", copy, "--schema", "schema.json")
             types = list(told["rows"])
-            self.assertEqual(sorted(os.listdir(self.path("out-" + form))), sorted(name + "." + form for name in types))
+            self.assertEqual(sorted(os.listdir(self.path("out-" + form))), [f".schema.{form}.json", *sorted(name + "." + form for name in types)])
             self.load(*("%s=out-%s/%s.%s" % (name, form, name, form) for name in types), graph=copy)
             first, second = self.content(), self.content(copy)
             for name in ("Person", "Place", "KNOWS", "LIVES_IN"):

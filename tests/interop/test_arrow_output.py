@@ -108,7 +108,7 @@ class ArrowOutput(ProgramTest):
         self.fill()
         result = self.done("export", "G", "out", "--format", "arrow", "--json").document
         self.assertEqual(result["rows"], {"T": 3, "Note": 2, "Place": 1, "LIVES": 1, "SAID": 2})
-        self.assertEqual(sorted(os.listdir(self.path("out"))), sorted(name + ".arrow" for name in result["rows"]))
+        self.assertEqual(sorted(os.listdir(self.path("out"))), [".schema.arrow.json", *sorted(name + ".arrow" for name in result["rows"])])
         for name in result["rows"]:
             table = pyarrow.ipc.open_file(self.path(f"out/{name}.arrow")).read_all()
             table.validate(full=True)
