@@ -4,6 +4,7 @@
  */
 #include "adapters/load/load_mode.h"
 #include "adapters/registry.h"
+#include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,8 +70,7 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
     if (given->format)
         dialect.format = given->format;
     PF_TRY(wk_dialect_resolve(&dialect, given->path, &input->dialect, &input->format, &input->packing, err));
-    if (!dialect.infers && strcmp(input->dialect.format, "graphml") == 0)
-        return pf_fail_private(err, SLUICE_USAGE, "GraphML needs `import`", "%s: GraphML needs `import`", given->path);
+    PF_TRY(wk_require_table(given->path, &input->dialect, err));
     find_header(spec, number);
     if (given->source) {
         spec->descriptors[number] = pf_scratch_descriptor(given->scratch);

@@ -19,10 +19,11 @@
 #include "store/fragment/key.h"
 #include "worker/load/stage.h"
 
-#define IMP_COLUMNS_MAX (2 * ST_SCHEMA_PROPERTIES_MAX) /* of a table */
-#define IMP_NONE        UINT32_MAX                     /* instead of a column */
-#define IMP_ALL_ROWS    UINT64_MAX
-#define IMP_PLAN_FORMAT "sluice-plan/1"
+#define IMP_COLUMNS_MAX  (2 * ST_SCHEMA_PROPERTIES_MAX) /* of a table */
+#define IMP_NONE         UINT32_MAX                     /* instead of a column */
+#define IMP_ALL_ROWS     UINT64_MAX
+#define IMP_UNLISTED_MAX 1000000u /* nodes that a file may declare without listing them, plus one per byte */
+#define IMP_PLAN_FORMAT  "sluice-plan/1"
 
 typedef struct imp_job imp_job;
 
@@ -52,7 +53,8 @@ typedef struct imp_table {
     bool json;            /* of any layout: columns are added as records name them */
     bool envelope;        /* JSON: members of "data", "properties" and endpoints are columns */
     bool as_text;         /* JSON: numbers and bools may fill string properties */
-    bool graphml;         /* converted to JSON */
+    bool converted;       /* to JSON, by a reader of readers.h */
+    bool graphml;         /* that reader was GraphML's */
     st_schema *schema;    /* that an exported GraphML file holds; owned */
     char *document;       /* JSON other than lines: all of it */
     const char *reported; /* skipped parts of it were reported up to here */
@@ -86,6 +88,7 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     imp_condition *where;
     uint32_t where_count;
     bool distinct, if_missing, by_endpoints;
+    bool as_is;         /* it has no columns: the loader goes by the file's own */
     bool has_labels;    /* the last heading is _labels, made from a label column */
     uint32_t keys[2];   /* the column of a node's key, or those of the endpoints */
     imp_stream *stream; /* NULL: the loader reads the table itself */
@@ -106,8 +109,9 @@ struct imp_job {
     bool remapped;           /* a load without the plan would read the files differently */
     st_schema *base;         /* of the graph; NULL: there is none */
     pf_id base_commit;
-    pf_sha256 digest;  /* of an import that has an operation id */
-    st_schema *schema; /* of the plan, with the graph's types */
+    pf_sha256 digest;    /* of an import that has an operation id */
+    st_schema *schema;   /* of the plan, with the graph's types */
+    st_schema *exported; /* of the export whose files are the inputs; else NULL */
     imp_table *tables;
     uint32_t table_count;
     pf_buffer plan, schema_text;
@@ -188,10 +192,16 @@ static inline bool imp_has_value(const imp_table *table, uint32_t column)
     return column != IMP_NONE && table->cells[column].kind > WK_CELL_NULL;
 }
 
-/* ---- graphml.c ---- */
+/* ---- readers.c, table_formats.c, exported.c ---- */
 
-sluice_status imp_graphml_open(imp_job *job, imp_table *table, sluice_error *err); /* replaces the table's source */
-sluice_status imp_graphml_plan(imp_job *job, imp_table *table, sluice_error *err); /* job->plan, from table->schema */
+/* Finds the layout of JSON, and replaces the source of a graph file by its nodes and edges as JSON lines. */
+sluice_status imp_convert(imp_job *job, imp_table *table, sluice_error *err);
+sluice_status imp_refuse_table_formats(imp_job *job, sluice_error *err); /* among job->inputs */
+/* Adds the schema file of an export to job->inputs, which holds the files of `given`, the request's first input. */
+sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_error *err);
+/* Takes that file out again. If the other inputs are the export's, gives them their types and sets job->exported. */
+sluice_status imp_open_export(imp_job *job, sluice_error *err);
+sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err); /* job->plan, if it is an export */
 
 /* ---- keys.c: numbered sets of keys. The key at hand is job->key. ---- */
 

@@ -285,7 +285,7 @@ static void report_source(imp_inference *in, const imp_source *source)
         for (uint32_t i = 0; i < table->count; i++) {
             const imp_property *p = group->fields[i].property;
             if (p && is_stored(p) && !imp_equals(imp_heading_of(table, i).name, p->name) &&
-                strcmp(p->name, "id") != 0 && !(table->graphml && table->columns[i].heading[0] == '~'))
+                strcmp(p->name, "id") != 0 && !(table->converted && table->columns[i].heading[0] == '~'))
                 REPORT(in, "    column \"%s\" becomes %s", table->columns[i].heading, p->name);
         }
     }
@@ -405,11 +405,12 @@ static sluice_status check_options(imp_inference *in, sluice_error *err)
 sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
 {
     imp_inference *in;
+    bool exported = false;
     st_json json;
 
-    for (uint32_t i = 0; i < job->table_count; i++)
-        if (job->tables[i].schema)
-            return imp_graphml_plan(job, &job->tables[i], err);
+    PF_TRY(imp_export_plan(job, &exported, err));
+    if (exported)
+        return SLUICE_OK;
     IMP_NEW(job, in, 1);
     *in = (imp_inference){.job = job, .limit = sample ? SAMPLE_ROWS : IMP_ALL_ROWS};
     job->inference = in;

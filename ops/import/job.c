@@ -151,10 +151,14 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
             PF_TRY(imp_expand(job, input->path, add_file, &(listing){job, input->type}, err));
         else
             PF_TRY(pf_buffer_append(&job->inputs, input, sizeof *input, err));
+        if (expand && untyped && i == 0)
+            PF_TRY(imp_list_export(job, input, err));
         if (job->inputs.length == before)
             return pf_fail_private(err, SLUICE_USAGE, "a directory has no data files", "%s has no data files",
                                    input->path);
     }
+    if (expand)
+        PF_TRY(imp_refuse_table_formats(job, err));
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof(co_load_input));
     return imp_fetch_inputs(job, err);
@@ -209,6 +213,8 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     job->options.dialect.infers = !job->schema_only || !job->options.dialect.no_header;
     if (imp_option(job, "plan")->given)
         PF_TRY(imp_plan_inputs(job, err));
+    PF_TRY(read_base(job, err));
+    PF_TRY(imp_open_export(job, err));
     co_load_input *inputs = (void *)job->inputs.data;
     uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);
     for (uint32_t i = 0; i < count; i++)
@@ -216,7 +222,6 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     job->options.inputs = inputs;
     job->options.input_count = count;
     PF_TRY(load_spec_open(&job->options, &job->spec, err));
-    PF_TRY(read_base(job, err));
     IMP_NEW(job, job->tables, count);
     job->table_count = count;
     for (uint32_t i = 0; i < count; i++) {
@@ -231,7 +236,7 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
                         strcspn(imp_base_name(table->given.path), ".") + 1) == 0)
             op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
                     table->given.path);
-    return job->entries ? SLUICE_OK : imp_find_headers(job, err);
+    return job->entries || job->exported ? SLUICE_OK : imp_find_headers(job, err);
 }
 
 void imp_close(imp_job *job)
@@ -248,6 +253,7 @@ void imp_close(imp_job *job)
     pf_s3_files_close(&job->s3);
     st_tree_free(job->tree);
     st_schema_free(job->schema);
+    st_schema_free(job->exported);
     st_schema_free(job->base);
     st_graph_close(job->graph);
     pf_buffer *buffers[] = {&job->plan, &job->schema_text, &job->request, &job->inputs, &job->key, &job->datum.buffer};

@@ -191,7 +191,19 @@ sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err)
     return imp_fail(table, tokens.line, SLUICE_INPUT_SYNTAX, NULL, err, "invalid JSON: %s", tokens.problem);
 }
 
-/* By the first bytes: an array, or an object that spans lines or is alone and holds an array of objects. */
+/* "nodes": {"a": {, as in JSON Graph Format, or "edges": [[. */
+static bool names_elements(st_token name, st_tokens tokens)
+{
+    st_token token;
+    bool nodes = st_token_is(&name, "nodes");
+
+    if (!(nodes || imp_is_one_of(name.text, name.length, "edges links")) || !next(&tokens, &token) ||
+        token.kind != (nodes ? ST_TOKEN_OBJECT : ST_TOKEN_ARRAY) || !next(&tokens, &token))
+        return false;
+    return nodes ? token.kind == ST_TOKEN_NAME && starts_with_object(tokens) : token.kind == ST_TOKEN_ARRAY;
+}
+
+/* By the first bytes: an array, or an object that spans lines or is alone and holds an array of objects or a graph. */
 static bool is_document(const char *head, size_t length, bool named_json)
 {
     st_tokens tokens;
@@ -204,7 +216,8 @@ static bool is_document(const char *head, size_t length, bool named_json)
     if (first.kind != ST_TOKEN_OBJECT || !named_json)
         return first.kind == ST_TOKEN_ARRAY;
     while (tokens.depth > 0 && next(&tokens, &token))
-        sections |= token.kind == ST_TOKEN_ARRAY && starts_with_object(tokens);
+        sections |= (token.kind == ST_TOKEN_ARRAY && starts_with_object(tokens)) ||
+                    (token.kind == ST_TOKEN_NAME && tokens.depth <= 3 && names_elements(token, tokens));
     return sections && (tokens.problem || next(&tokens, &token));
 }
 

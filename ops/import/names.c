@@ -308,7 +308,7 @@ const char *imp_file_stem(imp_job *job, const char *path)
     }
     (void)snprintf(stem, sizeof stem, "%s", name);
     while (strip_suffix(stem, ".gz .zst .csv .tsv .psv .tab .txt .dat .json .jsonl .ndjson .arrow .arrows .feather "
-                              ".parquet .snappy .graphml .xml .mtx .data .sif"))
+                              ".parquet .snappy .graphml .gexf .gml .net .xml .mtx .data .sif"))
         ;
     for (char *at = stem; (at = strpbrk(at, "-. "));)
         *at = '_';

@@ -30,6 +30,8 @@ static const struct option {
     {"skip_blank_rows", OPTION_FLAG, offsetof(wk_dialect, skip_blank_rows)},
     {"short_rows", OPTION_FLAG, offsetof(wk_dialect, short_rows)},
     {"skip_initial_space", OPTION_FLAG, offsetof(wk_dialect, skip_initial_space)},
+    {"matrix_rows", OPTION_COUNT, offsetof(wk_dialect, matrix_size[0])},
+    {"matrix_columns", OPTION_COUNT, offsetof(wk_dialect, matrix_size[1])},
     {0},
 };
 
@@ -310,7 +312,7 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
 static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node *node, imp_mapping *mapping,
                                   sluice_error *err)
 {
-    static const member members[] = {{"type", ST_NODE_STRING, true},        {"columns", ST_NODE_OBJECT, true},
+    static const member members[] = {{"type", ST_NODE_STRING, true},        {"columns", ST_NODE_OBJECT, false},
                                      {"where", ST_NODE_OBJECT, false},      {"labels", ST_NODE_STRING, false},
                                      {"distinct", ST_NODE_BOOL, false},     {"if_missing", ST_NODE_BOOL, false},
                                      {"by_endpoints", ST_NODE_BOOL, false}, {0}};
@@ -322,6 +324,11 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
                       .by_endpoints = op_member_bool(node, "by_endpoints")};
     if (!mapping->type)
         return refuse(job, op_member(node, "type"), "neither the graph nor the plan's schema has this type", err);
+    mapping->as_is = !op_member(node, "columns");
+    if (mapping->as_is && (node->count > 1 || table->document || table->converted || table->envelope))
+        return refuse(job, node, "\"columns\" is missing", err);
+    if (mapping->as_is)
+        return SLUICE_OK;
     PF_TRY(bind_columns(job, table, op_member(node, "columns"), mapping, err));
     const st_node *labels = op_member(node, "labels");
     if (labels && st_type_find_property(mapping->type, ST_PROPERTY_LABELS) < 0)

@@ -52,6 +52,11 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
     bool understood = !table->dialect.no_header || table->dialect.columns;
     wk_name *headings;
 
+    if (mapping->as_is) {
+        input->dialect = table->input.dialect;
+        input->format = NULL;
+        return SLUICE_OK;
+    }
     if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints ||
         mapping->has_labels || table->document || table->envelope || table->as_text)
         return SLUICE_OK;
@@ -312,6 +317,28 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
     return pf_buffer_append(&job->inputs, &input, sizeof input, err);
 }
 
+/* A matrix has a node for each row and column that its size line states, also for those without entries. */
+static sluice_status extract_matrix_nodes(splitter *s, imp_table *table, const imp_mapping *mapping, sluice_error *err)
+{
+    uint32_t column = mapping->keys[0];
+    uint64_t count = mapping->if_missing && mapping->count == 1 && column < 2 ? table->dialect.matrix_size[column] : 0;
+    char text[ST_SCALAR_TEXT_MAX];
+
+    if (count > IMP_UNLISTED_MAX + table->input.source.size) {
+        op_note(s->job->call, "warning: %s: the matrix has too many empty %s; only those with entries become nodes",
+                table->given.path, column ? "columns" : "rows");
+        return SLUICE_OK;
+    }
+    table->line = table->dialect.skip_lines;
+    for (uint64_t id = 1; id <= count; id++) {
+        table->cells[column] = (wk_cell){WK_CELL_BARE, text, st_format_u64(id, text)};
+        sluice_status status = extract(s, table, mapping, err);
+        table->cells[column] = (wk_cell){WK_CELL_ABSENT, "", 0};
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status split_table(splitter *s, imp_table *table, sluice_error *err)
 {
     bool needed = false;
@@ -323,6 +350,8 @@ static sluice_status split_table(splitter *s, imp_table *table, sluice_error *er
     if (needed)
         PF_TRY(
             imp_scan_run(&(imp_scan){s->job, table, IMP_ALL_ROWS, split_row, s, s->job->options.skip_bad_rows}, err));
+    for (uint32_t i = 0; s->second_pass && i < table->mapping_count; i++)
+        PF_TRY(extract_matrix_nodes(s, table, &table->mappings[i], err));
     if (s->duplicates)
         op_on_info(s->job->call, imp_format(s->job, "%s: dropped duplicate rows: %llu", table->given.path,
                                             (unsigned long long)s->duplicates));
@@ -341,7 +370,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         for (uint32_t i = 0; i < table->mapping_count; i++)
             PF_TRY(add_input(&s, table, &table->mappings[i], err));
-        if (table->mapping_count && !table->json && !table->skip_other_rows)
+        if (table->mapping_count && !table->mappings[0].as_is && !table->json && !table->skip_other_rows)
             PF_TRY(check_used(&s, table, false, err));
     }
     for (int pass = 0; pass < 2; pass++, s.second_pass = true)

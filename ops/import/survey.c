@@ -310,7 +310,7 @@ static bool is_taken(const imp_group *group, uint32_t column, const char *name)
     const imp_table *table = group->source->table;
 
     for (uint32_t i = 0; i < table->count; i++)
-        if (i != column &&
+        if (i != column && (!table->converted || table->graphml || group->fields[i].values.count > 0) &&
             (group->fields[i].property
                  ? strcmp(group->fields[i].property->name, name) == 0
                  : i > column && i != group->source->layout.id && i != group->source->layout.labels[group->edge] &&
@@ -413,7 +413,7 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
-    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->graphml || !from->heading[0]))
+    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || !from->heading[0]))
         return imp_need_all_rows(job, err);
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
         if (source->group_count == 1 && (source->type || strcmp(group->label.text, group->type->name) == 0))

@@ -130,12 +130,11 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
     if (file->spooled)
         PF_TRY(unpack(job, table, file, err));
     table->json = table->format == WK_FORMAT_JSONL;
-    if (strcmp(table->dialect.format, "graphml") == 0)
-        PF_TRY(imp_graphml_open(job, table, err));
+    PF_TRY(imp_convert(job, table, err));
     wk_input_prepare(&table->input, table->format);
     PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
     PF_TRY(report_fault(table, 1, &fault, err));
-    return table->json ? imp_json_open(table, err) : imp_table_describe(job, table, err);
+    return table->json ? SLUICE_OK : imp_table_describe(job, table, err);
 }
 
 void imp_table_close(imp_table *table)

@@ -1,11 +1,11 @@
 /*
- * GraphML as a table (docs/graphml.md). One pass of expat turns each node and edge into a JSON line for json.c. Values
- * stay text, under headings with their declared types, so the loader checks them and reports the element's line.
+ * GraphML and GEXF, in one pass of expat. The root element selects the rows of the grammar; GEXF's attributes are
+ * GraphML's keys. Values stay text, under headings with their declared types, so the loader checks them.
  * No DTD is read and no entity is declared, so a file can neither expand nor name another file.
  */
+#include "ops/import/readers.h"
 #include "ops/output/graphml.h"
-#include "ops/import/infer.h"
-#include "store/schema/scalar.h"
+#include "worker/ingest/foreign.h"
 #include <expat.h>
 
 #if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 209 /* deprecates the functions that return a long */
@@ -17,37 +17,64 @@
 #define DEPTH_MAX   64u
 #define NAME_BYTES  512u
 #define TAG_MAX     (8u << 20)
-#define ELEMENT_MAX (64u << 20)
+#define ENTITY_HINT "no DTD is read: write the character itself, or its number as in &#233;"
 #define PIECE       (1u << 20)
 
-typedef enum tag { NODE, EDGE, DATA, GRAPH, KEY, DEFAULT, DESC, ROOT, CAPTION, MARKUP, SKIPPED, DOCUMENT } tag;
+typedef enum tag {
+    NODE,
+    EDGE,
+    DATA,
+    GRAPH,
+    KEY,
+    DEFAULT,
+    DESC,
+    ROOT,
+    GEXF, /* from here to PARENT: only in GEXF */
+    GEXF_GRAPH,
+    ATTRIBUTES,
+    ELEMENTS,
+    VALUES,
+    VALUE,
+    VISUAL,
+    SPELLS,
+    SPELL,
+    PARENTS,
+    PARENT,
+    CAPTION,
+    MARKUP,
+    SKIPPED,
+    DOCUMENT
+} tag;
 
 typedef struct key {
     const char *id, *name, *type, *fallback;
-    uint32_t column;  /* the number of the first key with this name and these domains */
-    unsigned domains; /* bits NODE and EDGE */
-    bool graphics;    /* of yEd: only the caption is a value */
+    uint32_t column;   /* the number of the first key with this name and these domains */
+    unsigned domains;  /* bits NODE and EDGE */
+    bool graphics;     /* of yEd: only the caption is a value */
+    bool dynamic;      /* of GEXF: it has a value per period */
+    pf_buffer periods; /* those of the open element, as JSON objects, each after a comma */
 } key;
 
 typedef struct frame { /* an open XML element; all but `tag` is for nodes and edges */
     tag tag;
-    st_json json;
-    pf_buffer record, id, label;
+    imp_element element;
+    pf_buffer id, label;
     uint8_t given[IMP_COLUMNS_MAX / 8]; /* a bit per key.column */
 } frame;
 
 typedef struct reader {
+    imp_sink *sink;
     imp_job *job;
     imp_table *table;
     XML_Parser parser;
-    imp_stream *out;
     sluice_status status;
     sluice_error *err;
-    bool text_ids, restart, undirected, has_markup;
-    uint64_t skipped_line, elements;
+    bool gexf, has_markup;
+    bool has_dtd, wants_tag; /* see check_entities */
+    bool of_edges, dynamic;  /* the open <attributes> */
     uint32_t depth, key_count;
     key *key; /* of the open <key> or <data> */
-    pf_buffer text;
+    pf_buffer text, tag_text;
     key keys[IMP_COLUMNS_MAX];
     frame frames[DEPTH_MAX + 1];
 } reader;
@@ -83,11 +110,6 @@ static sluice_status keep(pf_buffer *buffer, const char *text, sluice_error *err
     return pf_buffer_append(buffer, text, strlen(text) + 1, err);
 }
 
-static void note_skipped(reader *r)
-{
-    r->skipped_line = r->skipped_line ? r->skipped_line : XML_GetCurrentLineNumber(r->parser);
-}
-
 /* ---- keys ---- */
 
 static const char *value_type(const char *word)
@@ -120,13 +142,18 @@ static void unify_key(reader *r, key *added)
 
 static sluice_status add_key(reader *r, const char **attributes)
 {
-    const char *id = attribute(attributes, "id", NULL), *domain = attribute(attributes, "for", "all");
+    const char *id = attribute(attributes, "id", NULL);
+    const char *domain = !r->gexf ? attribute(attributes, "for", "all") : r->of_edges ? "edge" : "node";
+    const char *type = attribute(attributes, r->gexf ? "type" : "attr.type", "");
     const char *list = attribute(attributes, "attr.list", NULL), *yfiles = attribute(attributes, "yfiles.type", "");
     bool graphics = is(yfiles, "nodegraphics") || is(yfiles, "edgegraphics");
-    const char *name = attribute(attributes, "attr.name", graphics ? "label" : id);
+    const char *name = attribute(attributes, r->gexf ? "title" : "attr.name", graphics ? "label" : id);
 
+    list = r->gexf && strncmp(type, "list", 4) == 0 ? type + 4 : list;
     if (!id)
-        return REFUSE(r, SLUICE_INPUT_SYNTAX, NULL, "<key> needs the attribute id, and <data> the attribute key");
+        return REFUSE(r, SLUICE_INPUT_SYNTAX, NULL,
+                      r->gexf ? "<attribute> needs the attribute id, and <attvalue> the attribute for"
+                              : "<key> needs the attribute id, and <data> the attribute key");
     if (r->key_count == IMP_COLUMNS_MAX)
         return REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "more than %u keys", IMP_COLUMNS_MAX);
     if (strlen(id) > NAME_BYTES || strlen(name) > NAME_BYTES)
@@ -134,10 +161,10 @@ static sluice_status add_key(reader *r, const char **attributes)
     r->key = &r->keys[r->key_count++];
     *r->key = (key){imp_format(r->job, "%s", id),
                     imp_format(r->job, "%s", name),
-                    list ? imp_format(r->job, "list<%s>", value_type(list))
-                         : value_type(attribute(attributes, "attr.type", "")),
+                    list ? imp_format(r->job, "list<%s>", value_type(list)) : value_type(type),
                     .domains = is(domain, "all") ? 3u : (is(domain, "node") ? 1u : 0u) | (is(domain, "edge") ? 2u : 0u),
                     .graphics = graphics,
+                    .dynamic = r->dynamic,
                     .column = r->key_count - 1};
     for (char *colon; (colon = strchr(r->key->name, ':'));) /* in a heading, it would start the type */
         *colon = '_';
@@ -152,17 +179,43 @@ static sluice_status find_key(reader *r, const char *id, tag owner)
     for (key *k = r->keys; k < r->keys + r->key_count && !(r->key && r->key->domains >> owner & 1); k++)
         if (is(id, k->id))
             r->key = k;
+    if (r->gexf && r->key && !(r->key->domains >> owner & 1)) /* nodes and edges number their attributes apart */
+        r->key = NULL;
+    r->of_edges = owner == EDGE;
+    r->dynamic = false;
     return r->key ? SLUICE_OK : add_key(r, (const char *[]){"id", id, NULL});
 }
 
 /* ---- nodes and edges ---- */
+
+/* GEXF 1.2 separates items by |, comma or semicolon, without brackets. */
+static sluice_status bracket_list(reader *r, wk_name *list, bool strings)
+{
+    const char *separators = memchr(list->text, '|', list->length) ? "|" : ",;", *end = list->text + list->length;
+    pf_buffer *text = &r->sink->scratch;
+    st_json json;
+
+    text->length = 0;
+    st_json_begin(&json, text);
+    st_json_array(&json);
+    for (const char *at = list->text; at < end; at += strcspn(at, separators) + 1) {
+        wk_name item = trim(at, strcspn(at, separators));
+        if (strings)
+            st_json_bytes_text(&json, item.text, item.length);
+        else
+            imp_put_word(&json, item);
+    }
+    st_json_array_end(&json);
+    PF_TRY(st_json_end(&json, false, r->err));
+    *list = (wk_name){(const char *)text->data, text->length};
+    return SLUICE_OK;
+}
 
 static sluice_status put_value(reader *r, frame *f, const key *k, const char *text)
 {
     const char *label = (const char *)f->label.data;
     bool own = r->table->schema, exact = is(k->type, "string") && !k->graphics;
     wk_name value = exact ? (wk_name){text, strlen(text)} : trim(text, strlen(text));
-    char heading[NAME_BYTES + ST_TYPE_TEXT];
 
     if (!label[0] && (is(own ? k->id : k->name, f->tag == NODE ? "labelV" : "labelE") ||
                       (!own && f->tag == NODE && is(k->name, "labels") && text[0] == ':')))
@@ -170,102 +223,242 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
     if ((!exact && !value.length) ||
         (!own && label[0] && is(text, label) && is(k->name, f->tag == NODE ? "labels" : "label")))
         return SLUICE_OK;
-    if (f->record.length + value.length > ELEMENT_MAX)
-        return REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "an element has more than %u MiB of data", ELEMENT_MAX >> 20);
+    if ((is(k->type, "int64") || is(k->type, "bool")) && imp_is_one_of(value.text, value.length, "nan na")) {
+        r->sink->gap_line = r->sink->gap_line ? r->sink->gap_line : f->element.line;
+        return SLUICE_OK;
+    }
+    if (r->gexf && k->type[0] == 'l' && value.text[0] != '[')
+        PF_TRY(bracket_list(r, &value, is(k->type, "list<string>")));
     if (is(k->type, "bool") && imp_is_one_of(value.text, value.length, "0 1"))
         value = value.text[0] == '1' ? (wk_name){"true", 4} : (wk_name){"false", 5};
-    (void)snprintf(heading, sizeof heading, "%s%s%s", k->name, own ? "" : ":", own ? "" : k->type);
-    st_json_name(&f->json, heading);
-    st_json_bytes_text(&f->json, value.text, value.length);
+    PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), own ? NULL : k->type));
+    st_json_bytes_text(&f->element.json, value.text, value.length);
     return SLUICE_OK;
 }
 
-/* Ids count as integers until one is not, as 007 is not; the conversion then starts again. */
-static sluice_status put_id(reader *r, frame *f, const char *column, const char **attributes, const char *name)
+/* Starts a property that GEXF itself defines. It yields its name to a declared attribute. */
+static sluice_status name_builtin(reader *r, frame *f, const char *name, const char *type)
+{
+    char other[NAME_BYTES];
+
+    (void)snprintf(other, sizeof other, "gexf_%.64s", name);
+    for (const key *k = r->keys; k < r->keys + r->key_count; k++)
+        name = k->domains >> f->tag & 1 && is(k->name, name) ? other : name;
+    return imp_element_name(r->sink, &f->element, imp_text_of(name), type);
+}
+
+/* The XML attributes of a node or edge of GEXF, or of its visual element `visual`. */
+static sluice_status put_builtins(reader *r, frame *f, const char *visual, const char **attributes)
+{
+    char name[64];
+
+    for (; *attributes; attributes += 2) {
+        size_t length = strlen(attributes[0]);
+        if (imp_is_one_of(attributes[0], length, "id pid source target xmlns") || strchr(attributes[0], ':'))
+            continue;
+        bool text = imp_is_one_of(attributes[0], length, "label kind type hex uri");
+        bool real = !text && (visual ? !is(visual, "shape") && !is(visual, "color") : is(attributes[0], "weight"));
+        if (!visual || is(visual, "position"))
+            (void)snprintf(name, sizeof name, "%.40s", attributes[0]);
+        else
+            (void)snprintf(name, sizeof name, is(attributes[0], "value") ? "%.16s" : "%.16s_%.40s", visual,
+                           attributes[0]);
+        if (!text && !attributes[1][0])
+            continue;
+        PF_TRY(name_builtin(r, f, name, text ? "string" : real ? "float64" : NULL));
+        if (text || real)
+            st_json_text(&f->element.json, attributes[1]);
+        else
+            imp_put_word(&f->element.json, imp_text_of(attributes[1]));
+    }
+    return SLUICE_OK;
+}
+
+/* Appends a comma and an object of the XML attributes, such as {"value": 1, "start": 2009}. */
+static sluice_status add_period(reader *r, pf_buffer *periods, const char **attributes, bool text_value)
+{
+    st_json json;
+
+    if (periods->length > IMP_ELEMENT_MAX)
+        return REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "a value is longer than %u MiB", IMP_ELEMENT_MAX >> 20);
+    PF_TRY(pf_buffer_append(periods, ",", 1, r->err));
+    st_json_begin(&json, periods);
+    st_json_object(&json);
+    for (; *attributes; attributes += 2) {
+        if (is(attributes[0], "for") || is(attributes[0], "id"))
+            continue;
+        st_json_name(&json, attributes[0]);
+        if (text_value && is(attributes[0], "value"))
+            st_json_text(&json, attributes[1]);
+        else
+            imp_put_word(&json, imp_text_of(attributes[1]));
+    }
+    st_json_object_end(&json);
+    return st_json_end(&json, false, r->err);
+}
+
+/* Writes what add_period has gathered as an array, and empties it. */
+static sluice_status put_periods(reader *r, frame *f, pf_buffer *periods)
+{
+    periods->data[0] = '[';
+    PF_TRY(pf_buffer_append(periods, "]", 1, r->err));
+    st_json_raw(&f->element.json, (const char *)periods->data, periods->length);
+    periods->length = 0;
+    return SLUICE_OK;
+}
+
+static void mark_given(frame *f, const key *k)
+{
+    f->given[k->column / 8] |= (uint8_t)(1u << k->column % 8);
+}
+
+static sluice_status put_attvalue(reader *r, frame *f, const char **attributes)
+{
+    PF_TRY(find_key(r, attribute(attributes, "for", attribute(attributes, "id", NULL)), f->tag));
+    mark_given(f, r->key);
+    r->key->dynamic |= attribute(attributes, "start", NULL) || attribute(attributes, "end", NULL) ||
+                       attribute(attributes, "timestamp", NULL);
+    return r->key->dynamic ? add_period(r, &r->key->periods, attributes, is(r->key->type, "string"))
+                           : put_value(r, f, r->key, attribute(attributes, "value", ""));
+}
+
+static sluice_status take_id(reader *r, const frame *f, const char **attributes, const char *name, wk_name *ret_id)
 {
     const char *id = attribute(attributes, name, NULL);
-    int64_t number;
 
     if (!id)
         return REFUSE(r, SLUICE_INPUT_SYNTAX, NULL, "<%s> lacks the attribute %s", f->tag == NODE ? "node" : "edge",
                       name);
-    if (r->table->schema) { /* TYPE:KEY */
-        id = strchr(id, ':') ? strchr(id, ':') + 1 : id;
-    } else if (!r->text_ids && !is(id, "0")) {
-        const char *digits = id + (id[0] == '-');
-        r->restart |= digits[0] == '0' || digits[strspn(digits, "0123456789")] ||
-                      st_parse_i64(id, strlen(id), &number) != ST_PARSE_OK;
-    }
-    op_put_text(&f->json, column, id);
-    return keep(&f->id, id, r->err);
+    *ret_id = imp_text_of(r->table->schema && strchr(id, ':') ? strchr(id, ':') + 1 : id); /* TYPE:KEY */
+    return SLUICE_OK;
 }
 
 static sluice_status begin_record(reader *r, frame *f, const char **attributes)
 {
-    static const char *const extras[][2] = {{"id", "~edge_id:string"},
-                                            {"sourceport", "~sourceport:string"},
-                                            {"targetport", "~targetport:string"},
-                                            {"directed", "~directed:bool"}};
+    const char *parent = f[-2].tag == NODE ? (const char *)f[-2].id.data : attribute(attributes, "pid", NULL);
+    const char *of_node[] = {r->sink->text_ids ? "~parent:string" : "~parent:int64", parent, NULL};
+    const char *of_edge[] = {"~edge_id:string",
+                             attribute(attributes, "id", NULL),
+                             r->gexf ? NULL : "~sourceport:string",
+                             attribute(attributes, "sourceport", NULL),
+                             "~targetport:string",
+                             attribute(attributes, "targetport", NULL),
+                             "~directed:bool",
+                             attribute(attributes, "directed", NULL),
+                             NULL};
+    wk_name id = {"", 0}, target = {0};
 
-    r->elements++;
-    f->record.length = 0;
     memset(f->given, 0, sizeof f->given);
-    st_json_begin(&f->json, &f->record);
-    st_json_object(&f->json);
-    op_put_number(&f->json, "@line", XML_GetCurrentLineNumber(r->parser));
-    if (f->tag == NODE) {
-        PF_TRY(put_id(r, f, r->table->schema ? "~id" : r->text_ids ? "~id:string" : "~id:int64", attributes, "id"));
-        op_put_text(&f->json, "~from", NULL); /* so that no property is taken for an endpoint */
-        op_put_text(&f->json, "~to", NULL);
-        if (f[-2].tag == NODE)
-            op_put_text(&f->json, r->text_ids ? "~parent:string" : "~parent:int64", (const char *)f[-2].id.data);
-    } else {
-        PF_TRY(put_id(r, f, "~from", attributes, "source"));
-        PF_TRY(put_id(r, f, "~to", attributes, "target"));
-        for (size_t i = 0; i < sizeof extras / sizeof *extras; i++)
-            if (attribute(attributes, extras[i][0], NULL))
-                op_put_text(&f->json, extras[i][1], attribute(attributes, extras[i][0], NULL));
-    }
-    op_put_object(&f->json, "data");
-    return keep(&f->label, attribute(attributes, f->tag == NODE ? "labels" : "label", ""), r->err);
+    PF_TRY(take_id(r, f, attributes, f->tag == NODE ? "id" : "source", &id));
+    PF_TRY(f->tag == NODE ? keep(&f->id, id.text, r->err) : take_id(r, f, attributes, "target", &target));
+    PF_TRY(imp_element_begin(r->sink, &f->element, XML_GetCurrentLineNumber(r->parser), id, target,
+                             f->tag == NODE ? of_node : of_edge));
+    PF_TRY(keep(&f->label, r->gexf ? "" : attribute(attributes, f->tag == NODE ? "labels" : "label", ""), r->err));
+    return r->gexf ? put_builtins(r, f, NULL, attributes) : SLUICE_OK;
+}
+
+static sluice_status put_dynamic_values(reader *r, frame *f)
+{
+    for (key *k = r->keys; r->gexf && k < r->keys + r->key_count; k++)
+        if (k->periods.length) {
+            PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), NULL));
+            PF_TRY(put_periods(r, f, &k->periods));
+        }
+    return SLUICE_OK;
 }
 
 static sluice_status end_record(reader *r, frame *f)
 {
     for (uint32_t i = 0; i < r->key_count; i++) {
-        const key *k = &r->keys[i];
+        key *k = &r->keys[i];
         bool wanted = k->fallback && k->domains >> f->tag & 1;
         if (wanted && !(f->given[k->column / 8] >> k->column % 8 & 1)) {
-            f->given[k->column / 8] |= (uint8_t)(1u << k->column % 8);
-            PF_TRY(put_value(r, f, k, k->fallback));
+            mark_given(f, k);
+            PF_TRY(k->dynamic
+                       ? add_period(r, &k->periods, (const char *[]){"value", k->fallback, NULL}, is(k->type, "string"))
+                       : put_value(r, f, k, k->fallback));
         }
     }
-    st_json_object_end(&f->json);
-    op_put_text(&f->json, "~label", f->label.data[0] ? (const char *)f->label.data : NULL);
-    st_json_object_end(&f->json);
-    PF_TRY(st_json_end(&f->json, true, r->err));
-    return imp_stream_put(r->out, f->record.data, f->record.length, r->err);
+    PF_TRY(put_dynamic_values(r, f));
+    return imp_element_end(r->sink, &f->element, (const char *)f->label.data);
 }
 
 /* ---- XML ---- */
 
 static tag tag_of(const reader *r, const char *name, tag parent)
 {
-    static const struct {
-        const char *name;
+    static const struct rule {
+        const char *names;
         tag parent, tag;
-    } grammar[] = {{"data", NODE, DATA},      {"data", EDGE, DATA},   {"node", GRAPH, NODE},
-                   {"edge", GRAPH, EDGE},     {"graph", ROOT, GRAPH}, {"graph", NODE, GRAPH},
-                   {"graph", EDGE, GRAPH},    {"key", ROOT, KEY},     {"key", GRAPH, KEY},
-                   {"default", KEY, DEFAULT}, {"desc", ROOT, DESC},   {"graphml", DOCUMENT, ROOT}};
+    } graphml[] = {{"data", NODE, DATA},     {"data", EDGE, DATA},
+                   {"node", GRAPH, NODE},    {"edge", GRAPH, EDGE},
+                   {"graph", ROOT, GRAPH},   {"graph", NODE, GRAPH},
+                   {"graph", EDGE, GRAPH},   {"key", ROOT, KEY},
+                   {"key", GRAPH, KEY},      {"default", KEY, DEFAULT},
+                   {"desc", ROOT, DESC},     {"graphml", DOCUMENT, ROOT},
+                   {"gexf", DOCUMENT, GEXF}, {0}},
+      gexf[] = {{"attvalue", VALUES, VALUE},
+                {"attvalues", NODE, VALUES},
+                {"attvalues", EDGE, VALUES},
+                {"node", ELEMENTS, NODE},
+                {"edge", ELEMENTS, EDGE},
+                {"position size color shape", NODE, VISUAL},
+                {"color thickness shape", EDGE, VISUAL},
+                {"spells slices", NODE, SPELLS},
+                {"spells slices", EDGE, SPELLS},
+                {"spell slice", SPELLS, SPELL},
+                {"parents", NODE, PARENTS},
+                {"parent", PARENTS, PARENT},
+                {"nodes edges", GEXF_GRAPH, ELEMENTS},
+                {"nodes edges", NODE, ELEMENTS},
+                {"attributes", GEXF_GRAPH, ATTRIBUTES},
+                {"attribute", ATTRIBUTES, KEY},
+                {"default", KEY, DEFAULT},
+                {"graph", GEXF, GEXF_GRAPH},
+                {0}};
 
     if (parent == DATA || parent == DEFAULT || parent == MARKUP || parent == CAPTION)
         return r->key->graphics && !r->text.length && (is(name, "NodeLabel") || is(name, "EdgeLabel")) ? CAPTION
                                                                                                        : MARKUP;
-    for (size_t i = 0; i < sizeof grammar / sizeof *grammar; i++)
-        if (grammar[i].parent == parent && is(name, grammar[i].name))
-            return grammar[i].tag;
+    for (const struct rule *rule = r->gexf ? gexf : graphml; rule->names; rule++)
+        if (rule->parent == parent && imp_is_one_of(name, strlen(name), rule->names))
+            return rule->tag;
     return SKIPPED;
+}
+
+static sluice_status open_gexf(reader *r, frame *f, const char *name, const char **attributes)
+{
+    switch ((int)f->tag) {
+    case GEXF:
+        r->gexf = true;
+        r->table->dialect.format = "gexf";
+        return SLUICE_OK;
+    case GEXF_GRAPH:
+        r->sink->undirected |= !is(attribute(attributes, "defaultedgetype", NULL), "directed");
+        return SLUICE_OK;
+    case ATTRIBUTES:
+        r->of_edges = is(attribute(attributes, "class", NULL), "edge");
+        r->dynamic = is(attribute(attributes, "mode", NULL), "dynamic");
+        return SLUICE_OK;
+    case VALUE:
+        return put_attvalue(r, f - 2, attributes);
+    case VISUAL:
+        return put_builtins(r, f - 1, name, attributes);
+    case SPELLS:
+        r->text.length = 0;
+        return SLUICE_OK;
+    case SPELL:
+        return add_period(r, &r->text, attributes, false);
+    case PARENTS:
+        PF_TRY(name_builtin(r, f - 1, "parents", NULL));
+        st_json_array(&f[-1].element.json);
+        return SLUICE_OK;
+    case PARENT:
+        st_json_text(&f[-2].element.json, attribute(attributes, "for", ""));
+        return SLUICE_OK;
+    default:
+        return SLUICE_OK;
+    }
 }
 
 static sluice_status open_element(reader *r, const char *name, const char **attributes)
@@ -279,21 +472,28 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
         return begin_record(r, f, attributes);
     if (f->tag == KEY)
         return add_key(r, attributes);
-    r->undirected |= f->tag == GRAPH && is(attribute(attributes, "edgedefault", NULL), "undirected");
+    if (f->tag >= GEXF && f->tag <= PARENT)
+        return open_gexf(r, f, name, attributes);
+    r->sink->undirected |= f->tag == GRAPH && is(attribute(attributes, "edgedefault", NULL), "undirected");
     if (f->tag < CAPTION) {
         r->text.length = 0;
         r->has_markup = false;
         return f->tag == DATA ? find_key(r, attribute(attributes, "key", NULL), parent) : SLUICE_OK;
     }
+    if (parent == DOCUMENT && is(name, "RDF"))
+        return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, WK_HINT_RDF, "this is RDF/XML, which is not read");
     if (parent == DOCUMENT)
-        return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "the only XML format that can be imported is GraphML",
-                      "the root element is <%.64s>, not <graphml>", name);
+        return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "the XML formats that can be imported are GraphML and GEXF",
+                      "the root element is <%.64s>, not <graphml> or <gexf>", name);
     if (f->tag == SKIPPED && imp_is_one_of(name, strlen(name), "hyperedge locator"))
         return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "replace it with nodes and edges", "<%s> is not supported", name);
     if (f->tag == SKIPPED && imp_is_one_of(name, strlen(name), "node edge"))
-        return REFUSE(r, SLUICE_INPUT_SYNTAX, "<node> and <edge> belong directly in <graph>", "unexpected <%s>", name);
+        return REFUSE(r, SLUICE_INPUT_SYNTAX,
+                      r->gexf ? "<node> belongs in <nodes>, and <edge> in <edges>"
+                              : "<node> and <edge> belong directly in <graph>",
+                      "unexpected <%s>", name);
     r->has_markup = true;
-    note_skipped(r);
+    imp_sink_skip(r->sink, XML_GetCurrentLineNumber(r->parser));
     return SLUICE_OK;
 }
 
@@ -304,6 +504,14 @@ static sluice_status close_element(reader *r)
 
     if (f->tag == NODE || f->tag == EDGE)
         return end_record(r, f);
+    if (f->tag == VALUES)
+        return put_dynamic_values(r, f - 1);
+    if (f->tag == PARENTS)
+        st_json_array_end(&f[-1].element.json);
+    if (f->tag == SPELLS && r->text.length) {
+        PF_TRY(name_builtin(r, f - 1, "spells", NULL));
+        return put_periods(r, f - 1, &r->text);
+    }
     if (f->tag == CAPTION && !trim((const char *)r->text.data, r->text.length).length)
         r->text.length = 0;
     if (f->tag != DATA && f->tag != DEFAULT && f->tag != DESC)
@@ -311,7 +519,7 @@ static sluice_status close_element(reader *r)
     PF_TRY(pf_buffer_append(&r->text, "", 1, r->err));
     const char *text = (const char *)r->text.data;
     if (f->tag == DESC) {
-        if (r->elements || r->table->schema || strncmp(text, OP_GRAPHML_SCHEMA, mark) != 0)
+        if (r->sink->elements || r->table->schema || strncmp(text, OP_GRAPHML_SCHEMA, mark) != 0)
             return SLUICE_OK;
         return st_schema_parse(text + mark, strlen(text + mark),
                                imp_format(r->job, "the schema in %s", r->table->given.path), &r->table->schema, r->err);
@@ -322,7 +530,7 @@ static sluice_status close_element(reader *r)
         r->key->fallback = imp_format(r->job, "%s", text);
         return r->job->arena.failed ? pf_fail_memory(r->err) : SLUICE_OK;
     }
-    f[-1].given[r->key->column / 8] |= (uint8_t)(1u << r->key->column % 8);
+    mark_given(f - 1, r->key);
     return put_value(r, f - 1, r->key, text);
 }
 
@@ -330,14 +538,41 @@ static sluice_status close_element(reader *r)
 static void set_status(reader *r, sluice_status status)
 {
     r->status = status;
-    if (status != SLUICE_OK || r->restart)
+    if (status != SLUICE_OK)
         (void)XML_StopParser(r->parser, XML_FALSE);
+}
+
+static void on_raw_text(void *context, const char *text, int length)
+{
+    reader *r = context;
+    if (r->wants_tag && r->status == SLUICE_OK)
+        set_status(r, pf_buffer_append(&r->tag_text, text, (size_t)length, r->err));
+}
+
+/* If a file names a DTD, expat silently drops undefined entities from attribute values. The raw tag still has them. */
+static sluice_status check_entities(reader *r)
+{
+    r->tag_text.length = 0;
+    r->wants_tag = true;
+    XML_DefaultCurrent(r->parser);
+    r->wants_tag = false;
+    PF_TRY(r->status);
+    PF_TRY(pf_buffer_append(&r->tag_text, "", 1, r->err));
+    for (const char *at = (const char *)r->tag_text.data; (at = strchr(at, '&'));) {
+        size_t length = strcspn(++at, ";");
+        if (*at != '#' && (strspn(at, "ampltgquos") < length || !imp_is_one_of(at, length, "amp lt gt quot apos")))
+            return REFUSE(r, SLUICE_INPUT_SYNTAX, ENTITY_HINT, "undefined entity &%.*s;",
+                          length < 64 ? (int)length : 64, at);
+    }
+    return SLUICE_OK;
 }
 
 static void on_start(void *context, const char *name, const char **attributes)
 {
     reader *r = context;
     const char *colon = strrchr(name, ':');
+    if (r->status == SLUICE_OK && r->has_dtd)
+        set_status(r, check_entities(r));
     if (r->status == SLUICE_OK)
         set_status(r, open_element(r, colon ? colon + 1 : name, attributes));
 }
@@ -358,15 +593,16 @@ static void on_text(void *context, const char *text, int length)
     if (r->status != SLUICE_OK ||
         !(in == DESC || in == CAPTION || ((in == DATA || in == DEFAULT || in == MARKUP) && !r->key->graphics)))
         return;
-    set_status(r, r->text.length > ELEMENT_MAX
-                      ? REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "a value is longer than %u MiB", ELEMENT_MAX >> 20)
+    set_status(r, r->text.length > IMP_ELEMENT_MAX
+                      ? REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "a value is longer than %u MiB", IMP_ELEMENT_MAX >> 20)
                       : pf_buffer_append(&r->text, text, (size_t)length, r->err));
 }
 
 static void on_doctype(void *context, const char *name, const char *system_id, const char *public_id, int has_subset)
 {
     reader *r = context;
-    (void)name, (void)system_id, (void)public_id;
+    (void)name, (void)public_id;
+    r->has_dtd = system_id != NULL;
     if (has_subset)
         set_status(r, REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "replace entities with their text and remove the DOCTYPE",
                              "declarations in a DOCTYPE are not supported"));
@@ -377,7 +613,7 @@ static void on_unknown_entity(void *context, const char *name, int is_parameter)
     reader *r = context;
     (void)is_parameter;
     if (r->status == SLUICE_OK)
-        set_status(r, REFUSE(r, SLUICE_INPUT_SYNTAX, NULL, "undefined entity &%.64s;", name));
+        set_status(r, REFUSE(r, SLUICE_INPUT_SYNTAX, ENTITY_HINT, "undefined entity &%.64s;", name));
 }
 
 static sluice_status refuse_xml(const reader *r, bool at_end)
@@ -403,7 +639,7 @@ static sluice_status parse(reader *r, const wk_source *source, sluice_error *err
     XML_SetCharacterDataHandler(r->parser, on_text);
     XML_SetStartDoctypeDeclHandler(r->parser, on_doctype);
     XML_SetSkippedEntityHandler(r->parser, on_unknown_entity);
-    PF_TRY(imp_stream_new(r->job, &r->out, err));
+    XML_SetDefaultHandlerExpand(r->parser, on_raw_text);
     for (uint64_t offset = 0, parsed = 0, length = 1; length > 0; offset += length) {
         length = source->size - offset < PIECE ? source->size - offset : PIECE;
         void *piece = XML_GetBuffer(r->parser, (int)length + 1);
@@ -411,119 +647,38 @@ static sluice_status parse(reader *r, const wk_source *source, sluice_error *err
             return pf_fail_memory(err);
         PF_TRY(wk_source_read(source, offset, piece, length, err));
         if (XML_ParseBuffer(r->parser, (int)length, length == 0) != XML_STATUS_OK)
-            return r->status != SLUICE_OK || r->restart ? r->status : refuse_xml(r, length == 0);
+            return r->status != SLUICE_OK ? r->status : refuse_xml(r, length == 0);
         XML_Index index = XML_GetCurrentByteIndex(r->parser);
         parsed = index < 0 ? parsed : (uint64_t)index;
         if (offset > parsed + 2 * (uint64_t)TAG_MAX) /* expat may wait for twice the bytes before it tries again */
             return REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "a tag or comment is longer than %u MiB", TAG_MAX >> 20);
         PF_TRY(op_check_cancelled(r->job->call, err));
     }
-    if (!r->elements && !r->table->schema)
-        return REFUSE(r, SLUICE_INPUT_SYNTAX, NULL, "the file has no nodes or edges");
-    if (r->undirected)
-        op_note(r->job->call, "%s: each undirected edge is stored once, from source to target", r->table->given.path);
-    if (r->skipped_line)
-        op_note(r->job->call, "%s:%llu: skipped markup other than the values of nodes and edges, from here on",
-                r->table->given.path, (unsigned long long)r->skipped_line);
-    PF_TRY(imp_streams_flush(r->job, err));
-    r->table->input.source = r->out->source;
     return SLUICE_OK;
 }
 
-sluice_status imp_graphml_open(imp_job *job, imp_table *table, sluice_error *err)
+sluice_status imp_read_xml(imp_sink *sink)
 {
-    sluice_status status = SLUICE_OK;
+    reader *r = calloc(1, sizeof *r);
 
-    table->graphml = table->json = true;
-    table->format = WK_FORMAT_JSONL;
-    for (bool again = true, text_ids = false; again && status == SLUICE_OK; text_ids = true) {
-        reader *r = calloc(1, sizeof *r);
-        if (!r)
-            return pf_fail_memory(err);
-        r->job = job;
-        r->table = table;
-        r->err = err;
-        r->text_ids = text_ids;
-        r->parser = XML_ParserCreate(table->dialect.encoding ? "UTF-8" : NULL); /* then it is decoded already */
-        status = r->parser ? parse(r, &table->input.source, err) : pf_fail_memory(err);
-        again = r->restart;
-        for (frame *f = r->frames; f <= r->frames + DEPTH_MAX; f++) {
-            pf_buffer_free(&f->record);
-            pf_buffer_free(&f->id);
-            pf_buffer_free(&f->label);
-        }
-        pf_buffer_free(&r->text);
-        XML_ParserFree(r->parser);
-        free(r);
+    if (!r)
+        return pf_fail_memory(sink->err);
+    r->sink = sink;
+    r->job = sink->job;
+    r->table = sink->table;
+    r->err = sink->err;
+    r->parser = XML_ParserCreate(r->table->dialect.encoding ? "UTF-8" : NULL); /* then it is decoded already */
+    sluice_status status = r->parser ? parse(r, &r->table->input.source, r->err) : pf_fail_memory(r->err);
+    for (frame *f = r->frames; f <= r->frames + DEPTH_MAX; f++) {
+        pf_buffer_free(&f->element.record);
+        pf_buffer_free(&f->id);
+        pf_buffer_free(&f->label);
     }
+    for (uint32_t i = 0; i < r->key_count; i++)
+        pf_buffer_free(&r->keys[i].periods);
+    pf_buffer_free(&r->text);
+    pf_buffer_free(&r->tag_text);
+    XML_ParserFree(r->parser);
+    free(r);
     return status;
-}
-
-/* ---- the plan of an export ---- */
-
-static void put_mapping(imp_job *job, st_json *json, const st_type_def *type)
-{
-    st_json_object(json);
-    op_put_text(json, "type", type->name);
-    op_put_object(json, "where");
-    op_put_text(json, "~label", type->name);
-    st_json_object_end(json);
-    op_put_object(json, "columns");
-    if (type->edge) {
-        op_put_text(json, "from", "~from");
-        op_put_text(json, "to", "~to");
-    } else if (!type->key_count) {
-        op_put_text(json, "_row_id", "~id");
-    }
-    for (const st_property *p = type->properties; type->property_count && p < type->properties + type->property_count;
-         p++)
-        op_put_text(json,
-                    p->nullable && p->default_value.present
-                        ? imp_format(job, "%s:%s{empty:null}", p->name, st_type_name(p->type))
-                        : p->name,
-                    imp_format(job, "data.%s", p->name));
-    st_json_object_end(json);
-    st_json_object_end(json);
-}
-
-sluice_status imp_graphml_plan(imp_job *job, imp_table *table, sluice_error *err)
-{
-    static const char *const choices[] = {"key", "endpoints", "label", "link", "create-nodes", "drop-duplicates"};
-    bool alone = job->table_count == 1 && !table->given.type[0];
-    st_json json;
-
-    for (size_t i = 0; i < sizeof choices / sizeof *choices; i++)
-        alone &= !imp_option(job, choices[i])->given;
-    if (!alone)
-        return imp_fail(table, 0, SLUICE_USAGE, "import it alone, without TYPE= or flags of inference", err,
-                        "this export has its own schema");
-    table->envelope = true;
-    job->plan.length = 0;
-    st_json_begin(&json, &job->plan);
-    st_json_object(&json);
-    op_put_text(&json, "format", IMP_PLAN_FORMAT);
-    op_put_array(&json, "inputs");
-    st_json_object(&json);
-    imp_plan_put_options(&json, table);
-    op_put_json(&json, "ignore", "[\"~id\"]");
-    op_put_array(&json, "mappings");
-    for (uint32_t i = 0; i < table->schema->type_count; i++)
-        put_mapping(job, &json, &table->schema->types[i]);
-    st_json_array_end(&json);
-    st_json_object_end(&json);
-    st_json_array_end(&json);
-    op_put_object(&json, "schema");
-    if (table->schema->open)
-        op_put_bool(&json, "open", true);
-    for (int edges = 0; edges < 2; edges++) {
-        op_put_object(&json, edges ? "edges" : "nodes");
-        for (uint32_t i = 0; i < table->schema->type_count; i++)
-            if (table->schema->types[i].edge == edges)
-                st_schema_show_type(&json, table->schema, &table->schema->types[i], &job->key);
-        st_json_object_end(&json);
-    }
-    st_json_object_end(&json);
-    st_json_object_end(&json);
-    op_on_info(job->call, imp_format(job, "%s: graphml, with its own schema", table->given.path));
-    return job->arena.failed ? pf_fail_memory(err) : st_json_end(&json, true, err);
 }

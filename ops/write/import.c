@@ -42,6 +42,8 @@ static sluice_status create_and_load(imp_job *job, const char *path, co_load_res
 
     options.graph_path = path;
     PF_TRY(st_graph_init(path, job->schema, ST_MODE_OPTIMISTIC, &id, err));
+    if (job->table_count > 0 && job->schema->type_count == 0) /* the export of a graph without types */
+        return SLUICE_OK;
     sluice_status status = op_load_run(&call, &options, result, err);
     st_graph_close(call.graph);
     return status;

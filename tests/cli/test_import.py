@@ -192,7 +192,7 @@ class Import(ProgramTest):
 
     def test_ambiguity_is_refused_with_the_way_to_choose(self):
         self.assertIn("--key m=", self.failure({"a.csv": PEOPLE, "m.csv": "owner,mail\n1,x\n1,y\n"}))
-        self.assertIn("a whole graph", self.failure({"g.json": {"nodes": {"1": {"id": 1}}}}))
+        self.assertIn("a whole graph", self.failure({"g.json": {"nodes": [1]}}))
         files = {"a.csv": PEOPLE, "b.csv": PEOPLE, "e.csv": "from,to\n1,2\n"}
         self.assertRegex(self.failure(files), "may be a or b.*\n.*--endpoints e=")
         for flag, value in ("--endpoints", "e=a"), ("--endpoints", "e=a,z"), ("--key", "z=id"), ("--link", "a.z=b"):

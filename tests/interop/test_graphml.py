@@ -9,7 +9,7 @@ from pathlib import Path
 import networkx
 from support.program import ProgramTest, main
 
-SAMPLES = Path(__file__).parent.parent / "fuzz/corpus/graphml"
+SAMPLES = Path(__file__).parent.parent / "fuzz/corpus/readers"
 
 
 def document(body, keys=""):
@@ -62,7 +62,7 @@ class GraphML(ProgramTest):
             (document('<node id="1"><data key="k">abc</data></node>', '<key id="k" attr.type="int"/>'), "abc"),
             (document('<node id="1"><data key="k"/><data key="k"/></node>'), "twice"),
             ('\n<!DOCTYPE graphml [<!ENTITY a "b">]><graphml/>', "DOCTYPE"),
-            ("\n<gexf/>", "not <graphml>"),
+            ("\n<svg/>", "not <graphml>"),
             (document("<a>" * 64), "64 deep"),
             (document('<key id="k" for="port"/>' * 8193), "8192 keys"),
             (document("<!--" + "x" * (18 << 20)), "8 MiB"),

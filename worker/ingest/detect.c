@@ -2,6 +2,7 @@
  * Detects the compression and format of a file, and the encoding, line ends, delimiter and preamble of text (tidy.h),
  * from its first 64 KiB.
  */
+#include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
 #include <string.h>
@@ -164,6 +165,8 @@ static sluice_status matrix_market(const char *text, const char *size, const cha
     if (d->infers && !d->skip_lines && rows != width)
         return refuse_bipartite(name, lines, lines, "the matrix is not square", err);
     d->stated_rows = strtoull(end, NULL, 10);
+    d->matrix_size[0] = rows < UINT32_MAX ? (uint32_t)rows : UINT32_MAX;
+    d->matrix_size[1] = width < UINT32_MAX ? (uint32_t)width : UINT32_MAX;
     d->skip_lines = lines;
     d->whitespace = d->no_header = true;
     d->delimiter = ' ';
@@ -245,10 +248,9 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     const char *top = text, *cr = strchr(text, '\r');
     reading best;
 
-    if (d->infers && !d->delimiter_given && (strncmp(text, "<?xml ", 6) == 0 || strncmp(text, "<graphml", 8) == 0)) {
-        d->format = "graphml";
+    PF_TRY(wk_detect_foreign(name, text, d, err)); /* again, for UTF-16 */
+    if (wk_is_graph_format(d->format))
         return SLUICE_OK;
-    }
     d->cr_lines = cr && cr[1] && !d->escape && !strchr(text, '\n');
     for (char *at = text; d->cr_lines && (at = strchr(at, '\r'));)
         *at = '\n';
@@ -330,6 +332,7 @@ static sluice_status identify(sample *s, const char *name, wk_packing *packing, 
         *packing = s->text[0] == 0x1F ? WK_PACKING_GZIP : WK_PACKING_ZSTD;
         PF_TRY(read_head(s, name, *packing, NULL, err));
     }
+    PF_TRY(wk_detect_foreign(name, s->text, d, err));
     const char *archive = HAS_MAGIC(s, 0, "PK\3\4")                    ? "a zip archive or a spreadsheet"
                           : HAS_MAGIC(s, 257, "ustar") && !s->text[99] ? "a tar archive"
                           : HAS_MAGIC(s, 0,

@@ -12,10 +12,21 @@ typedef struct extension {
 } extension;
 
 static const extension extensions[] = {
-    {"csv", WK_FORMAT_CSV, ','},     {"tsv", WK_FORMAT_CSV, '\t'},  {"jsonl", WK_FORMAT_JSONL, 0},
-    {"ndjson", WK_FORMAT_JSONL, 0},  {"arrow", WK_FORMAT_ARROW, 0}, {"arrows", WK_FORMAT_ARROW, 0},
-    {"feather", WK_FORMAT_ARROW, 0}, {"json", WK_FORMAT_JSONL, 0},  {"parquet", WK_FORMAT_ARROW, 0},
-    {"graphml", WK_FORMAT_JSONL, 0}, /* import converts it */
+    {"csv", WK_FORMAT_CSV, ','},
+    {"tsv", WK_FORMAT_CSV, '\t'},
+    {"jsonl", WK_FORMAT_JSONL, 0},
+    {"ndjson", WK_FORMAT_JSONL, 0},
+    {"arrow", WK_FORMAT_ARROW, 0},
+    {"arrows", WK_FORMAT_ARROW, 0},
+    {"feather", WK_FORMAT_ARROW, 0},
+    {"json", WK_FORMAT_JSONL, 0},
+    {"parquet", WK_FORMAT_ARROW, 0},
+    /* import converts these: */
+    {"graphml", WK_FORMAT_JSONL, 0},
+    {"gexf", WK_FORMAT_JSONL, 0},
+    {"gml", WK_FORMAT_JSONL, 0},
+    {"pajek", WK_FORMAT_JSONL, 0},
+    {"json-graph", WK_FORMAT_JSONL, 0},
 };
 
 static const extension no_extension = {"csv", WK_FORMAT_CSV, ','};
@@ -63,8 +74,8 @@ static sluice_status find_format(const char *format, const char *path, const ext
         if (*ret_extension == NULL)
             return pf_fail_private(
                 err, SLUICE_USAGE, "unknown input format",
-                "\"%s\" is not an input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather, parquet, graphml; "
-                "append .gz or .zst if compressed)",
+                "\"%s\" is not an input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather, parquet, graphml, "
+                "gexf, gml, pajek; append .gz or .zst if compressed)",
                 format);
         return SLUICE_OK;
     }

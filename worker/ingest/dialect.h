@@ -25,7 +25,8 @@ typedef struct wk_dialect {
     uint32_t skip_lines;
     char comment;
     bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows, skip_initial_space;
-    uint64_t stated_rows; /* by the file itself; 0: not stated */
+    uint64_t stated_rows;    /* by the file itself; 0: not stated */
+    uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */
     /* For detection: */
     bool infers;                         /* there is no schema to go by */
     bool delimiter_given, any_extension; /* set by wk_dialect_resolve */

@@ -1,5 +1,5 @@
 /*
- * GraphML: any file is refused or becomes inputs of a load.
+ * Graph files, recognized by their content: any is refused or becomes inputs of a load.
  */
 #include "ops/import/import.h"
 #include "ops/table.h"
@@ -8,7 +8,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const char *name = "a.graphml";
+    const char *name = "graph";
     op_call call = {.op = &op_import_def, .path = ""};
     imp_job job = {.call = &call};
     sluice_error error = {0};
@@ -21,8 +21,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (imp_open(&job, true, &error) != SLUICE_OK || imp_infer(&job, false, &error) != SLUICE_OK ||
         imp_plan_bind(&job, &error) != SLUICE_OK || imp_split(&job, &error) != SLUICE_OK ||
         imp_check_rows(&job, &error) != SLUICE_OK)
-        fuzz_demand(error.code != SLUICE_INTERNAL && error.code != SLUICE_IO && error.code != SLUICE_INPUT_CHANGED &&
-                    !strstr(error.text, "not one JSON object"));
+        fuzz_demand(error.code != SLUICE_INTERNAL && error.code != SLUICE_CANCELLED && error.code != SLUICE_IO &&
+                    error.code != SLUICE_INPUT_CHANGED &&
+                    (!job.table_count || !job.tables[0].converted || !strstr(error.text, "not one JSON object")));
     imp_close(&job);
     op_request_free(&call);
     pf_inputs_give(NULL, NULL, 0);

@@ -1,0 +1,62 @@
+/*
+ * Readers of graph files (docs/graph-formats.md). Each passes nodes and edges to the sink, which writes them as JSON
+ * lines for json.c. From there on they are a table like any other, and errors name the line of the original element.
+ *
+ *   readers.c   the table of readers, and the sink
+ *   xml.c       GraphML and GEXF
+ *   gml.c, pajek.c
+ *   shapes.c    JSON documents that are no arrays of flat records
+ *
+ * Ids count as integers until one is not. The reader then fails with `restart` set, and runs again.
+ */
+#ifndef OPS_IMPORT_READERS_H
+#define OPS_IMPORT_READERS_H
+
+#include "ops/import/infer.h"
+
+#define IMP_ELEMENT_MAX (64u << 20) /* bytes of one node or edge */
+
+typedef struct imp_sink {
+    imp_job *job;
+    imp_table *table;
+    sluice_error *err;
+    const char *text; /* the whole file as valid UTF-8, zero-terminated; NULL for a reader that streams */
+    size_t length;
+    imp_stream *out;
+    bool text_ids, restart, undirected;
+    uint64_t elements;
+    uint64_t skipped_line, gap_line; /* of the first part that is no node or edge; of the first NaN that became null */
+    pf_buffer scratch;
+} imp_sink;
+
+typedef struct imp_element { /* a node or edge being written; the reader frees `record` */
+    st_json json;
+    pf_buffer record;
+    uint64_t line;
+} imp_element;
+
+#define IMP_REFUSE(sink, line, code, hint, ...) imp_fail((sink)->table, line, code, hint, (sink)->err, __VA_ARGS__)
+
+/* A node `id`, or with target.text an edge from `id`. `extras`: NULL, or pairs of heading and text up to a NULL. */
+sluice_status imp_element_begin(imp_sink *sink, imp_element *element, uint64_t line, wk_name id, wk_name target,
+                                const char *const *extras);
+/* Starts a property, whose value the caller writes to element->json. `type` NULL: it is inferred. */
+sluice_status imp_element_name(imp_sink *sink, imp_element *element, wk_name name, const char *type);
+sluice_status imp_element_end(imp_sink *sink, imp_element *element, const char *label); /* "": none */
+void imp_sink_skip(imp_sink *sink, uint64_t line);
+void imp_put_word(st_json *json, wk_name word); /* as a number if it is one, else as a string */
+/* Resolves character references and the entities of XML and ISO 8859-1. *text then lies in sink->scratch. */
+sluice_status imp_resolve_entities(imp_sink *sink, wk_name *text);
+
+static inline wk_name imp_text_of(const char *text)
+{
+    return (wk_name){text, text ? strlen(text) : 0};
+}
+
+sluice_status imp_read_xml(imp_sink *sink);
+sluice_status imp_read_gml(imp_sink *sink);
+sluice_status imp_read_pajek(imp_sink *sink);
+sluice_status imp_read_shapes(imp_sink *sink);
+bool imp_has_graph_shape(const imp_table *table); /* does its document need imp_read_shapes? */
+
+#endif

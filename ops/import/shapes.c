@@ -1,0 +1,402 @@
+/*
+ * JSON documents that hold a graph in another way than as arrays of records, which json.c reads: Cytoscape's elements,
+ * JSON Graph Format, NetworkX's adjacency and tree forms, D3's hierarchies and simulated links, and edges as pairs.
+ * Values are spans of the text. Recursion follows the document's nesting, which the tokenizer bounds.
+ */
+#include "ops/import/readers.h"
+#include "store/format/tokens.h"
+#include "store/schema/scalar.h"
+#include "worker/ingest/foreign.h"
+
+#define SOURCES "source from src"
+#define TARGETS "target to dst"
+#define INNER   IMP_ENVELOPES " metadata"
+
+typedef struct value {
+    st_token token; /* its first; ST_TOKEN_END: there is no such value */
+    const char *end;
+} value;
+
+typedef enum part {
+    NODES,
+    EDGES,
+    ADJACENCY,
+    ELEMENTS,
+    GRAPH,
+    GRAPHS,
+    CHILDREN,
+    HYPER,
+    LINKED,
+    DIRECTED,
+    NAME,
+    PARTS
+} part;
+
+typedef struct reader {
+    imp_sink *sink;
+    imp_element element;
+    pf_buffer ids[2];
+    uint64_t numbered; /* nodes without an id so far */
+} reader;
+
+#define REFUSE(r, v, hint, ...) IMP_REFUSE((r)->sink, (v).token.line, SLUICE_INPUT_SYNTAX, hint, __VA_ARGS__)
+
+/* ---- values ---- */
+
+static bool is(value v, st_token_kind kind)
+{
+    return v.token.kind == kind;
+}
+
+static bool exists(value v)
+{
+    return !is(v, ST_TOKEN_END) && !is(v, ST_TOKEN_NULL);
+}
+
+static bool is_named(st_token name, const char *words)
+{
+    return imp_is_one_of(name.text, name.length, words);
+}
+
+/* Before the first member or item; any other value has none. */
+static st_tokens enter(value v)
+{
+    st_tokens tokens = {0};
+    st_token bracket;
+
+    if (is(v, ST_TOKEN_OBJECT) || is(v, ST_TOKEN_ARRAY)) {
+        st_tokens_begin(&tokens, v.token.text, (size_t)(v.end - v.token.text));
+        tokens.line = v.token.line;
+        (void)st_tokens_next(&tokens, &bracket);
+    }
+    return tokens;
+}
+
+/* False after the last one, or at a syntax error. The name of an item is empty. */
+static bool step(st_tokens *tokens, value *ret_name, value *ret_value)
+{
+    st_token token;
+
+    *ret_name = (value){.token = {.text = ""}};
+    if (!tokens->depth || !st_tokens_next(tokens, &token) || !tokens->depth)
+        return false;
+    if (token.kind == ST_TOKEN_NAME) {
+        ret_name->token = token;
+        if (!st_tokens_next(tokens, &token))
+            return false;
+    }
+    if (!st_tokens_skip(tokens, &token))
+        return false;
+    *ret_value = (value){token, tokens->at};
+    return true;
+}
+
+/* The first member with one of these names; with NULL, the first member or item. */
+static value member(value v, const char *words)
+{
+    st_tokens tokens = enter(v);
+    for (value name, found; step(&tokens, &name, &found);)
+        if (!words || is_named(name.token, words))
+            return found;
+    return (value){.token = {.text = "", .line = v.token.line}};
+}
+
+/* Returns the line of the first other array or object, or of a repeated part; else 0. */
+static uint64_t find_parts(value graph, value parts[PARTS])
+{
+    static const char *const names[PARTS] = {"nodes vertices", "edges links", "adjacency", "elements",
+                                             "graph",          "graphs",      "children",  "hyperedges",
+                                             "@graph",         "directed",    "id name"};
+    st_tokens tokens = enter(graph);
+    uint64_t other = 0;
+
+    memset(parts, 0, PARTS * sizeof *parts);
+    for (value name, found; step(&tokens, &name, &found);) {
+        int i = 0;
+        while (i < PARTS && (!is_named(name.token, names[i]) || exists(member(parts[i], NULL))))
+            i++;
+        if (i < PARTS)
+            parts[i] = found;
+        else if (!other && exists(member(found, NULL)))
+            other = found.token.line;
+    }
+    return other;
+}
+
+static value root_of(const char *text, size_t length)
+{
+    st_tokens tokens;
+    value root = {.end = text + length};
+
+    st_tokens_begin(&tokens, text, length);
+    return st_tokens_next(&tokens, &root.token) ? root : (value){0};
+}
+
+/* ---- recognizing ---- */
+
+static bool has_data(value element)
+{
+    return is(member(element, "data"), ST_TOKEN_OBJECT);
+}
+
+static bool is_tree(const value parts[PARTS])
+{
+    return !exists(parts[NODES]) && exists(parts[NAME]) && is(member(parts[CHILDREN], NULL), ST_TOKEN_OBJECT);
+}
+
+static bool has_shape(value graph, bool typed, int depth)
+{
+    value parts[PARTS];
+
+    if (is(graph, ST_TOKEN_ARRAY))
+        return has_data(member(graph, NULL)) && is_named(member(member(graph, NULL), "group").token, "nodes edges");
+    (void)find_parts(graph, parts);
+    value node = member(parts[NODES], NULL), edge = member(parts[EDGES], NULL), element = member(parts[ELEMENTS], NULL);
+    bool other_nodes = is(parts[NODES], ST_TOKEN_OBJECT) ||
+                       (exists(node) && (!is(node, ST_TOKEN_OBJECT) || is(member(node, "id"), ST_TOKEN_ARRAY)));
+    bool other_edges = is(edge, ST_TOKEN_ARRAY) || (exists(edge) && is(parts[EDGES], ST_TOKEN_OBJECT)) ||
+                       (is(member(edge, "source"), ST_TOKEN_OBJECT) && !exists(member(edge, INNER)));
+    return other_nodes || other_edges || (exists(node) && exists(parts[ADJACENCY])) ||
+           exists(member(parts[HYPER], NULL)) || exists(member(member(parts[GRAPHS], NULL), "nodes")) ||
+           has_data(is(parts[ELEMENTS], ST_TOKEN_ARRAY) ? element : member(element, NULL)) ||
+           (!typed && (is_tree(parts) || exists(parts[LINKED]))) ||
+           (depth == 0 && !exists(node) && is(parts[GRAPH], ST_TOKEN_OBJECT) && has_shape(parts[GRAPH], true, 1));
+}
+
+bool imp_has_graph_shape(const imp_table *table)
+{
+    return has_shape(root_of(table->document, table->input.source.size), table->given.type[0], 0);
+}
+
+/* ---- nodes and edges ---- */
+
+/* Appends the value without white space, so that it fits a line and equal ids have equal text. */
+static sluice_status compact(value v, pf_buffer *text, sluice_error *err)
+{
+    const char *at = v.token.text - is(v, ST_TOKEN_STRING);
+
+    PF_TRY(pf_buffer_reserve(text, (size_t)(v.end - at), err));
+    for (bool quoted = false, escaped = false; at < v.end; at++) {
+        quoted ^= *at == '"' && !escaped;
+        escaped = *at == '\\' && !escaped;
+        if (quoted || (uint8_t)*at > ' ')
+            text->data[text->length++] = (uint8_t)*at;
+    }
+    return SLUICE_OK;
+}
+
+/* The text lies in r->ids[slot]. */
+static sluice_status id_text(reader *r, value id, int slot, wk_name *ret_text)
+{
+    pf_buffer *text = &r->ids[slot];
+
+    text->length = 0;
+    if (is(id, ST_TOKEN_OBJECT)) /* D3's simulation puts the node in place of its id */
+        id = member(id, exists(member(id, "id")) ? "id" : "index");
+    if (!exists(id))
+        return REFUSE(r, id, NULL, "a node needs an id, and an edge a source and a target");
+    PF_TRY(is(id, ST_TOKEN_STRING) || is(id, ST_TOKEN_NAME) ? st_token_decode(&id.token, text, r->sink->err)
+                                                            : compact(id, text, r->sink->err));
+    *ret_text = (wk_name){text->length ? (const char *)text->data : "", text->length};
+    return SLUICE_OK;
+}
+
+static sluice_status put_member(reader *r, const char *prefix, value name, value v)
+{
+    pf_buffer *text = &r->sink->scratch;
+
+    text->length = 0;
+    PF_TRY(pf_buffer_append_text(text, prefix, r->sink->err));
+    PF_TRY(st_token_decode(&name.token, text, r->sink->err));
+    PF_TRY(imp_element_name(r->sink, &r->element, (wk_name){(const char *)text->data, text->length}, NULL));
+    text->length = 0;
+    PF_TRY(compact(v, text, r->sink->err));
+    st_json_raw(&r->element.json, (const char *)text->data, text->length);
+    return SLUICE_OK;
+}
+
+static bool has_member(value v, st_token wanted)
+{
+    st_tokens tokens = enter(v);
+    for (value name, found; step(&tokens, &name, &found);)
+        if (name.token.length == wanted.length && memcmp(name.token.text, wanted.text, wanted.length) == 0)
+            return true;
+    return false;
+}
+
+/* A node, or with `target` an edge. Its properties are the members of `record` and of the envelope in it, except for
+ * the ids and `structure`. */
+static sluice_status put_element(reader *r, value record, value id, const value *target, value structure)
+{
+    value inner = member(record, INNER), name, v;
+    wk_name ids[2] = {0};
+    uint32_t count = 0;
+
+    r->sink->restart |= !r->sink->text_ids && !target && (is(id, ST_TOKEN_STRING) || is(id, ST_TOKEN_NAME));
+    PF_TRY(id_text(r, id, 0, &ids[0]));
+    if (target)
+        PF_TRY(id_text(r, *target, 1, &ids[1]));
+    PF_TRY(imp_element_begin(r->sink, &r->element, record.token.line, ids[0], ids[1], NULL));
+    inner = is(inner, ST_TOKEN_OBJECT) ? inner : (value){0};
+    for (int outer = 0; outer < (is(record, ST_TOKEN_OBJECT) ? 2 : 0); outer++)
+        for (st_tokens tokens = enter(outer ? record : inner); step(&tokens, &name, &v);) {
+            if (++count > IMP_COLUMNS_MAX)
+                return IMP_REFUSE(r->sink, record.token.line, SLUICE_RESOURCE_LIMIT, NULL,
+                                  "an element has more than %u members", IMP_COLUMNS_MAX);
+            if (v.end != id.end && v.end != inner.end && v.end != structure.end && !(target && v.end == target->end))
+                PF_TRY(put_member(r,
+                                  !outer || !has_member(inner, name.token) ? ""
+                                  : target                                 ? "edge_"
+                                                                           : "node_",
+                                  name, v));
+        }
+    if (is(record, ST_TOKEN_NUMBER) && target) /* the third item of [source, target, weight] */
+        PF_TRY(put_member(r, "", (value){.token = {ST_TOKEN_NAME, .text = "weight", .length = 6}}, record));
+    return imp_element_end(r->sink, &r->element, "");
+}
+
+/* A member of the record, else of its envelope. */
+static value field(value record, const char *words)
+{
+    value found = member(record, words);
+    return exists(found) ? found : member(member(record, INNER), words);
+}
+
+/* A node without an id gets its position, written to `digits`. */
+static value node_id(reader *r, value node, char digits[ST_SCALAR_TEXT_MAX])
+{
+    value id = is(node, ST_TOKEN_OBJECT) ? field(node, "id") : node;
+    if (exists(id))
+        return id;
+    return (value){{ST_TOKEN_NUMBER, node.token.line, digits, 0, false}, digits + st_format_u64(r->numbered++, digits)};
+}
+
+static sluice_status read_edge(reader *r, value edge, value structure)
+{
+    value items[4] = {0}, name;
+    st_tokens tokens = enter(edge);
+
+    if (is(edge, ST_TOKEN_OBJECT)) {
+        value holder = exists(member(edge, SOURCES)) || !has_data(edge) ? edge : member(edge, "data");
+        items[1] = member(holder, TARGETS);
+        return put_element(r, edge, member(holder, SOURCES), &items[1], structure);
+    }
+    for (int i = 0; i < 4 && step(&tokens, &name, &items[i]); i++)
+        ;
+    if (!exists(items[1]) || exists(items[3]) ||
+        (exists(items[2]) && !is(items[2], ST_TOKEN_NUMBER) && !is(items[2], ST_TOKEN_OBJECT)))
+        return REFUSE(r, edge, NULL, "an edge is an object, or an array of source, target and a weight or an object");
+    items[2].token.line = edge.token.line;
+    return put_element(r, items[2], items[0], &items[1], structure);
+}
+
+/* `kind`: NODES, EDGES, or ELEMENTS for both. */
+static sluice_status read_elements(reader *r, value list, part kind)
+{
+    st_tokens tokens = enter(list);
+    char digits[ST_SCALAR_TEXT_MAX];
+
+    for (value name, item; step(&tokens, &name, &item);) {
+        value group = has_data(item) ? member(item, "group") : (value){0};
+        bool keyed = is(list, ST_TOKEN_OBJECT);
+        group = is(group, ST_TOKEN_STRING) && is_named(group.token, "nodes edges") ? group : (value){0};
+        if (keyed && (kind != NODES || !is(item, ST_TOKEN_OBJECT)))
+            return REFUSE(r, item, NULL, "expected an array of edges, and an array or an object of nodes");
+        if (kind == EDGES ||
+            (kind == ELEMENTS && (exists(group) ? is_named(group.token, "edges")
+                                                : exists(field(item, "source")) && exists(field(item, "target")))))
+            PF_TRY(read_edge(r, item, group));
+        else
+            PF_TRY(put_element(r, item, keyed ? name : node_id(r, item, digits), NULL, group));
+    }
+    return SLUICE_OK;
+}
+
+/* The i-th list holds the neighbors of the i-th node. An undirected graph lists each edge at both of its endpoints. */
+static sluice_status read_adjacency(reader *r, const value parts[PARTS])
+{
+    st_tokens nodes = enter(parts[NODES]), lists = enter(parts[ADJACENCY]);
+    value name, node, list, neighbor;
+    int64_t unmatched = 0;
+
+    while (step(&lists, &name, &list)) {
+        if (!step(&nodes, &name, &node) || !is(list, ST_TOKEN_ARRAY))
+            return REFUSE(r, list, NULL, "\"adjacency\" must have one array per node");
+        value source = is(node, ST_TOKEN_OBJECT) ? member(node, "id") : node;
+        for (st_tokens neighbors = enter(list); step(&neighbors, &name, &neighbor);) {
+            value target = is(neighbor, ST_TOKEN_OBJECT) ? member(neighbor, "id") : neighbor;
+            wk_name a = {"", 0}, b = {"", 0};
+            PF_TRY(id_text(r, source, 0, &a));
+            PF_TRY(id_text(r, target, 1, &b));
+            int order = !is(parts[DIRECTED], ST_TOKEN_FALSE) ? 0
+                        : a.length != b.length               ? (a.length < b.length ? -1 : 1)
+                                                             : memcmp(a.text, b.text, a.length);
+            unmatched += (order > 0) - (order < 0);
+            neighbor.token.kind = is(neighbor, ST_TOKEN_OBJECT) ? ST_TOKEN_OBJECT : ST_TOKEN_NULL; /* no weight */
+            if (order <= 0)
+                PF_TRY(put_element(r, neighbor, source, &target, (value){0}));
+        }
+    }
+    return unmatched ? REFUSE(r, parts[ADJACENCY], "if each edge is listed once, set \"directed\" to true",
+                              "the graph is undirected, but some edges are listed at only one endpoint")
+                     : SLUICE_OK;
+}
+
+/* Edges lead from a parent to its children. */
+static sluice_status read_tree(reader *r, value node, const value *parent)
+{
+    char digits[ST_SCALAR_TEXT_MAX];
+    value id = node_id(r, node, digits), children = member(node, "children"), name, child;
+
+    children = is(children, ST_TOKEN_ARRAY) ? children : (value){0};
+    PF_TRY(put_element(r, node, id, NULL, children));
+    if (parent)
+        PF_TRY(put_element(r, (value){.token = {.line = node.token.line}}, *parent, &id, children));
+    for (st_tokens tokens = enter(children); step(&tokens, &name, &child);)
+        PF_TRY(read_tree(r, child, &id));
+    return SLUICE_OK;
+}
+
+static sluice_status read_graph(reader *r, value graph)
+{
+    value parts[PARTS], name, inner;
+
+    if (is(graph, ST_TOKEN_ARRAY))
+        return read_elements(r, graph, ELEMENTS);
+    uint64_t other = find_parts(graph, parts);
+    if (exists(parts[LINKED]))
+        return IMP_REFUSE(r->sink, 1, SLUICE_UNSUPPORTED_FORMAT, WK_HINT_RDF,
+                          "this is RDF (JSON-LD), which is not read");
+    if (exists(member(parts[HYPER], NULL)))
+        return REFUSE(r, parts[HYPER], "replace them with nodes and edges", "hyperedges are not supported");
+    if (is_tree(parts))
+        return read_tree(r, graph, NULL);
+    imp_sink_skip(r->sink, other);
+    r->sink->undirected |= is(parts[DIRECTED], ST_TOKEN_FALSE);
+    PF_TRY(read_elements(r, parts[NODES], NODES));
+    PF_TRY(read_elements(r, parts[EDGES], EDGES));
+    PF_TRY(read_adjacency(r, parts));
+    if (exists(parts[ELEMENTS]))
+        PF_TRY(read_graph(r, parts[ELEMENTS]));
+    if (is(parts[GRAPH], ST_TOKEN_OBJECT) && !exists(parts[NODES]))
+        PF_TRY(read_graph(r, parts[GRAPH]));
+    for (st_tokens graphs = enter(parts[GRAPHS]); step(&graphs, &name, &inner);)
+        PF_TRY(read_graph(r, inner));
+    return SLUICE_OK;
+}
+
+sluice_status imp_read_shapes(imp_sink *sink)
+{
+    reader r = {.sink = sink};
+    st_tokens tokens;
+    st_token token;
+
+    st_tokens_begin(&tokens, sink->text, sink->length);
+    if (!st_tokens_next(&tokens, &token) || !st_tokens_skip(&tokens, &token) || !st_tokens_next(&tokens, &token))
+        return IMP_REFUSE(sink, tokens.line, SLUICE_INPUT_SYNTAX, NULL, "invalid JSON: %s", tokens.problem);
+    sluice_status status = read_graph(&r, root_of(sink->text, sink->length));
+    pf_buffer_free(&r.element.record);
+    pf_buffer_free(&r.ids[0]);
+    pf_buffer_free(&r.ids[1]);
+    return status;
+}

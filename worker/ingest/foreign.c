@@ -1,0 +1,153 @@
+/*
+ * Recognizes the formats of foreign.h.
+ */
+#include "worker/ingest/foreign.h"
+#include <string.h>
+#include <strings.h>
+
+#define BLANKS " \t\r\n"
+
+static bool starts(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* The first line that is not blank and starts with none of `marks`. */
+static const char *skip_comments(const char *text, const char *marks)
+{
+    while (*(text += strspn(text, BLANKS)) && strchr(marks, *text))
+        text += strcspn(text, "\r\n");
+    return text;
+}
+
+static bool is_xml(const char *head)
+{
+    head += strspn(head, BLANKS);
+    return starts(head, "<?xml ") || starts(head, "<graphml") || starts(head, "<gexf") || starts(head, "<!--") ||
+           starts(head, "<!DOCTYPE g") || starts(head, "<rdf:RDF");
+}
+
+static bool is_gml(const char *head)
+{
+    while (head = skip_comments(head, "#"), starts(head, "Creator") || starts(head, "Version"))
+        head += strcspn(head, "\r\n");
+    return starts(head, "graph") && head[5 + strspn(head + 5, BLANKS)] == '[';
+}
+
+static bool is_pajek(const char *head)
+{
+    head = skip_comments(head, "%#");
+    return starts(head, "*vertices") || starts(head, "*network");
+}
+
+/* Turtle's directives, or a line of N-Triples. */
+static bool is_rdf(const char *head)
+{
+    head = skip_comments(head, "#");
+    const char *end = head + strcspn(head, "\r\n"), *second = head + strcspn(head, BLANKS);
+    while (end > head && strchr(BLANKS, end[-1]))
+        end--;
+    return starts(head, "@prefix ") || starts(head, "@base ") || (starts(head, "prefix ") && end[-1] == '>') ||
+           ((*head == '<' || starts(head, "_:")) && starts(second, " <") && end[-1] == '.');
+}
+
+/* "p sp 3 2", after comments. */
+static bool is_dimacs(const char *head)
+{
+    head = skip_comments(head, "c");
+    if (strncmp(head, "p ", 2) != 0)
+        return false;
+    size_t kind = strspn(head + 2, "abcdefghijklmnopqrstuvwxyz"), counts = strspn(head + 2 + kind, " \t0123456789");
+    return kind >= 2 && counts >= 4 && strchr("\r\n", head[2 + kind + counts]);
+}
+
+/* As NetworkX heads it: the command, the time and the graph's name. */
+static bool is_adjacency_list(const char *head)
+{
+    return *head == '#' && starts(head + strcspn(head, "\n"), "\n# GMT ");
+}
+
+static bool is_workbook(const char *head)
+{
+    return strncmp(head, "\xD0\xCF\x11\xE0", 4) == 0 || strncmp(head, "PK\3\4", 4) == 0;
+}
+
+static const struct foreign {
+    const char *title;
+    const char *format;     /* of a file that import reads; else NULL */
+    const char *extensions; /* each between dots; those of readable formats are in dialect.c */
+    bool (*has_content)(const char *head);
+    bool needs_both; /* else the extension or the content is enough */
+    const char *hint;
+} formats[] = {
+    {"RDF (such as Turtle or N-Triples)", NULL, ".nt.nq.ttl.trig.n3.rdf.jsonld.", is_rdf, false, WK_HINT_RDF},
+    {"GraphML", "graphml", "", is_xml, false, NULL}, /* its reader tells the XML formats apart */
+    {"GEXF", "gexf", "", NULL, false, NULL},
+    {"GML", "gml", "", is_gml, false, NULL},
+    {"Pajek", "pajek", "", is_pajek, false, NULL},
+    {"a JSON graph", "json-graph", "", NULL, false, NULL},
+    {"a DIMACS graph", NULL, ".dimacs.", is_dimacs, false,
+     "convert it to Pajek: awk '/^p /{print \"*Vertices\",$3; print \"*Arcs\"} /^[ae] /{print $2,$3,$4}' FILE "
+     ">graph.net"},
+    {"an adjacency list", NULL, ".adjlist.adj.", is_adjacency_list, false,
+     "convert it to GraphML: python3 -c 'import sys,networkx as n; n.write_graphml(n.read_adjlist(sys.argv[1],"
+     "create_using=n.DiGraph),\"graph.graphml\")' FILE (read_multiline_adjlist for that form)"},
+    {"a spreadsheet workbook", NULL, ".xls.xlsx.xlsm.xlsb.ods.", is_workbook, true,
+     "save each sheet as CSV, or run: python3 -c 'import sys,pandas; [t.to_csv(n+\".csv\",index=False) for n,t in "
+     "pandas.read_excel(sys.argv[1],None,dtype=str,keep_default_na=False).items()]' FILE"},
+    {0},
+};
+
+/* Also before .gz or .zst. */
+static bool has_extension(const char *name, const char *extensions)
+{
+    for (const char *at = extensions; at[0] && at[1]; at = strchr(at + 1, '.')) {
+        size_t length = strcspn(at + 1, ".") + 1;
+        for (const char *dot = name; (dot = strchr(dot, '.')); dot++)
+            if (strncasecmp(dot, at, length) == 0 &&
+                (!dot[length] || strcasecmp(dot + length, ".gz") == 0 || strcasecmp(dot + length, ".zst") == 0))
+                return true;
+    }
+    return false;
+}
+
+static const struct foreign *find_graph_format(const char *format)
+{
+    for (const struct foreign *f = formats; f->title; f++)
+        if (f->format && strcmp(f->format, format) == 0)
+            return f;
+    return NULL;
+}
+
+bool wk_is_graph_format(const char *format)
+{
+    return find_graph_format(format) != NULL;
+}
+
+sluice_status wk_require_table(const char *name, const wk_dialect *dialect, sluice_error *err)
+{
+    const struct foreign *f = find_graph_format(dialect->format);
+    if (!f || dialect->infers)
+        return SLUICE_OK;
+    return pf_fail_private(err, SLUICE_USAGE, "a graph file needs `import`", "%s: %s needs `import`", name, f->title);
+}
+
+sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *dialect, sluice_error *err)
+{
+    head += strncmp(head, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+    for (const struct foreign *f = formats; f->title && !dialect->delimiter_given; f++) {
+        bool named = has_extension(name, f->extensions), content = f->has_content && f->has_content(head);
+        if (!(f->needs_both ? named && content : named || content) ||
+            !(dialect->format_assumed || (f->format && dialect->infers)))
+            continue;
+        if (f->format) {
+            dialect->format = f->format;
+            return wk_require_table(name, dialect, err);
+        }
+        (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "an input has a format that is not read",
+                              "%s:1: this is %s, which is not read", name, f->title);
+        pf_hint(err, "%s", f->hint);
+        return SLUICE_UNSUPPORTED_FORMAT;
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,21 @@
+/*
+ * Formats that are not tables: the graph files that import converts (ops/import/readers.h), and those that are refused
+ * by name, so that their lines never load as rows.
+ */
+#ifndef WORKER_INGEST_FOREIGN_H
+#define WORKER_INGEST_FOREIGN_H
+
+#include "worker/ingest/dialect.h"
+
+#define WK_HINT_RDF                                                                                                    \
+    "convert it to a table of triples: python3 -c 'import csv,sys,rdflib; csv.writer(sys.stdout).writerows("           \
+    "[(\"subject\",\"predicate\",\"object\"),*rdflib.Graph().parse(sys.argv[1])])' FILE >triples.csv"
+
+/* By a file's name and its zero-terminated first bytes, unless the user has named its format or delimiter: refuses it,
+ * or sets dialect->format to that of a graph file, or does nothing. */
+sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *dialect, sluice_error *err);
+bool wk_is_graph_format(const char *format);
+/* USAGE if the dialect is that of a graph file and no schema is being inferred. */
+sluice_status wk_require_table(const char *name, const wk_dialect *dialect, sluice_error *err);
+
+#endif
