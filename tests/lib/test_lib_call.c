@@ -56,7 +56,7 @@ static void a_bad_request_names_its_fault(void **state)
         {"gc", "{\"keep\":1.5}", "--keep"},
         {"index", "{\"types\":\"KNOWS\"}", "array"},
         {"index", "{\"types\":[\"KNOWS\",{}]}", "array"},
-        {"index", "{\"op_id\":\"7\"}", "UUID"},
+        {"index", "{\"op_id\":\"\"}", "UUID"},
         {"mutate", "{}", "text"},
         {"mutate", "{\"text\":7}", "string"},
         {"changes", "{\"follow\":true}", "--follow"},
