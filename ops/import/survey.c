@@ -2,6 +2,7 @@
  * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
  */
 #include "ops/import/infer.h"
+#include "worker/ingest/arrow_input.h"
 
 #define GROUPS_MAX     4096u      /* of a table */
 #define FIELDS_MAX     (1u << 20) /* columns of all groups */
@@ -362,8 +363,7 @@ static sluice_status refuse_column(const imp_group *group, uint32_t column, slui
     const imp_table *table = group->source->table;
     return imp_fail(table, 1, code,
                     code == SLUICE_RESOURCE_LIMIT ? "a type has at most 4096 properties"
-                    : code == SLUICE_INPUT_SYNTAX ? "`import` renames such columns; --ignore-unknown skips them"
-                                                  : "--ignore-unknown skips such columns",
+                                                  : "`import` renames such columns; --ignore-unknown skips them",
                     err, "column \"%s\" %s", table->columns[column].heading, cause);
 }
 
@@ -434,8 +434,12 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
         if (imp_has_word(&heading, "ID") && !heading.name.length && strcmp(name, "id") != 0)
             return refuse_column(group, column, SLUICE_INPUT_SYNTAX, "has no name, and another is called \"id\"", err);
     }
-    if (from->stored == WK_UNREADABLE)
-        return refuse_column(group, column, SLUICE_CONSTRAINT_TYPE, "has a type that no property can hold", err);
+    if (from->stored == WK_UNREADABLE) {
+        sluice_error cause;
+        wk_arrow_explain(&table->input, column, &cause);
+        return imp_fail(table, 1, cause.code, imp_format(job, "%s with --ignore-unknown", cause.hint), err, "%s",
+                        cause.text);
+    }
     PF_TRY(imp_property_get(job, group->type, name, &field->property, err));
     if (group->type->property_count > ST_SCHEMA_PROPERTIES_MAX + (group->edge ? 2 : 0))
         return refuse_column(group, column, SLUICE_RESOURCE_LIMIT, "exceeds the property limit", err);

@@ -164,7 +164,7 @@ static sluice_status read_records(imp_job *job, imp_table *table, const wk_input
         uint64_t number, line;
         if (input->format->next(reader, &record, &error) != SLUICE_OK) {
             input->format->place(reader, &number, &line);
-            return imp_fail(table, line, error.code, NULL, err, "%s", error.text);
+            return imp_fail(table, line, error.code, error.hint, err, "%s", error.text);
         }
         if (!record)
             break;

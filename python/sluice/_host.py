@@ -16,7 +16,7 @@ from typing import IO, Generator
 from . import _command
 from ._local import rows_in_files
 from ._operation import WITH_ID, Operation
-from ._sources import Input
+from ._sources import Input, upload_name
 from ._values import Document
 from .errors import SluiceError, from_document, refusal
 
@@ -42,11 +42,11 @@ def open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes
         raise refusal("PERMISSION" if isinstance(error, PermissionError) else "USAGE", "an input cannot be opened",
                       text=f"{given.rows}: {error.strerror}") from None
     if stat.S_ISREG(os.fstat(source.fileno()).st_mode):
-        return os.path.basename(given.rows), source
+        return upload_name(given.rows), source
     file = scratch_file(files)
     shutil.copyfileobj(source, file)
     file.flush()
-    return os.path.basename(given.rows), file
+    return upload_name(given.rows), file
 
 
 class Host(abc.ABC):

@@ -17,7 +17,7 @@ from . import _command
 from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string
 from ._operation import Operation
-from ._sources import Input
+from ._sources import Input, json_lines
 from ._values import Path, to_json
 from .errors import SluiceError, refusal
 
@@ -129,13 +129,31 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
             raise ValueError("dicts cannot be loaded together with format=")
         file = files.enter_context(tempfile.NamedTemporaryFile(prefix="dicts-", suffix=".jsonl",
                                                                dir=_command.scratch_directory()))
-        file.writelines(to_json(row).encode() + b"\n" for row in given.rows)
+        names[os.path.basename(file.name)] = f"dicts of {given.type}"
+        file.writelines(json_lines(given))
         file.flush()
         return Input(given.type, file.name, file.tell())
 
+    def renamed(text: str) -> str:
+        for name, label in names.items():
+            text = text.replace(os.path.abspath(os.path.join(_command.scratch_directory(), name)), label)
+            text = text.replace(name, label)
+        return text
+
+    names: dict[str, str] = {}  # of the files, which mean nothing to the caller
+    known = len(operation.rejects or ())
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]
-        yield
+        try:
+            yield
+        except SluiceError as error:
+            error.text, error.hint = renamed(error.text), renamed(error.hint)
+            error.args = tuple(map(renamed, error.args))
+            raise
+    operation.info[:] = map(renamed, operation.info)
+    if names and operation.rejects:
+        operation.rejects[known:] = [each._replace(input=renamed(each.input), text=renamed(each.text))
+                                     for each in operation.rejects[known:]]
 
 
 def _export(reader: pyarrow.RecordBatchReader, call: Call) -> Any:

@@ -6,11 +6,10 @@ import glob
 import itertools
 import os
 import re
-import sys
-import urllib.parse
 from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, Union
 
-from ._values import Path, typed_sources
+from . import _frames
+from ._values import Path, to_json, typed_sources
 
 if TYPE_CHECKING:
     import pyarrow
@@ -19,7 +18,6 @@ Source = Union[Path, Any]
 Sources = Union[Mapping[str, Source], Iterable[tuple[str, Source]]]
 
 _BATCH_ROWS = 65536
-_UNNAMED_INDEX = re.compile(r"__index_level_\d+__")  # pandas writes one for a filtered frame
 
 
 class Input(NamedTuple):
@@ -34,9 +32,25 @@ def resolve(data: Sources) -> list[Input]:
     return [Input(name, rows, size) for name, source in typed_sources(data) for rows, size in _expand(source)]
 
 
-def _is_a(value: Any, module: str, name: str) -> bool:
-    """isinstance without importing an optional package, which another thread may be importing just now."""
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+def json_lines(given: Input) -> Iterator[bytes]:
+    """Mappings as JSON Lines. A value that JSON cannot hold is reported with its row and column."""
+    for number, row in enumerate(given.rows, 1):
+        try:
+            line = to_json(row).encode()
+        except (TypeError, ValueError) as error:
+            column = next((f" column {name}:" for name, value in row.items() if not _is_json(value)), "") \
+                if isinstance(row, Mapping) else ""
+            kind = TypeError if isinstance(error, TypeError) else ValueError
+            raise kind(f"dicts of {given.type}:{number}:{column} {error}") from None
+        yield line + b"\n"
+
+
+def _is_json(value: Any) -> bool:
+    try:
+        to_json(value).encode()
+    except (TypeError, ValueError):
+        return False
+    return True
 
 
 def _expand(source: Any) -> Iterator[tuple[Any, int]]:
@@ -60,55 +74,20 @@ def _expand(source: Any) -> Iterator[tuple[Any, int]]:
 def _frame(source: Any) -> tuple[pyarrow.RecordBatchReader, int]:
     import pyarrow
 
-    if _is_a(source, "polars", "LazyFrame"):
-        source = source.collect()
-    if _is_a(source, "pandas", "DataFrame"):
-        source = _from_pandas(source)
-    elif isinstance(source, pyarrow.RecordBatch):
-        source = pyarrow.Table.from_batches([source])
-    elif isinstance(source, dict) or _is_a(source, "polars", "DataFrame"):
-        source = pyarrow.table(source)
+    source = _frames.to_table(source)
     if isinstance(source, pyarrow.Table):
-        empty = [name for name, column in zip(source.column_names, source.columns) if column.null_count == len(column)]
         if "_view" in str(source.schema.types):  # every slice would carry all of the column's text
-            return _conform(source.to_batches(), source.schema, empty), source.get_total_buffer_size()
-        return _conform(source.to_batches(_BATCH_ROWS), source.schema, empty), source.nbytes
+            return source.to_reader(), source.get_total_buffer_size()
+        return source.to_reader(_BATCH_ROWS), source.nbytes
     if isinstance(source, pyarrow.RecordBatchReader):
         return source, 0
     if hasattr(source, "__arrow_c_stream__"):
         return pyarrow.RecordBatchReader.from_stream(source), 0
-    if hasattr(source, "fetch_record_batch"):  # a DuckDB cursor
-        return source.fetch_record_batch(), 0
-    raise TypeError(f"rows come from files, frames, dicts or an Arrow stream, not from {type(source).__name__}")
-
-
-def _from_pandas(frame: Any) -> pyarrow.Table:
-    import pyarrow
-
-    named = [name for name in frame.index.names if name is not None and name not in frame.columns]
-    frame = frame.reset_index(named) if named else frame.copy(deep=False)
-    for name, column in frame.items():
-        if column.dtype == object and len(column) and _is_a(column.iloc[column.notna().argmax()], "uuid", "UUID"):
-            frame[name] = column.map(str, na_action="ignore")
-    return pyarrow.Table.from_pandas(frame, preserve_index=False)
-
-
-def _conform(batches: Iterable[pyarrow.RecordBatch], schema: pyarrow.Schema,
-             empty: list[str]) -> pyarrow.RecordBatchReader:
-    """Undoes two habits of pandas: an unnamed index as a column, and float as the type of a column without values."""
-    import pyarrow
-
-    fields = {i: pyarrow.field(field.name, pyarrow.null())
-              if field.name in empty and pyarrow.types.is_floating(field.type) else field
-              for i, field in enumerate(schema) if not _UNNAMED_INDEX.fullmatch(field.name)}
-    wanted = pyarrow.schema(fields.values())
-
-    def convert(batch: pyarrow.RecordBatch) -> pyarrow.RecordBatch:
-        return pyarrow.RecordBatch.from_arrays(
-            [pyarrow.nulls(len(batch)) if field.type == pyarrow.null() and batch[i].null_count == len(batch)
-             else batch[i] for i, field in fields.items()], schema=wanted)
-
-    return pyarrow.RecordBatchReader.from_batches(wanted, map(convert, batches))
+    for method in ("to_arrow_reader", "fetch_record_batch"):  # a cursor of DuckDB 2, or of DuckDB 1 or ADBC
+        if hasattr(source, method):
+            return getattr(source, method)(), 0
+    cure = "; sluice.dask.load takes it" if hasattr(type(source), "to_delayed") else ""
+    raise TypeError(f"rows come from files, frames, dicts or an Arrow stream, not from {type(source).__name__}{cure}")
 
 
 def _walk(path: str) -> Iterator[str]:
@@ -131,51 +110,16 @@ def _files(pattern: str) -> Iterator[tuple[Any, int]]:
         matches = [path for path in sorted(glob.glob(pattern, recursive=True))
                    if os.path.basename(path) != "_SUCCESS"]
     paths = dict.fromkeys(path for match in matches for path in _walk(match)) or [pattern]
-    parts = (_Part(path, root) for path in paths)
-    for (schema, empty), group in itertools.groupby(parts, lambda part: (part.schema, part.empty)):
-        alike = list(group)
-        if schema is None:
-            yield from ((part.path, part.size) for part in alike)
-        else:
-            batches = itertools.chain.from_iterable(map(_Part.batches, alike))
-            yield _conform(batches, schema, empty), sum(part.size for part in alike)
-
-
-class _Part:
-    """A file. For Parquet also its columns, which include the directories named COLUMN=VALUE below the root."""
-
-    def __init__(self, path: str, root: str) -> None:
-        self.path = path
-        self.size = os.path.getsize(path) if os.path.isfile(path) else 0
-        self.schema: Any = None
-        self.empty: list[str] = []
-        directories = os.path.relpath(path or ".", root).split(os.sep)[:-1]
-        self.partition = {name: None if value == "__HIVE_DEFAULT_PARTITION__" else urllib.parse.unquote(value)
-                          for name, equals, value in (each.partition("=") for each in directories) if equals}
-        if path.lower().endswith((".parquet", ".pq")):
-            self._read_footer()
-        elif self.partition:
+    for path in paths:
+        partitioned = "=" in os.path.dirname(os.path.relpath(path or ".", root))
+        if partitioned and not path.lower().endswith((".parquet", ".pq")):
             raise ValueError(f"{path}: directories named COLUMN=VALUE become columns only for Parquet; "
                              "pass a list of the files to ignore them")
+        yield path, os.path.getsize(path) if os.path.isfile(path) else 0
 
-    def _read_footer(self) -> None:
-        import pyarrow.parquet
 
-        with pyarrow.parquet.ParquetFile(self.path) as file:
-            self.schema, footer = file.schema_arrow, file.metadata
-        groups = [footer.row_group(i) for i in range(footer.num_row_groups)]
-        self.empty = [footer.schema.column(i).path for i in range(footer.num_columns)
-                      if all(getattr(group.column(i).statistics, "null_count", None) == group.num_rows
-                             for group in groups)]
-        self.partition = {name: value for name, value in self.partition.items() if name not in self.schema.names}
-        for name in self.partition:
-            self.schema = self.schema.append(pyarrow.field(name, pyarrow.string()))
-
-    def batches(self) -> Iterator[pyarrow.RecordBatch]:
-        import pyarrow.parquet
-
-        values = [pyarrow.scalar(value, pyarrow.string()) for value in self.partition.values()]
-        with pyarrow.parquet.ParquetFile(self.path) as file:
-            for batch in file.iter_batches(_BATCH_ROWS):
-                columns = batch.columns + [pyarrow.repeat(value, len(batch)) for value in values]
-                yield pyarrow.RecordBatch.from_arrays(columns, schema=self.schema)
+def upload_name(path: str) -> str:
+    """A file's name for a host, below the directories named COLUMN=VALUE that supply its other columns."""
+    *directories, name = path.split(os.sep)
+    partition = list(itertools.takewhile(lambda directory: "=" in directory[1:], reversed(directories)))
+    return "/".join([*reversed(partition), name])

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import re
 from typing import Any, Iterator, Mapping
 
 import dask
 
 from ._values import choice
+from .errors import refusal
 from .graph import Graph
 from .parts import MODES, DistributedLoad, stage
 from .results import Receipt
@@ -25,6 +27,32 @@ def _partitions(source: Any) -> Iterator[Any]:
             yield from _partitions(item)
     else:
         yield source
+
+
+def _check_text(graph: Graph, branch: str | None, type: str, source: Any) -> None:
+    """By default Dask replaces every Python object in a frame with its text, which would be parsed as another value."""
+    if isinstance(source, (list, tuple)) and source and not isinstance(source[0], Mapping):
+        for item in source:
+            _check_text(graph, branch, type, item)
+    if not (hasattr(source.__class__, "to_delayed") and hasattr(source, "columns")):
+        return
+    texts = {_loosely(name): name for name, kind in source.dtypes.items() if str(kind) in ("string", "str")}
+    if not texts or _dask.config.get("dataframe.convert-string", None) is False:
+        return
+    with graph.snapshot(branch) as snapshot:
+        schema = snapshot.schema()
+    for name, spec in {**schema.get("nodes", {}), **schema.get("edges", {})}.get(type, {}).get("properties", {}).items():
+        kind = spec if isinstance(spec, str) else spec["type"]
+        if _loosely(name) in texts and kind.startswith(("bytes", "list", "vector", "json")):
+            raise refusal("CONSTRAINT_TYPE", "Dask may have converted the values of a column to text",
+                          'call dask.config.set({"dataframe.convert-string": False}) before creating the frame',
+                          text=f"column {texts[_loosely(name)]}: Dask may have converted its values to text, "
+                               f"which need not be the same {kind.rstrip('?')}")
+
+
+def _loosely(name: Any) -> str:
+    """As the loader matches a column to a property."""
+    return re.sub(r"[ _-]|:.*", "", str(name)).lower()
 
 
 def _stage(path: str, ticket: str, number: int, type: str, rows: Any, flags: dict[str, Any]) -> str:
@@ -53,6 +81,8 @@ def load(
     need this package, and access to the graph and the files. `flags` are those of `stage`.
     """
     choice(mode, MODES)
+    for type, source in data.items():
+        _check_text(graph, branch, type, source)
     parts = [(type, rows) for type, source in data.items() for rows in _partitions(source)]
     with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
         tasks = [

@@ -15,9 +15,19 @@ static bool is_width(uint32_t bits, uint32_t least, uint32_t most)
     return bits >= least && bits <= most && (bits & (bits - 1)) == 0;
 }
 
+/* Text, binary and nested storage describe themselves. A number or a fixed run of bytes may count or address anything. */
+const char *st_arrow_field_opaque(const st_arrow_field *field)
+{
+    uint32_t length;
+    const char *name = st_arrow_pairs_find(&field->metadata, ST_ARROW_EXTENSION_KEY, &length);
+    bool coded = field->kind == ST_ARROW_INT || field->kind == ST_ARROW_FIXED_SIZE_BINARY;
+
+    return length && !field->extension && (coded || strcmp(name, "pandas.interval") == 0) ? name : NULL;
+}
+
 bool st_arrow_field_is_flat(const st_arrow_field *field)
 {
-    if (field->has_dictionary && !is_width(field->index_width, 8, 64))
+    if ((field->has_dictionary && !is_width(field->index_width, 8, 64)) || st_arrow_field_opaque(field))
         return false;
     switch ((unsigned)field->kind) {
     case ST_ARROW_NULL:
@@ -46,17 +56,56 @@ bool st_arrow_field_is_flat(const st_arrow_field *field)
     }
 }
 
+/* Does a nested field have the children that its kind needs? */
+static bool is_container(const st_arrow_field *field)
+{
+    st_arrow_class class = st_arrow_field_class(field);
+
+    if (class < ST_CLASS_LIST || field->has_dictionary || st_arrow_field_opaque(field))
+        return false;
+    return class == ST_CLASS_STRUCT || (field->child_count == 1 && field->width <= INT32_MAX &&
+                                        (class == ST_CLASS_LIST || (field->children->kind == ST_ARROW_STRUCT &&
+                                                                    field->children->child_count == 2)));
+}
+
 bool st_arrow_field_is_list(const st_arrow_field *field)
 {
-    return (field->kind == ST_ARROW_LIST || field->kind == ST_ARROW_LARGE_LIST ||
-            field->kind == ST_ARROW_FIXED_SIZE_LIST) &&
-           field->width <= INT32_MAX && !field->has_dictionary && field->child_count == 1 &&
-           !field->children->has_dictionary && st_arrow_field_is_flat(field->children);
+    return st_arrow_field_class(field) == ST_CLASS_LIST && is_container(field) &&
+           st_arrow_field_is_flat(field->children);
+}
+
+const st_arrow_field *st_arrow_field_unreadable(const st_arrow_field *field)
+{
+    const st_arrow_field *found = NULL;
+
+    if (!is_container(field))
+        return st_arrow_field_is_flat(field) ? NULL : field;
+    for (uint32_t i = 0; i < field->child_count && !found; i++)
+        found = st_arrow_field_unreadable(&field->children[i]);
+    return found;
 }
 
 bool st_arrow_field_is_readable(const st_arrow_field *field)
 {
-    return st_arrow_field_is_flat(field) || st_arrow_field_is_list(field);
+    return !st_arrow_field_unreadable(field);
+}
+
+static bool is_struct_named(const st_arrow_field *field, const char *name)
+{
+    return field->kind == ST_ARROW_STRUCT && !field->has_dictionary && field->child_count > 0 &&
+           strcmp(field->name, name) == 0;
+}
+
+/* The other names of endpoints are also common names of properties, so they count only in pairs. */
+bool st_arrow_is_endpoint(const st_arrow_field *columns, uint32_t count, uint32_t i)
+{
+    static const char *const pairs[] = {"src", "dst", "source", "target"};
+
+    for (size_t p = 0; p < sizeof pairs / sizeof *pairs; p++)
+        for (uint32_t other = 0; other < count && is_struct_named(&columns[i], pairs[p]); other++)
+            if (is_struct_named(&columns[other], pairs[p ^ 1]))
+                return true;
+    return is_struct_named(&columns[i], "from") || is_struct_named(&columns[i], "to");
 }
 
 st_arrow_class st_arrow_field_class(const st_arrow_field *field)
@@ -83,8 +132,16 @@ st_arrow_class st_arrow_field_class(const st_arrow_field *field)
         return ST_CLASS_DAY;
     case ST_ARROW_TIMESTAMP:
         return ST_CLASS_MOMENT;
+    case ST_ARROW_LIST:
+    case ST_ARROW_LARGE_LIST:
+    case ST_ARROW_FIXED_SIZE_LIST:
+        return ST_CLASS_LIST;
+    case ST_ARROW_MAP:
+        return ST_CLASS_MAP;
+    case ST_ARROW_STRUCT:
+        return ST_CLASS_STRUCT;
     default:
-        return st_arrow_field_is_list(field) ? ST_CLASS_LIST : ST_CLASS_NOTHING;
+        return ST_CLASS_NOTHING;
     }
 }
 
@@ -123,7 +180,9 @@ const char *st_arrow_field_text(const st_arrow_field *field, char ret_text[ST_AR
     static const char *const units[] = {"s", "ms", "us", "ns"};
     const char *before = field->has_dictionary ? "dictionary of " : "";
 
-    if (field->kind == ST_ARROW_INT)
+    if (st_arrow_field_opaque(field))
+        (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%sextension type %.60s", before, st_arrow_field_opaque(field));
+    else if (field->kind == ST_ARROW_INT)
         (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%s%sint%u", before, field->is_signed ? "" : "u", field->width);
     else if (field->kind == ST_ARROW_FLOATING_POINT && field->unit <= ST_ARROW_DOUBLE)
         (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%s%s", before, floats[field->unit]);
@@ -322,8 +381,12 @@ uint64_t st_arrow_first_bad(const st_arrow_array *array)
     bool texts =
         st_arrow_field_class(array->field) == ST_CLASS_TEXT || st_arrow_field_class(array->field) == ST_CLASS_BYTES;
 
-    if (!array->dictionary && !array->items && !texts)
-        return array->length;
+    if (!array->dictionary && !array->items && !texts) {
+        length = array->length;
+        for (uint32_t i = 0; array->members && i < array->field->child_count; i++)
+            length = array->members[i].length < length ? array->members[i].length : length;
+        return length;
+    }
     for (uint64_t row = 0; row < array->length; row++) {
         if (is_null(array, row)) /* what stands behind a null means nothing */
             continue;
@@ -379,6 +442,7 @@ static sluice_status get_plain(const st_arrow_array *array, uint64_t row, st_arr
     const uint8_t *at = width ? array->values + (array->offset + row) * width : NULL;
 
     value->class = st_arrow_field_class(field);
+    value->extension = field->extension;
     switch (value->class) {
     case ST_CLASS_NOTHING:
         break;
@@ -404,7 +468,13 @@ static sluice_status get_plain(const st_arrow_array *array, uint64_t row, st_arr
         if (!find_text(array, row, &value->bytes, &value->length))
             return pf_fail(err, SLUICE_CORRUPT, "a string extends past its buffer");
         break;
+    case ST_CLASS_STRUCT:
+        value->items = array->members;
+        value->length = field->child_count;
+        value->u64 = row;
+        break;
     case ST_CLASS_LIST:
+    case ST_CLASS_MAP:
         value->items = array->items;
         if (!find_items(array, row, &value->u64, &value->length))
             return pf_fail(err, SLUICE_CORRUPT, "a list extends past its items");

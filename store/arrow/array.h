@@ -7,7 +7,8 @@
  *
  * The supported kinds are the flat ones that a property can come from: null, bool, integers of 8 to 64 bits, floats of
  * 16 to 64, decimals of 32 to 128, text and bytes of every layout, dates, timestamps; each of them also by a
- * dictionary. Lists, large lists and fixed-size lists of these are supported without dictionaries.
+ * dictionary. Lists, large lists, fixed-size lists, maps and structs of these nest to any depth; a dictionary's values
+ * are flat. A map is a list of structs of a key and a value.
  */
 #ifndef STORE_ARROW_ARRAY_H
 #define STORE_ARROW_ARRAY_H
@@ -31,6 +32,7 @@ typedef struct st_arrow_array {
     const struct st_arrow_dictionary *dictionary;
     const struct st_arrow_array *items; /* of lists: their items from number `first_item` on */
     uint64_t first_item;
+    const struct st_arrow_array *members; /* of structs: one for each child of the field, with the same rows */
 } st_arrow_array;
 
 typedef struct st_arrow_dictionary { /* its values, as they came: one array, and one more with each delta */
@@ -51,30 +53,40 @@ typedef enum st_arrow_class {
     ST_CLASS_BYTES,
     ST_CLASS_DAY,
     ST_CLASS_MOMENT,
-    ST_CLASS_LIST
+    ST_CLASS_LIST,
+    ST_CLASS_MAP,
+    ST_CLASS_STRUCT
 } st_arrow_class;
 
 typedef struct st_arrow_value {
     st_arrow_class class;
-    int64_t i64;          /* SIGNED, DAY (since 1970), MOMENT (microseconds since 1970) */
-    uint64_t u64;         /* UNSIGNED */
-    double f64;           /* FLOATING */
-    bool single;          /* FLOATING: of 32 bits or fewer */
-    bool truth;           /* TRUTH */
-    const uint8_t *bytes; /* TEXT (any bytes: not yet known to be UTF-8), BYTES */
+    st_extension extension; /* of its field */
+    int64_t i64;            /* SIGNED, DAY (since 1970), MOMENT (microseconds since 1970) */
+    uint64_t u64;           /* UNSIGNED */
+    double f64;             /* FLOATING */
+    bool single;            /* FLOATING: of 32 bits or fewer */
+    bool truth;             /* TRUTH */
+    const uint8_t *bytes;   /* TEXT (any bytes: not yet known to be UTF-8), BYTES */
     uint64_t length;
     __int128 digits; /* EXACT: digits * 10^-scale */
     int32_t scale;
-    const st_arrow_array *items; /* LIST: `length` rows of it, from row `u64` */
+    const st_arrow_array
+        *items; /* LIST, MAP: `length` rows of it, from row `u64`. STRUCT: `length` members, row `u64` */
 } st_arrow_value;
 
-/* Can values of this field be read: as single values, as lists of such, as either? */
+/* Can values of this field be read: as single values, as lists of such, at all? */
 bool st_arrow_field_is_flat(const st_arrow_field *field);
 bool st_arrow_field_is_list(const st_arrow_field *field);
 bool st_arrow_field_is_readable(const st_arrow_field *field);
+/* The field itself or its first descendant that cannot be read; NULL if it is readable. */
+const st_arrow_field *st_arrow_field_unreadable(const st_arrow_field *field);
+/* The name of its extension type if the stored values are meaningless without it (a pandas period); else NULL. */
+const char *st_arrow_field_opaque(const st_arrow_field *field);
+/* Is column i a struct that holds an edge's endpoint? Its members are then columns of their own, such as "from.A". */
+bool st_arrow_is_endpoint(const st_arrow_field *columns, uint32_t count, uint32_t i);
 /* The number of the first item of a list's row, unchecked; `row` may be the array's length. */
 uint64_t st_arrow_list_start(const st_arrow_array *array, uint64_t row);
-/* What its values are, once they are no nulls; NOTHING for the null type and for a field that is not readable. */
+/* What its values are, once they are no nulls; NOTHING for the null type and for kinds that are never readable. */
 st_arrow_class st_arrow_field_class(const st_arrow_field *field);
 /* "int64", "timestamp[ns, UTC]", "dictionary of utf8": for messages. */
 #define ST_ARROW_TYPE_TEXT 96u

@@ -116,10 +116,14 @@ static sluice_status malformed(sluice_error *err)
 }
 
 /* Metadata is a count of pairs, then each key and value after its length; all three are int32. */
-static st_extension find_extension(const char *at)
+static sluice_status take_metadata(const char *at, st_arrow_field *field, sluice_error *err)
 {
+    static const char *const wanted[] = {ST_ARROW_EXTENSION_KEY, "pandas"};
     int32_t pairs, key, value;
+    uint32_t length;
 
+    if (!at)
+        return SLUICE_OK;
     memcpy(&pairs, at, sizeof pairs);
     for (at += sizeof pairs; pairs > 0; pairs--, at += value) {
         const char *name = at + sizeof key;
@@ -130,10 +134,13 @@ static st_extension find_extension(const char *at)
         at = name + key + sizeof value;
         if (value < 0)
             break;
-        if ((size_t)key == strlen(ST_ARROW_EXTENSION_KEY) && memcmp(name, ST_ARROW_EXTENSION_KEY, (size_t)key) == 0)
-            return st_arrow_extension(at, (size_t)value);
+        for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++)
+            if ((size_t)key == strlen(wanted[i]) && memcmp(name, wanted[i], (size_t)key) == 0)
+                PF_TRY(st_arrow_pairs_add(&field->metadata, wanted[i], at, (size_t)value, err));
     }
-    return ST_EXTENSION_NONE;
+    const char *extension = st_arrow_pairs_find(&field->metadata, ST_ARROW_EXTENSION_KEY, &length);
+    field->extension = st_arrow_extension(extension, length);
+    return SLUICE_OK;
 }
 
 static sluice_status take_flat(const struct ArrowSchema *schema, st_arrow_field *field, sluice_error *err)
@@ -143,8 +150,9 @@ static sluice_status take_flat(const struct ArrowSchema *schema, st_arrow_field 
     st_arrow_field index = {0};
 
     *field = (st_arrow_field){.nullable = (schema->flags & ARROW_FLAG_NULLABLE) != 0};
-    if (schema->metadata)
-        field->extension = find_extension(schema->metadata);
+    PF_TRY(take_metadata(schema->metadata, field, err));
+    if (values != schema)
+        PF_TRY(take_metadata(values->metadata, field, err));
     field->name = strdup(schema->name ? schema->name : "");
     if (!field->name)
         return pf_fail_memory(err);

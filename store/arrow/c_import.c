@@ -13,17 +13,20 @@
 
 #define FORMAT_STRUCT "+s"
 
+typedef struct in_room { /* what an array of the current batch points to */
+    st_arrow_part *parts;
+    struct in_room *children; /* one for each child of the field, or one for its dictionary's values */
+    st_arrow_array *arrays;   /* likewise */
+    uint32_t child_count;
+    st_arrow_field values; /* a dictionary's, as a field without one */
+    st_arrow_dictionary dictionary;
+} in_room;
+
 typedef struct in_column {
     char *name;
-    uint32_t top, member; /* of the batch; of the struct, or NO_MEMBER */
+    uint32_t top, member; /* of the batch; of the endpoint, or NO_MEMBER */
     const st_arrow_field *field;
-    st_arrow_field values;            /* a dictionary's, as a field without one */
-    st_arrow_part *parts;             /* of the array, ... */
-    st_arrow_part *dictionary_parts;  /* ... and of its dictionary */
-    st_arrow_array dictionary_values; /* the one chunk */
-    uint64_t first;                   /* 0: its number */
-    st_arrow_dictionary dictionary;
-    st_arrow_array items; /* of a list; `parts` are theirs */
+    in_room room;
 } in_column;
 
 #define NO_MEMBER UINT32_MAX
@@ -49,16 +52,22 @@ static sluice_status producer_failed(st_c_input *input, int code, sluice_error *
                            "the producer of a stream failed (%d)%s%.400s", code, text ? ": " : "", text ? text : "");
 }
 
+static void clear_room(in_room *room)
+{
+    for (uint32_t i = 0; i < room->child_count; i++)
+        clear_room(&room->children[i]);
+    free(room->parts);
+    free(room->children);
+    free(room->arrays);
+    *room = (in_room){0};
+}
+
 static void drop_batch(st_c_input *input)
 {
     if (input->batch.release)
         input->batch.release(&input->batch);
-    for (uint32_t i = 0; i < input->count; i++) {
-        free(input->columns[i].parts);
-        free(input->columns[i].dictionary_parts);
-        input->columns[i].parts = NULL;
-        input->columns[i].dictionary_parts = NULL;
-    }
+    for (uint32_t i = 0; i < input->count; i++)
+        clear_room(&input->columns[i].room);
 }
 
 void st_c_input_close(st_c_input *input)
@@ -86,9 +95,7 @@ static sluice_status add_column(st_c_input *input, const st_arrow_field *parent,
 
     PF_TRY(pf_buffer_append_format(&name, err, "%s%s%s%c", parent ? parent->name : "", parent ? "." : "", field->name,
                                    '\0'));
-    *column = (in_column){
-        .name = (char *)name.data, .top = top, .member = member, .field = field, .values = *field, .first = 0};
-    column->values.has_dictionary = false;
+    *column = (in_column){.name = (char *)name.data, .top = top, .member = member, .field = field};
     input->count++;
     return SLUICE_OK;
 }
@@ -105,7 +112,7 @@ static sluice_status find_columns(st_c_input *input, sluice_error *err)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < input->schema.fields[0].child_count; i++) {
         const st_arrow_field *field = &input->schema.fields[0].children[i];
-        bool members = field->kind == ST_ARROW_STRUCT && !field->has_dictionary && field->child_count > 0;
+        bool members = st_arrow_is_endpoint(input->schema.fields[0].children, input->schema.fields[0].child_count, i);
         if (!members)
             PF_TRY(add_column(input, NULL, field, i, NO_MEMBER, err));
         for (uint32_t m = 0; members && m < field->child_count; m++)
@@ -166,6 +173,11 @@ failed:
     return status;
 }
 
+st_arrow_field *st_c_input_root(st_c_input *input)
+{
+    return input->schema.fields;
+}
+
 uint32_t st_c_input_columns(const st_c_input *input)
 {
     return input->count;
@@ -174,8 +186,9 @@ uint32_t st_c_input_columns(const st_c_input *input)
 const st_arrow_field *st_c_input_field(const st_c_input *input, uint32_t i, const char **ret_name)
 {
     PF_ASSERT(i < input->count);
-    *ret_name = input->columns[i].name;
-    return input->columns[i].field;
+    const in_column *column = &input->columns[i];
+    *ret_name = column->member == NO_MEMBER ? column->field->name : column->name;
+    return column->field;
 }
 
 /* ---- batches ---- */
@@ -200,7 +213,7 @@ static uint32_t buffers_of(const st_arrow_field *field)
 
     if (class == ST_CLASS_NOTHING)
         return 0;
-    if (field->kind == ST_ARROW_FIXED_SIZE_LIST)
+    if (field->kind == ST_ARROW_FIXED_SIZE_LIST || class == ST_CLASS_STRUCT)
         return 1;
     return (class == ST_CLASS_TEXT || class == ST_CLASS_BYTES) && field->kind != ST_ARROW_FIXED_SIZE_BINARY ? 3 : 2;
 }
@@ -270,34 +283,73 @@ static sluice_status take_array(const struct ArrowArray *array, const st_arrow_f
     return take_text(array, into->offset + length, large ? 8 : 4, into, ret_parts, err);
 }
 
-static sluice_status take_dictionary(in_column *column, const struct ArrowArray *array, st_arrow_array *into,
+static sluice_status take_tree(const struct ArrowArray *array, const st_arrow_field *field, uint64_t from,
+                               uint64_t length, in_room *room, st_arrow_array *into, sluice_error *err);
+
+static sluice_status take_dictionary(const struct ArrowArray *values, in_room *room, st_arrow_array *into,
                                      sluice_error *err)
 {
-    const struct ArrowArray *values = array->dictionary;
+    static const uint64_t first = 0;
 
     if (!values || values->length < 0)
         return malformed(err);
-    PF_TRY(take_array(values, &column->values, 0, (uint64_t)values->length, &column->dictionary_values,
-                      &column->dictionary_parts, err));
-    if (st_arrow_first_bad(&column->dictionary_values) < column->dictionary_values.length)
+    room->values = *into->field;
+    room->values.has_dictionary = false;
+    PF_TRY(take_tree(values, &room->values, 0, (uint64_t)values->length, room->children, room->arrays, err));
+    if (st_arrow_first_bad(room->arrays) < room->arrays->length)
         return pf_fail(err, SLUICE_CORRUPT, "a dictionary string extends past its buffer");
-    column->dictionary =
-        (st_arrow_dictionary){&column->dictionary_values, &column->first, 1, column->dictionary_values.length};
-    into->dictionary = &column->dictionary;
+    room->dictionary = (st_arrow_dictionary){room->arrays, &first, 1, room->arrays->length};
+    into->dictionary = &room->dictionary;
     return SLUICE_OK;
 }
 
-static sluice_status take_items(in_column *column, const struct ArrowArray *array, st_arrow_array *into,
-                                sluice_error *err)
+static sluice_status take_items(const struct ArrowArray *items, in_room *room, st_arrow_array *into, sluice_error *err)
 {
-    if (array->n_children != 1 || !array->children || !pf_mul_u64(into->offset, into->field->width, &into->first_item))
+    if (!pf_mul_u64(into->offset, into->field->width, &into->first_item))
         return malformed(err);
     into->first_item = st_arrow_list_start(into, 0);
-    PF_TRY(take_array(array->children[0], into->field->children, into->first_item,
-                      st_arrow_list_start(into, into->length) - into->first_item, &column->items, &column->parts, err));
-    column->items.length = st_arrow_first_bad(&column->items);
-    into->items = &column->items;
+    PF_TRY(take_tree(items, into->field->children, into->first_item,
+                     st_arrow_list_start(into, into->length) - into->first_item, room->children, room->arrays, err));
+    room->arrays->length = st_arrow_first_bad(room->arrays);
+    into->items = room->arrays;
     return SLUICE_OK;
+}
+
+static sluice_status take_members(struct ArrowArray *const *members, in_room *room, st_arrow_array *into,
+                                  sluice_error *err)
+{
+    for (uint32_t i = 0; i < into->field->child_count; i++) {
+        st_arrow_array *member = &room->arrays[i];
+        PF_TRY(take_tree(members[i], &into->field->children[i], into->offset, into->length, &room->children[i], member,
+                         err));
+        member->parent = into->validity;
+        member->parent_offset = into->offset;
+        member->length = st_arrow_first_bad(member);
+    }
+    into->members = room->arrays;
+    return SLUICE_OK;
+}
+
+/* Rows [from, from + length) of an array, with its children or dictionary, which are checked. */
+static sluice_status take_tree(const struct ArrowArray *array, const st_arrow_field *field, uint64_t from,
+                               uint64_t length, in_room *room, st_arrow_array *into, sluice_error *err)
+{
+    uint32_t count = field->has_dictionary ? 1 : field->child_count;
+
+    PF_TRY(take_array(array, field, from, length, into, &room->parts, err));
+    if (!field->has_dictionary && (length == 0 || count == 0 || st_arrow_field_class(field) < ST_CLASS_LIST))
+        return SLUICE_OK;
+    room->children = calloc(count, sizeof *room->children);
+    room->arrays = calloc(count, sizeof *room->arrays);
+    if (!room->children || !room->arrays)
+        return pf_fail_memory(err);
+    room->child_count = count;
+    if (field->has_dictionary)
+        return take_dictionary(array->dictionary, room, into, err);
+    if (array->n_children != count || !array->children)
+        return malformed(err);
+    return field->kind == ST_ARROW_STRUCT ? take_members(array->children, room, into, err)
+                                          : take_items(array->children[0], room, into, err);
 }
 
 static sluice_status take_column(st_c_input *input, uint32_t i, sluice_error *err)
@@ -318,15 +370,11 @@ static sluice_status take_column(st_c_input *input, uint32_t i, sluice_error *er
         array = parent->children[column->member];
         from += (uint64_t)parent->offset;
     }
-    PF_TRY(take_array(array, column->field, from, rows, into, &column->parts, err));
+    PF_TRY(take_tree(array, column->field, from, rows, &column->room, into, err));
     if (parent) {
         into->parent = validity_of(parent);
         into->parent_offset = from;
     }
-    if (rows > 0 && st_arrow_field_is_list(column->field))
-        PF_TRY(take_items(column, array, into, err));
-    if (column->field->has_dictionary)
-        PF_TRY(take_dictionary(column, array, into, err));
     if (st_arrow_first_bad(into) < into->length)
         return pf_fail(err, SLUICE_CORRUPT, "a dictionary index or string offset is out of range");
     return SLUICE_OK;

@@ -48,7 +48,10 @@ typedef struct st_c_input st_c_input;
  * structs, CORRUPT when its schema is malformed, IO when its producer fails. */
 sluice_status st_c_input_open(struct ArrowArrayStream *stream, st_c_input **ret_input, sluice_error *err);
 void st_c_input_close(st_c_input *input); /* NULL allowed */
-/* The columns, members of a struct for themselves ("from.A"), as in store/arrow/input.h: name and field of column i. */
+/* The struct of the columns, with the stream's metadata. Before the first batch, a caller that knows more than the
+ * producer may correct the names and metadata of fields, or make a field unreadable. */
+st_arrow_field *st_c_input_root(st_c_input *input);
+/* The columns, members of an endpoint for themselves ("from.A"), as in store/arrow/input.h: name and field of column i. */
 uint32_t st_c_input_columns(const st_c_input *input);
 const st_arrow_field *st_c_input_field(const st_c_input *input, uint32_t i, const char **ret_name);
 /* One array per column, valid until the next call, and how many rows they have; *ret_arrays NULL at the end. Columns

@@ -103,11 +103,6 @@ sluice_status st_arrow_message_at(const st_arrow_input *input, const st_arrow_me
 
 /* ---- the schema ---- */
 
-static bool is_struct(const st_arrow_field *field)
-{
-    return field->kind == ST_ARROW_STRUCT && !field->has_dictionary && field->child_count > 0;
-}
-
 static sluice_status add_leaf(st_arrow_input *input, const st_arrow_field *parent, const st_arrow_field *field,
                               const st_arrow_extent *at, const st_arrow_extent *parent_at, sluice_error *err)
 {
@@ -149,7 +144,7 @@ static sluice_status find_leaves(st_arrow_input *input, sluice_error *err)
     for (uint32_t i = 0; i < schema->field_count; i++) {
         const st_arrow_field *field = &schema->fields[i];
         st_arrow_extent parent_at = at;
-        if (!is_struct(field)) {
+        if (!st_arrow_is_endpoint(schema->fields, schema->field_count, i)) {
             PF_TRY(add_leaf(input, NULL, field, &at, &at, err));
             if (!st_arrow_field_extent(field, input->is_v4, &at))
                 return unknown_kind(field, err);

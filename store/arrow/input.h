@@ -22,7 +22,7 @@ typedef struct st_arrow_source {
     sluice_status (*read)(void *context, uint64_t offset, void *bytes, size_t length, sluice_error *err);
 } st_arrow_source;
 
-/* A column, or a member of a struct, "from.A". */
+/* A column, or a member of an endpoint (st_arrow_is_endpoint), "from.A". */
 typedef struct st_arrow_leaf {
     char *name;
     const st_arrow_field *field, *parent; /* parent: the struct, or NULL */

@@ -168,9 +168,10 @@ void st_column_room_free(st_column_room *room)
     pf_buffer_free(&room->text);
     for (uint32_t i = 0; i < room->part_room; i++)
         pf_buffer_free(&room->part_bytes[i]);
-    if (room->item_room)
-        st_column_room_free(room->item_room);
-    free(room->item_room);
+    for (uint32_t i = 0; i < room->child_count; i++)
+        st_column_room_free(&room->children[i]);
+    free(room->children);
+    free(room->arrays);
     free(room->parts);
     free(room->part_bytes);
     *room = (st_column_room){0};
@@ -344,14 +345,33 @@ static sluice_status read_items(slice *s, uint64_t end, bool whole, sluice_error
                              .whole = whole,
                              .items = true};
     uint64_t count = end - s->array->first_item;
+    st_arrow_array *items = s->room->arrays;
 
-    s->room->items = (st_arrow_array){.field = place.field};
-    if (!s->room->item_room && !(s->room->item_room = calloc(1, sizeof *s->room)))
-        return pf_fail_memory(err);
+    *items = (st_arrow_array){.field = place.field};
     if (count > 0)
+        PF_TRY(st_column_read(s->batch, &place, s->array->first_item, &count, s->room->children, items, err));
+    items->length = st_arrow_first_bad(items);
+    return SLUICE_OK;
+}
+
+/* The struct's rows end where those of its shortest member do. */
+static sluice_status read_members(slice *s, sluice_error *err)
+{
+    const st_arrow_field *field = s->place->field;
+    st_arrow_extent at = {s->place->node + 1, s->place->buffer + 1, s->place->views};
+
+    for (uint32_t i = 0; i < field->child_count; i++) {
+        st_arrow_array *member = &s->room->arrays[i];
+        st_column_place place = {&field->children[i],      at.nodes,     at.buffers, at.views,
+                                 .whole = s->place->whole, .items = true};
         PF_TRY(
-            st_column_read(s->batch, &place, s->array->first_item, &count, s->room->item_room, &s->room->items, err));
-    s->room->items.length = st_arrow_first_bad(&s->room->items);
+            st_column_read(s->batch, &place, s->base + s->array->offset, s->count, &s->room->children[i], member, err));
+        member->parent = s->array->validity;
+        member->parent_offset = s->array->offset;
+        member->length = st_arrow_first_bad(member);
+        PF_ALWAYS(st_arrow_field_extent(place.field, s->batch->input->is_v4, &at));
+    }
+    s->array->members = s->room->arrays;
     return SLUICE_OK;
 }
 
@@ -370,15 +390,17 @@ static sluice_status read_list(slice *s, uint32_t buffer, sluice_error *err)
     for (; rows < *s->count; rows++) {
         uint64_t next = st_arrow_list_start(array, rows + 1);
         if (next < end || next > s->batch->batch.nodes[s->place->node + 1].length ||
-            (rows > 0 && next - array->first_item > SLICE_ITEMS))
+            (rows > 0 && !s->place->whole && next - array->first_item > SLICE_ITEMS))
             break;
         end = next;
     }
     if (rows == 0)
         return damaged(err, "list offsets are out of order or out of range");
     *s->count = rows;
-    array->items = &s->room->items;
-    PF_TRY(read_items(s, end, false, err));
+    array->items = s->room->arrays;
+    PF_TRY(read_items(s, end, s->place->whole, err));
+    if (s->place->whole)
+        return SLUICE_OK;
     end = st_arrow_list_start(array, 1);
     return end - array->first_item > array->items->length ? read_items(s, end, true, err) : SLUICE_OK;
 }
@@ -388,7 +410,9 @@ static sluice_status read_values(slice *s, uint32_t buffer, sluice_error *err)
     const st_arrow_field *field = s->place->field;
     uint64_t width = st_arrow_field_width(field);
 
-    if (st_arrow_field_is_list(field))
+    if (field->kind == ST_ARROW_STRUCT)
+        return read_members(s, err);
+    if (st_arrow_field_class(field) >= ST_CLASS_LIST)
         return read_list(s, buffer, err);
     if (!field->has_dictionary) {
         switch ((unsigned)field->kind) {
@@ -425,7 +449,7 @@ sluice_status st_column_read(st_open_batch *batch, const st_column_place *place,
     uint64_t wanted = *count;
 
     PF_ASSERT(*count > 0 && (place->items || (first < batch->batch.length && *count <= batch->batch.length - first)));
-    *ret_array = (st_arrow_array){.field = place->field, .offset = first & 7};
+    *ret_array = (st_arrow_array){.field = place->field, .offset = first & 7, .dictionary = room->dictionary};
     if (place->member) {
         uint32_t number = buffer_number(&batch->batch, place->parent_buffer, place->parent_views);
         PF_TRY(read_validity(&s, place->parent_node, number, &room->parent, &ret_array->parent, err));

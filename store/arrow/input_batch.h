@@ -31,8 +31,8 @@ typedef struct st_column_place {
     const st_arrow_field *field;
     uint32_t node, buffer, views;
     bool whole;  /* all rows or none, however long the texts are */
-    bool items;  /* of a list: they have a length of their own */
-    bool member; /* of a struct, whose place is: */
+    bool items;  /* inside a nested value: it has a length of its own */
+    bool member; /* of an endpoint, whose place is: */
     uint32_t parent_node, parent_buffer, parent_views;
 } st_column_place;
 
@@ -42,13 +42,15 @@ typedef struct st_column_room {
     st_arrow_part *parts;
     pf_buffer *part_bytes;
     uint32_t part_room;
-    struct st_column_room *item_room; /* of a list */
-    st_arrow_array items;
+    const st_arrow_dictionary *dictionary; /* borrowed */
+    struct st_column_room *children;       /* of a nested field: a room and an array for each child */
+    st_arrow_array *arrays;
+    uint32_t child_count;
 } st_column_room;
 void st_column_room_free(st_column_room *room); /* safe on a zeroed one */
 
 /* Rows [first, first + *count) of a column: *count shrinks to the rows that could be had (see st_arrow_read), at least
- * one. The array has no dictionary yet; indexes are not checked. */
+ * one. The room has the field's dictionary and children. The array itself is not yet checked. */
 sluice_status st_column_read(st_open_batch *batch, const st_column_place *place, uint64_t first, uint64_t *count,
                              st_column_room *room, st_arrow_array *ret_array, sluice_error *err);
 

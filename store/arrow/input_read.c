@@ -18,7 +18,11 @@ typedef struct column {
     uint32_t leaf;
     st_column_place place;
     st_column_room room;
-    /* with a dictionary: */
+} column;
+
+typedef struct dictionary { /* of a column, or of a field inside one */
+    struct dictionary *next;
+    uint32_t leaf;
     st_arrow_field values; /* its field, as one without */
     st_arrow_dictionary dictionary;
     st_arrow_array *chunks;
@@ -26,12 +30,13 @@ typedef struct column {
     chunk_memory *memory;
     uint32_t chunk_room;
     uint32_t seen; /* messages of dictionaries that were looked at */
-} column;
+} dictionary;
 
 struct st_arrow_reader {
     const st_arrow_input *input;
     column *columns;
     uint32_t count;
+    dictionary *dictionaries;
     st_arrow_array *arrays;
     st_codec codec;
     st_open_batch batch;
@@ -39,7 +44,7 @@ struct st_arrow_reader {
     bool open;
 };
 
-static void drop_dictionary(column *c)
+static void drop_dictionary(dictionary *c)
 {
     for (uint32_t i = 0; i < c->dictionary.chunk_count; i++) {
         st_column_room_free(&c->memory[i].room);
@@ -53,13 +58,15 @@ void st_arrow_reader_free(st_arrow_reader *reader)
 {
     if (!reader)
         return;
-    for (uint32_t i = 0; i < reader->count; i++) {
-        column *c = &reader->columns[i];
+    for (uint32_t i = 0; i < reader->count; i++)
+        st_column_room_free(&reader->columns[i].room);
+    for (dictionary *c; (c = reader->dictionaries);) {
+        reader->dictionaries = c->next;
         drop_dictionary(c);
         free(c->chunks);
         free(c->firsts);
         free(c->memory);
-        st_column_room_free(&c->room);
+        free(c);
     }
     if (reader->open)
         st_open_batch_end(&reader->batch);
@@ -67,6 +74,31 @@ void st_arrow_reader_free(st_arrow_reader *reader)
     free(reader->arrays);
     st_codec_free(&reader->codec);
     free(reader);
+}
+
+/* Gives a room the shape of its field. */
+static sluice_status prepare_room(st_arrow_reader *reader, uint32_t leaf, const st_arrow_field *field,
+                                  st_column_room *room, sluice_error *err)
+{
+    if (field->has_dictionary) {
+        dictionary *added = malloc(sizeof *added);
+        if (!added)
+            return pf_fail_memory(err);
+        *added = (dictionary){.next = reader->dictionaries, .leaf = leaf, .values = *field};
+        added->values.has_dictionary = false;
+        reader->dictionaries = added;
+        room->dictionary = &added->dictionary;
+    }
+    if (st_arrow_field_class(field) < ST_CLASS_LIST)
+        return SLUICE_OK;
+    room->children = calloc((size_t)field->child_count + 1, sizeof *room->children);
+    room->arrays = calloc((size_t)field->child_count + 1, sizeof *room->arrays);
+    if (!room->children || !room->arrays)
+        return pf_fail_memory(err);
+    room->child_count = field->child_count;
+    for (uint32_t i = 0; i < field->child_count; i++)
+        PF_TRY(prepare_room(reader, leaf, &field->children[i], &room->children[i], err));
+    return SLUICE_OK;
 }
 
 sluice_status st_arrow_reader_new(const st_arrow_input *input, const uint32_t *leaves, uint32_t count,
@@ -97,8 +129,11 @@ sluice_status st_arrow_reader_new(const st_arrow_input *input, const uint32_t *l
                                      .parent_node = leaf->parent_node,
                                      .parent_buffer = leaf->parent_buffer,
                                      .parent_views = leaf->parent_views};
-        c->values = *leaf->field;
-        c->values.has_dictionary = false;
+        sluice_status status = prepare_room(reader, c->leaf, leaf->field, &c->room, err);
+        if (status != SLUICE_OK) {
+            st_arrow_reader_free(reader);
+            return status;
+        }
     }
     *ret_reader = reader;
     return SLUICE_OK;
@@ -106,7 +141,7 @@ sluice_status st_arrow_reader_new(const st_arrow_input *input, const uint32_t *l
 
 /* ---- dictionaries ---- */
 
-static sluice_status make_chunk_room(column *c, sluice_error *err)
+static sluice_status make_chunk_room(dictionary *c, sluice_error *err)
 {
     uint32_t room = c->chunk_room ? c->chunk_room * 2 : 4;
 
@@ -129,7 +164,8 @@ static sluice_status make_chunk_room(column *c, sluice_error *err)
 }
 
 /* All values of one message, as a further chunk. */
-static sluice_status add_chunk(st_arrow_reader *reader, column *c, const st_arrow_message_place *at, sluice_error *err)
+static sluice_status add_chunk(st_arrow_reader *reader, dictionary *c, const st_arrow_message_place *at,
+                               sluice_error *err)
 {
     st_arrow_extent extent = {0};
     st_column_place place = {.field = &c->values, .whole = true};
@@ -152,13 +188,13 @@ static sluice_status add_chunk(st_arrow_reader *reader, column *c, const st_arro
     return SLUICE_OK;
 }
 
-/* Brings a column's dictionary to the state that holds for a batch. */
-static sluice_status update_dictionary(st_arrow_reader *reader, column *c, const st_arrow_batch_place *batch,
+/* Brings a dictionary to the state that holds for a batch. */
+static sluice_status update_dictionary(st_arrow_reader *reader, dictionary *c, const st_arrow_batch_place *batch,
                                        sluice_error *err)
 {
     const st_arrow_input *input = reader->input;
     uint32_t from = c->seen, to = from;
-    uint64_t id = c->place.field->dictionary;
+    uint64_t id = c->values.dictionary;
 
     for (; to < input->dictionary_count; to++) {
         const st_arrow_dictionary_place *place = &input->dictionaries[to];
@@ -190,10 +226,9 @@ static sluice_status open_batch(st_arrow_reader *reader, uint32_t number, uint32
     if (reader->open)
         st_open_batch_end(&reader->batch);
     reader->open = false;
-    for (uint32_t i = 0; i < reader->count; i++) {
-        *ret_leaf = reader->columns[i].leaf;
-        if (reader->columns[i].place.field->has_dictionary)
-            PF_TRY(update_dictionary(reader, &reader->columns[i], &input->batches[number], err));
+    for (dictionary *each = reader->dictionaries; each; each = each->next) {
+        *ret_leaf = each->leaf;
+        PF_TRY(update_dictionary(reader, each, &input->batches[number], err));
     }
     *ret_leaf = 0;
     PF_TRY(st_open_batch_begin(input, &input->batches[number].at, &extent, &reader->codec, &reader->batch, err));
@@ -213,8 +248,6 @@ static sluice_status read_column(st_arrow_reader *reader, uint32_t i, uint64_t f
     st_arrow_array *array = &reader->arrays[i];
 
     PF_TRY(st_column_read(&reader->batch, &c->place, first, count, &c->room, array, err));
-    if (c->place.field->has_dictionary)
-        array->dictionary = &c->dictionary;
     *count = st_arrow_first_bad(array);
     return *count
                ? SLUICE_OK

@@ -65,7 +65,12 @@ void foreign_value(const st_arrow_array *array, uint64_t row, pf_buffer *text)
     case ST_CLASS_EXACT:
         ASSERT_OK(pf_buffer_append_format(text, &err, "[%" PRId64 "e-%d]", (int64_t)value.digits, (int)value.scale));
         break;
+    case ST_CLASS_STRUCT:
+        for (uint64_t i = 0; i < value.length; i++)
+            foreign_value(&value.items[i], value.u64, text);
+        break;
     case ST_CLASS_LIST:
+    case ST_CLASS_MAP:
         for (uint64_t i = 0; i < value.length; i++)
             foreign_value(value.items, value.u64 + i, text);
         break;
@@ -91,7 +96,9 @@ sluice_status foreign_batch(const st_arrow_input *input, uint32_t batch, uint64_
 
     assert_non_null(leaves);
     for (uint32_t i = 0; i < input->leaf_count; i++)
-        if (st_arrow_field_is_flat(input->leaves[i].field))
+        if (st_arrow_field_is_readable(input->leaves[i].field) &&
+            st_arrow_field_class(input->leaves[i].field) != ST_CLASS_LIST &&
+            st_arrow_field_class(input->leaves[i].field) != ST_CLASS_MAP)
             leaves[count++] = i;
     PF_GOTO(status, done, st_arrow_reader_new(input, leaves, count, &reader, err));
     while (first < input->batches[batch].rows) {

@@ -96,7 +96,7 @@ static void expect(producer *from, const char *rows)
             break;
         for (uint64_t row = 0; row < count; row++) {
             for (uint32_t i = 0; i < st_c_input_columns(input); i++)
-                if (st_arrow_field_is_flat(arrays[i].field))
+                if (st_arrow_field_is_readable(arrays[i].field))
                     foreign_value(&arrays[i], row, &text);
             ASSERT_OK(pf_buffer_append(&text, "\n", 1, &err));
         }
@@ -226,6 +226,10 @@ static void members_of_a_struct_have_the_offsets_of_all_above_them(void **state)
     one.array.children = inners;
     one.from.batch.offset = 2; /* batch row 0 is struct row 2 + 1, member row 2 + 1 + 2 */
     one.from.batch.length = 3;
+    one_column endpoint = one;
+    expect(&one.from, "[5]\n[-]\n[7]\n");
+    one = endpoint;
+    one.child.name = "from";
     expect(&one.from, "[5]\n[-]\n[7]\n");
 }
 

@@ -24,7 +24,7 @@ static sluice_status read_bytes(void *context, uint64_t offset, void *to, size_t
     return SLUICE_OK;
 }
 
-static void read_values(const st_arrow_array *array, uint64_t first, uint64_t rows)
+static void read_values(const st_arrow_array *array, uint64_t first, uint64_t rows, uint64_t most)
 {
     static volatile uint8_t sink;
 
@@ -34,8 +34,12 @@ static void read_values(const st_arrow_array *array, uint64_t first, uint64_t ro
         fuzz_demand(status == SLUICE_OK || status == SLUICE_CONSTRAINT_TYPE);
         if (status == SLUICE_OK && (value.class == ST_CLASS_TEXT || value.class == ST_CLASS_BYTES) && value.length)
             sink = (uint8_t)(sink + value.bytes[0] + value.bytes[value.length - 1]);
-        if (status == SLUICE_OK && value.class == ST_CLASS_LIST && value.length < ROWS_MAX)
-            read_values(value.items, value.u64, value.length);
+        if (status != SLUICE_OK || value.class < ST_CLASS_LIST)
+            continue;
+        for (uint64_t i = 0; value.class == ST_CLASS_STRUCT && i < value.length; i++)
+            read_values(&value.items[i], value.u64, 1, most);
+        if (value.class != ST_CLASS_STRUCT && value.length < most)
+            read_values(value.items, value.u64, value.length, most / (value.length + 1));
     }
 }
 
@@ -53,7 +57,7 @@ static void read_batch(st_arrow_reader *reader, uint32_t columns, uint32_t batch
             return;
         fuzz_demand(count > 0 && count <= 129 && count <= rows - first);
         for (uint32_t i = 0; i < columns; i++)
-            read_values(&arrays[i], 0, count);
+            read_values(&arrays[i], 0, count, ROWS_MAX);
         first += count;
     }
 }

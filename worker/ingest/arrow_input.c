@@ -1,5 +1,8 @@
 #include "worker/ingest/arrow_input.h"
 
+#include "store/format/tokens.h"
+#include "store/schema/scalar.h"
+#include "worker/ingest/arrow_rules.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +18,103 @@ void wk_arrow_scan(const wk_input *input, const uint8_t *bytes, size_t length, s
     wk_boundaries_digest(ret_boundaries, bytes, length);
 }
 
+/* ---- columns ---- */
+
+static bool is_unnamed_index(const char *name)
+{
+    static const char prefix[] = "__index_level_";
+
+    if (strncmp(name, prefix, strlen(prefix)) != 0)
+        return false;
+    size_t digits = strspn(name += strlen(prefix), "0123456789");
+    return digits > 0 && strcmp(name + digits, "__") == 0;
+}
+
+/* Reads {"index_columns": [{"kind": "range", "name": "id", "start": 1, "stop": 4, "step": 1}], ...}. */
+static bool parse_range(const char *text, size_t length, st_token *ret_name, int64_t ret_numbers[3])
+{
+    static const char *const names[] = {"start", "stop", "step"};
+    st_tokens tokens;
+    st_token name, value;
+    unsigned found = 0;
+    bool inside = false;
+
+    st_tokens_begin(&tokens, text, length);
+    while (st_tokens_next(&tokens, &name) && name.kind != ST_TOKEN_END) {
+        if (name.kind == ST_TOKEN_NAME && tokens.depth == 1)
+            inside = st_token_is(&name, "index_columns");
+        if (name.kind != ST_TOKEN_NAME || tokens.depth != 3 || !inside)
+            continue;
+        if (!st_tokens_next(&tokens, &value))
+            break;
+        for (unsigned i = 0; i < 3; i++)
+            if (value.kind == ST_TOKEN_NUMBER && st_token_is(&name, names[i]) &&
+                st_parse_i64(value.text, value.length, &ret_numbers[i]) == ST_PARSE_OK)
+                found |= 1u << i;
+        if (value.kind == ST_TOKEN_STRING && value.length > 0 && st_token_is(&name, "name")) {
+            *ret_name = value;
+            found |= 8;
+        }
+    }
+    return found == 15 && ret_numbers[2] != 0;
+}
+
+/* Like pyarrow, this ignores a range of another length: the metadata outlives a filter, and then describes other rows. */
+static sluice_status add_range(wk_arrow_state *state, sluice_error *err)
+{
+    static const st_arrow_field int64 = {.kind = ST_ARROW_INT, .width = 64, .is_signed = true};
+    uint32_t length;
+    const char *text = st_arrow_pairs_find(&state->input->schema.metadata, "pandas", &length);
+    int64_t numbers[3] = {0};
+    st_token name = {0};
+
+    if (!text || !parse_range(text, length, &name, numbers))
+        return SLUICE_OK;
+    __int128 step = numbers[2], rows = ((__int128)numbers[1] - numbers[0] + step - (step > 0 ? 1 : -1)) / step;
+    if ((rows > 0 ? rows : 0) != state->input->rows)
+        return SLUICE_OK;
+    if (!(state->range_name = calloc(name.length + 1, 1)))
+        return pf_fail_memory(err);
+    (void)st_token_decode_to(&name, state->range_name);
+    for (uint32_t i = 0; i < state->column_count; i++)
+        if (strcmp(state->columns[i].name, state->range_name) == 0)
+            return SLUICE_OK;
+    state->range_start = numbers[0];
+    state->range_step = numbers[2];
+    state->columns[state->column_count++] = (wk_arrow_column){state->range_name, &int64, WK_ARROW_RANGE};
+    return SLUICE_OK;
+}
+
+static sluice_status find_columns(wk_arrow_state *state, sluice_error *err)
+{
+    const st_arrow_input *input = state->input;
+
+    if (!(state->columns = calloc((size_t)input->leaf_count + 1, sizeof *state->columns)))
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < input->leaf_count; i++)
+        if (!is_unnamed_index(input->leaves[i].name))
+            state->columns[state->column_count++] = (wk_arrow_column){input->leaves[i].name, input->leaves[i].field, i};
+    return add_range(state, err);
+}
+
+void wk_arrow_explain(const wk_input *input, uint32_t column, sluice_error *ret_error)
+{
+    const wk_arrow_column *own = &((const wk_arrow_state *)*input->state)->columns[column];
+    (void)wk_arrow_refuse(own->name, own->field, ST_KINDS, SLUICE_CONSTRAINT_TYPE, ret_error);
+}
+
 /* ---- the input ---- */
+
+static void free_state(wk_arrow_state *state)
+{
+    if (state->parquet)
+        wk_parquet_close(state->parquet);
+    else
+        st_arrow_input_close(state->input);
+    free(state->columns);
+    free(state->range_name);
+    free(state);
+}
 
 static sluice_status read_source(void *context, uint64_t offset, void *bytes, size_t length, sluice_error *err)
 {
@@ -55,9 +154,10 @@ sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_sta
         status = memcmp(magic, "PAR1", sizeof magic) == 0
                      ? wk_parquet_open(&state->source, &state->parquet, &state->input, &error)
                      : st_arrow_input_open(&source, &state->input, &error);
-    if (status != SLUICE_OK && !wk_arrow_is_content(status, &error)) {
-        wk_parquet_close(state->parquet);
-        free(state);
+    if (status == SLUICE_OK)
+        status = find_columns(state, &error);
+    if (status != SLUICE_OK && (state->input || !wk_arrow_is_content(status, &error))) {
+        free_state(state);
         if (err)
             *err = error;
         return status;
@@ -72,13 +172,8 @@ void wk_arrow_release(wk_input *input)
 {
     wk_arrow_state *state = *input->state;
 
-    if (state == NULL)
-        return;
-    if (state->parquet)
-        wk_parquet_close(state->parquet);
-    else
-        st_arrow_input_close(state->input);
-    free(state);
+    if (state)
+        free_state(state);
     *input->state = NULL;
 }
 

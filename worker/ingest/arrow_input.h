@@ -12,11 +12,24 @@
 #include "worker/ingest/format.h"
 #include "worker/ingest/parquet.h"
 
+#define WK_ARROW_RANGE UINT32_MAX
+
+typedef struct wk_arrow_column {
+    const char *name;
+    const st_arrow_field *field;
+    uint32_t leaf; /* or WK_ARROW_RANGE */
+} wk_arrow_column;
+
 typedef struct wk_arrow_state { /* of an input */
     wk_source source;
     wk_parquet *parquet;   /* owns `input` if the file is Parquet */
     st_arrow_input *input; /* NULL: it could not be opened, */
     wk_fault fault;        /* and this is why */
+    /* The leaves without pandas' unnamed index, then a named index that pandas stored only as a range. */
+    wk_arrow_column *columns;
+    uint32_t column_count;
+    char *range_name;
+    int64_t range_start, range_step;
 } wk_arrow_state;
 
 /* Opens it when that has not been done. What is wrong with the content is no error. */
@@ -24,6 +37,9 @@ sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_sta
 /* True for what is wrong with the content; `error` then says it as of an input: what is damaged is wrong syntax here,
  * since it is the user's file, and a hint tells what to do. */
 bool wk_arrow_is_content(sluice_status status, sluice_error *error);
+
+/* Why no property can hold a column that was listed as WK_UNREADABLE, and the cure. */
+void wk_arrow_explain(const wk_input *input, uint32_t column, sluice_error *ret_error);
 
 /* For wk_format_ops. */
 void wk_arrow_release(wk_input *input);

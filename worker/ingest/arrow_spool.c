@@ -32,21 +32,23 @@ static void end(spooler *s)
     st_c_input_close(s->input);
 }
 
+/* A float32 has its own shortest text, and import infers int64 for the narrow unsigned integers. */
+static st_type spooled_type(const st_arrow_field *field)
+{
+    if (field->kind == ST_ARROW_FLOATING_POINT && field->unit != ST_ARROW_DOUBLE)
+        return ST_FLOAT32;
+    return field->kind == ST_ARROW_INT && field->width < 64 ? ST_INT64 : wk_arrow_type(field);
+}
+
 static sluice_status add_column(spooler *s, uint32_t i, sluice_error *err)
 {
     const char *name = NULL;
     const st_arrow_field *field = st_c_input_field(s->input, i, &name);
-    char text[ST_ARROW_TYPE_TEXT];
 
-    if (!st_arrow_field_is_readable(field)) {
-        (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a column of a stream has an unsupported type",
-                              "column %.200s: Arrow's %s cannot be converted to a property", name,
-                              st_arrow_field_text(field, text));
-        pf_hint(err, "omit the column, or cast it");
-        return SLUICE_UNSUPPORTED_FORMAT;
-    }
+    if (!st_arrow_field_is_readable(field))
+        return wk_arrow_refuse(name, field, ST_KINDS, SLUICE_UNSUPPORTED_FORMAT, err);
     s->specs[i] = (st_column_spec){.name = (char *)(uintptr_t)name,
-                                   .type = wk_arrow_type(field),
+                                   .type = spooled_type(field),
                                    .nullable = true,
                                    .extension = (st_arrow_field_is_list(field) ? field->children : field)->extension};
     PF_TRY(st_column_builder_new(&s->specs[i], &s->builders[i], err));
@@ -65,7 +67,8 @@ static sluice_status begin(spooler *s, const st_ipc_options *options, sluice_err
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(add_column(s, i, err));
-    return st_ipc_writer_new(options, s->specs, count, NULL, &s->writer, err);
+    const st_arrow_pairs *metadata = &st_c_input_root(s->input)->metadata; /* pandas may keep an index there */
+    return st_ipc_writer_new(options, s->specs, count, metadata->count ? metadata : NULL, &s->writer, err);
 }
 
 static sluice_status flush(spooler *s, sluice_error *err)
@@ -93,9 +96,14 @@ static sluice_status add_row(spooler *s, const st_arrow_array *arrays, uint64_t 
             status = wk_arrow_datum(s->specs[i].type, NULL, &value, &s->room, &datum, &error);
         if (status == SLUICE_OK)
             status = st_append_datum(s->builders[i], datum, &error);
-        if (status != SLUICE_OK)
-            return pf_fail_private(err, status, error.message, "row %llu: column %.200s: %s",
-                                   (unsigned long long)s->rows + 1, s->specs[i].name, error.text);
+        if (status != SLUICE_OK) {
+            const char *cure = wk_arrow_rule_of(arrays[i].field)->cure;
+            (void)pf_fail_private(err, status, error.message, "row %llu: column %.200s: %s",
+                                  (unsigned long long)s->rows + 1, s->specs[i].name, error.text);
+            if (cure && status == SLUICE_CONSTRAINT_TYPE)
+                pf_hint(err, "%s", cure);
+            return status;
+        }
         full |= s->builders[i]->data_length >= BATCH_BYTES;
     }
     s->rows++;

@@ -2,8 +2,8 @@
  * Batches that a producer in the same process hands over (Arrow C stream) as an IPC stream, which a load then takes
  * like any other Arrow input: worker processes cannot call the producer.
  *
- * The stream is written with the widest type of each kind (int64, uint64, float64, utf8 ...), dictionaries resolved,
- * members of structs as columns "from.A", decimals as text; by the rules of loading (arrow_value.h) that makes no
+ * The stream is written with the widest type of each kind (int64, uint64, utf8 ...), dictionaries resolved, members of
+ * endpoints as columns "from.A" and nested values as JSON; by the rules of loading (arrow_rules.h) that makes no
  * difference to the rows.
  */
 #ifndef WORKER_INGEST_ARROW_SPOOL_H

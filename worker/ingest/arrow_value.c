@@ -1,5 +1,6 @@
 #include "worker/ingest/arrow_value.h"
 
+#include "platform/check.h"
 #include "platform/ids.h"
 #include "store/arrow/list.h"
 #include "store/format/json.h"
@@ -11,52 +12,6 @@
 #define DAY_US       INT64_C(86400000000)
 #define DIGITS_MAX   40 /* of 128 bits */
 #define DECIMAL_ROOM (2 * DIGITS_MAX + 8)
-
-bool wk_arrow_fits(const st_arrow_field *field, st_type type)
-{
-    if (!st_arrow_field_is_readable(field))
-        return false;
-    switch (st_arrow_field_class(field)) {
-    case ST_CLASS_NOTHING: /* a column of nulls */
-    case ST_CLASS_TEXT:
-        return true;
-    case ST_CLASS_SIGNED:
-        return st_type_is_number(type) || (type == ST_BOOL && field->extension == ST_EXTENSION_BOOL8);
-    case ST_CLASS_UNSIGNED:
-    case ST_CLASS_FLOATING:
-        return st_type_is_number(type);
-    case ST_CLASS_EXACT:
-        return st_type_is_number(type) || type == ST_STRING;
-    case ST_CLASS_LIST:
-        return st_type_has_items(type) && wk_arrow_fits(field->children, st_type_item(type));
-    case ST_CLASS_TRUTH:
-        return type == ST_BOOL;
-    case ST_CLASS_BYTES:
-        return type == ST_BYTES || (type == ST_STRING && field->extension == ST_EXTENSION_UUID);
-    case ST_CLASS_DAY:
-    case ST_CLASS_MOMENT:
-        return type == ST_DATE || type == ST_TIMESTAMP;
-    }
-    return false;
-}
-
-st_type wk_arrow_type(const st_arrow_field *field)
-{
-    static const st_type types[] = {
-        [ST_CLASS_NOTHING] = ST_STRING,   [ST_CLASS_SIGNED] = ST_INT64, [ST_CLASS_UNSIGNED] = ST_UINT64,
-        [ST_CLASS_FLOATING] = ST_FLOAT64, [ST_CLASS_EXACT] = ST_STRING, [ST_CLASS_TRUTH] = ST_BOOL,
-        [ST_CLASS_TEXT] = ST_STRING,      [ST_CLASS_BYTES] = ST_BYTES,  [ST_CLASS_DAY] = ST_DATE,
-        [ST_CLASS_MOMENT] = ST_TIMESTAMP};
-    st_arrow_class class = st_arrow_field_class(field);
-    st_type type;
-
-    if (class != ST_CLASS_LIST)
-        return class == ST_CLASS_EXACT && st_arrow_decimal_type(field, &type) ? type : types[class];
-    if (field->children->kind != ST_ARROW_FLOATING_POINT || field->children->unit == ST_ARROW_DOUBLE)
-        return ST_LIST_OF(wk_arrow_type(field->children));
-    return field->width > 0 && field->width <= ST_VECTOR_LENGTH_MAX ? ST_VECTOR_OF(field->width)
-                                                                    : ST_LIST_OF(ST_FLOAT32);
-}
 
 bool wk_arrow_is_native(const st_arrow_field *field, st_type type)
 {
@@ -84,30 +39,105 @@ static size_t decimal_text(const st_arrow_value *value, char ret_text[DECIMAL_RO
     return length;
 }
 
-/* For messages and the rejects file: a JSON array of the items' texts. */
-static sluice_status list_text(const st_arrow_value *list, pf_buffer *buffer, sluice_error *err)
+static sluice_status put_json(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err);
+
+static sluice_status put_string(const void *text, size_t length, pf_buffer *buffer, sluice_error *err)
+{
+    st_json json;
+
+    if (!st_utf8_is_valid(text, length))
+        return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a text inside the value is not valid UTF-8");
+    st_json_begin(&json, buffer);
+    st_json_bytes_text(&json, text, length);
+    return st_json_end(&json, false, err);
+}
+
+static sluice_status put_as_string(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
 {
     pf_buffer text = {0};
-    st_json json;
-    sluice_status status = SLUICE_OK;
 
-    PF_TRY(st_items_check_count(ST_LIST, list->length, err));
-    st_json_begin(&json, buffer);
-    st_json_array(&json);
-    for (uint64_t i = 0; i < list->length; i++, text.length = 0) {
-        st_arrow_value item;
-        PF_GOTO(status, done, st_arrow_get(list->items, list->u64 + i, &item, err));
-        PF_GOTO(status, done, wk_arrow_text(&item, &text, err));
-        if (item.class == ST_CLASS_NOTHING)
-            st_json_null(&json);
-        else
-            st_json_lossy_text(&json, text.data, text.length);
-    }
-    st_json_array_end(&json);
-    status = st_json_end(&json, false, err);
-done:
+    if (value->class == ST_CLASS_TEXT)
+        return put_string(value->length ? (const char *)value->bytes : "", value->length, buffer, err);
+    sluice_status status = wk_arrow_text(value, &text, err);
+    if (status == SLUICE_OK)
+        status = put_string(text.length ? (const char *)text.data : "", text.length, buffer, err);
     pf_buffer_free(&text);
     return status;
+}
+
+/* It is parsed by itself: `1,"a":2` would be valid inside an object. */
+static sluice_status put_embedded(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
+{
+    st_datum_room room = {0};
+    st_datum datum;
+    sluice_status status =
+        st_datum_parse(ST_JSON, (st_text_style){0}, (const char *)value->bytes, value->length, &room, &datum, err);
+
+    if (status == SLUICE_OK)
+        status = datum.bytes ? pf_buffer_append(buffer, datum.bytes, datum.length, err)
+                             : pf_buffer_append_text(buffer, "null", err);
+    pf_buffer_free(&room.buffer);
+    return status;
+}
+
+/* Item i of a list, entry i of a map or member i of a struct. */
+static sluice_status put_element(const st_arrow_value *value, uint64_t i, pf_buffer *buffer, sluice_error *err)
+{
+    const st_arrow_array *array = value->items;
+    uint64_t row = value->u64 + i;
+    st_arrow_value part = {0};
+
+    if (value->class == ST_CLASS_STRUCT) {
+        array += i;
+        row = value->u64;
+        PF_TRY(put_string(array->field->name, strlen(array->field->name), buffer, err));
+    } else if (value->class == ST_CLASS_MAP) {
+        PF_TRY(st_arrow_get(&array->members[0], row, &part, err));
+        if (part.class == ST_CLASS_NOTHING)
+            return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a map has a null key");
+        PF_TRY(put_as_string(&part, buffer, err));
+        array = &array->members[1];
+    }
+    if (value->class != ST_CLASS_LIST)
+        PF_TRY(pf_buffer_append(buffer, ":", 1, err));
+    PF_TRY(st_arrow_get(array, row, &part, err));
+    return put_json(&part, buffer, err);
+}
+
+static sluice_status put_nested(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
+{
+    const char *brackets = value->class == ST_CLASS_LIST ? "[]" : "{}";
+
+    PF_TRY(st_items_check_count(ST_LIST, value->length, err));
+    PF_TRY(pf_buffer_append(buffer, brackets, 1, err));
+    for (uint64_t i = 0; i < value->length; i++) {
+        if (i > 0)
+            PF_TRY(pf_buffer_append(buffer, ",", 1, err));
+        PF_TRY(put_element(value, i, buffer, err));
+        if (buffer->length > WK_VALUE_MAX)
+            return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a nested value is longer than the limit of %llu bytes",
+                           (unsigned long long)WK_VALUE_MAX);
+    }
+    return pf_buffer_append(buffer, brackets + 1, 1, err);
+}
+
+static sluice_status put_json(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
+{
+    st_arrow_class class = value->class;
+
+    if (class == ST_CLASS_NOTHING)
+        return pf_buffer_append_text(buffer, "null", err);
+    if (class == ST_CLASS_TEXT && value->extension == ST_EXTENSION_JSON)
+        return put_embedded(value, buffer, err);
+    if (class == ST_CLASS_TEXT || class == ST_CLASS_BYTES || class == ST_CLASS_DAY || class == ST_CLASS_MOMENT ||
+        (class == ST_CLASS_FLOATING && !isfinite(value->f64)))
+        return put_as_string(value, buffer, err);
+    return wk_arrow_text(value, buffer, err);
+}
+
+static bool is_uuid(const st_arrow_value *value)
+{
+    return value->extension == ST_EXTENSION_UUID && value->length == sizeof(pf_id);
 }
 
 sluice_status wk_arrow_text(const st_arrow_value *value, pf_buffer *buffer, sluice_error *err)
@@ -119,6 +149,8 @@ sluice_status wk_arrow_text(const st_arrow_value *value, pf_buffer *buffer, slui
     case ST_CLASS_NOTHING:
         break;
     case ST_CLASS_SIGNED:
+        if (value->extension == ST_EXTENSION_BOOL8)
+            return pf_buffer_append_text(buffer, value->i64 ? "true" : "false", err);
         length = st_format_i64(value->i64, text);
         break;
     case ST_CLASS_UNSIGNED:
@@ -135,9 +167,12 @@ sluice_status wk_arrow_text(const st_arrow_value *value, pf_buffer *buffer, slui
     case ST_CLASS_TEXT:
         return pf_buffer_append(buffer, value->bytes, (size_t)value->length, err);
     case ST_CLASS_BYTES:
-        return st_datum_text(ST_BYTES, (st_datum){value->bytes, value->length}, buffer, err);
+        return st_datum_text(is_uuid(value) ? ST_COMMIT_ID : ST_BYTES, (st_datum){value->bytes, value->length}, buffer,
+                             err);
     case ST_CLASS_LIST:
-        return list_text(value, buffer, err);
+    case ST_CLASS_MAP:
+    case ST_CLASS_STRUCT:
+        return put_nested(value, buffer, err);
     case ST_CLASS_DAY:
         if (value->i64 < INT32_MIN || value->i64 > INT32_MAX)
             return pf_buffer_append_format(buffer, err, "day %lld", (long long)value->i64);
@@ -208,6 +243,12 @@ static sluice_status from_float(st_type type, const st_arrow_value *value, void 
 
 static sluice_status from_time(st_type type, const st_arrow_value *value, void *to, sluice_error *err)
 {
+    /* DuckDB and PostgreSQL write their infinities as these. */
+    int64_t infinity = value->class == ST_CLASS_DAY ? INT32_MAX : INT64_MAX;
+
+    if (value->i64 == infinity || value->i64 == -infinity)
+        return pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is not of its column's type",
+                               "%sinfinity is out of range for %s", value->i64 < 0 ? "-" : "", st_type_name(type));
     if (value->class == ST_CLASS_DAY)
         return from_integer(type, value, (__int128)value->i64 * (type == ST_DATE ? 1 : DAY_US), to, err);
     if (type == ST_DATE && value->i64 % DAY_US != 0)
@@ -244,7 +285,7 @@ static sluice_status from_list(st_type type, const st_text_style *style, const s
 
     PF_TRY(st_items_check_count(type, list->length, err));
     if (st_vector_length(type) && items->field->kind == ST_ARROW_FLOATING_POINT &&
-        items->field->unit == ST_ARROW_SINGLE && !items->validity)
+        items->field->unit == ST_ARROW_SINGLE && !items->validity && !items->dictionary)
         return pf_buffer_append(packed, items->values + (items->offset + list->u64) * sizeof(float),
                                 list->length * sizeof(float), err);
     for (uint64_t i = 0; i < list->length; i++) {
@@ -268,6 +309,13 @@ static sluice_status from_bytes(st_type type, const st_text_style *style, const 
                                 st_datum_room *room, st_datum *ret_datum, sluice_error *err)
 {
     *ret_datum = (st_datum){value->length ? (const char *)value->bytes : "", value->length};
+    if (value->class == ST_CLASS_TEXT && value->extension == ST_EXTENSION_UUID && type == ST_BYTES) { /* Parquet's */
+        char text[37] = "";
+        memcpy(text, ret_datum->bytes, value->length == 36 ? 36 : 0);
+        *ret_datum = (st_datum){room->fixed, sizeof(pf_id)};
+        return pf_id_parse(text, (void *)room->fixed) ? SLUICE_OK
+                                                      : refuse(value, "is not a UUID to store as", type, err);
+    }
     if (value->class == ST_CLASS_TEXT && style)
         return memchr(ret_datum->bytes, 0, value->length)
                    ? pf_fail(err, SLUICE_CONSTRAINT_TYPE, "there is a NUL byte in the text")
@@ -281,11 +329,26 @@ static sluice_status from_bytes(st_type type, const st_text_style *style, const 
     return SLUICE_OK;
 }
 
+/* The parser of JSON text has the last word: it enforces the limits of a json property. */
+static sluice_status to_json(const st_arrow_value *value, st_datum_room *room, st_datum *ret_datum, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = put_json(value, &text, err);
+
+    if (status == SLUICE_OK)
+        status =
+            st_datum_parse(ST_JSON, (st_text_style){0}, (const char *)text.data, text.length, room, ret_datum, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
 sluice_status wk_arrow_datum(st_type type, const st_text_style *style, const st_arrow_value *value, st_datum_room *room,
                              st_datum *ret_datum, sluice_error *err)
 {
     room->buffer.length = 0;
     *ret_datum = (st_datum){room->fixed, type == ST_BOOL ? 1 : st_type_width(type)};
+    if (type == ST_JSON && value->class != ST_CLASS_NOTHING && value->class != ST_CLASS_TEXT)
+        return to_json(value, room, ret_datum, err);
     switch (value->class) {
     case ST_CLASS_NOTHING:
         *ret_datum = (st_datum){0};
@@ -307,8 +370,11 @@ sluice_status wk_arrow_datum(st_type type, const st_text_style *style, const st_
     case ST_CLASS_UNSIGNED:
     case ST_CLASS_FLOATING:
     case ST_CLASS_EXACT:
+    case ST_CLASS_MAP:
+    case ST_CLASS_STRUCT:
         break;
     }
+    PF_ASSERT(value->class < ST_CLASS_LIST); /* the table converts maps and structs only to json */
     if (value->class == ST_CLASS_EXACT || st_type_kind(type) == ST_DECIMAL)
         return through_text(type, value, room, ret_datum, err);
     if (value->class == ST_CLASS_FLOATING)
@@ -324,7 +390,7 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
     st_datum datum;
 
     *bytes += WK_ARROW_VALUE_BYTES;
-    if (value->class == ST_CLASS_TEXT) {
+    if (value->class == ST_CLASS_TEXT && value->extension != ST_EXTENSION_UUID) {
         *bytes += value->length;
         return wk_rows_text(rows, target, value->length ? (const char *)value->bytes : "", (size_t)value->length, fault,
                             err);
@@ -338,7 +404,7 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
                     value->scale > 0 ? value->scale : 0);
         return SLUICE_OK;
     }
-    if (slot.spec->type == ST_STRING || slot.spec->type == ST_BYTES)
+    if (slot.spec->type == ST_STRING || slot.spec->type == ST_BYTES || slot.spec->type == ST_JSON)
         *bytes += datum.length;
     return wk_rows_datum(rows, target, &slot, datum, fault, err);
 }

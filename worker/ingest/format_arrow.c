@@ -6,6 +6,7 @@
 #include "store/format/json.h"
 #include "worker/ingest/arrow_input.h"
 #include "worker/ingest/arrow_value.h"
+#include "worker/ingest/hints.h"
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,12 +16,15 @@
 
 typedef struct arrow_reader {
     wk_record record; /* first: a record leads back to its reader */
+    const wk_arrow_state *state;
     const st_arrow_input *input;
     const wk_mapping *mapping;
     st_arrow_reader *rows;
     const wk_parquet *parquet; /* not NULL: read instead of `rows` */
     wk_parquet_rows *parquet_rows;
-    uint32_t *slots; /* per column of the input: its array, or NO_SLOT */
+    bool *wanted;      /* per leaf */
+    uint32_t *slots;   /* per column of the input: its array, RANGE_SLOT or NO_SLOT */
+    st_type *refusing; /* per column: its property's type if only nulls convert to that, else ST_KINDS; NULL: none */
     uint64_t next, end;
     uint32_t batch; /* of row `next` */
     const st_arrow_array *arrays;
@@ -31,7 +35,8 @@ typedef struct arrow_reader {
     bool native_known;      /* for these arrays */
 } arrow_reader;
 
-#define NO_SLOT UINT32_MAX
+#define NO_SLOT    UINT32_MAX
+#define RANGE_SLOT (UINT32_MAX - 1)
 
 static void prepare(wk_input *input)
 {
@@ -45,29 +50,30 @@ static bool is_value(const wk_target *target)
     return target->kind == WK_TARGET_COLUMN || target->kind == WK_TARGET_MEMBER;
 }
 
+static st_type type_of(const st_column_spec *specs, const wk_target *target)
+{
+    const st_column_spec *spec = &specs[target->column];
+    return target->kind == WK_TARGET_MEMBER ? spec->children[target->member].type : spec->type;
+}
+
 /* Refuses columns whose values can never be had. */
-static void check_types(const st_arrow_input *input, const wk_columns *columns, const st_column_spec *specs,
+static void check_types(const wk_arrow_state *state, const wk_columns *columns, const st_column_spec *specs,
                         wk_fault *fault)
 {
-    for (uint32_t i = 0; i < input->leaf_count && !fault->present; i++) {
+    for (uint32_t i = 0; i < state->column_count && !fault->present; i++) {
         const wk_target *target = &columns->mapping.targets[i];
-        const st_arrow_field *field = input->leaves[i].field;
+        const st_arrow_field *field = state->columns[i].field;
         char text[ST_ARROW_TYPE_TEXT];
+        sluice_error error;
         fault->column = i;
         if (target->style.zone && st_arrow_field_class(field) != ST_CLASS_TEXT) {
             wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column %s: the option timezone applies only to text",
                          target->name);
         } else if (is_value(target)) {
-            const st_column_spec *spec = &specs[target->column];
-            if (target->kind == WK_TARGET_MEMBER)
-                spec = &spec->children[target->member];
-            bool whole_end = spec->type == ST_STRUCT && st_arrow_field_class(field) == ST_CLASS_TEXT;
-            if (whole_end || (spec->type != ST_STRUCT && wk_arrow_fits(field, spec->type)))
+            if (wk_arrow_conversion(field, type_of(specs, target)) != WK_REFUSED)
                 continue;
-            wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: Arrow's %s cannot be converted to %s", target->name,
-                         st_arrow_field_text(field, text), st_type_name(spec->type));
-            (void)snprintf(fault->hint, sizeof fault->hint, "cast the column to %s first, or remove it from the file",
-                           spec->type == ST_STRUCT ? "a struct of the key's members" : st_type_name(spec->type));
+            (void)wk_arrow_refuse(target->name, field, type_of(specs, target), SLUICE_CONSTRAINT_TYPE, &error);
+            wk_fault_from_error(fault, &error);
         } else if ((target->kind != WK_TARGET_IGNORE || target->names != WK_NAMES_NOTHING) &&
                    (!st_arrow_field_is_flat(field) ||
                     (target->kind == WK_TARGET_LABEL && st_arrow_field_class(field) != ST_CLASS_TEXT))) {
@@ -78,14 +84,27 @@ static void check_types(const st_arrow_input *input, const wk_columns *columns, 
     }
 }
 
-static sluice_status names_of(const st_arrow_input *input, wk_name **ret_names, sluice_error *err)
+/* Such a struct was split into its members, which --ignore-unknown would drop although the property exists. */
+static void check_endpoints(const st_arrow_input *input, const st_type_def *type, wk_fault *fault)
 {
-    wk_name *names = calloc((size_t)input->leaf_count + 1, sizeof *names);
+    for (uint32_t i = 0; i < input->leaf_count && !fault->present; i++) {
+        const st_arrow_field *parent = input->leaves[i].parent;
+        if (!parent || st_type_find_property(type, parent->name) < 0)
+            continue;
+        wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: a struct of this name is read as an endpoint",
+                     parent->name);
+        wk_hint(fault, "convert the column to JSON text first");
+    }
+}
+
+static sluice_status names_of(const wk_arrow_state *state, wk_name **ret_names, sluice_error *err)
+{
+    wk_name *names = calloc((size_t)state->column_count + 1, sizeof *names);
 
     if (names == NULL)
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < input->leaf_count; i++)
-        names[i] = (wk_name){input->leaves[i].name, strlen(input->leaves[i].name)};
+    for (uint32_t i = 0; i < state->column_count; i++)
+        names[i] = (wk_name){state->columns[i].name, strlen(state->columns[i].name)};
     *ret_names = names;
     return SLUICE_OK;
 }
@@ -106,16 +125,20 @@ static sluice_status map(const wk_input *input, const wk_input *owner, wk_column
         ret_fault->line = 1;
         return SLUICE_OK;
     }
-    PF_TRY(names_of(state->input, &names, err));
-    if (input->remap.headings && input->remap.count == state->input->leaf_count)
+    ret_fault->present = false;
+    check_endpoints(state->input, columns->type, ret_fault);
+    if (ret_fault->present)
+        return SLUICE_OK;
+    PF_TRY(names_of(state, &names, err));
+    if (input->remap.headings && input->remap.count == state->column_count)
         memcpy(names, input->remap.headings, input->remap.count * sizeof *names);
     PF_GOTO(status, done,
-            wk_mapping_make(columns->schema, columns->type, names, state->input->leaf_count, wk_columns_allow(columns),
+            wk_mapping_make(columns->schema, columns->type, names, state->column_count, wk_columns_allow(columns),
                             &columns->mapping, ret_fault, err));
     if (ret_fault->present)
         goto done;
     PF_GOTO(status, done, st_type_columns(columns->schema, columns->type, &specs, &count, err));
-    check_types(state->input, columns, specs, ret_fault);
+    check_types(state, columns, specs, ret_fault);
     if (ret_fault->present)
         wk_mapping_free(&columns->mapping);
 done:
@@ -136,6 +159,8 @@ static void close_reader(void *reader)
     wk_parquet_rows_close(r->parquet_rows);
     pf_buffer_free(&r->text);
     free(r->slots);
+    free(r->wanted);
+    free(r->refusing);
     free(r->native);
     free(r);
 }
@@ -163,20 +188,46 @@ static sluice_status open_rows(arrow_reader *r, sluice_error *err)
 
     r->slots = calloc((size_t)fields + 1, sizeof *r->slots);
     r->native = calloc((size_t)fields + 1, sizeof *r->native);
-    if (leaves == NULL || r->slots == NULL || r->native == NULL) {
+    r->wanted = calloc((size_t)r->input->leaf_count + 1, sizeof *r->wanted);
+    if (leaves == NULL || r->slots == NULL || r->native == NULL || r->wanted == NULL) {
         free(leaves);
         return pf_fail_memory(err);
     }
     for (uint32_t i = 0; i < fields; i++) {
         const wk_target *target = &r->mapping->targets[i];
         bool wanted = target->kind != WK_TARGET_IGNORE || target->names != WK_NAMES_NOTHING;
-        r->slots[i] = !wanted ? NO_SLOT : r->parquet ? i : count;
-        if (wanted)
-            leaves[count++] = i;
+        uint32_t leaf = r->state->columns[i].leaf;
+        r->slots[i] = !wanted ? NO_SLOT : leaf == WK_ARROW_RANGE ? RANGE_SLOT : r->parquet ? leaf : count;
+        if (r->slots[i] < RANGE_SLOT)
+            r->wanted[leaves[count++] = leaf] = true;
     }
     sluice_status status = r->parquet ? SLUICE_OK : st_arrow_reader_new(r->input, leaves, count, &r->rows, err);
     free(leaves);
     return status;
+}
+
+static sluice_status find_refusing(arrow_reader *r, const wk_columns *columns, sluice_error *err)
+{
+    st_column_spec *specs = NULL;
+    uint32_t count = 0;
+    bool any = false;
+
+    if (!(r->refusing = calloc((size_t)r->mapping->field_count + 1, sizeof *r->refusing)))
+        return pf_fail_memory(err);
+    PF_TRY(st_type_columns(columns->schema, columns->type, &specs, &count, err));
+    for (uint32_t i = 0; i < r->mapping->field_count; i++) {
+        const wk_target *target = &r->mapping->targets[i];
+        bool refuses =
+            is_value(target) && wk_arrow_conversion(r->state->columns[i].field, type_of(specs, target)) == WK_NULLS;
+        r->refusing[i] = refuses ? type_of(specs, target) : ST_KINDS;
+        any |= refuses;
+    }
+    st_type_columns_free(specs, count);
+    if (!any) {
+        free(r->refusing);
+        r->refusing = NULL;
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, sluice_error *err)
@@ -191,6 +242,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     r = calloc(1, sizeof *r);
     if (r == NULL)
         return pf_fail_memory(err);
+    r->state = state;
     r->input = state->input;
     r->parquet = state->parquet;
     r->mapping = &view->columns->mapping;
@@ -199,6 +251,8 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     r->end = r->next + view->place->records;
     r->batch = find_batch(r->input, r->next);
     PF_GOTO(status, failed, open_rows(r, err));
+    if (view->columns->type) /* inference has none */
+        PF_GOTO(status, failed, find_refusing(r, view->columns, err));
     *ret_reader = r;
     return SLUICE_OK;
 failed:
@@ -230,7 +284,7 @@ static sluice_status read_slice(arrow_reader *r, sluice_error *err)
     r->first = r->next;
     r->native_known = false;
     if (r->parquet)
-        return wk_parquet_read(r->parquet, &r->parquet_rows, r->next, r->end, &r->arrays, &r->count, err);
+        return wk_parquet_read(r->parquet, r->wanted, &r->parquet_rows, r->next, r->end, &r->arrays, &r->count, err);
     while (r->batch < r->input->batch_count &&
            r->input->batches[r->batch].first_row + r->input->batches[r->batch].rows <= r->next)
         r->batch++;
@@ -251,6 +305,29 @@ static sluice_status read_slice(arrow_reader *r, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status get(const arrow_reader *r, uint32_t i, st_arrow_value *ret_value, sluice_error *err)
+{
+    if (r->slots[i] != RANGE_SLOT)
+        return st_arrow_get(&r->arrays[r->slots[i]], r->row, ret_value, err);
+    __int128 number = r->state->range_start + (__int128)r->state->range_step * (r->first + r->row);
+    *ret_value = (st_arrow_value){.class = ST_CLASS_SIGNED, .i64 = (int64_t)number};
+    return SLUICE_OK;
+}
+
+/* The fault is the column's, so skipping rows does not pass it. */
+static sluice_status check_nulls(const arrow_reader *r, sluice_error *err)
+{
+    for (uint32_t i = 0; i < r->mapping->field_count; i++) {
+        st_arrow_value value = {.class = ST_CLASS_NOTHING};
+        if (r->refusing[i] != ST_KINDS)
+            PF_TRY(get(r, i, &value, err));
+        if (value.class != ST_CLASS_NOTHING)
+            return wk_arrow_refuse(r->mapping->targets[i].name, r->state->columns[i].field, r->refusing[i],
+                                   SLUICE_CONSTRAINT_TYPE, err);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status next(void *reader, wk_record **ret_record, sluice_error *err)
 {
     arrow_reader *r = reader;
@@ -263,6 +340,8 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
         PF_TRY(read_slice(r, err));
     }
     r->row = r->next - r->first;
+    if (r->refusing)
+        PF_TRY(check_nulls(r, err));
     r->record.number = r->next++;
     r->record.line = r->next;
     r->record.length = 1;
@@ -275,11 +354,6 @@ static void place(const void *reader, uint64_t *ret_number, uint64_t *ret_line)
     const arrow_reader *r = reader;
     *ret_number = r->next;
     *ret_line = r->next + 1;
-}
-
-static sluice_status get(arrow_reader *r, uint32_t i, st_arrow_value *ret_value, sluice_error *err)
-{
-    return st_arrow_get(&r->arrays[r->slots[i]], r->row, ret_value, err);
 }
 
 static const char *text_of(const wk_input *input, wk_record *record, uint32_t i, size_t *ret_length)
@@ -340,6 +414,15 @@ static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *er
 
 /* ---- fields ---- */
 
+static void add_cure(const arrow_reader *r, uint32_t i, wk_fault *fault)
+{
+    const st_arrow_field *field = r->state->columns[i].field;
+    const char *cure = wk_arrow_rule_of(st_arrow_field_is_list(field) ? field->children : field)->cure;
+
+    if (cure && fault->code == SLUICE_CONSTRAINT_TYPE && !fault->hint[0])
+        wk_hint(fault, "%s", cure);
+}
+
 /* A value that cannot be had is asked for again, to learn why: clearing an error for each value would cost more than
  * reading it. */
 static sluice_status refuse_field(arrow_reader *r, uint32_t i, wk_fault *fault, sluice_error *err)
@@ -350,9 +433,12 @@ static sluice_status refuse_field(arrow_reader *r, uint32_t i, wk_fault *fault, 
     pf_error_clear(&error);
     sluice_status status = get(r, i, &value, &error);
     if (status == SLUICE_OK)
+        status = wk_arrow_text(&value, &r->text, &error);
+    if (status == SLUICE_OK)
         return pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");
     if (status == SLUICE_CONSTRAINT_TYPE) {
         wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s", r->mapping->targets[i].name, error.text);
+        add_cure(r, i, fault);
         return SLUICE_OK;
     }
     if (err)
@@ -373,8 +459,12 @@ static sluice_status add_field(wk_rows *rows, arrow_reader *r, uint32_t i, uint6
     fault->column = i;
     if (get(r, i, &value, NULL) != SLUICE_OK)
         return refuse_field(r, i, fault, err);
-    if (is_value(target))
-        return wk_arrow_put(rows, target, &value, bytes, fault, err);
+    if (is_value(target)) {
+        PF_TRY(wk_arrow_put(rows, target, &value, bytes, fault, err));
+        if (fault->present && value.class != ST_CLASS_NOTHING)
+            add_cure(r, i, fault);
+        return SLUICE_OK;
+    }
     const char *text = text_of(rows->input, &r->record, i, &length);
     if (target->kind == WK_TARGET_LABEL)
         wk_rows_label(rows, target, text, length, fault);
@@ -389,7 +479,7 @@ static void find_native(const wk_rows *rows, arrow_reader *r)
     for (uint32_t i = 0; i < r->mapping->field_count; i++) {
         const wk_target *target = &r->mapping->targets[i];
         r->native[i] = NULL;
-        if (target->kind != WK_TARGET_COLUMN || !rows->quick[target->column].builder)
+        if (target->kind != WK_TARGET_COLUMN || !rows->quick[target->column].builder || r->slots[i] == RANGE_SLOT)
             continue;
         const st_arrow_array *array = &r->arrays[r->slots[i]];
         st_type type = rows->quick[target->column].type;
@@ -437,20 +527,6 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
 
 /* ---- inference ---- */
 
-static st_type inferred_type(const st_arrow_field *field)
-{
-    if (!st_arrow_field_is_readable(field))
-        return WK_UNREADABLE;
-    st_arrow_class class = st_arrow_field_class(field);
-    if (class == ST_CLASS_TEXT && field->extension == ST_EXTENSION_JSON)
-        return ST_JSON;
-    if (class == ST_CLASS_LIST && wk_arrow_is_native(field->children, ST_INT32))
-        return ST_LIST_OF(ST_INT32);
-    if ((class == ST_CLASS_UNSIGNED && field->width < 64) || (class == ST_CLASS_EXACT && field->scale <= 0))
-        return ST_INT64;
-    return class == ST_CLASS_NOTHING ? WK_UNTYPED : wk_arrow_type(field);
-}
-
 static sluice_status list_columns(const wk_input *input, wk_column_fn *each, void *context, wk_fault *ret_fault,
                                   sluice_error *err)
 {
@@ -461,9 +537,11 @@ static sluice_status list_columns(const wk_input *input, wk_column_fn *each, voi
         *ret_fault = state->fault;
         ret_fault->line = 1;
     }
-    for (uint32_t i = 0; state->input && i < state->input->leaf_count; i++) {
-        const char *name = state->input->leaves[i].name;
-        PF_TRY(each(context, (wk_name){name, strlen(name)}, inferred_type(state->input->leaves[i].field), err));
+    for (uint32_t i = 0; state->input && i < state->column_count; i++) {
+        const wk_arrow_column *column = &state->columns[i];
+        st_type type =
+            st_arrow_field_is_readable(column->field) ? wk_arrow_inferred_type(column->field) : WK_UNREADABLE;
+        PF_TRY(each(context, (wk_name){column->name, strlen(column->name)}, type, err));
     }
     return SLUICE_OK;
 }
@@ -475,10 +553,10 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     st_arrow_value value = {.class = ST_CLASS_NOTHING};
 
     (void)input;
-    if (r->slots[i] != NO_SLOT && get(r, i, &value, NULL) != SLUICE_OK)
-        return refuse_field(r, i, fault, err);
     r->text.length = 0;
-    PF_TRY(wk_arrow_text(&value, &r->text, err));
+    if (r->slots[i] != NO_SLOT &&
+        (get(r, i, &value, NULL) != SLUICE_OK || wk_arrow_text(&value, &r->text, NULL) != SLUICE_OK))
+        return refuse_field(r, i, fault, err);
     *ret_cell = (wk_cell){value.class == ST_CLASS_NOTHING ? WK_CELL_NULL : WK_CELL_STORED,
                           r->text.length ? (const char *)r->text.data : "", r->text.length};
     return SLUICE_OK;

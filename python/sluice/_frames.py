@@ -1,0 +1,163 @@
+"""Frames as Arrow tables with the same values. The library decides which of those it can store.
+
+Typed columns pass as they are. For a column of Python objects pyarrow would choose a type from the first values and
+force the others into it, so the type is chosen here, from all of them.
+"""
+
+from __future__ import annotations
+
+import datetime
+import decimal
+import itertools
+import json
+import math
+import sys
+import uuid
+from typing import TYPE_CHECKING, Any, Iterable, Mapping
+
+from ._values import to_json
+from .errors import refusal
+
+if TYPE_CHECKING:
+    import pyarrow
+
+_JSON = {"ARROW:extension:name": "arrow.json", "ARROW:extension:metadata": ""}
+_ENDPOINTS = ("from", "to")  # their dicts are composite keys
+
+
+def _is_a(value: Any, module: str, name: str) -> bool:
+    return isinstance(value, _class(module, name))
+
+
+def _class(module: str, name: str) -> Any:
+    """A class of an optional package, which is not imported: another thread may be importing it just now."""
+    return getattr(sys.modules.get(module), name, ())
+
+
+def to_table(source: Any) -> Any:
+    """A frame, record batch or dict of columns as a pyarrow.Table. Anything else is returned as it is."""
+    import pyarrow
+
+    if _is_a(source, "polars", "LazyFrame"):
+        source = source.collect()
+    if isinstance(source, pyarrow.RecordBatch):
+        return pyarrow.Table.from_batches([source])
+    if _is_a(source, "pandas", "DataFrame"):
+        named = [name for name in source.index.names if name is not None and name not in source.columns]
+        return _table((source.reset_index(named) if named else source).items())
+    if _is_a(source, "polars", "DataFrame"):
+        return _table((column.name, column) for column in source.get_columns())
+    return _table(source.items()) if isinstance(source, dict) else source
+
+
+def _table(columns: Iterable[tuple[Any, Any]]) -> pyarrow.Table:
+    import pyarrow
+
+    fields, arrays = [], []
+    for name, column in columns:
+        try:
+            array, metadata = _column(str(name), column)
+        except (TypeError, ValueError, OverflowError, pyarrow.ArrowNotImplementedError) as error:
+            raise refusal("CONSTRAINT_TYPE", "a column of a frame cannot be converted",
+                          "give all its values one type that a property can hold, for example str",
+                          text=f"column {name}: {error.args[0] if error.args else error}") from error
+        fields.append(pyarrow.field(str(name), array.type, metadata=metadata))
+        arrays.append(array)
+    return pyarrow.Table.from_arrays(arrays, schema=pyarrow.schema(fields))
+
+
+def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
+    """An array, and the metadata of its field."""
+    import pyarrow
+
+    from_pandas = _is_a(column, "pandas", "Series")
+    if isinstance(column, (pyarrow.Array, pyarrow.ChunkedArray)):
+        return column, None
+    if isinstance(column, (str, bytes, Mapping)) or not isinstance(column, Iterable):
+        raise TypeError(f"a dict is read as columns, and {column!r:.60} is no column; pass one row as [row]")
+    if _is_a(column, "polars", "Series"):
+        kind = str(column.dtype)
+        if kind not in ("Object", "Int128", "UInt128"):  # Arrow has none of these
+            return pyarrow.table(column.to_frame()).column(0), None
+        values = column.to_list()
+    elif getattr(column, "dtype", object) != object:
+        return pyarrow.array(column), None
+    elif from_pandas:
+        if sys.modules["pandas"].api.types.infer_dtype(column) == "string":
+            return pyarrow.array(column), None
+        values = [None if absent else value for value, absent in zip(column.tolist(), column.isna().tolist())]
+    else:
+        values = list(column)
+    return _from_objects(name, values, from_pandas)
+
+
+def _families(values: Iterable[Any]) -> set[str]:
+    """The kinds of values that are present. Those of one kind share an Arrow type without loss."""
+    families: dict[str, Any] = {
+        "bool": (bool, _class("numpy", "bool_")), "int": (int, _class("numpy", "integer")),
+        "float": (float, _class("numpy", "floating")), "str": str, "bytes": (bytes, bytearray, memoryview),
+        "datetime": datetime.datetime, "date": datetime.date, "UUID": uuid.UUID, "dict": Mapping,
+        "list": (list, tuple, set, frozenset, _class("numpy", "ndarray"))}
+    return {next((name for name, classes in families.items() if issubclass(kind, classes)), kind.__name__)
+            for kind in set(map(type, values))} - {"NoneType", "NAType", "NaTType"}
+
+
+def _items(lists: list[Any]) -> list[Any]:
+    """One item stands for all of a typed NumPy array."""
+    array = _class("numpy", "ndarray")
+    return list(itertools.chain.from_iterable(each[:1] if isinstance(each, array) and each.dtype != object else each
+                                              for each in lists if each is not None))
+
+
+def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any, dict[str, str] | None]:
+    import pyarrow
+
+    families = _families(values)
+    scalars = _items(values) if families == {"list"} else values
+    kinds = _families(scalars) if families == {"list"} else families
+    if kinds == {"dict"} and name in _ENDPOINTS:
+        return pyarrow.array(values), None
+    mixed = len(kinds) > 1 and kinds not in ({"int", "float"}, {"int", "Decimal"}, {"date", "datetime"}, {"str", "UUID"})
+    if kinds & {"dict", "list"} or (mixed and families == {"list"}):  # a struct would give every row the keys of all
+        return pyarrow.array([None if each is None else _json(each, from_pandas) for each in values],
+                             pyarrow.string()), _JSON
+    if mixed:
+        first = next(each for each in values if _families([each]))
+        other = next(each for each in values if _families([each]) - _families([first]))
+        raise TypeError(f"{first!r:.60} and {other!r:.60} have no common type")
+    for each in scalars if "datetime" in kinds else ():
+        if getattr(each, "nanosecond", 0) > 0:
+            raise ValueError(f"{each} is finer than microseconds")
+    if "UUID" in kinds or kinds == {"date", "datetime"}:
+        values = [_unified(each) for each in values]
+    try:
+        return pyarrow.array(values, from_pandas=from_pandas), None
+    except (OverflowError, pyarrow.ArrowInvalid):
+        if families != {"int"}:
+            raise
+    exact = [None if each is None else int(each) for each in values]
+    if all(each is None or 0 <= each < 2**64 for each in exact):
+        return pyarrow.array(exact, pyarrow.uint64()), None
+    return pyarrow.array([None if each is None else decimal.Decimal(each) for each in exact]), None
+
+
+def _json(value: Any, from_pandas: bool) -> str:
+    """As the library writes a nested Arrow value: a decimal is a number, and NaN is null only in pandas."""
+    if isinstance(value, Mapping):
+        return "{%s}" % ",".join(to_json({key: 0})[1:-2] + _json(item, from_pandas) for key, item in value.items())
+    if isinstance(value, (list, tuple, _class("numpy", "ndarray"))):
+        return "[%s]" % ",".join(_json(item, from_pandas) for item in value)
+    if isinstance(value, (float, decimal.Decimal, _class("numpy", "floating"))):
+        if not math.isfinite(value):
+            return "null" if from_pandas and math.isnan(value) else f'"{json.dumps(float(value))}"'
+        return str(value)
+    return to_json(value)
+
+
+def _unified(value: Any) -> Any:
+    """A UUID as text and a date as its midnight, also in a list."""
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    if isinstance(value, datetime.date) and not isinstance(value, datetime.datetime):
+        return datetime.datetime.combine(value, datetime.time())
+    return [_unified(each) for each in value] if _families([value]) == {"list"} else value
