@@ -9,6 +9,7 @@
 #include "ops/output/rows.h"
 #include "ops/output/table.h"
 #include "ops/query/parameters.h"
+#include "ops/query/parquet_names.h"
 #include "ops/query/session.h"
 #include "ops/query/sql_text.h"
 #include "ops/read/extra_warning.h"
@@ -48,6 +49,7 @@ typedef struct query {
     bool timed_out;
     pf_scratch *parquet; /* DuckDB writes only to paths; NULL: the result is read */
     char parquet_path[40];
+    const sql_parquet_names *parquet_names; /* of an export */
     pf_buffer sql;
     void *statement;
     duck_result result;
@@ -432,14 +434,8 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
 
 static sluice_status copy_parquet(query *q, pf_output *out, sluice_error *err)
 {
-    char block[32768];
-    size_t got = 1;
     PF_TRY(watched(q, fetch, err));
-    for (uint64_t at = 0; got > 0; at += got) {
-        PF_TRY(pf_scratch_read_at(q->parquet, at, block, sizeof block, &got, err));
-        PF_TRY(pf_output_write(out, block, got, err));
-    }
-    return SLUICE_OK;
+    return sql_parquet_copy(q->parquet, q->parquet_names, out, err);
 }
 
 /* Takes `q` over. */
@@ -481,17 +477,21 @@ done:
 sluice_status op_write_parquet(op_call *call, const st_type_def *type, pf_output *out, sluice_error *err)
 {
     pf_buffer sql = {0};
+    sql_parquet_names names = {0};
     sluice_status status;
-    PF_GOTO(status, done, pf_buffer_append_text(&sql, "FROM scan(", err));
+    PF_GOTO(status, done, sql_parquet_select(st_snapshot_view(call->snapshot)->schema, type, &sql, &names, err));
+    PF_GOTO(status, done, pf_buffer_append_text(&sql, " FROM scan(", err));
     PF_GOTO(status, done, pf_duck_quote(&sql, '\'', type->name, err));
     PF_GOTO(status, done, pf_buffer_append(&sql, ")", 2, err));
     query *q = calloc(1, sizeof *q);
     if (q) {
         q->session.call = call;
         q->text = (const char *)sql.data;
+        q->parquet_names = &names;
     }
     status = q ? run_query(q, PARQUET, NULL, out, err) : pf_fail_memory(err);
 done:
+    sql_parquet_names_free(&names);
     pf_buffer_free(&sql);
     return status;
 }

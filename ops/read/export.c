@@ -10,7 +10,7 @@
 #include "ops/query/sql.h"
 #include "platform/s3/s3_files.h"
 #include <stdlib.h>
-#include <strings.h>
+#include <string.h>
 
 static const op_field fields[] = {
     {"directory", 0, OP_TEXT, "DIR", "the directory, or s3://BUCKET/PREFIX, for the files",
@@ -259,25 +259,6 @@ static sluice_status report_files(op_call *call, bool one_file, const exported *
     return SLUICE_OK;
 }
 
-/* DuckDB, which writes Parquet, would rename columns that differ only by case, and the file would not load. */
-static sluice_status check_parquet_names(const st_type_def *type, sluice_error *err)
-{
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const char *name = type->properties[i].name;
-        bool twin = type->edge && (strcasecmp(name, "from") == 0 || strcasecmp(name, "to") == 0);
-        for (uint32_t k = 0; k < i && !twin; k++)
-            twin = strcasecmp(name, type->properties[k].name) == 0;
-        if (!twin)
-            continue;
-        pf_fail_private(err, SLUICE_USAGE, "a Parquet export cannot have columns that differ only by case",
-                        "%s.%s differs from another column only by case, which a Parquet export cannot keep",
-                        type->name, name);
-        pf_hint(err, "use --format arrow, jsonl or csv, or rename the property");
-        return SLUICE_USAGE;
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status run_export(op_call *call, sluice_error *err)
 {
     export_job job = {.call = call,
@@ -298,8 +279,6 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         return SLUICE_USAGE;
     }
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
-    for (uint32_t i = 0; strcmp(extensions[op_number(call, "format")], "parquet") == 0 && i < schema->type_count; i++)
-        PF_TRY(check_parquet_names(&schema->types[i], err));
     sluice_status status = job.to_s3 ? SLUICE_OK : pf_output_make_folder(op_text(call, "directory"), err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
         return status;

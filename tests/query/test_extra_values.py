@@ -158,9 +158,11 @@ class Columns(Case):
 
 
 class Values(Case):
-    def test_parquet_refuses_names_that_differ_only_by_case(self) -> None:
+    def test_parquet_keeps_names_that_differ_only_by_case(self) -> None:
         self.query("CREATE (:P {K: 1, k: 2})")
-        self.fails("only by case", "export", "G", "out", "--format", "parquet")
+        self.done("export", "G", "out", "--format", "parquet")
+        self.done("load", "G", "P=out/P.parquet", "--mode", "overwrite")
+        self.assertEqual(self.query("MATCH (n:P) RETURN n.K, n.k"), [[1, 2]])
 
     def test_an_integer_is_never_rounded(self) -> None:
         schema = {"nodes": {"P": {"properties": {"f": "float64"}}}}
