@@ -58,9 +58,12 @@ def _table(columns: Iterable[tuple[Any, Any]]) -> pyarrow.Table:
         try:
             array, metadata = _column(str(name), column)
         except (TypeError, ValueError, OverflowError, pyarrow.ArrowNotImplementedError) as error:
-            raise refusal("CONSTRAINT_TYPE", "a column of a frame cannot be converted",
-                          "give all its values one type that a property can hold, for example str",
-                          text=f"column {name}: {error.args[0] if error.args else error}") from error
+            raise refusal(
+                "CONSTRAINT_TYPE",
+                "a column of a frame cannot be converted",
+                "give all its values one type that a property can hold, for example str",
+                text=f"column {name}: {error.args[0] if error.args else error}",
+            ) from error
         fields.append(pyarrow.field(str(name), array.type, metadata=metadata))
         arrays.append(array)
     return pyarrow.Table.from_arrays(arrays, schema=pyarrow.schema(fields))
@@ -80,7 +83,7 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
         if kind not in ("Object", "Int128", "UInt128"):  # Arrow has none of these
             return pyarrow.table(column.to_frame()).column(0), None
         values = column.to_list()
-    elif getattr(column, "dtype", object) != object:
+    elif str(getattr(column, "dtype", "object")) != "object":
         return pyarrow.array(column), None
     elif from_pandas:
         if sys.modules["pandas"].api.types.infer_dtype(column) == "string":
@@ -94,19 +97,31 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
 def _families(values: Iterable[Any]) -> set[str]:
     """The kinds of values that are present. Those of one kind share an Arrow type without loss."""
     families: dict[str, Any] = {
-        "bool": (bool, _class("numpy", "bool_")), "int": (int, _class("numpy", "integer")),
-        "float": (float, _class("numpy", "floating")), "str": str, "bytes": (bytes, bytearray, memoryview),
-        "datetime": datetime.datetime, "date": datetime.date, "UUID": uuid.UUID, "dict": Mapping,
-        "list": (list, tuple, set, frozenset, _class("numpy", "ndarray"))}
-    return {next((name for name, classes in families.items() if issubclass(kind, classes)), kind.__name__)
-            for kind in set(map(type, values))} - {"NoneType", "NAType", "NaTType"}
+        "bool": (bool, _class("numpy", "bool_")),
+        "int": (int, _class("numpy", "integer")),
+        "float": (float, _class("numpy", "floating")),
+        "str": str,
+        "bytes": (bytes, bytearray, memoryview),
+        "datetime": datetime.datetime,
+        "date": datetime.date,
+        "UUID": uuid.UUID,
+        "dict": Mapping,
+        "list": (list, tuple, set, frozenset, _class("numpy", "ndarray")),
+    }
+    return {
+        next((name for name, classes in families.items() if issubclass(kind, classes)), kind.__name__)
+        for kind in set(map(type, values))
+    } - {"NoneType", "NAType", "NaTType"}
 
 
 def _items(lists: list[Any]) -> list[Any]:
     """One item stands for all of a typed NumPy array."""
     array = _class("numpy", "ndarray")
-    return list(itertools.chain.from_iterable(each[:1] if isinstance(each, array) and each.dtype != object else each
-                                              for each in lists if each is not None))
+    return list(
+        itertools.chain.from_iterable(
+            each[:1] if isinstance(each, array) and each.dtype != object else each for each in lists if each is not None
+        )
+    )
 
 
 def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any, dict[str, str] | None]:
@@ -117,10 +132,16 @@ def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any,
     kinds = _families(scalars) if families == {"list"} else families
     if kinds == {"dict"} and name in _ENDPOINTS:
         return pyarrow.array(values), None
-    mixed = len(kinds) > 1 and kinds not in ({"int", "float"}, {"int", "Decimal"}, {"date", "datetime"}, {"str", "UUID"})
+    mixed = len(kinds) > 1 and kinds not in (
+        {"int", "float"},
+        {"int", "Decimal"},
+        {"date", "datetime"},
+        {"str", "UUID"},
+    )
     if kinds & {"dict", "list"} or (mixed and families == {"list"}):  # a struct would give every row the keys of all
-        return pyarrow.array([None if each is None else _json(each, from_pandas) for each in values],
-                             pyarrow.string()), _JSON
+        return pyarrow.array(
+            [None if each is None else _json(each, from_pandas) for each in values], pyarrow.string()
+        ), _JSON
     if mixed:
         first = next(each for each in values if _families([each]))
         other = next(each for each in values if _families([each]) - _families([first]))

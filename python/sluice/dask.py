@@ -34,14 +34,15 @@ def _check_text(graph: Graph, branch: str | None, type: str, source: Any) -> Non
     if isinstance(source, (list, tuple)) and source and not isinstance(source[0], Mapping):
         for item in source:
             _check_text(graph, branch, type, item)
-    if not (hasattr(source.__class__, "to_delayed") and hasattr(source, "columns")):
+    if not (hasattr(source.__class__, "to_delayed") and hasattr(source.__class__, "iterrows")):
         return
     texts = {_loosely(name): name for name, kind in source.dtypes.items() if str(kind) in ("string", "str")}
     if not texts or _dask.config.get("dataframe.convert-string", None) is False:
         return
     with graph.snapshot(branch) as snapshot:
         schema = snapshot.schema()
-    for name, spec in {**schema.get("nodes", {}), **schema.get("edges", {})}.get(type, {}).get("properties", {}).items():
+    types = {**schema.get("nodes", {}), **schema.get("edges", {})}
+    for name, spec in types.get(type, {}).get("properties", {}).items():
         kind = spec if isinstance(spec, str) else spec["type"]
         if _loosely(name) in texts and kind.startswith(("bytes", "list", "vector", "json")):
             raise refusal("CONSTRAINT_TYPE", "Dask may have converted the values of a column to text",

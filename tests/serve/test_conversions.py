@@ -31,13 +31,18 @@ import sluice.dask  # noqa: E402
 LONG = bool(os.environ.get("SLUICE_LONG"))
 SEED = int(os.environ.get("SLUICE_SEED", "1"))
 TYPES = {type: f"T{number}" for number, type in enumerate(PROPERTIES)}
-SCHEMA = {"nodes": {name: {"key": "id", "properties": {"id": "int64", "x": type + "?"}} for type, name in TYPES.items()}}
+SCHEMA = {
+    "nodes": {name: {"key": "id", "properties": {"id": "int64", "x": type + "?"}} for type, name in TYPES.items()}
+}
 TYPED = ("file", "stream", "pyarrow", "http", "parquet")  # these keep the Arrow type, so the table decides
 ROUTES = (*TYPED, "pandas", "polars", "dicts", "dask")
 OUTS = ("sql", "query", "csv", "jsonl", "arrow", "parquet")
 PAGE = Path(__file__).parents[2] / "docs/conversions.md"
-TABLE = {cells[1]: cells[2:12] for line in PAGE.read_text().splitlines()
-         if len(cells := [cell.strip() for cell in line.split("|")]) == 14 and cells[1] not in ("Source", "---")}
+TABLE = {
+    cells[1]: cells[2:12]
+    for line in PAGE.read_text().splitlines()
+    if len(cells := [cell.strip() for cell in line.split("|")]) == 14 and cells[1] not in ("Source", "---")
+}
 
 
 class Conversions(ApiTest):
@@ -53,8 +58,12 @@ class Conversions(ApiTest):
         try:
             if route == "parquet":
                 pq.write_table(table, path)
-                return path if value_of(pq.read_table(path)["x"][0]) == value_of(table["x"][0]) or \
-                    pa.types.is_floating(table["x"].type) else None
+                return (
+                    path
+                    if value_of(pq.read_table(path)["x"][0]) == value_of(table["x"][0])
+                    or pa.types.is_floating(table["x"].type)
+                    else None
+                )
             if route in ("file", "stream"):
                 with (pa.ipc.new_file if route == "file" else pa.ipc.new_stream)(path, table.schema) as writer:
                     writer.write_table(table)
@@ -62,8 +71,21 @@ class Conversions(ApiTest):
             if route == "dicts":
                 return table.to_pylist() if table["x"].type != pa.timestamp("ns") else None
             if route == "polars":
-                if any(word in str(table["x"].type) for word in ("decimal256", "decimal32", "decimal64", "union", "view<",
-                                                                "run_end", "interval", "extension", "map", "[s")):
+                if any(
+                    word in str(table["x"].type)
+                    for word in (
+                        "decimal256",
+                        "decimal32",
+                        "decimal64",
+                        "union",
+                        "view<",
+                        "run_end",
+                        "interval",
+                        "extension",
+                        "map",
+                        "[s",
+                    )
+                ):
                     return None  # it panics, or changes them
                 return polars.from_arrow(table)
             if route in ("pandas", "dask"):
@@ -97,9 +119,16 @@ class Conversions(ApiTest):
             self.assertNotEqual(cell, "no")
             self.assertTrue(cell != "nulls" or given is None)
         stored = value_of(graph.to_arrow(name, where=f"id = {key}")["x"][0])
-        if (cell == "parsed" or "values=string" in str(kind) and type not in (case.home, "json")
-                or route == "dicts" and (type != case.home or "N:" in str(kind))
-                or untyped and type == "string" and pa.types.is_nested(kind)):
+        if (
+            cell == "parsed"
+            or "values=string" in str(kind)
+            and type not in (case.home, "json")
+            or route == "dicts"
+            and (type != case.home or "N:" in str(kind))
+            or untyped
+            and type == "string"
+            and pa.types.is_nested(kind)
+        ):
             return None  # text forms have their own tests
         if type == "json":
             given, stored = as_json(given, kind), stored and json.loads(stored, parse_float=Decimal)
@@ -116,10 +145,14 @@ class Conversions(ApiTest):
             if out == "sql":
                 found = self.graph.sql(f"SELECT x FROM {name} WHERE id = {key}")["x"][0]
             elif out == "query":  # to another property and back, as Python's datetime has fewer years
-                self.graph.query(f"MATCH (n:{name} {{id: {key}}}) WITH n.x AS x MERGE (m:{name} {{id: -1}}) SET m.x = x")
+                self.graph.query(
+                    f"MATCH (n:{name} {{id: {key}}}) WITH n.x AS x MERGE (m:{name} {{id: -1}}) SET m.x = x"
+                )
                 found = self.graph.to_arrow(name, where="id = -1")["x"][0]
             else:
-                with sluice.Graph.create(self.path(f"E{next(self.numbers)}"), {"nodes": {name: SCHEMA["nodes"][name]}}) as one:
+                with sluice.Graph.create(
+                    self.path(f"E{next(self.numbers)}"), {"nodes": {name: SCHEMA["nodes"][name]}}
+                ) as one:
                     one.load({name: self.graph.to_arrow(name, where=f"id = {key}")})
                     one.export(self.path("out"), format=out, force=True)
                     one.load({name: self.path(f"out/{name}.{out}")}, mode="overwrite")
@@ -166,16 +199,27 @@ class Conversions(ApiTest):
     def test_import_keeps_declared_types_and_a_range_index(self) -> None:
         frame = pandas.DataFrame({"price": [None] * 3}, index=pandas.RangeIndex(9, 0, -3, name="id"), dtype=float)
         table = pa.Table.from_pandas(frame)
-        for name, column in (("s", pa.array([{"a": 1, "A": [2]}] * 3)), ("S", pa.array([bytes(16)] * 3, pa.uuid())),
-                             ("v", pa.array([[1, 2]] * 3, pa.list_(pa.float32(), 2))), ("j", pa.array(["1"] * 3, pa.json_())),
-                             ("__index_level_0__", pa.array([4, 5, 6]))):
+        for name, column in (
+            ("s", pa.array([{"a": 1, "A": [2]}] * 3)),
+            ("S", pa.array([bytes(16)] * 3, pa.uuid())),
+            ("v", pa.array([[1, 2]] * 3, pa.list_(pa.float32(), 2))),
+            ("j", pa.array(["1"] * 3, pa.json_())),
+            ("__index_level_0__", pa.array([4, 5, 6])),
+        ):
             table = table.append_column(name, column)
         for source in self.forms(table):
             types, rows = self.imported(source)
-            self.assertEqual({name: type.rstrip("?") for name, type in types.items()},
-                             {"price": "float64", "s": "json", "S": "string", "v": "vector<2>", "j": "json", "id": "int64"})
-            self.assertEqual(rows, [{"id": key, "price": None, "s": {"a": 1, "A": [2]}, "S": str(uuid.UUID(int=0)),
-                                     "v": [1, 2], "j": 1} for key in (3, 6, 9)])
+            self.assertEqual(
+                {name: type.rstrip("?") for name, type in types.items()},
+                {"price": "float64", "s": "json", "S": "string", "v": "vector<2>", "j": "json", "id": "int64"},
+            )
+            self.assertEqual(
+                rows,
+                [
+                    {"id": key, "price": None, "s": {"a": 1, "A": [2]}, "S": str(uuid.UUID(int=0)), "v": [1, 2], "j": 1}
+                    for key in (3, 6, 9)
+                ],
+            )
 
     def test_long_nested_columns_keep_their_rows(self) -> None:
         values = [None if i % 7 == 0 else {"l": [[i] * (i % 3), None], "s": str(i)} for i in range(9001)]
@@ -190,15 +234,19 @@ class Conversions(ApiTest):
     def test_periods_are_refused_with_a_cure_that_works(self) -> None:
         frame = pandas.DataFrame({"id": [1], "x": pandas.period_range("2024-01", periods=1, freq="M")})
         for source in (frame, *self.forms(pa.Table.from_pandas(frame))):
-            self.assertRaisesRegex(sluice.SluiceError, r"column x: .*pandas.period.*astype\(str\)", self.imported, source)
+            self.assertRaisesRegex(
+                sluice.SluiceError, r"column x: .*pandas.period.*astype\(str\)", self.imported, source
+            )
         self.assertRaisesRegex(sluice.SluiceError, "column x: ", self.imported, frame.astype({"x": "category"}))
         self.assertEqual(self.imported(frame.astype({"x": str}))[1], [{"id": 1, "x": "2024-01"}])
 
     def test_int96_keeps_its_range_and_loses_no_nanosecond(self) -> None:
         path, name = self.path("t.parquet"), TYPES["timestamp"]
-        for column, type, error in ((pa.array([datetime(9999, 12, 31)] * 2), name, ""),
-                                    (pa.array([1000, 1001], pa.timestamp("ns")), name, ":2: column x: .*000001001"),
-                                    (pa.array([[0], [1]], pa.list_(pa.timestamp("ns"))), TYPES["json"], ":2: column x")):
+        for column, type, error in (
+            (pa.array([datetime(9999, 12, 31)] * 2), name, ""),
+            (pa.array([1000, 1001], pa.timestamp("ns")), name, ":2: column x: .*000001001"),
+            (pa.array([[0], [1]], pa.list_(pa.timestamp("ns"))), TYPES["json"], ":2: column x"),
+        ):
             pq.write_table(pa.table({"id": [1, 2], "x": column}), path, use_deprecated_int96_timestamps=True)
             if error:
                 self.assertRaisesRegex(sluice.SluiceError, error, self.graph.load, {type: path}, mode="overwrite")
@@ -208,13 +256,22 @@ class Conversions(ApiTest):
 
     def test_python_objects_are_not_forced_into_the_type_of_the_first(self) -> None:
         token = uuid.UUID(int=5)
-        for values, wanted in (([{"a": 1}, {"b": 2.5}], None), ([[1, "a"], []], None), ([2**64 - 1, 0], None),
-                               ([token, None], [str(token), None]),
-                               ([date(2024, 1, 1), datetime(2024, 1, 1, 12)], ["2024-01-01T00:00:00Z", "2024-01-01T12:00:00Z"]),
-                               (["a", b"b"], "no common type"), ([2**53 + 1, 0.5], "9007199254740993"),
-                               ([object(), None], "object"), ([pandas.Timestamp(1), None], "finer than microseconds")):
-            for source in ({"id": [1, 2], "x": values}, pandas.DataFrame({"id": [1, 2], "x": pandas.Series(values, dtype=object)}),
-                           polars.DataFrame({"id": [1, 2], "x": polars.Series(values, dtype=polars.Object)})):
+        for values, wanted in (
+            ([{"a": 1}, {"b": 2.5}], None),
+            ([[1, "a"], []], None),
+            ([2**64 - 1, 0], None),
+            ([token, None], [str(token), None]),
+            ([date(2024, 1, 1), datetime(2024, 1, 1, 12)], ["2024-01-01T00:00:00Z", "2024-01-01T12:00:00Z"]),
+            (["a", b"b"], "no common type"),
+            ([2**53 + 1, 0.5], "9007199254740993"),
+            ([object(), None], "object"),
+            ([pandas.Timestamp(1), None], "finer than microseconds"),
+        ):
+            for source in (
+                {"id": [1, 2], "x": values},
+                pandas.DataFrame({"id": [1, 2], "x": pandas.Series(values, dtype=object)}),
+                polars.DataFrame({"id": [1, 2], "x": polars.Series(values, dtype=polars.Object)}),
+            ):
                 if isinstance(wanted, str):
                     self.assertRaisesRegex(sluice.SluiceError, "column x: .*" + wanted, self.imported, source)
                 else:
@@ -224,14 +281,16 @@ class Conversions(ApiTest):
         for type, value in (("bytes", b"abcd"), ("list<float64>", numpy.array([1 / 3]))):
             with dask.config.set({"dataframe.convert-string": None}):
                 frame = dask.dataframe.from_pandas(pandas.DataFrame({"id": [1], "x": [value]}), npartitions=1)
-                self.assertRaisesRegex(sluice.SluiceError, "column x: .*convert-string", sluice.dask.load, self.graph,
-                                       {TYPES[type]: frame})
+                self.assertRaisesRegex(
+                    sluice.SluiceError, "column x: .*convert-string", sluice.dask.load, self.graph, {TYPES[type]: frame}
+                )
 
     def test_errors_in_dicts_name_the_dict_and_the_column(self) -> None:
         name, rejects = TYPES["int32"], []
         for value, error in (("a", sluice.SluiceError), (object(), TypeError), (numpy.nan, ValueError)):
-            self.assertRaisesRegex(error, f"^dicts of {name}:2: column x: ", self.graph.load,
-                                   {name: [{"id": 1}, {"id": 2, "x": value}]})
+            self.assertRaisesRegex(
+                error, f"^dicts of {name}:2: column x: ", self.graph.load, {name: [{"id": 1}, {"id": 2, "x": value}]}
+            )
         self.graph.load({name: [{"id": 1, "x": "a"}]}, on_error="skip", rejects=rejects)
         self.assertEqual([each.input for each in rejects], [f"dicts of {name}"])
 
