@@ -88,6 +88,76 @@ static sluice_status append_reference(pf_buffer *out, const field_reference *ref
     return pf_buffer_append_text(out, quote, NULL);
 }
 
+/* ---- import's suggested command, as its arguments ---- */
+
+#define IMPORT_COMMAND "`sluice import GRAPH "
+
+typedef struct command_word {
+    char text[sizeof((sluice_error){0}).hint];
+    bool quoted;
+} command_word;
+
+/* Undoes a shell's quoting. Returns the end of the word. */
+static const char *take_word(const char *at, command_word *ret_word)
+{
+    size_t length = 0;
+    bool inside = false;
+    ret_word->quoted = *at == '\'';
+    for (; *at && (inside || !strchr(" `", *at)) && length + 1 < sizeof ret_word->text; at++) {
+        if (*at == '\'')
+            inside = !inside;
+        else
+            ret_word->text[length++] = *(at += !inside && *at == '\\' && at[1]);
+    }
+    ret_word->text[length] = '\0';
+    return at;
+}
+
+static sluice_status append_value(pf_buffer *out, const op_field *field, const char *value, bool python)
+{
+    const char *quote = field->kind == OP_NUMBER || field->kind == OP_SIZE ? "" : python ? "'" : "\"";
+    PF_TRY(pf_buffer_append_text(out, quote, NULL));
+    for (value = field->kind == OP_BYTE && strcmp(value, "tab") == 0 ? "\t" : value; *value; value++)
+        PF_TRY(
+            (unsigned char)*value < ' '
+                ? pf_buffer_append_format(out, NULL, "\\u%04x", (unsigned)*value)
+                : pf_buffer_append_format(out, NULL, "%s%c", *value == '\\' || *value == *quote ? "\\" : "", *value));
+    return pf_buffer_append_text(out, quote, NULL);
+}
+
+/* Its flags, where those of one list are adjacent. Moves *at behind the command; not if it has no flags. */
+static sluice_status append_arguments(pf_buffer *out, const char **at, bool python)
+{
+    const op_def *import = op_find("import");
+    const op_field *last = NULL;
+    const char *next = *at + strlen(IMPORT_COMMAND) - 1;
+    command_word word;
+
+    while (*next == ' ') {
+        next = take_word(next + 1, &word);
+        int index = !word.quoted && strncmp(word.text, "--", 2) == 0 ? op_field_index(import, word.text + 2) : -1;
+        if (index < 0)
+            continue;
+        const op_field *field = &import->fields[index];
+        bool list = field->kind == OP_LIST;
+        out->length -= field == last && list; /* its bracket */
+        PF_TRY(pf_buffer_append_text(out, last ? ", " : "", NULL));
+        if (field != last || !list)
+            PF_TRY(append_reference(out, &(field_reference){.field = field}, python));
+        if (field->kind != OP_FLAG && *next == ' ') {
+            next = take_word(next + 1, &word);
+            if (field != last || !list)
+                PF_TRY(pf_buffer_append_format(out, NULL, "%s%s", python ? "=" : ": ", list ? "[" : ""));
+            PF_TRY(append_value(out, field, word.text, python));
+            PF_TRY(pf_buffer_append_text(out, list ? "]" : "", NULL));
+        }
+        last = field;
+    }
+    if (last)
+        *at = next + (*next == '`');
+    return SLUICE_OK;
+}
+
 /* Without memory or room the text stays as it is, which is still correct. */
 static void spell(char *text, size_t size, bool python)
 {
@@ -95,6 +165,10 @@ static void spell(char *text, size_t size, bool python)
     sluice_status status = SLUICE_OK;
     for (const char *at = text; *at && status == SLUICE_OK;) {
         field_reference reference;
+        const char *start = at;
+        if (strncmp(at, IMPORT_COMMAND, strlen(IMPORT_COMMAND)) == 0 &&
+            ((status = append_arguments(&out, &at, python)) != SLUICE_OK || at != start))
+            continue;
         if ((at == text || at[-1] == ' ' || at[-1] == '(') && find_reference(at, &reference)) {
             status = append_reference(&out, &reference, python);
             at = reference.end;

@@ -1,8 +1,9 @@
 /*
  * Finds the node types that each group of edges joins. Options, id spaces and names narrow the candidates; among those
  * that remain, the keys decide. One type must hold all endpoints, or each endpoint must be a key of exactly one type.
+ * Before an endpoint counts as missing, references.c looks for another column that it refers to.
  */
-#include "ops/import/infer.h"
+#include "ops/import/questions.h"
 
 #define PROBED_ROWS  64u
 #define PROBED_BYTES 16384u
@@ -15,9 +16,10 @@ typedef struct candidate {
 
 typedef struct endpoint {
     candidate *candidates;
-    uint32_t count;
-    uint64_t found; /* rows whose endpoint some candidate has */
-    bool shared;    /* some endpoint is a key of several */
+    uint32_t count;    /* 0: a question is open */
+    const char *named; /* the one type that options or names allow; NULL */
+    uint64_t found;    /* rows whose endpoint some candidate has */
+    bool shared;       /* some endpoint is a key of several */
     imp_example missing;
 } endpoint;
 
@@ -28,7 +30,7 @@ static const char *const end_names[2] = {"from", "to"};
 static bool has_space(const imp_inference *in, const imp_type *node, const char *space)
 {
     IMP_EACH (const imp_group, group, in->groups) {
-        uint32_t column = group->type == node ? imp_column_of(group, node->key[0]) : IMP_NONE;
+        uint32_t column = group->type == node && node->key_count ? imp_column_of(group, node->key[0]) : IMP_NONE;
         if (column != IMP_NONE && imp_equals(imp_heading_of(group->source->table, column).space, space))
             return true;
     }
@@ -104,15 +106,49 @@ static sluice_status imply_nodes(imp_inference *in, imp_group *group, int end, c
     return SLUICE_OK;
 }
 
-static const char *missing_hint(imp_inference *in)
+static const imp_type *keyless_type(const imp_inference *in)
 {
     IMP_EACH (const imp_type, type, in->types)
-        if (!type->edge && !type->key_count && type->first)
-            return imp_format(in->job, "%s has no key%s%s", type->name, type->no_key ? ": " : "",
-                              type->no_key ? type->no_key : "");
+        if (!type->edge && !type->key_count && !type->numbered && type->first)
+            return type;
+    return NULL;
+}
+
+static const char *missing_hint(imp_inference *in)
+{
+    const imp_type *type = keyless_type(in);
+
+    if (type)
+        return imp_format(in->job, "%s has no key%s%s", type->name, type->no_key ? ": " : "",
+                          type->no_key ? type->no_key : "");
     return in->job->schema_only ? "add the files of the missing nodes, or use `import`"
                                 : "add the missing nodes, or --create-nodes to make them, or --on-error skip to skip "
-                                  "such edges; --key TYPE=COLUMN chooses another key";
+                                  "such edges";
+}
+
+static sluice_status leave_types_open(imp_job *job, const imp_group *group, sluice_error *err)
+{
+    return imp_answer(job, IMP_BLANK, "endpoints", group->type->name, "FROM_TYPE,TO_TYPE", err);
+}
+
+/* No type with a key fits. `wanted` may be NULL. */
+static sluice_status ask_for_type(imp_inference *in, const imp_group *group, int end, const char *wanted,
+                                  sluice_error *err)
+{
+    imp_job *job = in->job;
+    const imp_type *keyless = wanted ? imp_type_find(in, wanted, false) : keyless_type(in);
+
+    PF_TRY(
+        imp_ask(job, group->source->table, 0, SLUICE_USAGE,
+                job->schema_only || !wanted || keyless
+                    ? missing_hint(in)
+                    : "add its file, or --create-nodes to make its nodes; --endpoints TYPE=FROM,TO chooses other types",
+                err, "there is no node type %s for the endpoint \"%s\" of %s",
+                wanted && !keyless ? wanted : "with a key", end_names[end], group->type->name));
+    if (keyless)
+        return imp_answer(job, IMP_BLANK, "key", keyless->name, "COLUMN", err);
+    return wanted && !chosen_type(in, group, end) ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
+                                                  : leave_types_open(job, group, err);
 }
 
 static sluice_status find_candidates(imp_inference *in, imp_group *group, int end, endpoint *e, sluice_error *err)
@@ -126,7 +162,7 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
     IMP_NEW(job, e->candidates, in->type_count + 1);
     IMP_EACH (imp_type, node, in->types) {
         candidate c = {node, {group->ends[end], IMP_NONE}, 0};
-        bool fits = !node->edge && (node->key_count > 0 || (node->known && chosen));
+        bool fits = !node->edge && (node->key_count > 0 || node->numbered || (node->known && chosen));
         for (uint32_t i = 0; !whole && i < node->key_count; i++) {
             c.columns[i] = imp_column_of(
                 group, imp_property_find(group->type, imp_format(job, "%s.%s", end_names[end], node->key[i]->name)));
@@ -142,19 +178,20 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
                                                               heading.space.length ? heading.space.text : ""))) ||
                               narrow(in, e, BY_COLUMN, stated ? stated : heading.name.text);
     if (!named && !chosen && !stated)
-        (void)narrow(in, e, BY_NAME, group->file_ends[end]);
+        named = narrow(in, e, BY_NAME, group->file_ends[end]);
     const char *wanted = chosen ? chosen : stated;
+    e->named = named && e->count == 1 ? e->candidates->node->name : NULL;
     if (e->count > 0 && (named || !wanted || (!chosen && job->schema_only)))
         return SLUICE_OK;
+    bool found = false;
+    e->count = 0;
+    if (whole)
+        PF_TRY(imp_find_reference(in, &(imp_reference){group, end, wanted, 0, NULL}, &found, err));
+    if (found)
+        return imp_end_step(job, err);
     if (!job->schema_only && whole && (!listed || imp_option(job, "create-nodes")->given))
         return imply_nodes(in, group, end, wanted ? wanted : "Node", e, err);
-    return imp_fail(
-        table, 0, SLUICE_USAGE,
-        job->schema_only || !wanted
-            ? missing_hint(in)
-            : "add its file, or --create-nodes to make its nodes; --endpoints TYPE=FROM,TO chooses other types",
-        err, "there is no node type %s for the endpoint \"%s\" of %s", wanted ? wanted : "with a key", end_names[end],
-        group->type->name);
+    return ask_for_type(in, group, end, wanted, err);
 }
 
 /* ---- keys ---- */
@@ -167,6 +204,8 @@ static sluice_status read_key(imp_job *job, const imp_table *table, const candid
     uint64_t line;
     sluice_status status = SLUICE_OK;
 
+    if (c->node->numbered)
+        return imp_key_set(job, cell, ST_INT64, err);
     job->key.length = 0;
     if (c->node->key_count == 1 || c->columns[1] != IMP_NONE) {
         for (uint32_t i = 0; i < c->node->key_count; i++)
@@ -288,25 +327,96 @@ static sluice_status probe_groups(imp_inference *in, probe_batch *batch, sluice_
     return status;
 }
 
-/* Leaves one candidate, or several that share no endpoint. */
+static bool has_candidates(const imp_group *group)
+{
+    return group->edge && group->endpoints[0].count && group->endpoints[1].count;
+}
+
+static const candidate *best_candidate(const endpoint *e)
+{
+    const candidate *best = e->candidates;
+    for (const candidate *c = best; c < e->candidates + e->count; c++)
+        best = c->hits > best->hits ? c : best;
+    return best;
+}
+
+/* Do the endpoints that are no keys refer to something else? */
+static sluice_status check_references(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    for (int end = 0; end < 2 && has_candidates(group); end++) {
+        endpoint *e = &group->endpoints[end];
+        const endpoint *other = &group->endpoints[!end];
+        imp_reference reference = {group, end, e->named, e->found,
+                                   other->missing.shown ? NULL : best_candidate(other)->node};
+        bool found = false;
+        if (e->missing.shown && !e->candidates->node->implied && e->candidates->columns[1] == IMP_NONE &&
+            !best_candidate(e)->node->numbered)
+            PF_TRY(imp_find_reference(in, &reference, &found, err));
+        e->count = found ? 0 : e->count;
+    }
+    return imp_end_step(in->job, err);
+}
+
+/* No edge touches any of the listed nodes, so creating or skipping would hide that the inputs do not fit together. */
+static bool is_detached(imp_inference *in, const imp_group *group)
+{
+    for (int end = 0; end < 2; end++) {
+        const endpoint *e = &group->endpoints[end];
+        const imp_type *node = e->candidates->node;
+        if (e->found || !e->missing.shown || node->known || !node->rows || chosen_type(in, group, end))
+            return false;
+    }
+    return true;
+}
+
+/* Creating the missing nodes is suggested only where most endpoints show that they are of this type. */
+static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, int end, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const endpoint *e = &group->endpoints[end];
+    const imp_table *table = group->source->table;
+    const imp_type *node = best_candidate(e)->node;
+    bool fitting = !is_detached(in, group) && (e->found * 2 >= group->rows || e->named || node->known);
+    const char *hint = missing_hint(in);
+
+    if (node->numbered)
+        hint = "edges give positions in its rows: add the missing rows, or --on-error skip to skip such edges";
+    else if (!fitting && !job->schema_only && !keyless_type(in))
+        hint = imp_format(job,
+                          "%s endpoints in this column are keys: add the file of their nodes; or name the types, "
+                          "which may be new, with --endpoints, and add --create-nodes",
+                          e->found ? "few" : "no");
+    PF_TRY(imp_ask(job, table, e->missing.line, SLUICE_CONSTRAINT_ENDPOINT, hint, err,
+                   "column %s: there is no %s with the key %s (edge type %s)%s", table->columns[group->ends[end]].name,
+                   node->name, e->missing.shown, group->type->name,
+                   e->count > 1 ? imp_format(job, "; none of %u node types has it", e->count) : ""));
+    if (node->numbered || node->key_count != 1)
+        return SLUICE_OK;
+    return fitting && (e->found || group->endpoints[!end].found) && !keyless_type(in)
+               ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
+           : chosen_type(in, group, end) ? SLUICE_OK
+                                         : leave_types_open(job, group, err);
+}
+
+/* Leaves one candidate, several that share no endpoint, or none and a question. */
 static sluice_status decide(imp_inference *in, imp_group *group, int end, sluice_error *err)
 {
     imp_job *job = in->job;
     endpoint *e = &group->endpoints[end];
     const imp_table *table = group->source->table;
     const char *column = table->columns[group->ends[end]].name, *names = "";
-    bool create = imp_option(job, "create-nodes")->given || e->candidates->node->implied;
-    candidate best = e->candidates[0];
+    const candidate best = *best_candidate(e);
+    bool create = (imp_option(job, "create-nodes")->given || e->candidates->node->implied) && !best.node->numbered;
+    bool numbered = false;
     uint32_t kept = 0;
     char word[PF_WORD_BYTES];
 
-    for (uint32_t i = 1; i < e->count; i++)
-        best = e->candidates[i].hits > best.hits ? e->candidates[i] : best;
-    if (e->missing.shown && !create && !job->options.skip_bad_rows)
-        return imp_fail(table, e->missing.line, SLUICE_CONSTRAINT_ENDPOINT, missing_hint(in), err,
-                        "column %s: there is no %s with the key %s (edge type %s)%s", column, best.node->name,
-                        e->missing.shown, group->type->name,
-                        e->count > 1 ? imp_format(job, "; none of %u node types has it", e->count) : "");
+    if (e->missing.shown &&
+        ((!create && !job->options.skip_bad_rows) || (!job->schema_only && is_detached(in, group)))) {
+        PF_TRY(ask_for_nodes(in, group, end, err));
+        e->count = 0;
+        return SLUICE_OK;
+    }
     for (uint32_t i = 0; i < e->count; i++)
         if (best.hits == e->found ? e->candidates[i].hits == e->found : e->candidates[i].hits > 0)
             e->candidates[kept++] = e->candidates[i];
@@ -318,26 +428,32 @@ static sluice_status decide(imp_inference *in, imp_group *group, int end, sluice
     if (e->count == 1)
         return e->missing.shown && create ? imply_nodes(in, group, end, e->candidates->node->name, e, err) : SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
-    if (best.hits < e->found && !e->shared && !(e->missing.shown && create))
+    for (uint32_t i = 0; i < e->count; i++)
+        numbered |= e->candidates[i].node->numbered;
+    if (best.hits < e->found && !e->shared && !numbered && !(e->missing.shown && create))
         return SLUICE_OK;
     for (uint32_t i = 0; i < e->count && i < 16; i++)
         names = imp_format(job, "%s%s%s", names, i ? " or " : "", e->candidates[i].node->name);
-    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT,
-                    imp_format(job, "choose with --endpoints %s=FROM_TYPE,TO_TYPE", pf_word(word, group->type->name)),
-                    err, "column %s: the endpoints of %s may be %s", column, group->type->name, names);
+    e->count = 0;
+    PF_TRY(imp_ask(job, table, 0, SLUICE_CONSTRAINT_ENDPOINT,
+                   imp_format(job, "choose with --endpoints %s=FROM_TYPE,TO_TYPE", pf_word(word, group->type->name)),
+                   err, "column %s: the endpoints of %s may be %s", column, group->type->name, names));
+    return leave_types_open(job, group, err);
 }
 
 static bool is_open(const imp_group *group)
 {
-    return group->edge && group->endpoints[0].count + group->endpoints[1].count > 2;
+    return has_candidates(group) && group->endpoints[0].count + group->endpoints[1].count > 2;
 }
 
 /* With one candidate each, the keys are read only to find missing nodes before a schema is stored. */
 static bool needs_probe(const imp_job *job, const imp_group *group)
 {
-    if (!group->edge || !group->endpoints[0].candidates->node->key_count ||
-        !group->endpoints[1].candidates->node->key_count)
+    if (!has_candidates(group))
         return false;
+    for (int end = 0; end < 2; end++)
+        if (!group->endpoints[end].candidates->node->key_count && !group->endpoints[end].candidates->node->numbered)
+            return false;
     if (group->endpoints[0].candidates->node->implied && group->endpoints[1].candidates->node->implied)
         return is_open(group);
     return is_open(group) || imp_option(job, "create-nodes")->given || (!job->sampled && !group->type->known);
@@ -349,14 +465,19 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
     probe_batch *batch;
 
     IMP_NEW(in->job, batch, 1);
+    PF_TRY(imp_number_rows(in, err));
     IMP_EACH (imp_group, group, in->groups) {
         IMP_NEW(in->job, group->endpoints, 2);
         for (int end = 0; group->edge && end < 2; end++) {
             if (!group->fields[group->ends[end]].property)
                 return imp_fail(group->source->table, 1, SLUICE_CONSTRAINT_TYPE, NULL, err,
                                 "the endpoint \"%s\" cannot be read", end_names[end]);
-            PF_TRY(find_candidates(in, group, end, &group->endpoints[end], err));
+            if (end == 0 || group->endpoints[0].count)
+                PF_TRY(find_candidates(in, group, end, &group->endpoints[end], err));
         }
+        /* Files of several labels are often sorted by them, so their first rows say little about the types. */
+        if (is_open(group) && group->source->table->sampled && group->source->layout.labels[1] != IMP_NONE)
+            PF_TRY(imp_need_all_rows(in->job, err));
         probing |= needs_probe(in->job, group);
     }
     if (probing)
@@ -368,21 +489,35 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
                 PF_TRY(imp_read_graph_keys(in, group->endpoints[end].candidates[i].node, err));
     }
     PF_TRY(probe_groups(in, batch, err));
+    IMP_EACH (imp_group, group, in->groups)
+        group->probed = group->work != NULL;
+    IMP_EACH (imp_group, group, in->groups)
+        if (group->probed)
+            PF_TRY(check_references(in, group, err));
     IMP_EACH (imp_group, group, in->groups) {
-        for (int end = 0; group->work && end < 2; end++)
+        for (int end = 0; group->probed && has_candidates(group) && end < 2; end++)
             PF_TRY(decide(in, group, end, err));
         group->work = is_open(group) ? batch : NULL;
         group->pairs = NULL;
     }
+    PF_TRY(imp_require_answers(in->job, err));
     PF_TRY(probe_groups(in, batch, err)); /* the pairs that occur among the remaining candidates */
     IMP_EACH (imp_group, group, in->groups) {
         if (group->edge && !group->pairs)
             PF_TRY(add_pair(in->job, group, group->endpoints[0].candidates->node, group->endpoints[1].candidates->node,
                             err));
+    }
+    IMP_EACH (imp_type, node, in->types)
+        PF_TRY(imp_unify_endpoints(in, node, err));
+    IMP_EACH (imp_group, group, in->groups) {
         IMP_EACH (imp_pair, pair, group->pairs)
             for (int end = 0; end < 2; end++) {
                 imp_type *node = pair->ends[end];
+                st_type written = group->fields[group->ends[end]].property->type;
                 node->referenced = true;
+                group->source->table->as_text |= /* only as text is 2.0 read as an integer */
+                    !in->job->schema_only && node->key_count == 1 && node->key[0]->type == ST_INT64 &&
+                    (written == ST_FLOAT64 || written == ST_FLOAT32);
                 group->source->table->as_text |= node->key_count == 1 && node->key[0]->type == ST_STRING &&
                                                  node->key[0]->name[0] != '_' &&
                                                  group->fields[group->ends[end]].values.kinds & 1u << WK_CELL_NUMBER;

@@ -63,6 +63,7 @@ typedef struct imp_table {
     struct imp_mapping *mappings;
     uint32_t mapping_count;
     bool skip_other_rows; /* that no mapping selects */
+    bool sampled;         /* inference has seen only its first rows */
 
     /* The current row of a scan */
     wk_cell *cells;
@@ -88,9 +89,11 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     imp_condition *where;
     uint32_t where_count;
     bool distinct, if_missing, by_endpoints;
-    bool as_is;         /* it has no columns: the loader goes by the file's own */
-    bool has_labels;    /* the last heading is _labels, made from a label column */
-    uint32_t keys[2];   /* the column of a node's key, or those of the endpoints */
+    bool as_is;          /* it has no columns: the loader goes by the file's own */
+    bool has_labels;     /* the last heading is _labels, made from a label column */
+    uint32_t keys[2];    /* the column of a node's key, or those of the endpoints */
+    bool by_position[2]; /* the endpoint is the number of a node's row */
+    uint32_t first_position[2];
     imp_stream *stream; /* NULL: the loader reads the table itself */
 } imp_mapping;
 
@@ -117,7 +120,10 @@ struct imp_job {
     pf_buffer plan, schema_text;
     st_tree *tree;
     struct imp_inference *inference;
-    const st_node **entries; /* of a given plan, per table */
+    struct imp_inquiry *inquiry; /* of imp_decide */
+    op_value *assumed;           /* the request, with the answers that imp_decide assumes */
+    const char *summary;         /* of imp_summarize */
+    const st_node **entries;     /* of a given plan, per table */
 
     pf_buffer request, inputs, key;
     pf_s3_files s3;
@@ -216,6 +222,7 @@ const imp_key *imp_key_lookup(const imp_job *job, const imp_key *key);
 sluice_status imp_keys_reserve(imp_job *job, uint64_t more, sluice_error *err);
 /* *ret_new: its entry, valid until the next call; NULL if the set had the key. */
 sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err);
+sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluice_error *err); /* old or new */
 sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);
 void imp_keys_clear(imp_job *job);
 
@@ -224,6 +231,10 @@ void imp_keys_clear(imp_job *job);
 /* Writes job->plan. With `sample`, it may read only the first rows and set job->sampled;
  * any failure from then on, of the load too, calls for another attempt without `sample`. */
 sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err);
+/* imp_infer, which also chooses keys by what the edges use, and fails with all its questions at once. */
+sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err);
+/* Sets job->summary from a finished load. With the `path` of its graph, also counts unconnected nodes. */
+void imp_summarize(imp_job *job, const char *path, const char *branch, const co_load_result *result);
 void imp_report(imp_job *job);                                          /* the decisions of imp_infer, as events */
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err); /* fails if job->sampled */
 sluice_status imp_plan_inputs(imp_job *job, sluice_error *err);         /* of --plan: sets job->inputs and entries */

@@ -5,8 +5,7 @@
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
-#define SAMPLE_ROWS     10000
-#define SELF_REFERENCES "parent parentId parent_id manager managerId manager_id reportsTo reports_to"
+#define SAMPLE_ROWS 10000
 
 static bool is_stored(const imp_property *property)
 {
@@ -123,8 +122,9 @@ static bool is_loaded(const imp_group *group, uint32_t column)
     return field->suffix && (!group->pairs || (!group->pairs->next && group->pairs->name == group->type->name));
 }
 
-/* Leaves "columns" open. `required`: a column that must have a value. */
-static void begin_mapping(st_json *json, const imp_group *group, const char *type, const char *flag, uint32_t required)
+/* Leaves "columns" open. `required`: a column that must have a value. `pair`: of edges; NULL. */
+static void begin_mapping(st_json *json, const imp_group *group, const char *type, const char *flag, uint32_t required,
+                          const imp_pair *pair)
 {
     const imp_source *source = group->source;
     const imp_column *columns = source->table->columns;
@@ -147,6 +147,9 @@ static void begin_mapping(st_json *json, const imp_group *group, const char *typ
     }
     if (flag)
         op_put_bool(json, flag, true);
+    for (int end = 0; pair && end < 2; end++)
+        if (pair->ends[end]->numbered)
+            op_put_number(json, end ? "to_position" : "from_position", pair->ends[end]->first_position);
     if (group->type->has_row_labels && type == group->type->name && source->layout.labels[0] != IMP_NONE)
         op_put_text(json, "labels", columns[source->layout.labels[0]].name);
     op_put_object(json, "columns");
@@ -174,12 +177,13 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
             implied &= pair->ends[end] == first->ends[end];
         if (!implied)
             continue;
-        begin_mapping(json, group, first->ends[end]->name, "if_missing", IMP_NONE);
+        begin_mapping(json, group, first->ends[end]->name, "if_missing", IMP_NONE, NULL);
         op_put_text(json, first->ends[end]->key[0]->name, table->columns[group->ends[end]].name);
         end_mapping(json, false);
     }
     IMP_EACH (const imp_pair, pair, first) {
-        begin_mapping(json, group, pair->name, first->next ? "by_endpoints" : NULL, IMP_NONE);
+        begin_mapping(json, group, pair->name, first->next ? "by_endpoints" : NULL, IMP_NONE,
+                      group->pairs ? pair : NULL);
         for (uint32_t i = 0; i < table->count; i++) {
             const imp_field *field = &group->fields[i];
             if (is_loaded(group, i))
@@ -192,7 +196,8 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
     for (uint32_t i = 0; key != IMP_NONE && i < table->count; i++) {
         if (!group->fields[i].property || !link_target(in, type, group->fields[i].property))
             continue;
-        begin_mapping(json, group, imp_format(in->job, "%s_%s", type->name, group->fields[i].property->name), NULL, i);
+        begin_mapping(json, group, imp_format(in->job, "%s_%s", type->name, group->fields[i].property->name), NULL, i,
+                      NULL);
         op_put_text(json, "from", table->columns[key].name);
         op_put_text(json, "to", table->columns[i].name);
         end_mapping(json, distinct);
@@ -313,34 +318,9 @@ static void report_property(imp_inference *in, const imp_type *type, const imp_p
                 p->name);
     if (link_target(in, type, p))
         REPORT(in, "%s_%s: edges from %s to %s", type->name, p->name, type->name, link_target(in, type, p));
-    else if (type->key_count == 1 && p != type->key[0] && type->first->source->group_count == 1)
-        IMP_EACH (const imp_type, node, in->types)
-            if ((node == type ? imp_is_one_of(p->name, strlen(p->name), SELF_REFERENCES) : imp_names_type(p, node)) &&
-                p->type == node->key[0]->type)
-                op_note(in->job->call, "%s.%s looks like a foreign key; for edges, add --link %s", type->name, p->name,
-                        pf_word(word, imp_format(in->job, "%s.%s=%s", type->name, p->name, node->name)));
-}
-
-/* A join table with a key of its own, like id, follower_id, followee_id. */
-static void report_join_table(imp_inference *in, const imp_type *type)
-{
-    const imp_property *ends[2];
-    uint32_t count = 0;
-    char word[PF_WORD_BYTES];
-
-    if (in->job->schema_only || type->edge || type->known || type->referenced || type->key_count != 1 ||
-        type->property_count > 5)
-        return;
-    IMP_EACH (const imp_property, p, type->properties) {
-        if (link_target(in, type, p))
-            return;
-        if (p != type->key[0] && imp_ends_in_id(p->name) && count++ < 2)
-            ends[count - 1] = p;
-    }
-    if (count == 2 && in->type_count > 1)
-        op_note(
-            in->job->call, "%s became nodes; if its rows are edges, add --endpoints %s", type->name,
-            pf_word(word, imp_format(in->job, "%s=FROM_TYPE:%s,TO_TYPE:%s", type->name, ends[0]->name, ends[1]->name)));
+    else if (p->refers_to)
+        op_note(in->job->call, "%s.%s looks like a foreign key; for edges, add --link %s", type->name, p->name,
+                pf_word(word, imp_format(in->job, "%s.%s=%s", type->name, p->name, p->refers_to->name)));
 }
 
 void imp_report(imp_job *job)
@@ -351,8 +331,9 @@ void imp_report(imp_job *job)
         return;
     for (uint32_t i = 0; i < job->table_count; i++)
         report_source(in, &in->sources[i]);
+    imp_report_decisions(job);
     IMP_EACH (const imp_type, type, in->types) {
-        report_join_table(in, type);
+        imp_suggest_edges(in, type);
         if (type->implied)
             REPORT(in, "%s: nodes made from endpoints, key %s", type->name, type->key[0]->name);
         IMP_EACH (const imp_property, property, type->known || !type->first ? NULL : type->properties)
@@ -421,6 +402,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_find_nodes(in, err));
     PF_TRY(imp_assign_types(in, true, err));
     PF_TRY(check_options(in, err));
+    PF_TRY(imp_find_links(in, err));
     PF_TRY(imp_find_endpoints(in, err));
     IMP_EACH (imp_group, group, in->groups)
         IMP_EACH (imp_pair, pair, group->pairs)

@@ -42,7 +42,8 @@ typedef struct imp_property {
     imp_values values;
     st_type type;
     bool declared, is_id, dropped;
-    int end; /* 0: from; 1: to; -1: neither */
+    const struct imp_type *refers_to; /* it looks like a foreign key */
+    int end;                          /* 0: from; 1: to; -1: neither */
 } imp_property;
 
 typedef struct imp_type {
@@ -62,6 +63,11 @@ typedef struct imp_type {
     const char *no_key; /* why it has none */
     unsigned candidate; /* the next name to try for its key */
     bool key_failed, graph_read;
+    bool numbered; /* edges give the positions of its rows */
+    uint32_t first_position;
+    uint64_t conflicts;   /* rows that repeat a key of their own file, with other values */
+    imp_example repeated; /* the message about its first repeated key */
+    bool repeats_differ;
 } imp_type;
 
 typedef struct imp_layout { /* the columns of a table that are not plain properties; IMP_NONE */
@@ -111,7 +117,8 @@ typedef struct imp_group {
     const char *file_ends[2]; /* node types that the file's name gives */
     imp_pair *pairs;
     struct endpoint *endpoints;
-    void *work; /* of the running step */
+    bool probed; /* its endpoints were compared with keys */
+    void *work;  /* of the running step */
 } imp_group;
 
 typedef struct imp_inference {
@@ -156,6 +163,8 @@ sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
 /* Each row of the groups whose `work` is set. */
 typedef sluice_status imp_group_fn(imp_inference *in, imp_group *group, sluice_error *err);
 sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *each, sluice_error *err);
+/* Each row of a node type, with `work`; of a sample, only its rows. */
+sluice_status imp_scan_type(imp_inference *in, const imp_type *type, imp_group_fn *each, void *work, sluice_error *err);
 imp_type *imp_type_find(const imp_inference *in, const char *name, bool edge);
 sluice_status imp_type_get(imp_inference *in, const char *name, bool edge, imp_type **ret_type, sluice_error *err);
 imp_property *imp_property_find(const imp_type *type, const char *name);
@@ -169,6 +178,13 @@ sluice_status imp_find_nodes(imp_inference *in, sluice_error *err);
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
 sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err); /* adds them to its set */
 bool imp_names_type(const imp_property *property, const imp_type *node);
+
+/* links.c */
+sluice_status imp_find_links(imp_inference *in, sluice_error *err); /* sets refers_to */
+void imp_suggest_edges(imp_inference *in, const imp_type *type);    /* if these nodes may be edges */
+
+/* questions.c */
+void imp_report_decisions(imp_job *job);
 
 /* labels.c */
 sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cell, sluice_error *err);

@@ -32,7 +32,8 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
 const op_value *imp_option(const imp_job *job, const char *name)
 {
     static const op_value absent;
-    return op_field_index(job->call->op, name) < 0 ? &absent : op_arg(job->call, name);
+    int index = op_field_index(job->call->op, name);
+    return index < 0 ? &absent : &(job->assumed ? job->assumed : job->call->values)[index];
 }
 
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err)

@@ -111,11 +111,20 @@ sluice_status imp_keys_reserve(imp_job *job, uint64_t more, sluice_error *err)
 
 sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err)
 {
+    uint64_t before = job->key_count;
+    PF_TRY(imp_key_get(job, set, ret_new, err));
+    if (job->key_count == before)
+        *ret_new = NULL;
+    return SLUICE_OK;
+}
+
+sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluice_error *err)
+{
     PF_TRY(imp_keys_reserve(job, 1, err));
-    imp_key key = imp_key_digest(job, set), *slot = slot_of(job->keys, job->key_room, &key);
-    *ret_new = slot->set ? NULL : slot;
-    if (!slot->set) {
-        *slot = key;
+    imp_key key = imp_key_digest(job, set);
+    *ret_entry = slot_of(job->keys, job->key_room, &key);
+    if (!(*ret_entry)->set) {
+        **ret_entry = key;
         job->key_count++;
     }
     return SLUICE_OK;

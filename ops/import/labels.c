@@ -97,7 +97,9 @@ sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, 
         type->has_row_labels = fits && st_type_find_property(type->known, ST_PROPERTY_LABELS) >= 0;
         return SLUICE_OK;
     }
-    PF_TRY(imp_need_all_rows(in->job, err));
+    IMP_EACH (const imp_group, group, in->groups)
+        if (group->type == type && group->source->table->sampled)
+            PF_TRY(imp_need_all_rows(in->job, err));
     PF_GOTO(status, done, st_labels_add(&labels, type->name, err));
     IMP_EACH (const imp_group, group, in->groups) {
         fits &= group->type != type || !group->has_many_labels;

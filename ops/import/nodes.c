@@ -4,15 +4,10 @@
  * A table whose names reveal neither endpoints nor a key is undecided. Its first column is tried as a key; then its
  * columns are compared with the keys of all other types.
  */
-#include "ops/import/infer.h"
+#include "ops/import/questions.h"
 #include <inttypes.h>
 
 #define PROBED 8u /* columns of an undecided table that are compared with keys */
-
-static bool is_key_type(st_type type)
-{
-    return type == ST_STRING || (type >= ST_INT32 && type <= ST_UINT64);
-}
 
 /* Its columns, without the unnamed row numbers that pandas and R write first. */
 static imp_property *leading(const imp_type *type)
@@ -25,7 +20,7 @@ static imp_property *leading(const imp_type *type)
 
 bool imp_names_type(const imp_property *property, const imp_type *node)
 {
-    if (node->edge || node->key_count != 1 || !is_key_type(property->type))
+    if (node->edge || node->key_count != 1 || !imp_is_key_type(property->type))
         return false;
     const char *key = node->key[0]->name;
     return imp_refers_to(property->name, node->name) ||
@@ -33,7 +28,24 @@ bool imp_names_type(const imp_property *property, const imp_type *node)
             imp_refers_to(key, node->name));
 }
 
-static sluice_status refuse(imp_inference *in, const imp_type *type, const char *cause, sluice_error *err)
+typedef enum leaning { TO_NEITHER, TO_NODES, TO_EDGES } leaning; /* what the data supports; edges: among one type */
+
+/* Answers the question whether these rows are nodes or edges. `ends` is needed unless they lean to nodes. */
+static sluice_status answer_kind(imp_job *job, const imp_type *type, leaning to, imp_property *const ends[2],
+                                 sluice_error *err)
+{
+    if (to == TO_NODES)
+        return imp_answer(job, IMP_SUGGESTED, "key", type->name, "", err);
+    if (to == TO_EDGES)
+        return imp_answer(job, IMP_SUGGESTED, "endpoints", type->name,
+                          imp_format(job, "Node:%s,Node:%s", ends[0]->name, ends[1]->name), err);
+    PF_TRY(imp_answer(job, IMP_BLANK, "endpoints", type->name,
+                      imp_format(job, "FROM_TYPE:%s,TO_TYPE:%s", ends[0]->name, ends[1]->name), err));
+    return imp_answer(job, IMP_ASSUMED, "key", type->name, "", err);
+}
+
+static sluice_status ask_kind(imp_inference *in, const imp_type *type, leaning to, imp_property *const ends[2],
+                              const char *cause, sluice_error *err)
 {
     const imp_table *table = type->first->source->table;
     char word[PF_WORD_BYTES];
@@ -43,22 +55,33 @@ static sluice_status refuse(imp_inference *in, const imp_type *type, const char 
         return SLUICE_OK;
     }
     pf_word(word, type->name);
-    return imp_fail(
-        table, 0, SLUICE_INPUT_SYNTAX,
-        imp_format(
-            in->job,
-            "for edges, add --endpoints %s=FROM_TYPE,TO_TYPE (with TYPE:COLUMN unless they are the first two columns); "
-            "for nodes, add --key %s=COLUMN, or --key %s= for no key",
-            word, word, word),
-        err, "cannot tell whether these rows are nodes or edges: %s", cause);
+    PF_TRY(imp_ask(in->job, table, 0, SLUICE_INPUT_SYNTAX,
+                   imp_format(in->job,
+                              "for edges, add --endpoints %s=FROM_TYPE:COLUMN,TO_TYPE:COLUMN; for nodes, add --key "
+                              "%s=COLUMN, or --key %s= for no key",
+                              word, word, word),
+                   err, "cannot tell whether these rows are nodes or edges: %s", cause));
+    return answer_kind(in->job, type, to, ends, err);
 }
 
 /* ---- keys ---- */
 
+/* An id column of 1.0, 2.0 and so on becomes integers. */
+static sluice_status fit_as_key(imp_inference *in, const imp_type *type, imp_property *property, sluice_error *err)
+{
+    bool integers;
+    PF_TRY(imp_holds_integers(in, type, property, &integers, err));
+    property->type = integers ? ST_INT64 : property->type;
+    IMP_EACH (imp_group, group, integers ? in->groups : NULL)
+        group->source->table->as_text |= group->type == type;
+    return SLUICE_OK;
+}
+
 /* Takes the next column that is named like a key. */
-static void next_key(imp_job *job, imp_type *type)
+static sluice_status next_key(imp_inference *in, imp_type *type, sluice_error *err)
 {
     static const char *const names[] = {"id", "key", NULL, "node_id", "slug", "uuid", "identifier"};
+    imp_job *job = in->job;
 
     for (type->key_count = 0; type->candidate < (job->schema_only ? 3 : sizeof names / sizeof *names);) {
         const char *name = names[type->candidate++];
@@ -69,17 +92,19 @@ static void next_key(imp_job *job, imp_type *type)
                        : length > 2 && imp_is_one_of(p->name + length - 2, 2, "id") &&
                              imp_is_similar(imp_format(job, "%.*s", (int)length - 2, p->name), type->name)))
                 continue;
-            if (is_key_type(p->type) && !(job->schema_only && imp_is_nullable(type, p))) {
+            PF_TRY(fit_as_key(in, type, p, err));
+            if (imp_is_key_type(p->type) && !(job->schema_only && imp_is_nullable(type, p))) {
                 type->key[type->key_count++] = p;
-                return;
+                return SLUICE_OK;
             }
             if (!type->no_key)
-                type->no_key = is_key_type(p->type)
+                type->no_key = imp_is_key_type(p->type)
                                    ? imp_format(job, "column %s is empty in some row", p->name)
                                    : imp_format(job, "column %s is a %s; keys must be integers or strings", p->name,
                                                 st_type_name(p->type));
         }
     }
+    return SLUICE_OK;
 }
 
 static sluice_status add_key(imp_type *type, imp_property *property, sluice_error *err)
@@ -100,8 +125,9 @@ static sluice_status find_chosen(imp_job *job, const imp_type *type, const char 
                            type->name, name);
 }
 
-static sluice_status choose_key(imp_job *job, imp_type *type, sluice_error *err)
+static sluice_status choose_key(imp_inference *in, imp_type *type, sluice_error *err)
 {
+    imp_job *job = in->job;
     const char *chosen = imp_choice(job, "key", type->name);
     imp_property *property = imp_property_find(type, "_row_id");
 
@@ -116,23 +142,26 @@ static sluice_status choose_key(imp_job *job, imp_type *type, sluice_error *err)
     }
     for (const char *at = chosen; at && *at; at += strcspn(at, ","), at += *at == ',') {
         PF_TRY(find_chosen(job, type, at, &property, err));
+        PF_TRY(fit_as_key(in, type, property, err));
         PF_TRY(add_key(type, property, err));
     }
     IMP_EACH (imp_property, p, chosen ? NULL : type->properties)
-        if (p->is_id)
+        if (p->is_id) {
+            PF_TRY(fit_as_key(in, type, p, err));
             PF_TRY(add_key(type, p, err));
+        }
     if (!type->key_count && property)
         return add_key(type, property, err);
     if (chosen || type->known || type->key_count)
         return SLUICE_OK;
-    next_key(job, type);
+    PF_TRY(next_key(in, type, err));
     type->undecided = !type->key_count && type->properties;
     if (!type->undecided)
         return SLUICE_OK;
     property = leading(type);
     if (type->first->source->table->json && imp_property_find(type, "name")) /* members have no order */
         property = imp_property_find(type, "name");
-    return is_key_type(property->type) && !property->dropped && !imp_is_nullable(type, property)
+    return imp_is_key_type(property->type) && !property->dropped && !imp_is_nullable(type, property)
                ? add_key(type, property, err)
                : SLUICE_OK;
 }
@@ -156,28 +185,54 @@ static sluice_status repeated_key(imp_job *job, imp_type *type, const imp_table 
 {
     const imp_key *first = imp_key_find(job, type->set);
     bool exact = first->row_hash == hash_row(table), same = first->table == table->number;
-    char shown[WK_SHOWN_ROOM], word[PF_WORD_BYTES];
+    char shown[WK_SHOWN_ROOM];
 
     if ((exact && imp_option(job, "drop-duplicates")->given) ||
         (!is_tentative(job, type) &&
          (job->options.skip_bad_rows || job->options.mode == CO_LOAD_UPSERT || type->known)))
         return SLUICE_OK;
+    type->conflicts += same && !exact;
+    if (type->repeated.shown && (exact || type->repeats_differ))
+        return SLUICE_OK;
     const char *name = table->columns[column].name, *of = same ? "" : " of ";
     const char *place = imp_format(job, "line %" PRIu64 "%s%s", (uint64_t)first->line, of,
                                    same ? "" : job->tables[first->table].given.path);
     wk_shown(table->cells[column].text, table->cells[column].length, shown);
-    type->key_failed = true;
+    type->key_failed = is_tentative(job, type);
     if (!type->no_key)
         type->no_key = imp_format(job, "column %s has %s twice, on %s and line %" PRIu64 "%s%s", name, shown, place,
                                   table->line, of, same ? "" : table->given.path);
     if (is_tentative(job, type))
         return SLUICE_OK;
-    const char *hint =
-        exact ? "the rows are identical: add --drop-duplicates"
-              : imp_format(job, "--on-error skip keeps the first row of each key; --key %s=COLUMN chooses another key",
-                           pf_word(word, type->name));
-    return imp_fail(table, table->line, SLUICE_KEY_CONFLICT, job->schema_only ? NULL : hint, err,
-                    "column %s: the key %s is already on %s", name, shown, place);
+    type->repeats_differ = !exact;
+    type->repeated = (imp_example){imp_format(job, "column %s: the key %s is already on %s", name, shown, place), table,
+                                   table->line};
+    return job->schema_only ? imp_fail(table, table->line, SLUICE_KEY_CONFLICT, NULL, err, "%s", type->repeated.shown)
+                            : SLUICE_OK;
+}
+
+/* A few repeats are faults in the data, which only the user can judge. A column with many is no key. */
+static sluice_status ask_about_repeats(imp_job *job, imp_type *type, sluice_error *err)
+{
+    const imp_example first = type->repeated;
+    bool no_key = type->candidate && type->conflicts * 2 >= type->rows;
+    imp_property *ends[2];
+    char word[PF_WORD_BYTES];
+
+    type->repeated.shown = NULL;
+    pf_word(word, type->name);
+    PF_TRY(imp_ask(
+        job, first.table, first.line, SLUICE_KEY_CONFLICT,
+        !type->repeats_differ ? "the rows are identical: add --drop-duplicates"
+        : no_key
+            ? imp_format(job, "many rows repeat it: --key %s=A,B chooses other columns, and --key %s= none", word, word)
+            : imp_format(job, "--on-error skip keeps the first row of each key; --key %s=COLUMN chooses another key",
+                         word),
+        err, "%s", first.shown));
+    if (!type->repeats_differ)
+        return imp_answer(job, IMP_SUGGESTED, "drop-duplicates", NULL, NULL, err);
+    return no_key ? answer_kind(job, type, imp_find_named_pair(type, ends) ? TO_NEITHER : TO_NODES, ends, err)
+                  : imp_answer(job, IMP_BLANK, "key", type->name, "COLUMN", err);
 }
 
 static sluice_status add_row_key(imp_inference *in, imp_group *group, sluice_error *err)
@@ -229,14 +284,16 @@ sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
     PF_TRY(imp_keys_reserve(in->job, rows, err));
     PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, add_row_key, err));
     IMP_EACH (imp_type, type, in->types) {
+        if (type->repeated.shown)
+            PF_TRY(ask_about_repeats(in->job, type, err));
         if (!type->key_failed)
             continue;
         type->key_failed = false;
-        next_key(in->job, type);
+        PF_TRY(next_key(in, type, err));
         again |= type->key_count > 0;
         type->set = type->key_count ? 0 : type->set;
     }
-    return again ? imp_read_keys(in, err) : SLUICE_OK;
+    return again ? imp_read_keys(in, err) : imp_end_step(in->job, err);
 }
 
 sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err)
@@ -311,9 +368,9 @@ static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error
     for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
         uint32_t column = imp_column_of(group, p->properties[i]);
         bool foreign = false;
-        if (!imp_has_value(table, column) || !is_key_type(p->properties[i]->type))
+        if (!imp_has_value(table, column) || !imp_is_key_type(p->properties[i]->type))
             continue;
-        PF_TRY(imp_key_set(in->job, &table->cells[column], ST_STRING, err));
+        PF_TRY(imp_key_set(in->job, &table->cells[column], p->properties[i]->type, err));
         p->own[i] += imp_key_find(in->job, group->type->set) != NULL;
         IMP_EACH (const imp_type, node, in->types)
             foreign = foreign || (node != group->type && node->key_count == 1 && imp_key_find(in->job, node->set));
@@ -326,7 +383,7 @@ static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error
 static bool are_twins(const imp_property *a, const imp_property *b)
 {
     size_t length = strlen(a->name);
-    return a->type == b->type && is_key_type(a->type) && strlen(b->name) == length &&
+    return a->type == b->type && imp_is_key_type(a->type) && strlen(b->name) == length &&
            memcmp(a->name, b->name, length - 1) == 0 && b->name[length - 1] == a->name[length - 1] + 1 &&
            (length > 1 || a->name[0] == 'u');
 }
@@ -366,60 +423,158 @@ static bool is_edge_list(const imp_inference *in, const imp_type *type)
            imp_is_one_of(last, strlen(last), IMP_EDGE_NAMES);
 }
 
+/* u and v, as NetworkX and OSMnx call endpoints. Their column "key" only tells parallel edges apart. */
+static bool starts_with_u_v(const imp_inference *in, const imp_type *type)
+{
+    const imp_property *first = type->properties ? leading(type) : NULL;
+
+    return !in->job->schema_only && first && first->next && strcmp(first->name, "u") == 0 &&
+           are_twins(first, first->next) && type->key_count && strcmp(type->key[0]->name, "key") == 0 &&
+           !imp_choice(in->job, "key", type->name);
+}
+
+static sluice_status ask_about_triples(imp_inference *in, const imp_type *type, const char *label, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const imp_table *table = type->first->source->table;
+    char words[3][PF_WORD_BYTES];
+
+    PF_TRY(imp_ask(job, table, 0, SLUICE_INPUT_SYNTAX,
+                   imp_format(job, "for edges, add --label %s --endpoints %s; for nodes, add --key %s",
+                              pf_word(words[0], label), pf_word(words[1], imp_format(job, "%s=Node,Node", table->stem)),
+                              pf_word(words[2], imp_format(job, "%s=", type->name))),
+                   err, "these rows look like triples of subject, label and object"));
+    PF_TRY(imp_answer(job, IMP_SUGGESTED, "label", NULL, label, err));
+    return imp_answer(job, IMP_SUGGESTED, "endpoints", table->stem, "Node,Node", err);
+}
+
+/* Rows without a key, whose first two columns are not clearly endpoints. */
+static sluice_status decide_keyless(imp_inference *in, imp_type *type, const probe *p, bool alone, sluice_error *err)
+{
+    const imp_table *table = type->first->source->table;
+    bool unnamed = table->dialect.no_header && !table->dialect.columns, shared = false;
+    bool alike = (are_twins(p->properties[0], p->properties[1]) && !in->job->schema_only) || unnamed ||
+                 (imp_ends_in_id(p->properties[0]->name) && imp_ends_in_id(p->properties[1]->name));
+    imp_property *pair[2];
+    uint32_t foreign = 0;
+
+    if (!in->job->schema_only && alone && type->property_count == 3 && p->properties[2] && p->own[2] && !p->own[1] &&
+        p->properties[1]->type == ST_STRING)
+        return ask_about_triples(in, type, p->properties[1]->name, err);
+    bool paired = !in->job->schema_only && imp_find_named_pair(type, pair);
+    if (paired)
+        PF_TRY(imp_share_values(in, type, pair, &shared, err));
+    if (shared || (paired && imp_is_one_of(pair[1]->name, strlen(pair[1]->name), "target dst")))
+        return ask_kind(in, type,
+                        alone && pair[0]->type == pair[1]->type &&
+                                (pair[0]->type == ST_STRING || strcasestr(pair[0]->name, "index"))
+                            ? TO_EDGES
+                            : TO_NEITHER,
+                        pair,
+                        imp_format(in->job, "they have no key, and %s and %s are named like endpoints", pair[0]->name,
+                                   pair[1]->name),
+                        err);
+    for (uint32_t i = 0; i < PROBED && p->properties[i]; i++)
+        foreign += (i < 2 || p->properties[i]->type == ST_STRING) && p->foreign[i] * 2 > type->rows;
+    for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
+        bool own = i > 0 && p->own[i] * 4 > type->rows;
+        if ((i > 1 && p->properties[i]->type != ST_STRING) || (!own && p->foreign[i] * 2 <= type->rows))
+            continue;
+        pair[0] = p->properties[0];
+        pair[1] = p->properties[i ? i : 1];
+        return ask_kind(in, type,
+                        own && alone && pair[1]->type == ST_STRING ? TO_EDGES
+                        : own || alike || foreign > 1              ? TO_NEITHER
+                                                                   : TO_NODES,
+                        pair,
+                        imp_format(in->job, "they have no key, and column %s holds %s", p->properties[i]->name,
+                                   p->foreign[i] ? "keys of another type" : "values of the first column"),
+                        err);
+    }
+    return alike || named_references(in, type, pair)
+               ? ask_kind(in, type, alike ? TO_NEITHER : TO_NODES, p->properties, "they have no key", err)
+               : SLUICE_OK;
+}
+
+static sluice_status refuse_matrix(imp_inference *in, const imp_type *type, sluice_error *err)
+{
+    char word[PF_WORD_BYTES];
+
+    pf_word(word, type->name);
+    PF_TRY(
+        imp_ask(in->job, type->first->source->table, 0, SLUICE_INPUT_SYNTAX,
+                imp_format(in->job,
+                           "write one row per edge, or Matrix Market (scipy.io.mmwrite of a sparse matrix); "
+                           "if the rows are edges already, add --endpoints %s=Node,Node; if they are nodes, --key %s=",
+                           word, word),
+                err, "this looks like an adjacency matrix, which import does not read"));
+    return imp_answer(in->job, IMP_ASSUMED, "key", type->name, "", err);
+}
+
 static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_error *err)
 {
-    imp_property *named[2], *property = leading(type);
-    const imp_table *table = type->first->source->table;
-    bool alone = true;
+    imp_property *property = leading(type);
+    bool alone = true, matrix = false;
     probe p = {0};
 
     for (uint32_t i = 0; i < PROBED && property; i++, property = property->next)
         p.properties[i] = property;
     if (!p.properties[1] || type->rows == 0)
         return SLUICE_OK;
-    bool ids = imp_ends_in_id(p.properties[0]->name) && imp_ends_in_id(p.properties[1]->name);
+    if (!in->job->schema_only)
+        PF_TRY(imp_is_matrix(in, type, &matrix, err));
+    if (matrix)
+        return refuse_matrix(in, type, err);
     IMP_EACH (imp_type, node, in->types) {
         PF_TRY(imp_read_graph_keys(in, node, err));
         alone &= node == type || !node->key_count || (node->known && strcmp(node->name, "Node") == 0);
     }
-    IMP_EACH (imp_group, group, in->groups) {
-        group->work = group->type == type ? &p : NULL;
+    IMP_EACH (const imp_group, group, in->groups)
         alone &= !group->edge || !type->key_count;
-    }
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, probe_row, err));
+    PF_TRY(imp_scan_type(in, type, probe_row, &p, err));
     bool twins = are_twins(p.properties[0], p.properties[1]) && !in->job->schema_only;
-    bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows;
+    bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows,
+         numbers = p.properties[1]->type != ST_STRING;
     /* Small integers are keys of something by accident, so the names of their columns must agree. */
     bool referring = are_references(in, type, p.properties);
-    if (contained && p.properties[1]->type != ST_STRING &&
-        (in->job->schema_only || (!referring && !(twins && (!type->key_count || p.own[1])))))
-        return refuse(in, type, "its first two columns hold keys of other types", err);
-    if (contained || (twins && alone && (p.own[1] || (!type->key_count && p.properties[0]->type != ST_STRING))))
+    if (contained && numbers && (in->job->schema_only || (!referring && !(twins && (!type->key_count || p.own[1])))))
+        return ask_kind(in, type, TO_NEITHER, p.properties, "its first two columns hold keys of other types", err);
+    bool edges = contained || (twins && alone && (p.own[1] || (!type->key_count && numbers)));
+    if (edges && twins && numbers && imp_is_named_features(type))
+        return ask_kind(in, type, strcasestr(type->first->source->table->stem, "node") ? TO_NODES : TO_NEITHER,
+                        p.properties, "the file is named like a table of features", err);
+    if (edges && twins && numbers && type->property_count > 4 && type->first->source->table->dialect.no_header)
+        return ask_kind(in, type, TO_NEITHER, p.properties, "they have more unnamed columns than an edge list", err);
+    if (edges)
         return make_edges(in, type, p.properties, err);
-    if (twins && alone && p.properties[0]->type != ST_STRING && type->property_count <= 3)
-        return refuse(in, type, "they start with two columns of integers, like an edge list", err);
-    if (type->key_count)
-        return p.foreign[0] * 10 >= type->rows * 9 && p.foreign[1] * 2 >= type->rows
-                   ? refuse(in, type, "most values of its first two columns are keys of other types", err)
-                   : SLUICE_OK;
-    char word[PF_WORD_BYTES], label[PF_WORD_BYTES];
-    if (!in->job->schema_only && alone && type->property_count == 3 && p.properties[2] && p.own[2] && !p.own[1] &&
-        p.properties[1]->type == ST_STRING)
-        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX,
-                        imp_format(in->job, "for edges, add --label %s --endpoints %s; for nodes, add --key %s=",
-                                   pf_word(label, p.properties[1]->name),
-                                   pf_word(word, imp_format(in->job, "%s=Node,Node", table->stem)), type->name),
-                        err, "these rows look like triples of subject, label and object");
-    for (uint32_t i = 0; i < PROBED && p.properties[i]; i++)
-        if ((i < 2 || p.properties[i]->type == ST_STRING) &&
-            (p.foreign[i] * 2 > type->rows || (i > 0 && p.own[i] * 4 > type->rows)))
-            return refuse(in, type,
-                          imp_format(in->job, "they have no key, and column %s holds %s", p.properties[i]->name,
-                                     p.foreign[i] ? "keys of another type" : "values of the first column"),
-                          err);
-    return twins || ids || (table->dialect.no_header && !table->dialect.columns) || named_references(in, type, named)
-               ? refuse(in, type, "they have no key", err)
+    if (twins && alone && numbers && type->property_count <= 3)
+        return ask_kind(in, type, TO_NEITHER, p.properties,
+                        "they start with two columns of integers, like an edge list", err);
+    if (!type->key_count)
+        return decide_keyless(in, type, &p, alone, err);
+    return p.foreign[0] * 10 >= type->rows * 9 && p.foreign[1] * 2 >= type->rows
+               ? ask_kind(in, type, TO_NEITHER, p.properties,
+                          "most values of its first two columns are keys of other types", err)
                : SLUICE_OK;
+}
+
+/* The same, but two columns that are named alike count as integers if only their spelling makes them floats. */
+static sluice_status decide_kind(imp_inference *in, imp_type *type, sluice_error *err)
+{
+    imp_property *first = leading(type), *second = first->next;
+
+    if (!second ||
+        !are_twins(&(imp_property){.name = first->name, .type = ST_INT64},
+                   &(imp_property){.name = second->name, .type = ST_INT64}) ||
+        (first->type != ST_INT64 && second->type != ST_INT64))
+        return decide_by_values(in, type, err);
+    const st_type before[2] = {first->type, second->type};
+    PF_TRY(fit_as_key(in, type, first, err));
+    PF_TRY(fit_as_key(in, type, second, err));
+    sluice_status status = decide_by_values(in, type, err);
+    first->type = before[0];
+    second->type = before[1];
+    return status;
 }
 
 /* Rows in an envelope, or beside edges in one file, are nodes. */
@@ -435,7 +590,7 @@ sluice_status imp_find_nodes(imp_inference *in, sluice_error *err)
 
     IMP_EACH (imp_type, type, in->types)
         if (!type->edge)
-            PF_TRY(choose_key(in->job, type, err));
+            PF_TRY(choose_key(in, type, err));
     IMP_EACH (imp_type, type, in->types) {
         const char *choice = imp_choice(in->job, "endpoints", type->name);
         if (type->edge || type->known)
@@ -450,7 +605,8 @@ sluice_status imp_find_nodes(imp_inference *in, sluice_error *err)
         if (!choice && may_be_edges(type) && named_references(in, type, ends) == 2 &&
             (!type->key_count || type->key[0] == ends[0] || !strcasestr(type->key[0]->name, "id")))
             PF_TRY(make_edges(in, type, ends, err));
-        else if (choice || imp_type_find(in, type->name, true) || (may_be_edges(type) && is_edge_list(in, type)))
+        else if (choice || imp_type_find(in, type->name, true) || (may_be_edges(type) && is_edge_list(in, type)) ||
+                 starts_with_u_v(in, type))
             PF_TRY(edges_by_choice(in, type, choice, err));
         else if (type->undecided)
             PF_TRY(imp_need_all_rows(in->job, err));
@@ -461,6 +617,6 @@ sluice_status imp_find_nodes(imp_inference *in, sluice_error *err)
     for (uint32_t keyed = 0; keyed < 2; keyed++)
         IMP_EACH (imp_type, type, in->types)
             if (may_be_edges(type) && type->key_count == keyed)
-                PF_TRY(decide_by_values(in, type, err));
-    return SLUICE_OK;
+                PF_TRY(decide_kind(in, type, err));
+    return imp_end_step(in->job, err);
 }

@@ -59,7 +59,7 @@ void imp_plan_put_options(st_json *json, const imp_table *table)
     st_json_object_end(json);
     if (table->envelope)
         op_put_bool(json, "envelope", true);
-    if (table->json && table->as_text)
+    if (table->format != WK_FORMAT_CSV && table->as_text)
         op_put_bool(json, "as_text", true);
 }
 
@@ -291,7 +291,7 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
     const st_type_def *type = mapping->type;
     const char *key = type->edge ? "from" : type->key_count == 1 ? type->properties[type->key[0]].name : "_row_id";
 
-    IMP_NEW(job, mapping->headings, columns->count + 2);
+    IMP_NEW(job, mapping->headings, columns->count + 3);
     IMP_NEW(job, mapping->sources, columns->count + 1);
     IMP_NEW(job, mapping->types, columns->count + 1);
     IMP_EACH (const st_node, node, columns->first) {
@@ -309,13 +309,31 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
     return SLUICE_OK;
 }
 
+static sluice_status bind_positions(imp_job *job, const st_node *node, imp_mapping *mapping, sluice_error *err)
+{
+    for (int end = 0; end < 2; end++) {
+        const st_node *first = op_member(node, end ? "to_position" : "from_position");
+        if (!first)
+            continue;
+        if (!imp_is_one_of(first->text, strlen(first->text), "0 1"))
+            return refuse(job, first, "expected 0 or 1", err);
+        if (!mapping->type->edge || mapping->keys[end] == IMP_NONE ||
+            job->schema->types[end ? mapping->type->to : mapping->type->from].key_count > 1)
+            return refuse(job, first, "positions are for endpoints whose nodes have at most one key column", err);
+        mapping->by_position[end] = true;
+        mapping->first_position[end] = first->text[0] == '1';
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node *node, imp_mapping *mapping,
                                   sluice_error *err)
 {
-    static const member members[] = {{"type", ST_NODE_STRING, true},        {"columns", ST_NODE_OBJECT, false},
-                                     {"where", ST_NODE_OBJECT, false},      {"labels", ST_NODE_STRING, false},
-                                     {"distinct", ST_NODE_BOOL, false},     {"if_missing", ST_NODE_BOOL, false},
-                                     {"by_endpoints", ST_NODE_BOOL, false}, {0}};
+    static const member members[] = {{"type", ST_NODE_STRING, true},         {"columns", ST_NODE_OBJECT, false},
+                                     {"where", ST_NODE_OBJECT, false},       {"labels", ST_NODE_STRING, false},
+                                     {"distinct", ST_NODE_BOOL, false},      {"if_missing", ST_NODE_BOOL, false},
+                                     {"by_endpoints", ST_NODE_BOOL, false},  {"from_position", ST_NODE_NUMBER, false},
+                                     {"to_position", ST_NODE_NUMBER, false}, {0}};
 
     PF_TRY(check_object(job, node, members, err));
     *mapping =
@@ -342,6 +360,7 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
         return refuse(job, node, "if_missing is for nodes with one key column", err);
     if (mapping->by_endpoints && (!mapping->type->edge || mapping->keys[0] == IMP_NONE || mapping->keys[1] == IMP_NONE))
         return refuse(job, node, "by_endpoints is for edges with the columns from and to", err);
+    PF_TRY(bind_positions(job, node, mapping, err));
     const st_node *where = op_member(node, "where");
     if (mapping->count == 0 && table->count > 0 && (job->entries || where || table->json))
         return refuse(job, node, "it maps no column", err);

@@ -7,10 +7,17 @@
 #include "store/schema/scalar.h"
 #include "worker/ingest/rows.h"
 
+typedef struct numbered_rows { /* of a node type whose positions some edges give */
+    bool wanted;
+    uint64_t count;
+    pf_buffer keys, ends; /* the texts of their keys, and where each ends (size_t); without a key, the positions */
+} numbered_rows;
+
 typedef struct splitter {
     imp_job *job;
-    uint32_t *key_sets; /* per type of the schema; 0: nobody looks its keys up */
-    uint32_t row_sets;  /* plus the type's number: its distinct rows */
+    numbered_rows *numbered; /* per type of the schema */
+    uint32_t *key_sets;      /* per type of the schema; 0: nobody looks its keys up */
+    uint32_t row_sets;       /* plus the type's number: its distinct rows */
     bool second_pass;
     uint64_t rows, duplicates;
 } splitter;
@@ -58,7 +65,8 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
         return SLUICE_OK;
     }
     if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints ||
-        mapping->has_labels || table->document || table->envelope || table->as_text)
+        mapping->by_position[0] || mapping->by_position[1] || mapping->has_labels || table->document ||
+        table->envelope || table->as_text)
         return SLUICE_OK;
     IMP_NEW(job, headings, table->count + 1);
     for (uint32_t i = 0; i < mapping->count; i++) {
@@ -126,6 +134,46 @@ static sluice_status put_labels(imp_job *job, const st_type_def *type, const wk_
     return imp_put_field(&job->key, (const char *)text->data, text->length, text->length > 0, err);
 }
 
+/* Remembers the key of a node's row. Without a key, appends the position to the row as its _row_id. */
+static sluice_status number_row(imp_job *job, numbered_rows *rows, const imp_table *table, const imp_mapping *mapping,
+                                sluice_error *err)
+{
+    char text[ST_SCALAR_TEXT_MAX];
+    wk_cell key = {WK_CELL_BARE, text, st_format_u64(rows->count++, text)};
+
+    if (!mapping->type->key_count)
+        PF_TRY(imp_put_field(&job->key, key.text, key.length, false, err));
+    else
+        key = mapping->keys[0] == IMP_NONE ? (wk_cell){WK_CELL_NULL, "", 0} : table->cells[mapping->keys[0]];
+    PF_TRY(pf_buffer_append(&rows->keys, key.text, key.length, err));
+    return pf_buffer_append(&rows->ends, &rows->keys.length, sizeof(size_t), err);
+}
+
+/* Appends the key of the node at the position that an endpoint gives; under --on-error skip, null if there is none. */
+static sluice_status put_numbered(splitter *s, const imp_table *table, const imp_mapping *mapping, int end,
+                                  sluice_error *err)
+{
+    imp_job *job = s->job;
+    uint32_t node = end ? mapping->type->to : mapping->type->from;
+    const numbered_rows *rows = &s->numbered[node];
+    const wk_cell *cell = &table->cells[mapping->keys[end]];
+    const size_t *ends = (const void *)rows->ends.data;
+    char text[WK_SPELLED_MAX], shown[WK_SHOWN_ROOM];
+    size_t length = wk_respell(&table->dialect.spelling, ST_INT64, cell->text, cell->length, text);
+    uint64_t at;
+
+    if (st_parse_u64(length ? text : cell->text, length ? length : cell->length, &at) != ST_PARSE_OK ||
+        at < mapping->first_position[end] || (at -= mapping->first_position[end]) >= rows->count)
+        return job->options.skip_bad_rows
+                   ? imp_put_field(&job->key, "", 0, false, err)
+                   : imp_fail(table, table->line, SLUICE_CONSTRAINT_ENDPOINT, "the nodes must be among the inputs", err,
+                              "column %s: %s has no row at position %s", table->columns[mapping->keys[end]].name,
+                              job->schema->types[node].name, wk_shown(cell->text, cell->length, shown));
+    size_t start = at ? ends[at - 1] : 0;
+    return imp_put_field(&job->key, ends[at] > start ? (const char *)rows->keys.data + start : "", ends[at] - start,
+                         true, err);
+}
+
 /* The row is built in job->key, where it can be looked up among the distinct rows. */
 static sluice_status end_row(imp_job *job, imp_stream *stream, uint64_t line, sluice_error *err)
 {
@@ -146,9 +194,11 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
         PF_TRY(imp_key_set(job, &table->cells[mapping->keys[0]], key_type(mapping->type), err));
         PF_TRY(imp_key_add(job, s->key_sets[type], &added, err));
     }
+    job->key.length = 0;
+    if (!mapping->stream && s->numbered[type].wanted)
+        return number_row(job, &s->numbered[type], table, mapping, err);
     if (!mapping->stream || (mapping->if_missing && !added))
         return SLUICE_OK;
-    job->key.length = 0;
     for (uint32_t i = 0; i < mapping->count; i++) {
         const wk_cell *cell = &table->cells[mapping->sources[i]];
         if (cell->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT)
@@ -156,11 +206,16 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
                             "give it a value or null, or use flat JSON Lines of one type", err,
                             "column %s is absent, and an upsert through a mapping would erase its value",
                             table->columns[mapping->sources[i]].name);
-        if (mapping->has_labels && i + 1 == mapping->count)
+        int end = mapping->type->edge && strncmp(mapping->headings[i].text, "to", 2) == 0;
+        if (mapping->by_position[end] && mapping->sources[i] == mapping->keys[end])
+            PF_TRY(put_numbered(s, table, mapping, end, err));
+        else if (mapping->has_labels && i + 1 == mapping->count)
             PF_TRY(put_labels(job, mapping->type, cell, err));
         else
             PF_TRY(put_cell(job, cell, table->graphml ? ST_STRING : mapping->types[i], err)); /* its json is text */
     }
+    if (s->numbered[type].wanted)
+        PF_TRY(number_row(job, &s->numbered[type], table, mapping, err));
     if (mapping->distinct) {
         size_t length = job->key.length;
         for (uint32_t i = 0; i < mapping->count; i++) /* another file may have other columns */
@@ -178,6 +233,11 @@ static sluice_status extract_malformed(splitter *s, const imp_table *table, slui
     pf_buffer *row = &s->job->key;
     const imp_mapping *first = table->mappings;
 
+    for (uint32_t i = 0; i < table->mapping_count; i++)
+        if (s->numbered[number_of(s->job, table->mappings[i].type)].wanted)
+            return imp_fail(table, table->line, table->fault->code,
+                            "repair this row: edges give positions, which skipping it could shift", err, "%s",
+                            table->fault->text);
     for (uint32_t i = 0; i < table->mapping_count; i++)
         if (!table->mappings[i].stream)
             return SLUICE_OK;
@@ -294,20 +354,24 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
     input.type = mapping->type->name;
     input.dialect = NULL;
     mark_used(table, mapping, s->rows);
-    PF_TRY(try_in_place(job, table, mapping, &input, err));
+    bool named = s->numbered[number_of(job, mapping->type)].wanted && !mapping->type->key_count;
+    if (!named)
+        PF_TRY(try_in_place(job, table, mapping, &input, err));
     if (!input.dialect) {
         wk_dialect *dialect;
-        PF_TRY(imp_need_all_rows(job, err));
+        if (table->sampled)
+            PF_TRY(imp_need_all_rows(job, err));
         PF_TRY(imp_stream_new(job, &mapping->stream, err));
         IMP_NEW(job, dialect, 1);
         *dialect = imp_extracted_dialect(table);
-        mapping->headings[mapping->count] = (wk_name){":IGNORE", 7};
+        mapping->headings[mapping->count] = (wk_name){"_row_id", 7};
+        mapping->headings[mapping->count + named] = (wk_name){":IGNORE", 7};
         input = (co_load_input){input.type,
                                 input.path,
                                 job->scratch,
                                 .dialect = dialect,
                                 .source = &mapping->stream->source,
-                                .remap = {mapping->headings, mapping->count + 1, .extracted = true}};
+                                .remap = {mapping->headings, mapping->count + named + 1, .extracted = true}};
         job->remapped = true;
     }
     if (mapping->if_missing)
@@ -344,8 +408,9 @@ static sluice_status split_table(splitter *s, imp_table *table, sluice_error *er
     bool needed = false;
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-        needed |= (m->type->edge || m->if_missing) == s->second_pass &&
-                  (m->stream || s->key_sets[number_of(s->job, m->type)]);
+        needed |=
+            (m->type->edge || m->if_missing) == s->second_pass &&
+            (m->stream || s->key_sets[number_of(s->job, m->type)] || s->numbered[number_of(s->job, m->type)].wanted);
     s->duplicates = 0;
     if (needed)
         PF_TRY(
@@ -367,15 +432,27 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     job->inputs.length = 0;
     imp_keys_clear(job);
     IMP_NEW(job, s.key_sets, job->schema->type_count);
+    IMP_NEW(job, s.numbered, job->schema->type_count);
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+            for (int end = 0; end < 2; end++)
+                if (m->by_position[end])
+                    s.numbered[end ? m->type->to : m->type->from].wanted = true;
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         for (uint32_t i = 0; i < table->mapping_count; i++)
             PF_TRY(add_input(&s, table, &table->mappings[i], err));
         if (table->mapping_count && !table->mappings[0].as_is && !table->json && !table->skip_other_rows)
             PF_TRY(check_used(&s, table, false, err));
     }
+    sluice_status status = SLUICE_OK;
     for (int pass = 0; pass < 2; pass++, s.second_pass = true)
-        for (uint32_t i = 0; i < job->table_count; i++)
-            PF_TRY(split_table(&s, &job->tables[i], err));
+        for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)
+            status = split_table(&s, &job->tables[i], err);
+    for (uint32_t i = 0; i < job->schema->type_count; i++) {
+        pf_buffer_free(&s.numbered[i].keys);
+        pf_buffer_free(&s.numbered[i].ends);
+    }
+    PF_TRY(status);
     imp_keys_clear(job);
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof *job->options.inputs);

@@ -175,6 +175,13 @@ sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *e
     return SLUICE_OK;
 }
 
+sluice_status imp_scan_type(imp_inference *in, const imp_type *type, imp_group_fn *each, void *work, sluice_error *err)
+{
+    IMP_EACH (imp_group, group, in->groups)
+        group->work = type && group->type == type ? work : NULL;
+    return imp_scan_groups(in, in->limit, each, err);
+}
+
 /* A later JSON record may change what the columns mean; the survey of the table then starts again. */
 static bool update_layout(group_scan *s, const imp_table *table)
 {
@@ -245,9 +252,12 @@ static sluice_status survey_table(imp_inference *in, imp_source *source, imp_tab
         s.restart = false;
         source->group_count = 0;
         source->set = ++in->job->sets;
-        PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, survey_row, &s, false}, err));
+        /* The labels of nodes are never guessed from a sample, but the other tables need not wait for that. */
+        bool labelled = source->layout.labels[0] != IMP_NONE && source->layout.ends[0] == IMP_NONE;
+        PF_TRY(
+            imp_scan_run(&(imp_scan){in->job, table, labelled ? IMP_ALL_ROWS : in->limit, survey_row, &s, false}, err));
     } while (s.restart);
-    in->job->sampled |= table->truncated;
+    in->job->sampled |= table->sampled = table->truncated;
     if (table->row > 0 && source->group_count == 0)
         return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
                         "all rows are malformed");
@@ -414,7 +424,7 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
     if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || !from->heading[0]))
-        return imp_need_all_rows(job, err);
+        return table->sampled ? imp_need_all_rows(job, err) : SLUICE_OK;
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
         if (source->group_count == 1 && (source->type || strcmp(group->label.text, group->type->name) == 0))
             field->suffix = ":LABEL"; /* the loader checks it */
@@ -523,8 +533,10 @@ sluice_status imp_survey(imp_inference *in, sluice_error *err)
                         "there are no records to infer types from");
     IMP_EACH (imp_group, group, in->groups) {
         memcpy(group->ends, group->source->layout.ends, sizeof group->ends);
-        if (group->source->group_count > 1)
+        if (group->source->group_count > 1 && group->source->table->sampled)
             PF_TRY(imp_need_all_rows(job, err));
     }
+    if (!job->sampled)
+        in->limit = IMP_ALL_ROWS;
     return SLUICE_OK;
 }

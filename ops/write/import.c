@@ -27,6 +27,7 @@ static const op_field fields[] = {
     OP_INFER_FIELDS,
     {"label", 0, OP_TEXT, "COLUMN", "this column holds each row's type", 0},
     {"link", 0, OP_LIST, "TYPE.COLUMN=TYPE", "make edges from a foreign key (repeatable)", 0},
+    {"positions", 0, OP_LIST, "TYPE=FIRST", "edges give the row numbers of these nodes, from 0 or 1 (repeatable)", 0},
     {"create-nodes", 0, OP_FLAG, NULL, "create the nodes that edges refer to and no input lists", 0},
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
     OP_LOAD_FIELDS,
@@ -46,6 +47,8 @@ static sluice_status create_and_load(imp_job *job, const char *path, co_load_res
         return SLUICE_OK;
     sluice_status status = op_load_run(&call, &options, result, err);
     st_graph_close(call.graph);
+    if (status == SLUICE_OK)
+        imp_summarize(job, path, options.branch, result);
     return status;
 }
 
@@ -118,7 +121,9 @@ static sluice_status load_branch(imp_job *job, const char *branch, co_load_resul
     options.from = NULL;
     options.if_head = options.operation = (pf_id){0};
     PF_TRY(co_schema_apply(job->call->graph, &schema, &receipt, err));
-    return op_load_run(job->call, &options, result, err);
+    PF_TRY(op_load_run(job->call, &options, result, err));
+    imp_summarize(job, job->call->path, branch, result);
+    return SLUICE_OK;
 }
 
 static sluice_status digest_source(pf_sha256_stream *stream, const wk_source *source, sluice_error *err)
@@ -318,15 +323,18 @@ static bool prints_rejects(const imp_job *job)
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     if (!job->entries)
-        PF_TRY(imp_infer(job, sample, err));
+        PF_TRY(imp_decide(job, sample, err));
     PF_TRY(imp_plan_bind(job, err));
     PF_TRY(imp_split(job, err));
     if (!job->entries && !prints_rejects(job))
         imp_report(job);
     if (!job->base)
         return load_new_graph(job, result, err);
-    return job->schema->type_count > job->base->type_count ? load_new_types(job, result, err)
-                                                           : op_load_run(job->call, &job->options, result, err);
+    if (job->schema->type_count > job->base->type_count)
+        return load_new_types(job, result, err);
+    PF_TRY(op_load_run(job->call, &job->options, result, err));
+    imp_summarize(job, NULL, NULL, result);
+    return SLUICE_OK;
 }
 
 static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
@@ -359,6 +367,8 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
         delete_siblings(job);
     if (prints_rejects(job))
         imp_report(job);
+    if (job->summary)
+        op_on_info(call, job->summary);
     call->receipt = result->receipt;
     if (!job->base && !job->options.dry_run)
         PF_TRY(op_note_filesystem(call, err));
@@ -370,7 +380,7 @@ static sluice_status write_plan(imp_job *job, sluice_error *err)
     op_call *call = job->call;
     const char *path = op_text(call, "plan-out");
 
-    PF_TRY(imp_infer(job, false, err));
+    PF_TRY(imp_decide(job, false, err));
     imp_report(job);
     PF_TRY(imp_plan_indent(job, &call->document, err));
     if (strcmp(path, "-") == 0 && call->out)

@@ -57,26 +57,39 @@ def infer_schema(data: Sources, **dialect: Any) -> Document:
     return operation.document
 
 
+def _choices(value: str | Mapping[str, Any] | Iterable[str]) -> list[str]:
+    """The TYPE=VALUE items of a repeatable flag. In a dict, a value is a text, a number, several names, or None."""
+    if not isinstance(value, Mapping):
+        return [value] if isinstance(value, str) else list(value)
+    return [f"{name}={each if isinstance(each, (str, int)) else ','.join(each or ())}" for name, each in value.items()]
+
+
 def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
                  rejects: list[Reject] | None = None, workers: int | None = None, **flags: Any) -> Document:
     """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
 
     `path` may also be an open or connected graph.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
-    flags; repeatable ones take lists. workers=0 runs in this process. Returns the command's JSON result, with the
-    lines of its report in "decisions".
+    flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}. workers=0 runs in this process. Returns the command's JSON result, with the
+    lines of its report in "decisions". After a refusal, the error's `report` has them, with every question.
     """
     inputs = [each for source in data for each in
               ([Input("", os.fspath(source))] if isinstance(source, (str, os.PathLike)) else resolve(source))]
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
                for name, value in _dialect(workers=workers or None, **flags).items()}
+    request.update({name: _choices(request[name]) for name in ("key", "endpoints", "link", "positions")
+                    if request.get(name) is not None})
     operation = Operation("import", request, inputs, None, progress, rejects)
     place, environment = (path.path, path._environment()) if isinstance(path, Graph) else (os.fspath(path), None)
     with rows_in_files(operation):
-        if not environment and (workers == 0 or (workers is None and _command.find() is None)):
-            call_library(operation, path=place)
-        else:
-            _command.run(operation, place, environment)
+        try:
+            if not environment and (workers == 0 or (workers is None and _command.find() is None)):
+                call_library(operation, path=place)
+            else:
+                _command.run(operation, place, environment)
+        except SluiceError as error:
+            error.report = {"decisions": operation.info}
+            raise
     return {**operation.document, "decisions": operation.info}
 
 

@@ -11,7 +11,7 @@ static sluice_status prepare(imp_job *job, sluice_error *err)
 {
     PF_TRY(imp_open(job, true, err));
     if (!job->entries) {
-        PF_TRY(imp_infer(job, false, err));
+        PF_TRY(imp_decide(job, false, err));
         imp_report(job);
     }
     PF_TRY(imp_plan_bind(job, err));
