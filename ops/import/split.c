@@ -7,6 +7,8 @@
 #include "store/schema/scalar.h"
 #include "worker/ingest/rows.h"
 
+#define LABEL_FIELDS 32
+
 typedef struct numbered_rows { /* of a node type whose positions some edges give */
     bool wanted;
     uint64_t count;
@@ -20,6 +22,10 @@ typedef struct splitter {
     uint32_t row_sets;       /* plus the type's number: its distinct rows */
     bool second_pass;
     uint64_t rows, duplicates;
+    struct label_field {
+        const st_type_def *type;
+        wk_name cell, field; /* of a label column, and the _labels that it makes */
+    } labels[LABEL_FIELDS];
 } splitter;
 
 static uint32_t number_of(const imp_job *job, const st_type_def *type)
@@ -98,11 +104,16 @@ sluice_status imp_put_field(pf_buffer *out, const char *text, size_t length, boo
 {
     PF_TRY(pf_buffer_reserve(out, 2 * length + 3, err));
     uint8_t *to = out->data + out->length;
-    for (size_t i = 0; i < length && !quoted; i++)
-        quoted = text[i] == ',' || text[i] == '"' || (uint8_t)text[i] <= ' ' || (uint8_t)text[i] >= 0xEF;
+    size_t plain = 0;
+    for (uint8_t c; !quoted && plain < length; to[plain++] = c) {
+        c = (uint8_t)text[plain];
+        quoted = (c <= ',' && (c == ',' || c == '"' || c <= ' ')) || c >= 0xEF;
+    }
     if (quoted)
         *to++ = '"';
-    for (size_t i = 0; i < length; *to++ = (uint8_t)text[i++])
+    else
+        to += length;
+    for (size_t i = 0; quoted && i < length; *to++ = (uint8_t)text[i++])
         if (text[i] == '"')
             *to++ = '"';
     if (quoted)
@@ -126,12 +137,29 @@ static sluice_status put_cell(imp_job *job, const wk_cell *cell, st_type type, s
     return imp_put_field(&job->key, (const char *)text->data, text->length, true, err);
 }
 
-static sluice_status put_labels(imp_job *job, const st_type_def *type, const wk_cell *cell, sluice_error *err)
+/* Few different texts fill most of a label column, so the fields of the first ones are kept. */
+static sluice_status put_labels(splitter *s, const st_type_def *type, const wk_cell *cell, sluice_error *err)
 {
+    imp_job *job = s->job;
     pf_buffer *text = &job->datum.buffer;
+    size_t start = job->key.length;
+    struct label_field *known = s->labels;
+
+    for (; known < s->labels + LABEL_FIELDS && known->type; known++)
+        if (known->type == type && known->cell.length == cell->length && cell->length &&
+            memcmp(known->cell.text, cell->text, cell->length) == 0)
+            return pf_buffer_append(&job->key, known->field.text, known->field.length, err);
     text->length = 0;
     PF_TRY(imp_put_row_labels(type, cell, text, err));
-    return imp_put_field(&job->key, (const char *)text->data, text->length, text->length > 0, err);
+    PF_TRY(imp_put_field(&job->key, (const char *)text->data, text->length, text->length > 0, err));
+    if (known == s->labels + LABEL_FIELDS || cell->length == 0)
+        return SLUICE_OK;
+    char *copy;
+    size_t length = job->key.length - start;
+    IMP_NEW(job, copy, cell->length + length);
+    memcpy(mempcpy(copy, cell->text, cell->length), job->key.data + start, length);
+    *known = (struct label_field){type, {copy, cell->length}, {copy + cell->length, length}};
+    return SLUICE_OK;
 }
 
 /* Remembers the key of a node's row. Without a key, appends the position to the row as its _row_id. */
@@ -206,11 +234,11 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
                             "give it a value or null, or use flat JSON Lines of one type", err,
                             "column %s is absent, and an upsert through a mapping would erase its value",
                             table->columns[mapping->sources[i]].name);
-        int end = mapping->type->edge && strncmp(mapping->headings[i].text, "to", 2) == 0;
+        int end = mapping->by_position[1] && strncmp(mapping->headings[i].text, "to", 2) == 0;
         if (mapping->by_position[end] && mapping->sources[i] == mapping->keys[end])
             PF_TRY(put_numbered(s, table, mapping, end, err));
         else if (mapping->has_labels && i + 1 == mapping->count)
-            PF_TRY(put_labels(job, mapping->type, cell, err));
+            PF_TRY(put_labels(s, mapping->type, cell, err));
         else
             PF_TRY(put_cell(job, cell, table->graphml ? ST_STRING : mapping->types[i], err)); /* its json is text */
     }
