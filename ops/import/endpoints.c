@@ -376,12 +376,12 @@ static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, in
     const endpoint *e = &group->endpoints[end];
     const imp_table *table = group->source->table;
     const imp_type *node = best_candidate(e)->node;
-    bool fitting = !is_detached(in, group) && (e->found * 2 >= group->rows || e->named || node->known);
+    bool fitting = e->found && (e->found * 2 >= group->rows || e->named || node->known);
     const char *hint = missing_hint(in);
 
     if (node->numbered)
         hint = "edges give positions in its rows: add the missing rows, or --on-error skip to skip such edges";
-    else if (!fitting && !job->schema_only && !keyless_type(in))
+    else if (!fitting && !node->known && !job->schema_only && !keyless_type(in))
         hint = imp_format(job,
                           "%s endpoints in this column are keys: add the file of their nodes; or name the types, "
                           "which may be new, with --endpoints, and add --create-nodes",
@@ -392,8 +392,7 @@ static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, in
                    e->count > 1 ? imp_format(job, "; none of %u node types has it", e->count) : ""));
     if (node->numbered || node->key_count != 1)
         return SLUICE_OK;
-    return fitting && (e->found || group->endpoints[!end].found) && !keyless_type(in)
-               ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
+    return fitting && !keyless_type(in)  ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
            : chosen_type(in, group, end) ? SLUICE_OK
                                          : leave_types_open(job, group, err);
 }

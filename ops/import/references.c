@@ -111,7 +111,7 @@ static sluice_status search_columns(imp_inference *in, search *s, imp_type *node
 
     IMP_NEW(in->job, scan.fits, node->property_count + 1);
     IMP_EACH (const imp_property, p, node->properties)
-        if (imp_is_key_type(p->type) && !imp_is_nullable(node, p) && p->name[0] != '_' &&
+        if (imp_is_key_type(p->type) && !imp_is_nullable(node, p) && p->name[0] != '_' && !strchr(p->name, ',') &&
             !(node->key_count == 1 && node->key[0] == p) && count < 64)
             scan.fits[count++] = (column_fit){node, p, .set = ++in->job->sets};
     PF_TRY(imp_scan_type(in, count ? node : NULL, count_hits, &scan, err));
