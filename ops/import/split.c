@@ -383,6 +383,9 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
     input.dialect = NULL;
     mark_used(table, mapping, s->rows);
     bool named = s->numbered[number_of(job, mapping->type)].wanted && !mapping->type->key_count;
+    if (mapping->as_is && s->numbered[number_of(job, mapping->type)].wanted)
+        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, NULL, err,
+                        "edges give positions in %s, so its mapping needs \"columns\"", mapping->type->name);
     if (!named)
         PF_TRY(try_in_place(job, table, mapping, &input, err));
     if (!input.dialect) {
