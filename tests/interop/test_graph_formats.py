@@ -160,6 +160,7 @@ class Formats(ProgramTest):
             ("a.txt", "# triples\n<a:1> <a:p> <a:2> .\n", "N-Triples"), ("a", "@prefix a: <a:> .\n", "RDF"),
             ("a.jsonld", "{}", "RDF"), ("a.xlsx", b"PK\3\4", "workbook"), ("a.xls", b"\xd0\xcf\x11\xe0", "workbook"),
             ("a.adjlist.gz", gzip.compress(b"a b c\n"), "adjacency list"), ("a.txt", "#x.py\n# GMT Mon\n# \na b\n", "adjacency list"),
+            ("a.dot", '/* x */\nstrict digraph "a b" {\n', "DOT"), ("a.gdf", "nodedef>name VARCHAR\n", "GDF"),
             ("a.gr", "c roads\np sp 3 1\na 1 2 803\n", "DIMACS"),
         ]:
             with self.subTest(name):

@@ -120,6 +120,8 @@ class Files(S3Test):
             self.init(SCHEMA, kind)
             self.load(*(f"{name}={self.url(f'out/{name}.{kind}')}" for name in "PK"), graph=kind)
             self.assertEqual(self.content(kind), self.content())
+        self.done("import", "copy", self.url("out/*.csv"))
+        self.assertEqual(self.done("schema", "show", "copy").out, self.done("schema", "show", "G").out)
         self.put({"out/P.csv": "mine"})
         self.assertIn("--force", self.refused(8, "export", "G", self.url("out")).err)
         proxy = self.use_proxy(lambda request: (403, "AccessDenied"))
@@ -129,7 +131,11 @@ class Files(S3Test):
         self.done("export", "G", self.url("out"), "--force", "--workers", "2")
         self.done("export", "G", "local")
         self.assertEqual(self.server.get(self.bucket, "out/P.csv").decode(), self.read("local/P.csv"))
-        self.assertEqual(len(self.server.sizes(self.bucket)), 4)
+        self.assertEqual(len(self.server.sizes(self.bucket)), 6)
+
+    def test_a_delta_table_is_refused(self):
+        self.put({"t/_delta_log/0.json": "{}", "t/p=1/a.parquet": "PAR1"})
+        self.assertIn("Delta", self.refused(7, "import", "G", self.url("t")).err)
 
 
 if __name__ == "__main__":

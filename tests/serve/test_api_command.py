@@ -124,6 +124,14 @@ class Command(ApiTest):
         self.assertIn("admin", self.sluice("import", self.url(), "data", code=2, env={"SLUICE_TOKEN": "G-write"}).err)
         self.end()
 
+    def test_an_export_takes_its_schema_to_the_host(self):
+        self.host("G")
+        self.init({"nodes": {"Stop": {"key": "pos", "properties": {"id": "int32", "pos": "int32"}}}}, "S")
+        self.done("load", "S", "Stop=" + self.write("s.csv", "id,pos\n1,2\n"))
+        self.done("export", "S", "out")
+        self.sluice("import", self.url(), "out")
+        self.assertEqual(self.sluice("get", self.url(), "Stop", "2", "--json").document, {"id": 1, "pos": 2})
+
     def test_an_import_that_adds_types_is_retried_safely(self):
         self.host("G", env={"SLUICE_FAILPOINT": "publish.after_log_record_sync=kill@3"})
         words = ("import", self.url(), "Town=t.csv", "--json", "--op-id", "0190a000-0000-7000-8000-000000000001")

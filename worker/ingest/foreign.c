@@ -67,6 +67,25 @@ static bool is_adjacency_list(const char *head)
     return *head == '#' && starts(head + strcspn(head, "\n"), "\n# GMT ");
 }
 
+static bool is_dot(const char *head)
+{
+    head = skip_comments(head, "#/*");
+    head += starts(head, "strict ") ? 7 : 0;
+    head += starts(head, "digraph") ? 2 : 0;
+    if (!starts(head, "graph") || !head[5] || !strchr(BLANKS "{", head[5]))
+        return false;
+    head += 5 + strspn(head + 5, BLANKS);
+    head += *head == '"' ? 1 + strcspn(head + 1, "\"") : strcspn(head, BLANKS "{");
+    return head[strspn(head, BLANKS "\"")] == '{';
+}
+
+static bool is_for_gephi(const char *head)
+{
+    return starts(head, "nodedef>") || starts(head, "(tlp ") ||
+           (starts(head, "dl") && head[2] && strchr(BLANKS, head[2]) &&
+            starts(head + 2 + strspn(head + 2, BLANKS), "n="));
+}
+
 static bool is_workbook(const char *head)
 {
     return strncmp(head, "\xD0\xCF\x11\xE0", 4) == 0 || strncmp(head, "PK\3\4", 4) == 0;
@@ -92,6 +111,10 @@ static const struct foreign {
     {"an adjacency list", NULL, ".adjlist.adj.", is_adjacency_list, false,
      "convert it to GraphML: python3 -c 'import sys,networkx as n; n.write_graphml(n.read_adjlist(sys.argv[1],"
      "create_using=n.DiGraph),\"graph.graphml\")' FILE (read_multiline_adjlist for that form)"},
+    {"Graphviz DOT", NULL, "", is_dot, false,
+     "convert it to GraphML, with pydot: python3 -c 'import sys,networkx as n; g=n.nx_pydot.read_dot(sys.argv[1]); "
+     "g.graph.clear(); n.write_graphml(g,\"graph.graphml\")' FILE"},
+    {"a GDF, Tulip or UCINET DL graph", NULL, "", is_for_gephi, false, "open it in Gephi, and export it as GEXF"},
     {"a spreadsheet workbook", NULL, ".xls.xlsx.xlsm.xlsb.ods.", is_workbook, true,
      "save each sheet as CSV, or run: python3 -c 'import sys,pandas; [t.to_csv(n+\".csv\",index=False) for n,t in "
      "pandas.read_excel(sys.argv[1],None,dtype=str,keep_default_na=False).items()]' FILE"},
