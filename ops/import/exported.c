@@ -5,6 +5,8 @@
 #include "ops/import/infer.h"
 #include "ops/read/export.h"
 
+#define PIECE 65536u
+
 static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet"};
 
 /* The length of TYPE in TYPE.EXTENSION, perhaps with .gz or .zst; 0 for another name. */
@@ -75,16 +77,19 @@ sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_e
 static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice_error *err)
 {
     pf_buffer *text = &job->schema_text;
+    pf_input *input = NULL;
+    sluice_status status;
 
-    if (!file->scratch) {
-        PF_TRY(pf_input_read_all(file->path, ST_SCHEMA_FILE_MAX, text, err));
-    } else {
-        uint64_t size = pf_scratch_bytes(file->scratch);
-        size = size > ST_SCHEMA_FILE_MAX ? ST_SCHEMA_FILE_MAX + 1 : size; /* for the parser to refuse */
-        PF_TRY(pf_buffer_reserve(text, size, err));
-        PF_TRY(pf_scratch_read_at((pf_scratch *)(uintptr_t)file->scratch, 0, text->data, size, &text->length, err));
+    PF_TRY(file->scratch ? pf_scratch_input(file->scratch, file->path, &input, err)
+                         : pf_input_open(file->path, &input, err));
+    for (size_t got = 1; got > 0 && text->length <= ST_SCHEMA_FILE_MAX; text->length += got) { /* more is refused */
+        PF_GOTO(status, done, pf_buffer_reserve(text, PIECE, err));
+        PF_GOTO(status, done, pf_input_read(input, text->data + text->length, PIECE, &got, err));
     }
-    return st_schema_parse(text->length ? (const char *)text->data : "", text->length, file->path, &job->exported, err);
+    status = st_schema_parse((const char *)text->data, text->length, file->path, &job->exported, err);
+done:
+    pf_input_close(input);
+    return status;
 }
 
 static const st_type_def *type_of(imp_job *job, const char *path, const char *extension)

@@ -31,8 +31,10 @@ class Formats(ProgramTest):
         path = self.path(f"G{next(NAMES)}")
         sluice.import_graph(path, *map(self.path, inputs), workers=0, **flags)
         with sluice.Graph.open(path) as graph:
-            return {name: [{k: v for k, v in row.items() if v is not None} for row in rows_of(graph.to_arrow(name))]
-                    for name in graph.describe()}
+            return {
+                name: [{k: v for k, v in row.items() if v is not None} for row in rows_of(graph.to_arrow(name))]
+                for name in graph.describe()
+            }
 
     def failure(self, name, content=None):
         with self.assertRaises(sluice.SluiceError) as caught:
@@ -41,35 +43,82 @@ class Formats(ProgramTest):
 
     def test_samples(self):
         for name, nodes, edges in [
-            ("gexf",
-             [{"id": "a", "label": "A & B", "size": 7, "tags": ["x", "y, z"], "gexf_size": 2.0, "x": 1.0, "y": -2.5,
-               "rank": [{"value": 1.5, "end": 2010}, {"value": 2, "start": 2010}], "start": "2009-03-01",
-               "color_r": 1, "color_g": 2, "color_b": 3},
-              {"id": "b", "parent": "a", "size": 3, "tags": ["u", "v"]},
-              {"id": "c", "parent": "a", "size": 7, "spells": [{"start": 1, "end": 2}], "parents": ["a", "b"]}],
-             [{"from": "a", "to": "b", "edge_id": "0", "weight": 2.0, "kind": "road", "open": True}]),
-            ("gml",
-             [{"id": 1, "label": 'Café "😀" R&D [x]', "code": "007", "size": 0.5,
-               "graphics": {"x": 100.0, "point": [{"y": 1}, {"y": 2}]}},
-              {"id": 2, "label": "two\nlines", "size": -math.inf, "tag": ["a"]}],
-             [{"from": 1, "to": 2, "id": 9, "value": 3}]),
-            ("pajek",
-             [{"id": 2, "label": "New York", "x": 0.1, "y": 0.2, "shape": "box", "ic": "Red", "time": "[1-3, 7]"},
-              {"id": 1, "label": "007"}, {"id": 3}, {"id": 4}],
-             [{"from": 1, "to": 2, "directed": True, "relation": "likes", "weight": 2.5, "c": "Blue"},
-              {"from": 2, "to": 3, "directed": False}, {"from": 2, "to": 1, "directed": False}]),
-            ("two-mode", [{"id": 1, "mode": 1}, {"id": 2, "mode": 2}, {"id": 3, "mode": 2}],
-             [{"from": 1, "to": 3, "weight": 4}]),
-            ("cytoscape",
-             [{"id": "1", "source": "web", "target": "x", "selected": 1, "node_selected": False, "locked": True}],
-             [{"from": "1", "to": "1", "id": "e"}]),
-            ("jgf", [{"id": "a", "label": "A", "n": 1}, {"id": "b"}],
-             [{"from": "a", "to": "b", "relation": "r", "w": [1, 2]}]),
+            (
+                "gexf",
+                [
+                    {
+                        "id": "a",
+                        "label": "A & B",
+                        "size": 7,
+                        "tags": ["x", "y, z"],
+                        "gexf_size": 2.0,
+                        "x": 1.0,
+                        "y": -2.5,
+                        "rank": [{"value": 1.5, "end": 2010}, {"value": 2, "start": 2010}],
+                        "start": "2009-03-01",
+                        "color_r": 1,
+                        "color_g": 2,
+                        "color_b": 3,
+                    },
+                    {"id": "b", "parent": "a", "size": 3, "tags": ["u", "v"]},
+                    {"id": "c", "parent": "a", "size": 7, "spells": [{"start": 1, "end": 2}], "parents": ["a", "b"]},
+                ],
+                [{"from": "a", "to": "b", "edge_id": "0", "weight": 2.0, "kind": "road", "open": True}],
+            ),
+            (
+                "gml",
+                [
+                    {
+                        "id": 1,
+                        "label": 'Café "😀" R&D [x]',
+                        "code": "007",
+                        "size": 0.5,
+                        "graphics": {"x": 100.0, "point": [{"y": 1}, {"y": 2}]},
+                    },
+                    {"id": 2, "label": "two\nlines", "size": -math.inf, "tag": ["a"]},
+                ],
+                [{"from": 1, "to": 2, "id": 9, "value": 3}],
+            ),
+            (
+                "pajek",
+                [
+                    {"id": 2, "label": "New York", "x": 0.1, "y": 0.2, "shape": "box", "ic": "Red", "time": "[1-3, 7]"},
+                    {"id": 1, "label": "007"},
+                    {"id": 3},
+                    {"id": 4},
+                ],
+                [
+                    {"from": 1, "to": 2, "directed": True, "relation": "likes", "weight": 2.5, "c": "Blue"},
+                    {"from": 2, "to": 3, "directed": False},
+                    {"from": 2, "to": 1, "directed": False},
+                ],
+            ),
+            (
+                "two-mode",
+                [{"id": 1, "mode": 1}, {"id": 2, "mode": 2}, {"id": 3, "mode": 2}],
+                [{"from": 1, "to": 3, "weight": 4}],
+            ),
+            (
+                "cytoscape",
+                [{"id": "1", "source": "web", "target": "x", "selected": 1, "node_selected": False, "locked": True}],
+                [{"from": "1", "to": "1", "id": "e"}],
+            ),
+            (
+                "jgf",
+                [{"id": "a", "label": "A", "n": 1}, {"id": "b"}],
+                [{"from": "a", "to": "b", "relation": "r", "w": [1, 2]}],
+            ),
             ("adjacency", [{"id": "[0,1]"}, {"id": "[0,2]"}], [{"from": "[0,1]", "to": "[0,2]", "w": 1}]),
-            ("tree", [{"id": 0, "name": "root"}, {"id": 1, "name": "a"}, {"id": 2, "name": "a", "value": 3}],
-             [{"from": 0, "to": 1}, {"from": 1, "to": 2}]),
-            ("d3", [{"id": 0, "name": "a", "index": 0}, {"id": 1, "name": "b", "index": 1}],
-             [{"from": 1, "to": 0}, {"from": 0, "to": 1, "weight": 2.5}]),
+            (
+                "tree",
+                [{"id": 0, "name": "root"}, {"id": 1, "name": "a"}, {"id": 2, "name": "a", "value": 3}],
+                [{"from": 0, "to": 1}, {"from": 1, "to": 2}],
+            ),
+            (
+                "d3",
+                [{"id": 0, "name": "a", "index": 0}, {"id": 1, "name": "b", "index": 1}],
+                [{"from": 1, "to": 0}, {"from": 0, "to": 1, "weight": 2.5}],
+            ),
             ("doctype", [{"id": "é&"}], []),
         ]:
             data = (SAMPLES / name).read_bytes()
@@ -85,24 +134,33 @@ class Formats(ProgramTest):
         for graph in networkx.MultiDiGraph(), networkx.Graph():
             graph.add_nodes_from(["é <1>", "b c", "alone"], kind="k")
             graph.add_weighted_edges_from([("é <1>", "b c", 0.5), ("b c", "é <1>", 1e-9), ("b c", "b c", 2.0)])
-            for extension, write in (("gexf", networkx.write_gexf), ("gml", networkx.write_gml),
-                                     ("net", networkx.write_pajek)):
+            for extension, write in (
+                ("gexf", networkx.write_gexf),
+                ("gml", networkx.write_gml),
+                ("net", networkx.write_pajek),
+            ):
                 write(graph, self.path("g." + extension))
             shapes = networkx.adjacency_data, networkx.cytoscape_data, networkx.node_link_data
             for name in "g.gexf", "g.gml", "g.net", *(self.write(f.__name__ + ".json", f(graph)) for f in shapes):
                 with self.subTest(name=name, directed=graph.is_directed()):
                     found = self.imported(name)
-                    labels = {node["id"]: node.get("label", node["id"]) for node in found["Node"] if node["kind"] == "k"}
+                    labels = {
+                        node["id"]: node.get("label", node["id"]) for node in found["Node"] if node["kind"] == "k"
+                    }
                     self.assertCountEqual(labels.values(), graph)
                     order = list if graph.is_directed() else sorted
-                    self.assertCountEqual([(order([labels[e["from"]], labels[e["to"]]]), e["weight"]) for e in found["Edge"]],
-                                          [(order([a, b]), weight) for a, b, weight in graph.edges(data="weight")])
+                    self.assertCountEqual(
+                        [(order([labels[e["from"]], labels[e["to"]]]), e["weight"]) for e in found["Edge"]],
+                        [(order([a, b]), weight) for a, b, weight in graph.edges(data="weight")],
+                    )
 
     def test_cytoscape_styles_are_no_nodes(self):
         elements = [{"data": {"id": "a"}}, {"data": {"source": "a", "target": "a"}}]
         for form in elements, {"nodes": elements[:1], "edges": elements[1:]}:
-            self.assertEqual(self.imported(self.write("g.json", {"elements": form, "style": [{"selector": "node"}]})),
-                             {"Node": [{"id": "a"}], "Edge": [{"from": "a", "to": "a"}]})
+            self.assertEqual(
+                self.imported(self.write("g.json", {"elements": form, "style": [{"selector": "node"}]})),
+                {"Node": [{"id": "a"}], "Edge": [{"from": "a", "to": "a"}]},
+            )
 
     def test_encodings(self):
         text = 'graph [\nnode [ id 1 label "é" ] ]'
@@ -112,8 +170,10 @@ class Formats(ProgramTest):
         self.assertEqual(self.imported(self.write("g.txt", text.encode("utf-16"))), expected)
 
     def test_nan_in_an_integer_attribute_is_null(self):
-        text = '<graphml><key id="n" attr.type="long"/><graph><node id="1"><data key="n">NaN</data></node>' \
-               '<node id="2"><data key="n">3</data></node></graph></graphml>'
+        text = (
+            '<graphml><key id="n" attr.type="long"/><graph><node id="1"><data key="n">NaN</data></node>'
+            '<node id="2"><data key="n">3</data></node></graph></graphml>'
+        )
         self.assertEqual(self.imported(self.write("g.graphml", text)), {"Node": [{"id": 1}, {"id": 2, "n": 3}]})
 
     def test_a_matrix_has_the_nodes_that_it_states(self):
@@ -143,24 +203,39 @@ class Formats(ProgramTest):
             ("x.json", '{"graph":{"nodes":{"a":{}},\n"hyperedges":[{"nodes":["a"]}]}}', "hyperedges"),
             ("x.json", '{"nodes":[{"id":1}],\n"links":{"e":{"source":1,"target":1}}}', "array of edges"),
             ("x.json", '{"nodes":{"a":{}},"edges":[\n{"source":"a"}]}', "a source and a target"),
-            ("x.json", '{"directed":false,"nodes":[{"id":1},{"id":2}],\n"adjacency":[[],[{"id":1}]]}', "only one endpoint"),
+            (
+                "x.json",
+                '{"directed":false,"nodes":[{"id":1},{"id":2}],\n"adjacency":[[],[{"id":1}]]}',
+                "only one endpoint",
+            ),
         ]:
             with self.subTest(cause):
                 self.assertRegex(str(self.failure(name, text)), f"{name}:2:.*{cause}")
 
     def test_other_formats_are_refused_by_name(self):
         self.init({"nodes": {"N": {"properties": {"a": "string?"}}}})
-        for table, log in ("delta", "_delta_log/0.json"), ("iceberg", "metadata/1.metadata.json"), ("hudi", ".hoodie/hoodie.properties"):
+        for table, log in (
+            ("delta", "_delta_log/0.json"),
+            ("iceberg", "metadata/1.metadata.json"),
+            ("hudi", ".hoodie/hoodie.properties"),
+        ):
             for name in log, "data/p=1/a.parquet":
                 os.makedirs(os.path.dirname(self.path(f"{table}/{name}")))
                 self.write(f"{table}/{name}", "{}")
         for name, content, title in [
-            ("delta", None, "Delta"), ("delta/data/p=1/a.parquet", None, "Delta"), ("iceberg/data", None, "Iceberg"),
+            ("delta", None, "Delta"),
+            ("delta/data/p=1/a.parquet", None, "Delta"),
+            ("iceberg/data", None, "Iceberg"),
             ("hudi/*/*/*.parquet", None, "Hudi"),
-            ("a.txt", "# triples\n<a:1> <a:p> <a:2> .\n", "N-Triples"), ("a", "@prefix a: <a:> .\n", "RDF"),
-            ("a.jsonld", "{}", "RDF"), ("a.xlsx", b"PK\3\4", "workbook"), ("a.xls", b"\xd0\xcf\x11\xe0", "workbook"),
-            ("a.adjlist.gz", gzip.compress(b"a b c\n"), "adjacency list"), ("a.txt", "#x.py\n# GMT Mon\n# \na b\n", "adjacency list"),
-            ("a.dot", '/* x */\nstrict digraph "a b" {\n', "DOT"), ("a.gdf", "nodedef>name VARCHAR\n", "GDF"),
+            ("a.txt", "# triples\n<a:1> <a:p> <a:2> .\n", "N-Triples"),
+            ("a", "@prefix a: <a:> .\n", "RDF"),
+            ("a.jsonld", "{}", "RDF"),
+            ("a.xlsx", b"PK\3\4", "workbook"),
+            ("a.xls", b"\xd0\xcf\x11\xe0", "workbook"),
+            ("a.adjlist.gz", gzip.compress(b"a b c\n"), "adjacency list"),
+            ("a.txt", "#x.py\n# GMT Mon\n# \na b\n", "adjacency list"),
+            ("a.dot", '/* x */\nstrict digraph "a b" {\n', "DOT"),
+            ("a.gdf", "nodedef>name VARCHAR\n", "GDF"),
             ("a.gr", "c roads\np sp 3 1\na 1 2 803\n", "DIMACS"),
         ]:
             with self.subTest(name):
@@ -168,14 +243,18 @@ class Formats(ProgramTest):
                 self.assertIn(title, self.refused(7, "load", "G", "N=" + name).err)
         self.assertIn("RDF", str(self.failure("a.owl", '<?xml version="1.0"?><rdf:RDF/>')))
         self.assertIn("RDF", str(self.failure("a.json", '{"@context":{},"@graph":[{"@id":"a"}]}')))
-        self.assertIn("Pajek needs `import`", self.refused(2, "load", "G", "N=" + self.write("a.net", "*Vertices 1\n")).err)
+        self.assertIn(
+            "Pajek needs `import`", self.refused(2, "load", "G", "N=" + self.write("a.net", "*Vertices 1\n")).err
+        )
         self.assertEqual(self.imported(self.write("t.xls", "id\tn\n1\t2\n")), {"t_xls": [{"id": 1, "n": 2}]})
         self.assertEqual(self.imported(self.write("t.adj", "id\n1\n"), format="csv"), {"t_adj": [{"id": 1}]})
 
         command = self.failure("a.gr").hint.partition(": ")[2].replace("FILE", "a.gr")
         subprocess.run(command, shell=True, check=True, cwd=self.folder)
-        self.assertEqual(self.imported("graph.net"),
-                         {"Node": [{"id": 1}, {"id": 2}, {"id": 3}], "Edge": [{"from": 1, "to": 2, "weight": 803}]})
+        self.assertEqual(
+            self.imported("graph.net"),
+            {"Node": [{"id": 1}, {"id": 2}, {"id": 3}], "Edge": [{"from": 1, "to": 2, "weight": 803}]},
+        )
 
 
 if __name__ == "__main__":

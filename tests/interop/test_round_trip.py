@@ -12,22 +12,65 @@ import sluice
 from support.program import ProgramTest, main
 
 FORMATS = "csv", "jsonl", "arrow", "parquet", "graphml"
-TEXTS = ["", " ", "NULL", "NA", "\\N", "007", "a;b", "#x", "sep=;", '"', "\r\n\t", "\ufeffé😀", "=1", "[a]", "null", "{}", "A:1"]
+TEXTS = [
+    "",
+    " ",
+    "NULL",
+    "NA",
+    "\\N",
+    "007",
+    "a;b",
+    "#x",
+    "sep=;",
+    '"',
+    "\r\n\t",
+    "\ufeffé😀",
+    "=1",
+    "[a]",
+    "null",
+    "{}",
+    "A:1",
+]
 VALUES = {
-    "bool": [True, False], "int32": [-2**31], "int64": [2**63 - 1, 0], "uint64": [2**64 - 1],
-    "float32": [0.1, "NaN", 1e-45], "float64": ["-Infinity", -0.0, 1e300, 1.0], "string": TEXTS, "bytes": ["", "AP8=", "NULL"],
-    "date": ["0001-01-01", "2020-02-29"], "timestamp": ["1969-12-31T23:59:59.999999Z"],
-    "decimal(38,10)": ["-" + "9" * 28 + ".0000000001"], "vector<2>": [[1, 0.1]],
-    "json": [{"a": [1.50, None]}, "", "1", "null", 1, [], False], "list<string>": [[], [None], TEXTS],
-    "list<float64>": [["NaN", None, 1]], "list<bytes>": [["", "AP8="]], "list<timestamp>": [["2020-01-01T00:00:00Z"]],
-    "list<decimal(5,2)>": [["1.50"]], "list<uint64>": [[2**64 - 1]],
+    "bool": [True, False],
+    "int32": [-(2**31)],
+    "int64": [2**63 - 1, 0],
+    "uint64": [2**64 - 1],
+    "float32": [0.1, "NaN", 1e-45],
+    "float64": ["-Infinity", -0.0, 1e300, 1.0],
+    "string": TEXTS,
+    "bytes": ["", "AP8=", "NULL"],
+    "date": ["0001-01-01", "2020-02-29"],
+    "timestamp": ["1969-12-31T23:59:59.999999Z"],
+    "decimal(38,10)": ["-" + "9" * 28 + ".0000000001"],
+    "vector<2>": [[1, 0.1]],
+    "json": [{"a": [1.50, None]}, "", "1", "null", 1, [], False],
+    "list<string>": [[], [None], TEXTS],
+    "list<float64>": [["NaN", None, 1]],
+    "list<bytes>": [["", "AP8="]],
+    "list<timestamp>": [["2020-01-01T00:00:00Z"]],
+    "list<decimal(5,2)>": [["1.50"]],
+    "list<uint64>": [[2**64 - 1]],
 }
 SCHEMA = {
     "nodes": {
-        "All": {"key": "pos", "labels": ["A", "B"], "other_labels": ["C"], "unique": [["id"]], "checks": {"pos": {"min": 0}},
-                "properties": {"id": "int64", "pos": "int64", "from": "int64?", "to": "int64?", "_labels": "list<string>?",
-                               "d": {"type": "string?", "default": "x"}, "n": {"type": "int32", "default": 5},
-                               **{kind: kind + "?" for kind in VALUES}}},
+        "All": {
+            "key": "pos",
+            "labels": ["A", "B"],
+            "other_labels": ["C"],
+            "unique": [["id"]],
+            "checks": {"pos": {"min": 0}},
+            "properties": {
+                "id": "int64",
+                "pos": "int64",
+                "from": "int64?",
+                "to": "int64?",
+                "_labels": "list<string>?",
+                "d": {"type": "string?", "default": "x"},
+                "n": {"type": "int32", "default": 5},
+                **{kind: kind + "?" for kind in VALUES},
+            },
+        },
         "a.b c": {"key": "t", "properties": {"t": "string"}},
         "Pair": {"key": ["t", "on"], "properties": {"on": "date", "t": "string"}},
         "Free": {"properties": {"t": "string?"}},
@@ -37,15 +80,28 @@ SCHEMA = {
     },
     "edges": {
         "Keyless": {"from": "All", "to": "a.b c", "label": "R"},
-        "Keyed": {"from": "Pair", "to": "All", "key": ["k"], "cardinality": {"out": "0..1"},
-                  "properties": {"k": "int32", "source": "string?"}},
+        "Keyed": {
+            "from": "Pair",
+            "to": "All",
+            "key": ["k"],
+            "cardinality": {"out": "0..1"},
+            "properties": {"k": "int32", "source": "string?"},
+        },
         "Loose": {"from": "Free", "to": "Bare", "label": "R"},
         "None": {"from": "schema", "to": "schema", "key": []},
     },
 }
 ROWS = {
-    "All": [{"pos": i, "id": 99 - i, "d": [None, "", "y"][i % 3], "_labels": ["A", "C"] if i == 1 else None,
-             **{kind: values[i] for kind, values in VALUES.items() if i < len(values)}} for i in range(len(TEXTS) + 1)],
+    "All": [
+        {
+            "pos": i,
+            "id": 99 - i,
+            "d": [None, "", "y"][i % 3],
+            "_labels": ["A", "C"] if i == 1 else None,
+            **{kind: values[i] for kind, values in VALUES.items() if i < len(values)},
+        }
+        for i in range(len(TEXTS) + 1)
+    ],
     "a.b c": [{"t": text} for text in TEXTS],
     "Pair": [{"t": text, "on": "2020-01-01"} for text in TEXTS],
     "Free": [{"_row_id": i, "t": text} for i, text in enumerate([None, "", "x"])],
@@ -61,9 +117,14 @@ def state(path):
     """The schema and the rows; an endpoint without a key stands as its node's properties."""
     with sluice.Graph.open(path) as graph, graph.snapshot() as snapshot:
         schema = snapshot.schema()
-        rows = {name: snapshot.to_arrow(name).to_pylist() for kind in ("nodes", "edges") for name in schema.get(kind, {})}
-    keyless = {name: {row.pop("_row_id"): row for row in rows[name]}
-               for name, node in schema.get("nodes", {}).items() if "key" not in node}
+        rows = {
+            name: snapshot.to_arrow(name).to_pylist() for kind in ("nodes", "edges") for name in schema.get(kind, {})
+        }
+    keyless = {
+        name: {row.pop("_row_id"): row for row in rows[name]}
+        for name, node in schema.get("nodes", {}).items()
+        if "key" not in node
+    }
     for name, edge in schema.get("edges", {}).items():
         for row in rows[name]:
             row.update({end: keyless[edge[end]][row[end]] for end in ("from", "to") if edge[end] in keyless})
@@ -88,16 +149,24 @@ class RoundTrip(ProgramTest):
 
     def declare(self):
         with sluice.Graph.create(self.path("G"), SCHEMA) as graph:
-            graph.load({name: self.path(self.write(name + ".jsonl", "\n".join(map(json.dumps, rows))))
-                        for name, rows in ROWS.items()}, workers=0)
+            graph.load(
+                {
+                    name: self.path(self.write(name + ".jsonl", "\n".join(map(json.dumps, rows))))
+                    for name, rows in ROWS.items()
+                },
+                workers=0,
+            )
 
     def test_declared(self):
         self.declare()
         self.assert_round_trips()
 
     def test_imported(self):
-        self.copy("G", self.path(self.write("n.csv", ":ID,:LABEL\n1,A;B\n2,A\n3,C\n")),
-                  self.path(self.write("e.csv", ":START_ID,:END_ID,:TYPE\n1,2,R\n1,3,R\n")))
+        self.copy(
+            "G",
+            self.path(self.write("n.csv", ":ID,:LABEL\n1,A;B\n2,A\n3,C\n")),
+            self.path(self.write("e.csv", ":START_ID,:END_ID,:TYPE\n1,2,R\n1,3,R\n")),
+        )
         self.assert_round_trips()
 
     def test_open(self):
@@ -122,7 +191,9 @@ class RoundTrip(ProgramTest):
         self.done("import", "unused", out + "/*", "--plan-out", "plan")
         self.assertEqual(self.copy("planned", plan=self.path("plan")), whole)
         schema, rows = self.copy("part", out + "/Pair.csv")
-        self.assertEqual((json.loads(schema)["nodes"], rows), ({"Pair": SCHEMA["nodes"]["Pair"]}, {"Pair": whole[1]["Pair"]}))
+        self.assertEqual(
+            (json.loads(schema)["nodes"], rows), ({"Pair": SCHEMA["nodes"]["Pair"]}, {"Pair": whole[1]["Pair"]})
+        )
         said = self.done("import", "mixed", out + "/README.csv", self.write("other.csv", "id\n1\n")).err
         self.assertIn("not taken from the export's", said)
 

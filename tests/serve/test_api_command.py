@@ -125,10 +125,10 @@ class Command(ApiTest):
         self.end()
 
     def test_an_export_takes_its_schema_to_the_host(self):
-        self.host("G")
         self.init({"nodes": {"Stop": {"key": "pos", "properties": {"id": "int32", "pos": "int32"}}}}, "S")
         self.done("load", "S", "Stop=" + self.write("s.csv", "id,pos\n1,2\n"))
         self.done("export", "S", "out")
+        self.host("G")
         self.sluice("import", self.url(), "out")
         self.assertEqual(self.sluice("get", self.url(), "Stop", "2", "--json").document, {"id": 1, "pos": 2})
 
