@@ -1,5 +1,6 @@
 # Compiler settings shared by every target: strict warnings, hardening on, identical on GCC and Clang.
 option(SLUICE_WERROR "Treat warnings as errors (the development presets do)" OFF)
+option(SLUICE_UBSAN_MESSAGES "Describe undefined behaviour; else it is an illegal instruction at its line" OFF)
 add_library(sluice_options INTERFACE)
 target_compile_definitions(sluice_options INTERFACE _GNU_SOURCE SLUICE_FAILPOINTS=$<BOOL:${SLUICE_FAILPOINTS}>)
 target_compile_options(sluice_options INTERFACE
@@ -10,6 +11,10 @@ target_compile_options(sluice_options INTERFACE
 target_include_directories(sluice_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 if(SLUICE_SANITIZE)
   target_compile_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  # GCC makes a guarded global of each check's description: 10 MB, which every process registers and searches for leaks.
+  if(NOT SLUICE_UBSAN_MESSAGES)
+    target_compile_options(sluice_options INTERFACE -fsanitize-undefined-trap-on-error)
+  endif()
   # Tests start thousands of processes: at fixed addresses, and with one runtime less, a start takes half as long.
   target_link_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} $<$<C_COMPILER_ID:GNU>:-static-libubsan>
     $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
