@@ -14,6 +14,7 @@ import capabilities
 
 SKIPS = "tests/skips.txt"
 WHOLE = "(all)"
+NOT_RUN = "has not run"
 UNNAMED = "(unnamed: run unittest with verbosity=2)"
 
 
@@ -102,7 +103,7 @@ class Results:
         path = pathlib.Path(file)
         test = f"{path.parts[1]}.{path.stem}"
         if test not in self.outputs:
-            return "has not run"
+            return NOT_RUN
         program = self.build / "tests" / path.stem if path.suffix == ".c" else self.root / path
         if not re.search(f'^Command: .*"{re.escape(str(program))}"', self.outputs[test], re.MULTILINE):
             return "ran in another build or checkout"
@@ -113,4 +114,16 @@ class Results:
             return "failed"
         if skipped := [case for case, outcome in cases if outcome == "skipped"]:
             return "excused" if all(self.excuse(test, case) for case in skipped) else "was skipped"
-        return "ok" if cases or not name else "has not run"
+        return "ok" if cases or not name else NOT_RUN
+
+
+class SeveralResults:
+    """Builds that share the tests between them."""
+
+    def __init__(self, builds: list[Results]) -> None:
+        self.builds = builds
+
+    def verdict(self, reference: str) -> str:
+        """That of the first build that ran the test."""
+        verdicts = (build.verdict(reference) for build in self.builds)
+        return next((verdict for verdict in verdicts if verdict != NOT_RUN), NOT_RUN)
