@@ -103,7 +103,9 @@ class Conversions(ApiTest):
         source = self.source(route, pa.table({"id": [key], "x": case.array}))
         cell, graph = TABLE[case.row][PROPERTIES[type]], self.remote if route == "http" else self.graph
         untyped = route in ("dicts", "pandas", "dask")
-        if source is None or (untyped and ("map" in str(kind) or "opaque" in case.row)):  # as pairs and plain integers
+        if source is None or (
+            untyped and ("map" in str(kind) or "extension" in str(kind) and "uuid" not in str(kind))
+        ):  # as pairs and plain integers
             return None
         try:
             sluice.dask.load(graph, {name: source}) if route == "dask" else graph.load({name: source})
