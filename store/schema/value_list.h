@@ -3,9 +3,9 @@
  *
  * They are written as JSON arrays. Reading also takes what other programs put into a CSV cell:
  *   [a, b]       bare items, trimmed; bare null, NULL and None are null
- *   ['a', 'b']   Python
- *   {a,"b c"}    PostgreSQL
- *   [0.5 1.5]    NumPy, for numbers
+ *   ['a', 'b']   Python: also sets, tuples, True, nan, and NumPy's scalars such as np.float64(0.5)
+ *   {a,"b c"}    PostgreSQL, with t and f for bools
+ *   ['a' 'b']    NumPy, also inside array(...): no commas, and then strings must have quotes
  *   a;b          only with a separator in the column's style: items are taken as they are
  */
 #ifndef STORE_SCHEMA_VALUE_LIST_H

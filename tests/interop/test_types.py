@@ -101,7 +101,7 @@ class Types(ProgramTest):
             ("tags", "[a,]", "empty"),
             ("tags", "[[a]]", "nested"),
             ("tags", "['a]", "quote"),
-            ("tags", "['a' 'b']", "comma"),
+            ("tags", "['a', 'b' 'c']", "comma"),
             ("tags", "[a,b,c]", "3 items"),
             ("nums", "[1.5]", "int32"),
             ("v", "[1,2]", "length 2"),
