@@ -96,6 +96,7 @@ typedef struct api_request {
     char **words;         /* of each part: TYPE=NAME, or only the name */
     uint32_t part_count;
     bool has_plan;       /* among the parts */
+    char charset[48];    /* of the text inputs so far; "": there is none */
     pf_sha256 part_head; /* tells a repeated announcement of the last part from a new part */
 
     /* relay.c */

@@ -23,6 +23,35 @@ static const char *extension_of(const char *content_type)
     return NULL;
 }
 
+/* The charset of a text input is the request's encoding, unless the parameter "encoding" gives one. */
+static sluice_status take_charset(api_request *request, const char *content_type, const char *name)
+{
+    const char *at = content_type ? strchr(content_type, ';') : NULL, *dot = strrchr(name, '.');
+    char charset[sizeof request->charset] = "utf-8";
+
+    if ((op_given(&request->call, "encoding") && !request->charset[0]) ||
+        (dot && (strcasestr(dot, ".arrow") || strcasestr(dot, ".parquet") || strcasestr(dot, ".feather"))))
+        return SLUICE_OK;
+    for (; at; at = strchr(at, ';')) {
+        at += strspn(at, "; \t");
+        if (strncasecmp(at, "charset=", 8) != 0)
+            continue;
+        at += 8 + (at[8] == '"');
+        size_t length = strcspn(at, "\"; \t");
+        if (length == 0 || length >= sizeof charset || !st_utf8_is_valid(at, length))
+            return api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE, "the charset is invalid");
+        if (!st_ascii_is(at, length, "us-ascii") && !st_ascii_is(at, length, "utf8"))
+            *(char *)mempcpy(charset, at, length) = '\0';
+    }
+    if (request->charset[0] && strcasecmp(request->charset, charset) != 0)
+        return api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE,
+                          "all text parts must have the same charset; one without a charset is UTF-8");
+    memcpy(request->charset, charset, sizeof charset);
+    if (strcasecmp(charset, "utf-8") != 0)
+        op_set_text(&request->call, "encoding", request->charset);
+    return SLUICE_OK;
+}
+
 static bool is_taken(const api_request *request, const char *name)
 {
     for (uint32_t i = 0; i < request->part_count; i++)
@@ -122,6 +151,8 @@ static sluice_status begin_part(api_request *request, const char *type, const ch
     bool extends = extension && !strchr(strrchr(base, '/') ? strrchr(base, '/') : base, '.');
     (void)snprintf(name, sizeof name, "%s%s%s", base, extends ? "." : "", extends ? extension : "");
     (void)snprintf(type_name, sizeof type_name, "%s", type);
+    if (strcmp(type, OP_PART_PLAN) != 0)
+        PF_TRY(take_charset(request, content_type, name));
     return add_part(request, restore_quotes(type_name), restore_quotes(name));
 }
 
@@ -175,6 +206,7 @@ static sluice_status begin_input(api_request *request, const char *content_type,
         return SLUICE_USAGE;
     }
     (void)snprintf(name, sizeof name, "body%s%s%s", extension ? "." : "", extension ? extension : "", packing);
+    PF_TRY(take_charset(request, content_type, name));
     return add_part(request, request->type, name);
 }
 

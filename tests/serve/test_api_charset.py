@@ -1,0 +1,32 @@
+"""The charset of an uploaded input is its encoding."""
+
+import unittest
+
+from gateway import ApiTest
+
+
+def multipart(*parts: tuple[str, bytes]) -> bytes:
+    head = '--cut\r\nContent-Disposition: form-data; name="P"; filename="{}.csv"\r\nContent-Type: {}\r\n\r\n'
+    bodies = (head.format(i, kind).encode() + text + b"\r\n" for i, (kind, text) in enumerate(parts))
+    return b"".join(bodies) + b"--cut--\r\n"
+
+
+class Charset(ApiTest):
+    def test_a_charset_is_followed_or_refused(self) -> None:
+        self.host("G")
+        latin = "text/csv; charset=ISO-8859-1"
+        form = {"Content-Type": "multipart/form-data; boundary=cut"}
+        self.ok("POST", "load", b"id,v\n1,\xc3\xa9\n", {"Content-Type": latin}, type="P")
+        self.ok("POST", "load", b"id,v\n2,\x80\n", {"Content-Type": 'text/csv;CHARSET="cp1252"'}, type="P")
+        self.ok("POST", "load", b"id,v\n3,\x80\n", {"Content-Type": latin}, type="P", encoding="cp1252")
+        self.ok("POST", "load", multipart((latin, b"id,v\n4,\xe9\n")), form)
+        mixed = multipart((latin, b"id,v\n5,\xe9\n"), ("text/csv", b"id,v\n6,\xc3\xa9\n"))
+        self.assertEqual(self.ask("POST", "load", mixed, form).status, 415)
+        unknown = {"Content-Type": "text/csv; charset=none"}
+        self.assertEqual(self.ask("POST", "load", b"id,v\n7,a\n", unknown, type="P").status, 400)
+        found = self.ok("GET", "scan", headers={"Accept": "application/x-ndjson"}, type="P", order_by="key").lines
+        self.assertEqual([row["v"] for row in found], ["\u00c3\u00a9", "\u20ac", "\u20ac", "\u00e9"])
+
+
+if __name__ == "__main__":
+    unittest.main()
