@@ -18,6 +18,8 @@ void co_load_result_free(co_load_result *result)
 {
     free(result->types);
     free(result->bare);
+    free(result->unknown);
+    result->unknown = NULL;
     result->types = NULL;
     result->bare = NULL;
     result->type_count = result->bare_count = 0;
@@ -342,7 +344,9 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
     ret_result->seconds = spec->job.seconds;
     ret_result->memory_peak = spec->job.memory_peak;
     ret_result->receipt = answer->job.receipt;
-    sluice_status status = list_types(spec, ret_result, err);
+    ret_result->unknown = answer->unknown[0] ? strdup(answer->unknown) : NULL;
+    sluice_status status =
+        answer->unknown[0] && !ret_result->unknown ? pf_fail_memory(err) : list_types(spec, ret_result, err);
     if (status == SLUICE_OK && answer->job.receipt.committed)
         status = rows_of_commit(graph, spec->mode->counts_deleted, ret_result, err);
     /* A branch that it made may be deleted since, and collected: its receipt stays, the numbers of rows are gone. */

@@ -76,6 +76,7 @@ typedef struct co_load_result {
         uint64_t rejected, line;
         char text[640]; /* of the first one */
     } * bare;
+    char *unknown; /* the columns that ignore_unknown skipped, one on each line; NULL: none */
     bool unlisted; /* repeated: what the first run left out is counted, and not named again */
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */

@@ -97,6 +97,8 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
         co_write_stands(receipt, err);
     answer->outcome = receipt->committed ? receipt->commit : job->outcome;
     answer->request = job->request;
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
 done:
     load_plan_drop(job);
     free(tables);

@@ -102,6 +102,7 @@ typedef struct load_answer {
     co_job_answer job;
     pf_id outcome;
     pf_sha256 request;
+    char unknown[WK_UNKNOWN_BYTES];
 } load_answer;
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
 

@@ -3,6 +3,8 @@
  * A first row is taken for a header only on evidence; without evidence either way, import refuses the file.
  */
 #include "ops/import/infer.h"
+#include "store/schema/scalar.h"
+#include "worker/ingest/tidy.h"
 
 #define SAMPLE_ROWS  2000
 #define COLUMNS_SEEN 64u /* of a table, for evidence */
@@ -11,13 +13,17 @@
     "id key name label type title from to src dst source target subject object head tail node1 node2 slug code "       \
     "weight value description category date url email _id _key _from _row_id ~id ~from"
 
+typedef enum shape { SHAPE_TEXT, SHAPE_INTEGER, SHAPE_YEAR, SHAPE_TIME, SHAPE_OTHER, SHAPES } shape;
+
 typedef struct evidence {
     imp_job *job;
     uint32_t set; /* of the values after the first row, in all tables; the next set: in several tables */
     struct {
         imp_values rest;
         uint64_t lower, foreign; /* later values: in lower case; that other tables have, too */
+        uint64_t shapes[SHAPES];
     } columns[COLUMNS_SEEN];
+    uint64_t numbered; /* later rows that start with their number, from 0 or 1 */
 } evidence;
 
 static bool is_lower_word(const wk_cell *cell)
@@ -26,6 +32,25 @@ static bool is_lower_word(const wk_cell *cell)
         if ((cell->text[i] < 'a' || cell->text[i] > 'z') && (i == 0 || !strchr("_12", cell->text[i])))
             return false;
     return cell->length > 0;
+}
+
+static shape shape_of(const imp_table *table, const wk_cell *cell, uint64_t *ret_integer)
+{
+    wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
+
+    if (st_parse_u64(cell->text, cell->length, ret_integer) == ST_PARSE_OK)
+        return *ret_integer >= 1800 && *ret_integer < 2200 ? SHAPE_YEAR : SHAPE_INTEGER;
+    *ret_integer = UINT64_MAX;
+    return !nature.typed                         ? SHAPE_TEXT
+           : nature.natural & 1u << ST_INT64     ? SHAPE_INTEGER
+           : nature.natural & 1u << ST_TIMESTAMP ? SHAPE_TIME
+                                                 : SHAPE_OTHER;
+}
+
+static wk_cell first_cell(const imp_table *table, uint32_t column)
+{
+    const char *text = table->columns[column].heading;
+    return (wk_cell){text[0] ? WK_CELL_BARE : WK_CELL_NULL, text, strlen(text)};
 }
 
 static bool has_header_word(const imp_job *job, const imp_table *table)
@@ -70,7 +95,7 @@ static sluice_status collect_table(evidence *e, imp_table *table, sluice_error *
     imp_values first = {0};
 
     for (uint32_t i = 0; table->format == WK_FORMAT_CSV && i < table->count; i++) {
-        table->cells[i] = (wk_cell){WK_CELL_BARE, table->columns[i].heading, strlen(table->columns[i].heading)};
+        table->cells[i] = first_cell(table, i);
         imp_values_add(e->job, &first, table, &table->cells[i]);
     }
     if (first.typed)
@@ -84,45 +109,87 @@ static sluice_status weigh_row(void *context, imp_table *table, sluice_error *er
     for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN && !table->fault; i++) {
         imp_values_add(e->job, &e->columns[i].rest, table, &table->cells[i]);
         PF_TRY(imp_key_set(e->job, &table->cells[i], ST_STRING, err));
+        uint64_t integer;
+        e->columns[i].shapes[shape_of(table, &table->cells[i], &integer)]++;
+        e->numbered += i == 0 && (integer == table->row || integer == table->row - 1);
         e->columns[i].lower += is_lower_word(&table->cells[i]);
         e->columns[i].foreign += imp_key_find(e->job, e->set + 1) != NULL;
     }
     return SLUICE_OK;
 }
 
-static sluice_status decide_header(evidence *e, imp_table *table, bool *ret_header, sluice_error *err)
+typedef enum verdict { IS_DATA, IS_DOUBTFUL, IS_HEADER } verdict;
+
+/* Numbers and dates are names in wide tables: country,2019,2020. They are data if they resemble the values below. */
+static verdict weigh_typed(const evidence *e, const imp_table *table)
+{
+    bool alike = false, labelled = false, period = false, series = false;
+    uint64_t before = 0;
+
+    for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN; i++) {
+        const uint64_t *below = e->columns[i].shapes, rows = e->columns[i].rest.count;
+        wk_cell cell = first_cell(table, i);
+        uint64_t integer, integers = below[SHAPE_INTEGER] + below[SHAPE_YEAR];
+        shape own = shape_of(table, &cell, &integer);
+        bool odd = labelled && (own == SHAPE_YEAR || own == SHAPE_TIME) && below[own] * 2 < rows;
+        series |= odd && period && (own == SHAPE_TIME ? !below[own] : integer == before + 1 || integer + 1 == before);
+        period |= odd;
+        before = integer;
+        labelled |= own == SHAPE_TEXT;
+        alike |= own != SHAPE_TEXT && (rows < 2 || below[own] || (own != SHAPE_TIME && integers));
+    }
+    return series ? IS_HEADER : period || !alike ? IS_DOUBTFUL : IS_DATA;
+}
+
+/* `has_sibling`: another file of its type has a header row that would fit. */
+static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibling, bool *ret_header, sluice_error *err)
 {
     imp_job *job = e->job;
     bool named = has_header_word(job, table), above_typed = false, like_data = false, unlike_data = false,
-         all_lower = true, other_case = false;
-    uint32_t typed = 0;
+         all_lower = true, other_case = false, typed = false;
 
-    memset(e->columns, 0, sizeof e->columns);
-    if (!named)
-        PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, weigh_row, e, true}, err));
     for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN; i++) {
-        const char *text = table->columns[i].heading;
-        wk_cell cell = {text[0] ? WK_CELL_BARE : WK_CELL_NULL, text, strlen(text)};
+        wk_cell cell = first_cell(table, i);
+        typed |= wk_nature_of(&table->dialect.spelling, &cell).typed;
+    }
+    *ret_header = true;
+    if ((named && !typed) || imp_is_one_of(table->columns[0].heading, strlen(table->columns[0].heading), "id ~id :ID"))
+        return SLUICE_OK;
+    memset(e->columns, 0, sizeof e->columns);
+    e->numbered = 0;
+    PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, weigh_row, e, true}, err));
+    for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN; i++) {
+        wk_cell cell = first_cell(table, i);
         const imp_values *rest = &e->columns[i].rest;
-        imp_values first = {0};
-        imp_values_add(job, &first, table, &cell);
-        bool is_text = first.impossible == ~(1u << ST_STRING);
+        if (cell.length == 0)
+            continue;
+        bool is_text = !wk_nature_of(&table->dialect.spelling, &cell).typed && !imp_is_null_word(&cell);
         PF_TRY(imp_key_set(job, &cell, ST_STRING, err));
-        typed += first.impossible && !is_text;
         above_typed |= is_text && rest->typed > 0 && rest->typed * 10 >= (rest->count - rest->null_words) * 9;
         like_data |= !job->schema_only && imp_key_find(job, e->set);
         unlike_data |= rest->count > 1 && e->columns[i].foreign == rest->count;
         all_lower &= is_lower_word(&cell);
         other_case |= rest->count > 0 && e->columns[i].lower == 0;
     }
-    *ret_header = named || above_typed || (!typed && !like_data);
-    if (job->schema_only || !*ret_header ||
-        (!typed && (named || above_typed || unlike_data || (all_lower && other_case))) ||
-        imp_is_one_of(table->columns[0].heading, strlen(table->columns[0].heading), "id ~id :ID"))
+    verdict found = typed                                      ? weigh_typed(e, table)
+                    : above_typed                              ? IS_HEADER
+                    : like_data                                ? IS_DATA
+                    : unlike_data || (all_lower && other_case) ? IS_HEADER
+                                                               : IS_DOUBTFUL;
+    if (found == IS_DATA && (named || above_typed))
+        found = IS_DOUBTFUL;
+    /* R and pandas leave the column of row numbers without a name. */
+    if (!table->columns[0].heading[0] && e->numbered > 0 && e->numbered == e->columns[0].rest.count)
+        found = IS_HEADER;
+    *ret_header = found != IS_DATA;
+    if (found != IS_DOUBTFUL || job->schema_only)
         return SLUICE_OK;
     return imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
-                    "if it names the columns, add --header each; if it is data, add --no-header", err,
-                    "cannot tell whether the first row is a header");
+                    has_sibling
+                        ? "if it names the columns, add --header each; if only the first file of each type has a "
+                          "header row, add --header first"
+                        : "if it names the columns, add --header each; if it is data, add --no-header",
+                    err, "cannot tell whether the first row is a header");
 }
 
 static sluice_status find_envelope(void *context, imp_table *table, sluice_error *err)
@@ -147,12 +214,17 @@ static sluice_status find_envelope(void *context, imp_table *table, sluice_error
     return SLUICE_OK;
 }
 
+static bool are_parts(const imp_table *a, const imp_table *b)
+{
+    return a->format == WK_FORMAT_CSV && strcmp(a->given.type, b->given.type) == 0 &&
+           (a->given.type[0] || strcmp(a->stem, b->stem) == 0);
+}
+
 /* The table whose header row also names this one's columns: by --header first, or neo4j-admin's NAME_header.csv. */
 static const imp_table *header_owner(const imp_job *job, const imp_table *table)
 {
     for (const imp_table *other = job->tables; other < job->tables + job->table_count; other++)
-        if (other->format == WK_FORMAT_CSV && strcmp(other->given.type, table->given.type) == 0 &&
-            (table->given.type[0] || strcmp(other->stem, table->stem) == 0) &&
+        if (are_parts(other, table) &&
             (job->options.dialect.header_first_only ||
              (strcasestr(imp_base_name(other->given.path), "header.") && !job->schema_only &&
               !imp_option(job, "header")->given && strcmp(other->columns[0].heading, table->columns[0].heading) != 0)))
@@ -160,13 +232,73 @@ static const imp_table *header_owner(const imp_job *job, const imp_table *table)
     return table;
 }
 
+/* The nearest part of the same width that has a header row, looking back first; NULL. Tables from `end` on are left out. */
+static const imp_table *find_sibling(const imp_job *job, const imp_table *table, const imp_table *end)
+{
+    const imp_table *found = NULL;
+    for (const imp_table *other = job->tables; other < end && !(found && other > table); other++)
+        if (other != table && are_parts(other, table) && !other->dialect.no_header && other->count == table->count)
+            found = other;
+    return found;
+}
+
+typedef struct quoting {
+    bool found, contradicted;
+} quoting;
+
+static sluice_status find_quotes(void *context, imp_table *table, sluice_error *err)
+{
+    quoting *q = context;
+
+    (void)err;
+    q->contradicted |= table->fault != NULL;
+    for (uint32_t i = 0; i < table->count && !table->fault; i++) {
+        q->found |= table->cells[i].kind == WK_CELL_QUOTED;
+        q->contradicted |= table->cells[i].kind == WK_CELL_BARE && table->cells[i].text[0] == '"';
+    }
+    return SLUICE_OK;
+}
+
+/* BioCypher writes the files of neo4j-admin with ; between fields, ' around text and | between the items of a list. */
+static bool is_biocypher(const imp_table *table)
+{
+    return table->dialect.delimiter == ';' && table->dialect.quote == '\'';
+}
+
+/* Keeps single quotes if the rows have them and are well formed with them. Any other error recurs in the survey. */
+static void try_single_quotes(imp_job *job, imp_table *table)
+{
+    quoting q = {0};
+    char before = table->dialect.quote;
+
+    table->dialect.quote = '\'';
+    wk_input_prepare(&table->input, table->format);
+    if (imp_table_describe(job, table, NULL) != SLUICE_OK ||
+        imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_quotes, &q, true}, NULL) != SLUICE_OK || !q.found ||
+        q.contradicted)
+        table->dialect.quote = before;
+}
+
 static sluice_status borrow_header(imp_job *job, imp_table *table, const imp_table *owner, sluice_error *err)
 {
+    table->dialect.no_header = true;
+    if (strcasestr(imp_base_name(owner->given.path), "header.") && owner->dialect.delimiter == ';' &&
+        !wk_needs_tidying(table->format, &table->dialect)) {
+        table->dialect.delimiter = ';'; /* quoted text may have hidden it from detection */
+        if (!table->dialect.quote_given && !table->dialect.no_quote)
+            try_single_quotes(job, table);
+        wk_input_prepare(&table->input, table->format);
+    }
     job->key.length = 0;
-    for (uint32_t i = 0; i < owner->count; i++)
-        PF_TRY(imp_put_field(&job->key, owner->columns[i].heading, strlen(owner->columns[i].heading), false, err));
+    for (uint32_t i = 0; i < owner->count; i++) {
+        const char *text = owner->columns[i].heading;
+        wk_heading heading = imp_heading_of(owner, i);
+        if (is_biocypher(table) && heading.array && !heading.options.text)
+            text = imp_format(job, "%s{separator:|}", text);
+        PF_TRY(imp_put_field(&job->key, text, strlen(text), !text[0], err));
+    }
     table->dialect.columns = imp_format(job, "%.*s", (int)job->key.length - 1, (const char *)job->key.data);
-    return SLUICE_OK;
+    return imp_table_describe(job, table, err);
 }
 
 sluice_status imp_find_headers(imp_job *job, sluice_error *err)
@@ -188,20 +320,31 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
     for (imp_table *table = job->tables; table < end; table++) {
         if (table->format != WK_FORMAT_CSV || table->dialect.no_header)
             continue;
-        if (table->count == 1 && strpbrk(table->columns[0].heading, ";|\t") && !job->options.dialect.delimiter)
+        const imp_table *owner = header_owner(job, table);
+        if (owner == table && table->count == 1 && strpbrk(table->columns[0].heading, ";|\t") &&
+            !job->options.dialect.delimiter)
             return imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
                             imp_format(job,
                                        "if that is several columns, add: --delimiter '%c'; if it is one: --delimiter ,",
                                        *strpbrk(table->columns[0].heading, ";|\t")),
                             err, "its only column is called \"%s\"", table->columns[0].heading);
-        const imp_table *owner = header_owner(job, table);
-        bool header = owner == table;
-        if (!header)
+        bool header = true;
+        if (owner != table)
             PF_TRY(borrow_header(job, table, owner, err));
         else if (!stated)
-            PF_TRY(decide_header(&e, table, &header, err));
-        table->dialect.no_header = !header;
-        PF_TRY(imp_table_describe(job, table, err));
+            PF_TRY(decide_header(&e, table, find_sibling(job, table, table) != NULL, &header, err));
+        table->dialect.no_header |= !header;
+        if (!header)
+            PF_TRY(imp_table_describe(job, table, err));
+    }
+    for (imp_table *table = job->tables; table < end; table++) {
+        bool nameless = table->format == WK_FORMAT_CSV && table->dialect.no_header && !table->dialect.columns;
+        const imp_table *sibling = nameless ? find_sibling(job, table, end) : NULL;
+        if (!sibling)
+            continue;
+        op_note(job->call, "%s has no header row, so it takes that of %s%s", table->given.path, sibling->given.path,
+                job->schema_only ? "; load it with --header first" : "");
+        PF_TRY(borrow_header(job, table, sibling, err));
     }
     return SLUICE_OK;
 }

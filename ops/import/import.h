@@ -60,6 +60,8 @@ typedef struct imp_table {
     const char *reported; /* skipped parts of it were reported up to here */
     imp_column *columns;
     uint32_t count, room;
+    struct imp_partition *partitions;
+    uint32_t partition_columns; /* CSV: so many of the last columns are not in the file */
     struct imp_mapping *mappings;
     uint32_t mapping_count;
     bool skip_other_rows; /* that no mapping selects */

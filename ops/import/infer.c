@@ -278,6 +278,8 @@ static void report_source(imp_inference *in, const imp_source *source)
         REPORT(in, "%s: %s", table->given.path, table->document ? "json" : table->dialect.format);
     if (table->format == WK_FORMAT_CSV && table->dialect.skip_lines)
         REPORT(in, "%s: the table starts on line %" PRIu64, table->given.path, (uint64_t)table->dialect.skip_lines + 1);
+    if (table->format == WK_FORMAT_CSV && table->dialect.quote == '\'')
+        REPORT(in, "%s: text is in single quotes", table->given.path);
     if (table->dialect.skip_blank_rows)
         REPORT(in, "%s: blank rows are skipped", table->given.path);
     if (table->dialect.skip_initial_space)
@@ -298,24 +300,11 @@ static void report_source(imp_inference *in, const imp_source *source)
 
 static void report_property(imp_inference *in, const imp_type *type, const imp_property *p)
 {
-    const imp_values *values = &p->values;
-    uint64_t odd = values->count - values->null_words - values->typed;
     char word[PF_WORD_BYTES];
 
-    const char *shown = p->type == ST_STRING && !p->declared ? values->untyped.shown : NULL;
-    const char *hint = shown && shown[0] ? wk_spelling_hint(shown + 1, strlen(shown) - 2) : NULL;
-    if (hint && values->kinds >= 1u << WK_CELL_STORED) /* the flags are for CSV */
-        hint = "a plan (--plan-out) can give it another type and say how it is written";
-    if (shown && (hint || odd * (odd <= 3 ? 1 : 10) <= values->typed))
-        op_note(in->job->call,
-                "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
-                values->untyped.table->given.path, values->untyped.line, type->name, p->name, values->untyped.shown,
-                odd, values->count, hint ? "; " : "", hint ? hint : "");
+    imp_report_values(in->job, type, p);
     if (in->job->schema_only)
         return;
-    if (p->type == ST_STRING && values->null_words > values->empty && !p->declared)
-        op_note(in->job->call, "%s.%s keeps NULL, NA or \\N as text; --null WORD reads it as null", type->name,
-                p->name);
     if (link_target(in, type, p))
         REPORT(in, "%s_%s: edges from %s to %s", type->name, p->name, type->name, link_target(in, type, p));
     else if (p->refers_to)

@@ -16,6 +16,7 @@
 #define OPS_IMPORT_INFER_H
 
 #include "ops/import/import.h"
+#include "worker/ingest/natural.h"
 
 #define IMP_ENVELOPES               "data properties attributes"
 #define IMP_EDGE_NAMES              "edge edges edgelist links rels relationships"
@@ -32,8 +33,9 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
     unsigned kinds;                 /* bits by wk_cell_kind */
     uint64_t count, empty, null_words, typed;
-    imp_example untyped; /* the first plain text */
-    imp_example misfit;  /* the first value that left no type possible */
+    imp_example untyped;             /* the first plain text */
+    imp_example misfit;              /* the first value that left no type possible */
+    const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
 } imp_values;
 
 typedef struct imp_property {
@@ -156,8 +158,17 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
 void imp_values_declare(imp_values *values, st_type stored);
 void imp_values_merge(imp_values *values, const imp_values *more);
 st_type imp_values_type(const imp_values *values); /* WK_UNTYPED: only as text */
+void imp_report_values(imp_job *job, const imp_type *type, const imp_property *property);
+/* For wk_remap.inferred, of a table that is loaded as `type`. */
+sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
+                                const uint8_t **ret_inferred, sluice_error *err);
+
+/* partitions.c */
+sluice_status imp_find_partitions(imp_job *job, sluice_error *err); /* once the tables have their own columns */
+sluice_status imp_fill_partitions(imp_job *job, imp_table *table, sluice_error *err); /* in the current row */
 
 /* survey.c */
+void imp_note_unmapped(imp_job *job); /* the columns that --ignore-unknown keeps from the loader */
 sluice_status imp_survey(imp_inference *in, sluice_error *err);
 sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err); /* to the groups of one kind */
 /* Each row of the groups whose `work` is set. */

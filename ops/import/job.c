@@ -5,6 +5,7 @@
 #include "ops/write/inputs.h"
 #include "platform/check.h"
 #include "platform/files/user_tree.h"
+#include <stdio.h>
 
 #define PENDING_MAX ((size_t)4 << 20)
 
@@ -129,9 +130,10 @@ static sluice_status add_file(void *context, const char *path, bool listed, slui
     const listing *list = context;
     co_load_input input = {.type = list->type, .path = imp_format(list->job, "%s", path)};
 
-    if (listed && memchr(path, '=', (size_t)(imp_base_name(path) - path)) &&
-        !strcasestr(imp_base_name(path), ".parquet"))
-        op_note(list->job->call, "warning: %s: directories named COLUMN=VALUE become columns only for Parquet", path);
+    if (listed && op_field_index(list->job->call->op, "plan-out") < 0 && !imp_option(list->job, "plan")->given &&
+        memchr(path, '=', (size_t)(imp_base_name(path) - path)) && !strcasestr(imp_base_name(path), ".parquet"))
+        op_note(list->job->call,
+                "warning: %s: directories named COLUMN=VALUE become columns only for Parquet, or with `import`", path);
     if (!listed || !is_auxiliary(list->job, path))
         return pf_buffer_append(&list->job->inputs, &input, sizeof input, err);
     op_on_info(list->job->call, imp_format(list->job, "%s: skipped, not a data file", path));
@@ -237,7 +239,11 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
                         strcspn(imp_base_name(table->given.path), ".") + 1) == 0)
             op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
                     table->given.path);
-    return job->entries || job->exported ? SLUICE_OK : imp_find_headers(job, err);
+    if (job->exported)
+        return SLUICE_OK;
+    if (!job->entries)
+        PF_TRY(imp_find_headers(job, err));
+    return imp_find_partitions(job, err);
 }
 
 void imp_close(imp_job *job)

@@ -5,6 +5,7 @@
  */
 #include "ops/import/infer.h"
 #include "platform/files/user_tree.h"
+#include "platform/process/memory.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
 
@@ -106,10 +107,13 @@ static sluice_status read_record(json_reader *r, wk_name text, uint64_t line, co
     table->line = line;
     table->text.length = r->expected = 0;
     r->fault.present = false;
-    PF_TRY(pf_buffer_reserve(&table->text, text.length, err));
+    if (pf_buffer_reserve(&table->text, text.length, NULL) != SLUICE_OK)
+        return imp_fail(table, line, SLUICE_RESOURCE_LIMIT, NULL, err,
+                        "a record of %zu bytes does not fit in the memory limit of %llu bytes", text.length,
+                        (unsigned long long)pf_memory_limit());
     for (uint32_t i = 0; i < table->count; i++)
         table->cells[i] = (wk_cell){WK_CELL_ABSENT, "", 0};
-    st_tokens_begin(&r->tokens, text.text, text.length);
+    st_tokens_begin_data(&r->tokens, text.text, text.length);
     if (next(&r->tokens, &token) && token.kind != ST_TOKEN_OBJECT)
         r->tokens.problem = "another value";
     PF_TRY(read_members(r, 0, err));
@@ -125,7 +129,12 @@ static sluice_status scan_lines(json_reader *r, wk_csv *lines, sluice_error *err
 {
     while (!r->scan->table->stop) {
         wk_record *line = NULL;
-        PF_TRY(wk_csv_next(lines, &line, err));
+        sluice_error error;
+        uint64_t number, at;
+        if (wk_csv_next(lines, &line, &error) != SLUICE_OK) {
+            wk_csv_place(lines, &number, &at);
+            return imp_fail(r->scan->table, at, error.code, error.hint, err, "%s", error.text);
+        }
         if (!line)
             break;
         PF_TRY(read_record(r, (wk_name){(const char *)line->text, line->fields[0].length}, line->line, NULL, err));
@@ -183,7 +192,7 @@ sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err)
         wk_csv_close(lines);
         return status;
     }
-    st_tokens_begin(&tokens, table->document, table->input.source.size);
+    st_tokens_begin_data(&tokens, table->document, table->input.source.size);
     if (next(&tokens, &token))
         PF_TRY(token.kind == ST_TOKEN_ARRAY ? scan_array(&r, &tokens, NULL, err) : scan_sections(&r, &tokens, err));
     if (table->stop || (!tokens.problem && next(&tokens, &token)))
@@ -210,7 +219,7 @@ static bool is_document(const char *head, size_t length, bool named_json)
     st_token first, token;
     bool sections = false;
 
-    st_tokens_begin(&tokens, head, length);
+    st_tokens_begin_data(&tokens, head, length);
     if (!next(&tokens, &first))
         return false;
     if (first.kind != ST_TOKEN_OBJECT || !named_json)

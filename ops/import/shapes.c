@@ -65,7 +65,7 @@ static st_tokens enter(value v)
     st_token bracket;
 
     if (is(v, ST_TOKEN_OBJECT) || is(v, ST_TOKEN_ARRAY)) {
-        st_tokens_begin(&tokens, v.token.text, (size_t)(v.end - v.token.text));
+        st_tokens_begin_data(&tokens, v.token.text, (size_t)(v.end - v.token.text));
         tokens.line = v.token.line;
         (void)st_tokens_next(&tokens, &bracket);
     }
@@ -128,7 +128,7 @@ static value root_of(const char *text, size_t length)
     st_tokens tokens;
     value root = {.end = text + length};
 
-    st_tokens_begin(&tokens, text, length);
+    st_tokens_begin_data(&tokens, text, length);
     return st_tokens_next(&tokens, &root.token) ? root : (value){0};
 }
 
@@ -391,7 +391,7 @@ sluice_status imp_read_shapes(imp_sink *sink)
     st_tokens tokens;
     st_token token;
 
-    st_tokens_begin(&tokens, sink->text, sink->length);
+    st_tokens_begin_data(&tokens, sink->text, sink->length);
     if (!st_tokens_next(&tokens, &token) || !st_tokens_skip(&tokens, &token) || !st_tokens_next(&tokens, &token))
         return IMP_REFUSE(sink, tokens.line, SLUICE_INPUT_SYNTAX, NULL, "invalid JSON: %s", tokens.problem);
     sluice_status status = read_graph(&r, root_of(sink->text, sink->length));

@@ -71,8 +71,8 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
         return SLUICE_OK;
     }
     if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints ||
-        mapping->by_position[0] || mapping->by_position[1] || mapping->has_labels || table->document ||
-        table->envelope || table->as_text)
+        mapping->by_position[0] || mapping->by_position[1] || mapping->has_labels || table->partitions ||
+        table->document || table->envelope || table->as_text)
         return SLUICE_OK;
     IMP_NEW(job, headings, table->count + 1);
     for (uint32_t i = 0; i < mapping->count; i++) {
@@ -95,7 +95,7 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
     input->dialect = table->input.dialect;
     input->format = NULL;
     input->remap = (wk_remap){understood ? NULL : headings, understood ? 0 : table->count, .sampled = job->sampled};
-    return SLUICE_OK;
+    return job->sampled ? imp_list_inferred(job, table, mapping->type, &input->remap.inferred, err) : SLUICE_OK;
 }
 
 /* ---- extraction ---- */
@@ -484,6 +484,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         pf_buffer_free(&s.numbered[i].ends);
     }
     PF_TRY(status);
+    imp_note_unmapped(job);
     imp_keys_clear(job);
     job->options.inputs = (const void *)job->inputs.data;
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof *job->options.inputs);

@@ -478,7 +478,7 @@ static sluice_status choose_type(imp_inference *in, const imp_type *type, imp_pr
     if (in->job->schema_only && !property->dropped && property->end < 0)
         return imp_fail(misfit->shown ? misfit->table : type->first->source->table, misfit->line,
                         SLUICE_CONSTRAINT_TYPE, "`import` loads such columns as text; --ignore-unknown skips them", err,
-                        "column %s: %s has no common type with the other values", property->name,
+                        "column %s: %s has no common type with the other values that keeps them exact", property->name,
                         misfit->shown ? misfit->shown : "a value");
     property->type = ST_STRING;
     IMP_EACH (imp_group, group, in->groups)
@@ -539,4 +539,16 @@ sluice_status imp_survey(imp_inference *in, sluice_error *err)
     if (!job->sampled)
         in->limit = IMP_ALL_ROWS;
     return SLUICE_OK;
+}
+
+void imp_note_unmapped(imp_job *job)
+{
+    for (const imp_table *table = job->tables; job->options.ignore_unknown && table < job->tables + job->table_count;
+         table++)
+        for (uint32_t i = 0; i < table->count; i++) {
+            const imp_column *column = &table->columns[i];
+            bool unwanted = job->entries ? !column->ignored : column->stored == WK_UNREADABLE || job->schema_only;
+            if (unwanted && !column->used_at)
+                op_note(job->call, "%s: --ignore-unknown skips column \"%s\"", table->given.path, column->heading);
+        }
 }

@@ -6,6 +6,7 @@
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"
+#include <stdlib.h>
 
 /* ---- columns ---- */
 
@@ -208,6 +209,8 @@ sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, slui
         return SLUICE_OK;
     if (table->json && table->row % 4096 == 1)
         PF_TRY(op_check_cancelled(scan->job->call, err));
+    if (table->partitions)
+        PF_TRY(imp_fill_partitions(scan->job, table, err));
     if (!fault->present || scan->with_malformed)
         return scan->each(scan->context, table, err);
     return scan->job->options.skip_bad_rows ? SLUICE_OK : report_fault(table, table->line, fault, err);
@@ -227,7 +230,7 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
     table->line = record->line;
     table->record = (wk_name){(const char *)record->text, record->text ? record->length : 0};
     table->text.length = 0;
-    for (uint32_t i = 0; i < table->count && !r->fault.present; i++) {
+    for (uint32_t i = 0; i < table->count - table->partition_columns && !r->fault.present; i++) {
         PF_TRY(table->input.format->cell(&table->input, record, i, &table->cells[i], &r->fault, err));
         if (!r->fault.present && table->cells[i].kind == WK_CELL_STORED)
             PF_TRY(pf_buffer_append(&table->text, table->cells[i].text, table->cells[i].length, err));
@@ -249,7 +252,8 @@ sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
     if (table->json) {
         status = imp_json_scan(scan, err);
     } else {
-        wk_columns columns = {.mapping = {calloc(table->count + 1, sizeof(wk_target)), .field_count = table->count}};
+        wk_columns columns = {.mapping = {calloc(table->count + 1, sizeof(wk_target)),
+                                          .field_count = table->count - table->partition_columns}};
         if (!columns.mapping.targets)
             return pf_fail_memory(err);
         for (uint32_t i = 0; i < table->count; i++)

@@ -1,11 +1,9 @@
 /*
- * The type of a column, from its values. A type is possible if the loader reads every value as one, and natural if that
- * also loses nothing: 007 is a code, and an integer beyond 2^53 is no float. The first natural type wins, then the first
- * possible one. worker/ingest/rows.c holds the rows after a sample to the same rule.
+ * The type of a column, from its values (worker/ingest/natural.h): the first type that is natural for all of them, or
+ * else the first possible one. Whatever that type drops from a value's text is reported.
  */
 #include "ops/import/infer.h"
-#include "store/format/tokens.h"
-#include "store/schema/scalar.h"
+#include <inttypes.h>
 
 #define BIT(n)   (1u << (n))
 #define INTEGERS (BIT(ST_INT64) | BIT(ST_UINT64))
@@ -24,87 +22,23 @@ imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *
     return (imp_example){imp_format(job, "%s", wk_shown(cell->text, cell->length, shown)), table, table->line};
 }
 
-/* The possible types of a text, other than string. */
-static unsigned classify(const char *text, size_t length, unsigned *ret_natural)
+static void add_nature(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
 {
-    size_t sign = length > 0 && text[0] == '-', end = sign;
-    unsigned types = 0, lossy = 0;
-    union {
-        bool boolean;
-        int32_t i32;
-        int64_t i64;
-        uint64_t u64;
-        double f64;
-    } value;
+    wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
 
-    while (end < length && text[end] >= '0' && text[end] <= '9')
-        end++;
-    if (end == length && st_parse_u64(text + sign, length - sign, &value.u64) == ST_PARSE_OK) {
-        types = BIT(ST_FLOAT64) | (sign ? 0 : BIT(ST_UINT64)) |
-                (value.u64 <= (uint64_t)INT64_MAX + sign ? BIT(ST_INT64) : 0);
-        lossy = value.u64 > UINT64_C(1) << 53 ? BIT(ST_FLOAT64) : sign && value.u64 == 0 ? INTEGERS : 0;
-    } else if (st_parse_f64(text, length, &value.f64) == ST_PARSE_OK) {
-        types = BIT(ST_FLOAT64);
-        lossy = end == length ? NUMBERS : 0;
-    } else if (st_parse_bool(text, length, &value.boolean) == ST_PARSE_OK) {
-        types = BIT(ST_BOOL);
-    } else if (st_parse_date(text, length, &value.i32) == ST_PARSE_OK) {
-        types = TIMES;
-    } else if (st_parse_timestamp(text, length, &value.i64) == ST_PARSE_OK) {
-        types = BIT(ST_TIMESTAMP);
-    }
-    *ret_natural = types & ~(end > sign + 1 && text[sign] == '0' ? NUMBERS : lossy);
-    return types;
-}
-
-/* Returns whether the value looks like something other than text. */
-static bool add_types(imp_values *values, wk_cell_kind kind, unsigned possible, unsigned natural)
-{
-    unsigned string = kind <= WK_CELL_STRING ? BIT(ST_STRING) : 0;
-
-    natural &= kind == WK_CELL_STRING ? TIMES : ~0u;
-    values->unnatural |= ~(natural | string);
-    values->impossible |= ~(possible | string);
-    return natural != 0;
-}
-
-static void add_scalar(imp_values *values, wk_cell_kind kind, const char *text, size_t length)
-{
-    unsigned natural, possible = classify(text, length, &natural);
-    (void)add_types(values, kind, possible, natural);
-}
-
-static void add_items(imp_values *values, const wk_cell *list)
-{
-    st_tokens tokens;
-    st_token item;
-
-    st_tokens_begin(&tokens, list->text, list->length);
-    (void)st_tokens_next(&tokens, &item); /* the bracket */
-    while (st_tokens_next(&tokens, &item) && tokens.depth > 0)
-        if (tokens.depth > 1)
-            values->kinds |= BIT(WK_CELL_OBJECT);
-        else if (item.kind == ST_TOKEN_STRING)
-            add_scalar(values, WK_CELL_STRING, item.text, item.length);
-        else if (item.kind != ST_TOKEN_NULL)
-            add_scalar(values, WK_CELL_NUMBER, item.text, (size_t)(tokens.at - item.text));
-}
-
-/* The spellings that leave no doubt about a CSV column's type: not t and f, and 41.0 stays a float. */
-static bool add_spelled(imp_values *values, const wk_spelling *spelling, const wk_cell *cell)
-{
-    static const st_type types[] = {ST_BOOL, ST_FLOAT64, ST_DATE, ST_TIMESTAMP};
-    char text[WK_SPELLED_MAX];
-    unsigned natural, plain = classify(cell->text, cell->length, &natural);
-
-    if (spelling->decimal_comma && plain & NUMBERS && memchr(cell->text, '.', cell->length))
-        return add_types(values, cell->kind, 0, 0);
-    for (size_t i = 0; i < sizeof types / sizeof *types && !plain && cell->kind <= WK_CELL_QUOTED && cell->length > 1;
-         i++) {
-        size_t length = wk_respell(spelling, types[i], cell->text, cell->length, text);
-        plain = length ? classify(text, length, &natural) : 0;
-    }
-    return add_types(values, cell->kind, plain, natural);
+    values->unnatural |= ~nature.natural;
+    values->impossible |= ~nature.possible;
+    values->kinds |= nature.nested ? BIT(WK_CELL_OBJECT) : 0;
+    for (unsigned i = 0; nature.changes >> i; i++)
+        if (nature.changes & BIT(i) && !values->changed[i])
+            values->changed[i] = imp_format(job, "%s:%" PRIu64 ": %s", table->given.path, table->line,
+                                            imp_example_of(job, table, cell).shown);
+    if (cell->kind == WK_CELL_LIST)
+        return;
+    if (nature.natural & ~BIT(ST_STRING))
+        values->typed++;
+    else if (!values->untyped.shown)
+        values->untyped = imp_example_of(job, table, cell);
 }
 
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
@@ -116,14 +50,10 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
     values->kinds |= BIT(cell->kind);
     if (cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_OBJECT)
         return;
-    if (cell->kind == WK_CELL_LIST)
-        add_items(values, cell);
-    else if (imp_is_null_word(cell))
+    if (imp_is_null_word(cell))
         values->null_words++;
-    else if (add_spelled(values, &table->dialect.spelling, cell))
-        values->typed++;
-    else if (!values->untyped.shown)
-        values->untyped = imp_example_of(job, table, cell);
+    else
+        add_nature(job, values, table, cell);
     if (values->impossible == ~0u && !values->misfit.shown)
         values->misfit = imp_example_of(job, table, cell);
 }
@@ -143,6 +73,8 @@ void imp_values_merge(imp_values *values, const imp_values *more)
     values->empty += more->empty;
     values->null_words += more->null_words;
     values->typed += more->typed;
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        values->changed[i] = values->changed[i] ? values->changed[i] : more->changed[i];
     if (!values->untyped.shown)
         values->untyped = more->untyped;
     if (values->impossible == ~0u && !values->misfit.shown)
@@ -158,4 +90,93 @@ st_type imp_values_type(const imp_values *values)
     if (values->kinds < BIT(WK_CELL_LIST))
         return type;
     return values->kinds == BIT(WK_CELL_LIST) && ~values->unnatural ? ST_LIST_OF(type) : ST_JSON;
+}
+
+/* ---- what the user and the loader are told ---- */
+
+static unsigned changes_of(const imp_property *property)
+{
+    unsigned changes = 0;
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        changes |= property->values.changed[i] ? BIT(i) : 0;
+    return changes & wk_changes_of(property->type);
+}
+
+static void report_string(imp_job *job, const imp_type *type, const imp_property *p)
+{
+    const imp_values *values = &p->values;
+    const imp_example *first = &values->untyped;
+    uint64_t odd = values->count - values->null_words - values->typed;
+    const char *hint = NULL;
+
+    if (first->shown && first->shown[0]) {
+        size_t length = strlen(first->shown) - 2;
+        bool csv = first->table->format == WK_FORMAT_CSV;
+        hint = wk_spelling_hint(first->shown + 1, length, csv);
+        if (csv && length > 2 && first->shown[1] == '\'' && first->shown[length] == '\'')
+            hint = "if single quotes enclose the values, add --quote \"'\"";
+    }
+    if (values->kinds & (BIT(WK_CELL_NUMBER) | BIT(WK_CELL_BOOL)))
+        hint = "its numbers and bools are stored as text";
+    if (first->shown && (hint || odd * (odd <= 3 ? 1 : 10) <= values->typed))
+        op_note(job->call, "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
+                first->table->given.path, first->line, type->name, p->name, first->shown, odd, values->count,
+                hint ? "; " : "", hint ? hint : "");
+    else if (hint || (values->typed > 0 && odd == 0))
+        op_note(job->call, "%s.%s is a string, since no other type holds all its values%s%s", type->name, p->name,
+                hint ? "; " : "", hint ? hint : "");
+    if (!job->schema_only && values->null_words > values->empty)
+        op_note(job->call, "%s.%s keeps NULL, NA or \\N as text; --null WORD reads it as null", type->name, p->name);
+}
+
+void imp_report_values(imp_job *job, const imp_type *type, const imp_property *p)
+{
+    static const char *const effects[WK_CHANGES] = {[WK_CHANGE_ZEROS] = "loses its trailing zeros",
+                                                    [WK_CHANGE_DIGITS] = "is rounded",
+                                                    [WK_CHANGE_EXPONENT] = "is read as a number with an exponent",
+                                                    [WK_CHANGE_QUOTES] = "loses its quotes",
+                                                    [WK_CHANGE_OFFSET] = "is converted to UTC and loses its offset"};
+    const imp_example *first = &p->values.untyped;
+
+    if (p->declared && p->type == ST_LIST_OF(ST_STRING) && !type->label_lists && first->shown &&
+        first->table->format == WK_FORMAT_CSV && first->table->dialect.quote != '\'' && strchr(first->shown, '|'))
+        op_note(job->call,
+                "%s:%" PRIu64 ": %s.%s: if | separates the items of %s, name the column %s:string[]{separator:|}",
+                first->table->given.path, first->line, type->name, p->name, first->shown, p->name);
+    if (p->declared)
+        return;
+    if (p->type == ST_STRING)
+        report_string(job, type, p);
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        if (changes_of(p) & BIT(i))
+            op_note(job->call, "%s %s, since %s.%s is of type %s; to keep the text, %s", p->values.changed[i],
+                    effects[i], type->name, p->name, st_type_name(p->type),
+                    p->values.kinds < BIT(WK_CELL_STORED) ? imp_format(job, "name the column %s:string", p->name)
+                    : st_type_has_items(p->type)
+                        ? "make it json in a plan (import --plan-out)"
+                        : "make it a string in a plan (import --plan-out), with \"as_text\": true");
+}
+
+sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
+                                const uint8_t **ret_inferred, sluice_error *err)
+{
+    const imp_source *source = &job->inference->sources[table->number];
+    uint32_t ends = type->edge ? 2 : 0;
+    uint8_t *inferred;
+
+    IMP_NEW(job, inferred, ends + type->property_count + 1);
+    *ret_inferred = inferred;
+    for (uint32_t end = 0; end < ends; end++) {
+        const st_type_def *node = &job->schema->types[end ? type->to : type->from];
+        if (node->key_count == 1 && wk_changes_of(node->properties[node->key[0]].type))
+            inferred[end] = UINT8_MAX; /* endpoints get no notes */
+    }
+    for (uint32_t g = 0; g < source->group_count; g++)
+        IMP_EACH (const imp_property, p, source->groups[g]->type->known ? NULL : source->groups[g]->type->properties) {
+            int at = st_type_find_property(type, p->name);
+            /* Any value that the loader accepts as a string, a date or json is natural for that type. */
+            if (at >= 0 && !p->declared && (wk_changes_of(p->type) || st_type_has_items(p->type)))
+                inferred[ends + (uint32_t)at] = (uint8_t)(WK_INFERRED | changes_of(p));
+        }
+    return SLUICE_OK;
 }

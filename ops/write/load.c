@@ -39,6 +39,11 @@ static void warn(op_call *call, const co_load_result *result)
         op_note(call, "warning: no row of %s was loaded: all %llu are bad; the first is %s:%llu: %s", bare->path,
                 (unsigned long long)bare->rejected, bare->path, (unsigned long long)bare->line, bare->text);
     }
+    for (const char *line = result->unknown; line && *line; line = strchr(line, '\n') + 1)
+        if (*line == '"')
+            op_note(call, "--ignore-unknown skipped column %.*s", (int)strcspn(line, "\n"), line);
+        else
+            op_note(call, "--ignore-unknown skipped further columns");
     if (result->unlisted && result->rejected > 0)
         op_note(call, "this load was already committed, with %llu rows skipped; they are not listed again",
                 (unsigned long long)result->rejected);

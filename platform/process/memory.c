@@ -46,6 +46,16 @@ uint64_t pf_memory_available(void)
     return groups < machine ? groups : machine;
 }
 
+uint64_t pf_memory_limit(void)
+{
+    uint64_t least = pf_memory_available();
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur < least)
+        least = limit.rlim_cur;
+    return getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur < least ? limit.rlim_cur : least;
+}
+
 /* ---- the bound ---- */
 
 static void give_back_promptly(void)

@@ -15,6 +15,8 @@
 
 /* The machine's memory, or the least limit of the control groups that this process is in. */
 uint64_t pf_memory_available(void);
+/* The same, or less if this process has a limit on its data or its address space. */
+uint64_t pf_memory_limit(void);
 /* From here on this process has at most so many bytes (PF_MEMORY_UNBOUND: no bound). Only ever lowered, */
 void pf_memory_bound(uint64_t bytes);
 /* but for a process that goes on after a job which had a bound of its own: back to the share that it had before. */

@@ -31,6 +31,12 @@ void st_tokens_begin(st_tokens *tokens, const char *text, size_t length)
         tokens->at += 3;
 }
 
+void st_tokens_begin_data(st_tokens *tokens, const char *text, size_t length)
+{
+    st_tokens_begin(tokens, text, length);
+    tokens->nonfinite = true;
+}
+
 static void skip_space(st_tokens *tokens)
 {
     while (tokens->at < tokens->end) {
@@ -173,6 +179,21 @@ static size_t digits(const char *p, const char *end)
     return count;
 }
 
+static bool read_nonfinite(st_tokens *tokens, st_token *ret_token)
+{
+    const char *word = *tokens->at == 'N' ? "NaN" : *tokens->at == '-' ? "-Infinity" : "Infinity";
+    size_t length = strlen(word);
+    if ((size_t)(tokens->end - tokens->at) < length || memcmp(tokens->at, word, length) != 0)
+        return fault(tokens, "not a value");
+    if (!tokens->nonfinite)
+        return fault(tokens, "NaN and Infinity need quotes");
+    ret_token->kind = ST_TOKEN_NUMBER;
+    ret_token->text = tokens->at;
+    ret_token->length = length;
+    tokens->at += length;
+    return true;
+}
+
 static bool read_number(st_tokens *tokens, st_token *ret_token)
 {
     const char *p = tokens->at, *end = tokens->end;
@@ -180,7 +201,7 @@ static bool read_number(st_tokens *tokens, st_token *ret_token)
         p++;
     size_t whole = digits(p, end);
     if (whole == 0 || (whole > 1 && *p == '0'))
-        return fault(tokens, whole ? "a number has a leading zero" : "not a value");
+        return whole ? fault(tokens, "a number has a leading zero") : read_nonfinite(tokens, ret_token);
     p += whole;
     if (p < end && *p == '.') {
         size_t fraction = digits(p + 1, end);
@@ -219,7 +240,7 @@ static bool read_word(st_tokens *tokens, st_token *ret_token)
             return true;
         }
     }
-    return fault(tokens, "not a value");
+    return read_nonfinite(tokens, ret_token);
 }
 
 static bool read_value(st_tokens *tokens, st_token *ret_token)

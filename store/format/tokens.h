@@ -43,12 +43,15 @@ typedef struct st_tokens {
     uint64_t line;
     uint64_t arrays; /* bit d: the container at depth d is an array */
     unsigned depth;
+    bool nonfinite;      /* see st_tokens_begin_data */
     int expect;          /* what may come next; private */
     const char *problem; /* after a failure: what is wrong, in words that hold no text of the input */
 } st_tokens;
 
 /* The text must stay as it is while tokens are used. A byte order mark at the start is passed over. */
 void st_tokens_begin(st_tokens *tokens, const char *text, size_t length);
+/* The same for data files: NaN, Infinity and -Infinity are numbers, as Python's json module writes them. */
+void st_tokens_begin_data(st_tokens *tokens, const char *text, size_t length);
 /* False at a fault: tokens->problem and tokens->line say which; the tokenizer must not be asked again. */
 bool st_tokens_next(st_tokens *tokens, st_token *ret_token);
 /* The string, number or word that begins at `text`; returns what is behind it, or NULL when none stands there. */

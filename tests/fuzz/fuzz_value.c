@@ -1,9 +1,10 @@
 /*
  * A type's name, a line feed, and any bytes. As text they are refused, or give a value that survives both its text and
- * its JSON. As a stored list they are read or found corrupt.
+ * its JSON. As a stored list they are read or found corrupt. As a CSV field, they load as each type that inference allows.
  */
 #include "store/schema/value.h"
 #include "support.h"
+#include "worker/ingest/natural.h"
 
 static void demand_same(st_datum a, st_datum b)
 {
@@ -33,6 +34,23 @@ static void round_trip(st_type type, st_datum value)
     pf_buffer_free(&room.buffer);
 }
 
+static void load_as_inferred(const wk_spelling *spelling, const char *text, size_t length)
+{
+    wk_nature nature = wk_nature_of(spelling, &(wk_cell){WK_CELL_BARE, text, length});
+    char spelled[WK_SPELLED_MAX];
+    st_datum_room room = {0};
+    st_datum value;
+
+    (void)wk_spelling_hint(text, length, true);
+    for (st_type type = ST_BOOL; type <= ST_TIMESTAMP; type++) {
+        size_t size = wk_respell(spelling, type, text, length, spelled);
+        if (nature.natural & 1u << type && type != ST_STRING)
+            fuzz_demand(st_datum_parse(type, (st_text_style){0}, text, length, &room, &value, NULL) == SLUICE_OK ||
+                        st_datum_parse(type, (st_text_style){0}, spelled, size, &room, &value, NULL) == SLUICE_OK);
+    }
+    pf_buffer_free(&room.buffer);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char name[ST_TYPE_TEXT] = "";
@@ -45,6 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_demand(st_type_parse(st_type_name(type), &again) && again == type);
     st_datum input = {feed + 1, size - (size_t)(feed + 1 - data)}, value;
     for (int styled = 0; styled < 2; styled++) {
+        load_as_inferred(&(wk_spelling){.decimal_comma = styled}, input.bytes, input.length);
         st_text_style style = styled ? (st_text_style){.separator = ';', .zone = 90} : (st_text_style){0};
         sluice_status status = st_datum_parse(type, style, input.bytes, input.length, &room, &value, NULL);
         fuzz_demand(status == SLUICE_OK || status == SLUICE_CONSTRAINT_TYPE);

@@ -46,7 +46,7 @@ static const row_case cases[] = {
     {"P", "{'id':1}\n", NOT_ONE("a name in quotes was expected", "2")},
     {"P", "{\"id\":01}\n", NOT_ONE("a number has a leading zero", "7")},
     {"P", "{\"id\":+1}\n", NOT_ONE("not a value", "7")},
-    {"P", "{\"id\":NaN}\n", NOT_ONE("not a value", "7")},
+    {"P", "{\"id\":nan}\n", NOT_ONE("not a value", "7")},
     {"P", "{\"id\":1,\"s\":\"a\tb\"}\n", NOT_ONE("control character in a string", "15")},
     {"P", "{\"id\":1,\"s\":\"a\\u0000\"}\n", NOT_ONE("U+0000 in a string", "15")},
     {"P", "{\"id\":1,\"s\":\"\\ud83d\"}\n", NOT_ONE("half of a surrogate pair in a string", "14")},
@@ -68,9 +68,9 @@ static const row_case cases[] = {
      "{\"b\":\"false\",\"i\":\"-1\",\"l\":\"9223372036854775807\",\"u\":\"7\",\"f\":\"-Infinity\",\"d\":\"NaN\"}\n",
      "[false][-1][9223372036854775807][7][-Infinity][NaN][-][-][-]\n"},
     {"T", "{}\n", "[-][-][-][-][-][-][-][-][-]\n"},
-    {"T", "{\"l\":9223372036854775808}\n{\"l\":1.0}\n{\"l\":1e2}\n{\"l\":\" 1\"}\n{\"l\":\"\"}\n",
+    {"T", "{\"l\":9223372036854775808}\n{\"l\":1.5}\n{\"l\":1e-2}\n{\"l\":\" 1\"}\n{\"l\":\"\"}\n",
      "1.1 CONSTRAINT_TYPE column l: \"9223372036854775808\" is out of range for int64\n"
-     "2.1 CONSTRAINT_TYPE column l: \"1.0\" is not an int64\n3.1 CONSTRAINT_TYPE column l: \"1e2\" is not an int64\n"
+     "2.1 CONSTRAINT_TYPE column l: \"1.5\" is not an int64\n3.1 CONSTRAINT_TYPE column l: \"1e-2\" is not an int64\n"
      "4.1 CONSTRAINT_TYPE column l: \" 1\" is not an int64\n5.1 CONSTRAINT_TYPE column l: \"\" is not an int64\n"},
     {"T", "{\"b\":1}\n{\"i\":true}\n{\"d\":[1]}\n{\"x\":{\"a\":[{}]}}\n{\"day\":20260131}\n",
      "1.1 CONSTRAINT_TYPE column b: \"1\" is a number, and the column is of type bool\n"

@@ -50,10 +50,10 @@ static const row_case cases[] = {
      "[-][2147483647][-][-][-][-][-][-][-]\n3.1 CONSTRAINT_TYPE column i: \"2147483648\" is out of range for int32\n"
      "[-][-2147483648][-][-][-][-][-][-][-]\n5.1 CONSTRAINT_TYPE column i: \"-2147483649\" is out of range for "
      "int32\n"},
-    {"T", "l\n12345678901234567890123\n1.5\n0x10\n12 34\n1e3\n+1\n 1\n",
+    {"T", "l\n12345678901234567890123\n1.5\n0x10\n12 34\n1e-3\n+1\n 1\n",
      "2.1 CONSTRAINT_TYPE column l: \"12345678901234567890123\" is out of range for int64\n"
      "3.1 CONSTRAINT_TYPE column l: \"1.5\" is not an int64\n4.1 CONSTRAINT_TYPE column l: \"0x10\" is not an int64\n"
-     "5.1 CONSTRAINT_TYPE column l: \"12 34\" is not an int64\n6.1 CONSTRAINT_TYPE column l: \"1e3\" is not an int64\n"
+     "5.1 CONSTRAINT_TYPE column l: \"12 34\" is not an int64\n6.1 CONSTRAINT_TYPE column l: \"1e-3\" is not an int64\n"
      "7.1 CONSTRAINT_TYPE column l: \"+1\" is not an int64\n8.1 CONSTRAINT_TYPE column l: \" 1\" is not an int64\n"},
     {"T", "i\n\"\"\n", "[-][-][-][-][-][-][-][-][-]\n"},
     {"T", "i\n\"12\"\n", "[-][12][-][-][-][-][-][-][-]\n"},

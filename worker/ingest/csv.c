@@ -8,7 +8,8 @@
 /* A record is in the buffer, in a column, and, while either grows, once more. */
 #define RECORD_PART 5u
 #define RECORD_MIN  (UINT64_C(64) << 10)
-#define MARKED      16u /* blocks that are marked at a time */
+#define RECORD_BIG  (UINT64_C(8) << 20) /* from here on, the limits of the system count */
+#define MARKED      16u                 /* blocks that are marked at a time */
 
 struct wk_csv {
     const wk_lexer *lexer;
@@ -94,9 +95,18 @@ static sluice_status make_room(wk_csv *csv, size_t more, sluice_error *err)
     size_t capacity = csv->capacity < csv->length + more ? csv->length + more : csv->capacity;
     if (capacity < csv->capacity * 2)
         capacity = csv->capacity * 2;
+    uint64_t part = csv->length < RECORD_BIG ? UINT64_MAX : pf_memory_limit() / RECORD_PART;
+    if (part < csv->record_max) {
+        csv->record_max = part;
+        csv->by_memory = true;
+    }
     uint8_t *buffer = realloc(csv->buffer, capacity + WK_LEX_SLACK);
-    if (buffer == NULL)
+    if (buffer == NULL && csv->length < RECORD_BIG)
         return pf_fail_memory(err);
+    if (buffer == NULL)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT,
+                       "a record of over %zu bytes does not fit in the memory limit of %llu bytes", csv->length,
+                       (unsigned long long)pf_memory_limit());
     memset(buffer + capacity, 0, WK_LEX_SLACK);
     csv->buffer = buffer;
     csv->capacity = capacity;
@@ -108,7 +118,8 @@ static sluice_status too_long(const wk_csv *csv, sluice_error *err)
     (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "a record is longer than the limit of %llu bytes",
                   (unsigned long long)csv->record_max);
     if (csv->by_memory)
-        pf_hint(err, "the limit follows from --memory: use more memory or fewer workers");
+        pf_hint(err, "the limit follows from --memory: use more memory or fewer workers; a limit of the system, such "
+                     "as ulimit, also counts");
     return SLUICE_RESOURCE_LIMIT;
 }
 

@@ -242,6 +242,20 @@ static bool has_initial_spaces(const char *text, const wk_dialect *d)
     return !r.tight;
 }
 
+/* 'id','name': the first row is several fields, each in single quotes. */
+static bool has_single_quotes(const char *text)
+{
+    for (uint32_t fields = 1; *text == '\''; fields++) {
+        text += 1 + strcspn(text + 1, "'\n");
+        if (*text++ != '\'')
+            return false;
+        if (!*text || !strchr(",;|\t", *text))
+            return fields > 1 && strchr("\r\n", *text);
+        text++;
+    }
+    return false;
+}
+
 static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_dialect *d, sluice_error *err)
 {
     char *text = s->text + (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
@@ -273,6 +287,8 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         return matrix_market(text, body, name, d, err);
     if (d->infers && !d->skip_lines && strncmp(top, "% bip ", 6) == 0) /* KONECT */
         return refuse_bipartite(name, 1, count_lines(text, body), "the graph is bipartite", err);
+    if (!d->quote_given && !d->no_quote && !d->no_header && d->delimiter != '\'' && has_single_quotes(body))
+        d->quote = '\'';
     PF_TRY(choose_delimiter(*body ? body : top, name, d, &best, err));
     if (!best.agreeing)
         return SLUICE_OK;
@@ -356,8 +372,7 @@ static sluice_status identify(sample *s, const char *name, wk_packing *packing, 
         *format = WK_FORMAT_JSONL;
         d->format = "json";
     }
-    if (*format != WK_FORMAT_CSV)
-        d->spelling = (wk_spelling){0};
+    wk_dialect_limit(d, *format);
     return SLUICE_OK;
 }
 

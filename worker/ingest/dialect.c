@@ -127,6 +127,13 @@ static sluice_status check_flags(const wk_dialect *dialect, sluice_error *err)
     return SLUICE_OK;
 }
 
+void wk_dialect_limit(wk_dialect *dialect, wk_format format)
+{
+    if (format != WK_FORMAT_CSV)
+        dialect->spelling =
+            (wk_spelling){.date_format = format == WK_FORMAT_JSONL ? dialect->spelling.date_format : NULL};
+}
+
 sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_dialect *ret_dialect,
                                  wk_format *ret_format, wk_packing *ret_packing, sluice_error *err)
 {
@@ -139,8 +146,8 @@ sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_d
     ret_dialect->format_assumed = !found || found == &no_extension;
     found = found ? found : extensions;
     *ret_format = found->format;
-    if (found->format != WK_FORMAT_CSV)
-        ret_dialect->spelling = (wk_spelling){0};
+    ret_dialect->quote_given = given->quote != 0;
+    wk_dialect_limit(ret_dialect, found->format);
     ret_dialect->format = found->name;
     if (ret_dialect->quote == 0)
         ret_dialect->quote = '"';

@@ -28,9 +28,9 @@ typedef struct wk_dialect {
     uint64_t stated_rows;    /* by the file itself; 0: not stated */
     uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */
     /* For detection: */
-    bool infers;                         /* there is no schema to go by */
-    bool delimiter_given, any_extension; /* set by wk_dialect_resolve */
-    bool format_assumed;                 /* likewise: CSV only because nothing names a format */
+    bool infers;                                      /* there is no schema to go by */
+    bool delimiter_given, quote_given, any_extension; /* set by wk_dialect_resolve */
+    bool format_assumed;                              /* likewise: CSV only because nothing names a format */
 } wk_dialect;
 
 typedef enum wk_format { WK_FORMAT_CSV, WK_FORMAT_JSONL, WK_FORMAT_ARROW } wk_format;
@@ -42,5 +42,7 @@ typedef enum wk_packing { WK_PACKING_NONE, WK_PACKING_GZIP, WK_PACKING_ZSTD } wk
  * other are USAGE. */
 sluice_status wk_dialect_resolve(const wk_dialect *given, const char *path, wk_dialect *ret_dialect,
                                  wk_format *ret_format, wk_packing *ret_packing, sluice_error *err);
+/* Drops the spellings of the types that the format has itself: numbers in JSON, and dates too in Arrow. */
+void wk_dialect_limit(wk_dialect *dialect, wk_format format);
 
 #endif

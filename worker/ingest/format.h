@@ -21,8 +21,9 @@ typedef struct wk_input wk_input;
 typedef struct wk_remap {    /* what a plan changes about an input; zero: nothing */
     const wk_name *headings; /* replace its column names, by position */
     uint32_t count;
-    bool extracted; /* see format_mapped.c */
-    bool sampled;   /* types were inferred from a sample: a value that would have changed them is a fault */
+    bool extracted;          /* see format_mapped.c */
+    bool sampled;            /* types were inferred from a sample: a value that would have changed them is a fault */
+    const uint8_t *inferred; /* with `sampled`, per column of the type: 0, or what natural.h checks */
 } wk_remap;
 
 typedef enum wk_cell_kind {

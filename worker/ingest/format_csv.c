@@ -153,6 +153,9 @@ static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fau
     wk_hint_count(record->count, wanted, fault);
     if (record->count + 1 == wanted && record->mapping->targets[record->count].kind == WK_TARGET_NAMELESS)
         wk_hint(fault, "the header row ends with a delimiter: remove it, or add: --short-rows");
+    if (record->number == 1 && record->count == (uint64_t)wanted + 1 && record->length > 3 &&
+        memcmp(record->text, "\"1\"", 3) == 0) /* R's write.table */
+        wk_hint(fault, "if the first column holds row names, name it in the header row (the name x:IGNORE skips it)");
     for (uint32_t i = 0; i < record->kept; i++)
         if (record->fields[i].flags & WK_FIELD_BARE_CR) /* rather one that was meant to end a line */
             wk_hint_line_end(fault);

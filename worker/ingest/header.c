@@ -2,6 +2,7 @@
 #include "worker/ingest/hints.h"
 
 #include "platform/check.h"
+#include "platform/digest.h"
 #include "store/format/utf8.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
@@ -210,13 +211,17 @@ static void take_style(resolver *r, uint32_t field, const wk_name *whole)
             target->style.zone = st_parse_zone(value.text, value.length);
         else if (text_is(&key, "empty") && text_is(&value, "null"))
             target->empty_is_null = true;
+        else if (text_is(&key, "separator") && heading.array && value.length == 1 && value.text[0] > ' ')
+            target->style.separator = value.text[0];
         else if (text_is(&key, "format") || text_is(&key, "epoch") || text_is(&key, "decimal")) {
             if (!take_spelling(target, &key, &value) || !wk_spelling_applies(&target->spelling, type))
                 refuse(r, field, "has a format, epoch or decimal option that is invalid or does not fit its type",
                        whole);
         } else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
-            refuse(r, field, "has an option other than timezone, format, epoch, decimal, label, id-type and empty:null",
-                   whole);
+            refuse(
+                r, field,
+                "has an option other than timezone, format, epoch, decimal, separator, label, id-type and empty:null",
+                whole);
     }
     if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))
         refuse(r, field, "has a time zone, but is not a timestamp property", whole);
@@ -319,7 +324,7 @@ static size_t find_colon(const wk_name *name)
 /* Its colon is part of a name, as in "Unnamed: 0". */
 static bool is_foreign(const resolver *r, const wk_name *whole)
 {
-    static const char *const words[] = {"ID", "START_ID", "END_ID", "LABEL", "TYPE"};
+    static const char *const words[] = {"ID", "START_ID", "END_ID", "LABEL", "TYPE", "IGNORE"};
     wk_heading heading = wk_heading_split(whole->text, whole->length);
     st_type type;
     bool known = !heading.typed || !heading.name.length || wk_heading_type(&heading, &type) ||
@@ -355,7 +360,17 @@ static bool take_loosely(resolver *r, uint32_t field, const wk_name *name)
         (column >= ends && st_property_is_hidden(&r->type->properties[column - ends])))
         return false;
     take_column(r, field, column, name);
+    r->mapping->loose = true;
     return true;
+}
+
+static void skip_unknown(resolver *r, uint32_t field)
+{
+    wk_target *target = &r->mapping->targets[field];
+
+    target->kind = WK_TARGET_IGNORE;
+    target->unknown = true;
+    r->mapping->unknown = (r->mapping->unknown * 31 + pf_xxh64_of(target->name, strlen(target->name))) | 1;
 }
 
 /* First all names that stand for one thing only; a second pass then may see in `src` the end of an edge. */
@@ -365,7 +380,7 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
         size_t colon = find_colon(&names[i]);
         wk_target *target = &r->mapping->targets[i];
         if (ignore_unknown && (names[i].length == 0 || is_foreign(r, &names[i])))
-            target->kind = WK_TARGET_IGNORE;
+            skip_unknown(r, i);
         else if (names[i].length == 0)
             target->kind = WK_TARGET_NAMELESS;
         else if (colon < names[i].length)
@@ -378,8 +393,12 @@ static void resolve(resolver *r, const wk_name *names, uint32_t count, bool igno
         if (r->mapping->targets[i].kind != WK_TARGET_NAMELESS || names[i].length == 0)
             continue;
         r->mapping->targets[i].kind = WK_TARGET_IGNORE;
-        if (take_synonym(r, i, &name) || ignore_unknown || take_loosely(r, i, &name))
+        if (take_synonym(r, i, &name) || (!ignore_unknown && take_loosely(r, i, &name)))
             continue;
+        if (ignore_unknown) {
+            skip_unknown(r, i);
+            continue;
+        }
         unknown(r, i, &name);
         if (lacks_ends(r, names, count))
             wk_hint(r->fault, "an edge file needs columns from and to (or src and dst, source and target): rename %s",

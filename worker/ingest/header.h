@@ -9,7 +9,7 @@
  * --ignore-unknown.
  *
  * Whatever else a heading says is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
- * options {timezone:+02:00} and {empty:null} (an empty field is null even where there is a default).
+ * options {timezone:+02:00}, {separator:|} and {empty:null} (an empty field is null even where there is a default).
  */
 #ifndef WORKER_INGEST_HEADER_H
 #define WORKER_INGEST_HEADER_H
@@ -40,14 +40,17 @@ typedef struct wk_target {
     wk_spelling spelling;
     bool spelled; /* it is not zero */
     bool empty_is_null;
-    char *name; /* as the header has it, for messages (owned) */
+    bool unknown; /* ignored because of WK_MAP_UNKNOWN */
+    char *name;   /* as the header has it, for messages (owned) */
 } wk_target;
 
 typedef struct wk_mapping {
     wk_target *targets; /* one per column of the input */
     uint32_t field_count;
-    bool *present; /* per column of the type: an input column fills it */
-    bool direct;   /* all are filled, none by members, and there is no load-local name */
+    bool *present;    /* per column of the type: an input column fills it */
+    bool direct;      /* all are filled, none by members, and there is no load-local name */
+    bool loose;       /* a name matches only without regard to case and punctuation */
+    uint64_t unknown; /* a hash of the names of the unknown targets; 0: there are none */
 } wk_mapping;
 
 /* A name of a header. */

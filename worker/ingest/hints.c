@@ -153,5 +153,8 @@ void wk_hint_heading(const wk_name *names, uint32_t count, const st_type_def *ty
         return;
     if (!any_known && !all_plain && count == type->property_count + (type->edge ? 2 : 0) &&
         list_columns(type, list, sizeof list))
-        wk_hint(fault, "if the file has no header row, add: --no-header --columns %s", list);
+        wk_hint(fault,
+                "if an earlier file has the header row, use --header first; if the file has no header row, add: "
+                "--no-header --columns %s",
+                list);
 }

@@ -6,8 +6,8 @@
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
 #include "store/schema/labels.h"
-#include "store/schema/scalar.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/natural.h"
 #include "worker/ingest/quick.h"
 #include <stdlib.h>
 #include <string.h>
@@ -283,7 +283,9 @@ static sluice_status parse_spelled(wk_rows *rows, const wk_target *target, st_ty
     if (!declared && st_datum_parse(type, target->style, text, length, &rows->room, ret_value, err) == SLUICE_OK)
         return SLUICE_OK;
     bool untyped = rows->input->format->has_header; /* other formats have numbers and bools of their own */
-    size_t size = declared || untyped || type == ST_TIMESTAMP ? wk_respell(spelling, type, text, length, spelled) : 0;
+    bool integer = type >= ST_INT32 && type <= ST_UINT64;
+    size_t size =
+        declared || untyped || integer || type == ST_TIMESTAMP ? wk_respell(spelling, type, text, length, spelled) : 0;
     if (size && st_datum_parse(type, target->style, spelled, size, &rows->room, ret_value, NULL) == SLUICE_OK)
         return SLUICE_OK;
     if (!declared)
@@ -317,8 +319,12 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
     }
     PF_TRY(wk_rows_reject(target, &error, fault, err));
     wk_hint_type(slot.spec->type, fault);
-    if (slot.spec->type > ST_UINT64 && st_type_hint(slot.spec->type) && wk_spelling_hint(text, length))
-        wk_hint(fault, "%s; %s", st_type_hint(slot.spec->type), wk_spelling_hint(text, length));
+    const wk_format_ops *format = rows->input->format;
+    const char *flag = slot.spec->type > ST_UINT64 && (format->has_header || format == &wk_jsonl_ops)
+                           ? wk_spelling_hint(text, length, format->has_header)
+                           : NULL;
+    if (flag && st_type_hint(slot.spec->type))
+        wk_hint(fault, "%s; %s", st_type_hint(slot.spec->type), flag);
     return SLUICE_OK;
 }
 
@@ -507,40 +513,11 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 
 /* ---- one record ---- */
 
-/* Would a number lose something by which inference had made its column text: a leading zero or plus, or the last
- * digits of an integer in a float? */
-static bool is_lossy(st_type type, const char *text, size_t length)
-{
-    size_t at = text[0] == '-';
-    uint64_t value;
-
-    if (text[0] == '+' || text[0] == ' ' ||
-        (length > at + 1 && text[at] == '0' && text[at + 1] >= '0' && text[at + 1] <= '9'))
-        return st_type_is_number(type);
-    if (type != ST_FLOAT64 || length < 16 || memchr(text, '.', length))
-        return false;
-    st_parse parsed = st_parse_u64(text + at, length - at, &value);
-    return parsed == ST_PARSE_RANGE || (parsed == ST_PARSE_OK && value > UINT64_C(1) << 53);
-}
-
-static void check_sampled(const wk_rows *rows, const wk_record *record, wk_fault *fault)
-{
-    for (uint32_t i = 0; record->fields && i < record->kept; i++) {
-        const wk_target *target = &record->mapping->targets[i];
-        const char *text = (const char *)record->text + record->fields[i].start;
-        size_t length = record->fields[i].length;
-        if (length == 0 || (text[0] > '0' && length < 16) || target->kind != WK_TARGET_COLUMN)
-            continue;
-        if (is_lossy(rows->specs[target->column].type, text, length))
-            wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, "a value is unlike those of the sample");
-    }
-}
-
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     PF_TRY(rows->input->format->add(rows, record, fault, err));
     if (rows->input->remap.sampled && !fault->present)
-        check_sampled(rows, record, fault);
+        wk_natural_check(rows, record, fault);
     if (fault->present)
         return SLUICE_OK;
     if (!record->mapping->direct || rows->names[0]) {

@@ -85,6 +85,49 @@ static size_t join_zone(char *text, size_t length)
     return length - 1;
 }
 
+/* 3e+05, unless its last digits may have been rounded away: printf's %g keeps six, a spreadsheet shortens integers of
+ * twelve digits or more, and a float64 has only fifteen for certain. */
+static size_t by_exponent(char *text, size_t length)
+{
+    size_t written = 0;
+    __int128 value;
+    bool spreadsheet = strstr(text, "E+");
+
+    if (st_parse_decimal(text, length, 20, 0, &value) != ST_PARSE_OK)
+        return 0;
+    for (const char *at = text; (*at | 32) != 'e'; at++)
+        written += *at >= (written ? '0' : '1');
+    length = st_format_decimal(value, 0, text);
+    size_t digits = length - (value < 0);
+    bool rounded = written < digits ? written >= 6 || (spreadsheet && digits >= 12) : digits > 15;
+    return rounded ? 0 : length;
+}
+
+/* Where the integer part of a number ends, if `mark` separates its thousands; NULL. */
+static const char *skip_groups(const char *text, char mark)
+{
+    size_t lead = strspn(text, DIGITS);
+    const char *at = text + lead;
+
+    while (mark && *at == mark && strspn(at + 1, DIGITS) == 3)
+        at += 4;
+    return lead > 0 && lead <= 3 && *text != '0' && at > text + lead ? at : NULL;
+}
+
+/* 1,5 and 1.234,5. Without a comma, 1.234 may have been written with a decimal point. */
+static size_t by_comma(char *text, size_t sign)
+{
+    const char *end = skip_groups(text + sign, '.');
+    size_t length = 0;
+
+    if (strchr(text, '.') && !(end && *end == ',' && !strpbrk(end, ".eE")))
+        return 0;
+    for (const char *at = text; *at; at++)
+        if (*at != '.')
+            text[length++] = (char)(*at == ',' ? '.' : *at);
+    return length;
+}
+
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX])
 {
     if (length == 0 || length >= WK_SPELLED_MAX || memchr(text, 0, length))
@@ -101,6 +144,11 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
     if (type == ST_BOOL &&
         (length == 1 ? strchr("tT1fF0", *out) != NULL : strcmp(out, "True") == 0 || strcmp(out, "False") == 0))
         return put(out, strchr("tT1", *out) ? "true" : "false");
+    if (type >= ST_INT32 && type <= ST_UINT64 && strpbrk(out, "eE")) {
+        if (point)
+            *point = '.';
+        return by_exponent(out, length);
+    }
     if (type >= ST_INT32 && type <= ST_UINT64) /* not 1.000, which may be a thousand */
         return point && point[1] && strlen(point) != 4 && !point[1 + strspn(point + 1, "0")] ? (size_t)(point - out)
                                                                                              : 0;
@@ -108,11 +156,7 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
         return 0;
     if (st_ascii_is(out + sign, length - sign, "inf") || st_ascii_is(out, length, "nan"))
         return sign + put(out + sign, (out[sign] | 32) == 'i' ? "Infinity" : "NaN");
-    if (!spelling->decimal_comma || strchr(out, '.'))
-        return 0;
-    if (point)
-        *point = '.';
-    return length;
+    return spelling->decimal_comma ? by_comma(out, sign) : 0;
 }
 
 /* For a date whose order is beyond doubt. */
@@ -136,17 +180,38 @@ static const char *format_hint(const char *text)
     return NULL;
 }
 
-const char *wk_spelling_hint(const char *text, size_t length)
+/* 1,5 and numbers with thousands separators. */
+static const char *number_hint(const char *start, bool csv)
+{
+    const char *first = start + strspn(start, DIGITS);
+    const char *groups = strchr(".,' ", *first) ? skip_groups(start, *first) : NULL, *mark = groups ? groups : first;
+    bool fraction = (*mark == ',' || *mark == '.') && mark[1] && !mark[1 + strspn(mark + 1, DIGITS)];
+
+    if (groups ? (*first == '.' && fraction && *mark == ',') || (*first == ',' && groups == first + 4 && !*groups)
+               : fraction && *mark == ',')
+        return csv ? "if the comma is a decimal mark, add --decimal-comma"
+                   : "a plan (import --plan-out) can declare a decimal comma";
+    if (groups && (!*groups ? *first != '.' || groups > first + 4 : fraction && *mark != *first))
+        return "if it is a number, remove its thousands separators";
+    return NULL;
+}
+
+const char *wk_spelling_hint(const char *text, size_t length, bool csv)
 {
     char copy[32];
     (void)snprintf(copy, sizeof copy, "%.*s", (int)(length < sizeof copy ? length : sizeof copy), length ? text : "");
+    for (char *at; (at = strstr(copy, "\xC2\xA0")) || (at = strstr(copy, "\xE2\x80\xAF"));) { /* no-break spaces */
+        const char *after = at + (*at == '\xC2' ? 2 : 3);
+        *at = ' ';
+        memmove(at + 1, after, strlen(after) + 1);
+    }
     const char *start = copy + (*copy == '-'), *first = start + strspn(start, DIGITS);
     const char *hint = format_hint(copy);
     if (hint || first == start || !*first)
         return hint;
     const char *second = first + 1 + strspn(first + 1, DIGITS);
-    if (*first == ',' && second > first + 1 && !*second)
-        return "if the comma is a decimal mark, add --decimal-comma";
+    if ((hint = number_hint(start, csv)))
+        return hint;
     if (!strchr("/.-", *first) || *second != *first || second - first > 3 || first - start > (*first == '-' ? 2 : 4) ||
         strchr(second + 1, *first))
         return NULL;

@@ -22,7 +22,7 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
 bool wk_date_format_is_valid(const char *format);
 /* In a column that is not text: \N, NULL or NA without quotes, or nothing within quotes. */
 bool wk_is_null_word(const char *text, size_t length, bool quoted);
-/* The flag for a text that looks like a local date or number; NULL. */
-const char *wk_spelling_hint(const char *text, size_t length);
+/* The remedy for a text of CSV or JSON that looks like a local date or number; NULL. */
+const char *wk_spelling_hint(const char *text, size_t length, bool csv);
 
 #endif

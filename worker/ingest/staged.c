@@ -49,6 +49,7 @@ static const st_field staged_fields[] = {
     ST_FIELD_BOOL(wk_staged, lines_listed, "lines"),
     ST_FIELD_BOOL(wk_staged, updates, "updates"),
     ST_FIELD_TEXT(wk_staged, order, "order"),
+    ST_FIELD_TEXT(wk_staged, unknown, "unknown", .presence = ST_OPTIONAL),
     ST_FIELD_OBJECT(wk_staged, least, fault_fields, "least", .presence = ST_NULLABLE,
                     ST_FLAG(wk_staged, least.present)),
     {0},
@@ -123,6 +124,24 @@ done:
     if (status != SLUICE_OK)
         wk_staged_free(ret_staged);
     return status;
+}
+
+void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
+{
+    static const char more[] = "...\n";
+
+    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
+        size_t length = (size_t)(end - lines) + 1;
+        char *at = list;
+        while (*at && strncmp(at, lines, length) != 0 && strcmp(at, more) != 0)
+            at = strchr(at, '\n') + 1;
+        if (*at)
+            continue;
+        if ((size_t)(at - list) + length + sizeof more > WK_UNKNOWN_BYTES)
+            memcpy(at, more, sizeof more);
+        else
+            *(char *)mempcpy(at, lines, length) = '\0';
+    }
 }
 
 uint64_t wk_staged_record(const wk_staged *staged, uint64_t position)

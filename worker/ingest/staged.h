@@ -10,6 +10,8 @@
 #include "worker/ingest/fault.h"
 #include "worker/sink/spool.h"
 
+#define WK_UNKNOWN_BYTES 1024u
+
 typedef struct wk_staged {
     uint64_t table;
     uint32_t argument, chunk; /* which input, which chunk of it */
@@ -25,6 +27,7 @@ typedef struct wk_staged {
     uint64_t first_line;      /* of the first data record */
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
+    char unknown[WK_UNKNOWN_BYTES]; /* the columns that --ignore-unknown skipped (wk_unknown_add) */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
     char
@@ -35,6 +38,9 @@ void wk_staged_free(wk_staged *staged); /* its insides; safe on a zeroed one */
 /* One line of JSON, the edit that adds the fragment in a second one, then the bad offsets as they lie in memory. */
 sluice_status wk_staged_encode(const wk_staged *staged, pf_buffer *buffer, sluice_error *err);
 sluice_status wk_staged_decode(const void *bytes, size_t length, wk_staged *ret_staged, sluice_error *err);
+
+/* Adds those of `lines` that `list` lacks; each line ends with a line feed. A full list ends with the line "...". */
+void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines);
 
 /* The record in which row `position` of the fragment began, where they stand as they came (else: wk_catalogue_record).
  */

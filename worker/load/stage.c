@@ -21,8 +21,9 @@ typedef struct staging {
     bool absent_open;
     uint32_t *lines; /* of each record, less the first one's; NULL while they follow from the numbers */
     uint64_t bad_room;
-    uint64_t seen;  /* bytes of records since the last word of progress */
-    wk_fault fault; /* of the record at hand */
+    uint64_t seen;    /* bytes of records since the last word of progress */
+    uint64_t unknown; /* of the mapping whose unknown columns were noted last */
+    wk_fault fault;   /* of the record at hand */
 } staging;
 
 /* ---- batches ---- */
@@ -134,6 +135,18 @@ static sluice_status note_line(staging *s, const wk_record *record, sluice_error
     return SLUICE_OK;
 }
 
+static void note_unknown(staging *s, const wk_mapping *mapping)
+{
+    char shown[WK_SHOWN_ROOM], line[WK_UNKNOWN_BYTES];
+
+    s->unknown = mapping->unknown;
+    for (const wk_target *target = mapping->targets; target < mapping->targets + mapping->field_count; target++)
+        if (target->unknown &&
+            snprintf(line, sizeof line, "%s of %s\n", wk_shown(target->name, strlen(target->name), shown),
+                     s->stage->view.columns->type->name) > 0)
+            wk_unknown_add(s->out->unknown, line);
+}
+
 static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
 {
     const wk_stage *stage = s->stage;
@@ -168,6 +181,8 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
     PF_TRY(wk_rows_add(s->rows, record, fault, err));
     if (fault->present)
         return leave_out(s, fault, record, err);
+    if (record->mapping->unknown != s->unknown)
+        note_unknown(s, record->mapping);
     if (wk_rows_length(s->rows) >= WK_BATCH_ROWS || wk_rows_bytes(s->rows) >= WK_BATCH_BYTES)
         return flush_batch(s, err);
     return SLUICE_OK;

@@ -1,0 +1,282 @@
+#include "worker/ingest/natural.h"
+
+#include "store/format/tokens.h"
+#include "store/schema/scalar.h"
+#include "worker/ingest/rows_build.h"
+#include <string.h>
+
+#define BIT(n)       (1u << (n))
+#define INTEGERS     (BIT(ST_INT64) | BIT(ST_UINT64))
+#define TIMES        (BIT(ST_DATE) | BIT(ST_TIMESTAMP))
+#define EXACT_MAX    (UINT64_C(1) << 53) /* float64 holds every integer up to it, */
+#define EXACT_DIGITS 15u                 /* every decimal of so many digits, */
+#define FLOAT_DIGITS 17u                 /* and some of so many */
+#define SAFE_POWER   280                 /* of ten: such a decimal neither overflows nor is subnormal */
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* ---- numbers ---- */
+
+typedef struct number { /* [-]whole[.fraction][exponent], where the first two are counts of digits */
+    size_t sign, whole, fraction, mantissa /* its length */, significant;
+    uint64_t digits; /* the first FLOAT_DIGITS significant ones */
+    int64_t power;   /* of ten, by which `digits` is multiplied */
+    bool point;
+} number;
+
+static bool split_number(const char *text, size_t length, number *n)
+{
+    size_t at = length > 0 && text[0] == '-', seen = 0;
+    int64_t exponent = 0;
+
+    *n = (number){.sign = at};
+    for (; at < length && (is_digit(text[at]) || (text[at] == '.' && !n->point)); at++) {
+        if (text[at] == '.') {
+            n->point = true;
+            continue;
+        }
+        ++*(n->point ? &n->fraction : &n->whole);
+        seen += seen || text[at] != '0';
+        n->significant = text[at] != '0' ? seen : n->significant;
+        if (seen <= FLOAT_DIGITS)
+            n->digits = n->digits * 10 + (uint64_t)(text[at] - '0');
+        n->power += (seen > FLOAT_DIGITS) - n->point;
+    }
+    n->mantissa = at;
+    if (n->whole + n->fraction == 0 || at == length)
+        return n->whole + n->fraction > 0;
+    if ((text[at++] | 32) != 'e' || at == length)
+        return false;
+    bool minus = text[at] == '-';
+    for (at += at + 1 < length && (minus || text[at] == '+'); at < length && is_digit(text[at]); at++)
+        exponent = exponent > INT32_MAX ? exponent : exponent * 10 + (text[at] - '0');
+    n->power += minus ? -exponent : exponent;
+    return at == length;
+}
+
+/* Does the nearest float64 differ from the number by more than half of its last significant digit? */
+static bool is_rounded(const number *n)
+{
+    uint64_t digits = n->digits;
+    long double scale = 1, square = 10;
+
+    if (digits == 0 || (n->significant <= EXACT_DIGITS && n->power >= -SAFE_POWER))
+        return false;
+    if (n->significant > FLOAT_DIGITS || n->power < -2 * SAFE_POWER)
+        return true;
+    for (int64_t left = n->power < 0 ? -n->power : n->power; left; left /= 2, square *= square)
+        scale *= left % 2 ? square : 1;
+    long double exact = n->power < 0 ? (long double)digits / scale : (long double)digits * scale;
+    while (digits % 10 == 0)
+        digits /= 10;
+    long double error = ((long double)(double)exact - exact) / exact * (long double)digits;
+    return error > 0.55L || error < -0.55L; /* the margin covers the rounding of these steps */
+}
+
+static unsigned integer_types(const char *text, size_t length)
+{
+    size_t sign = text[0] == '-';
+    uint64_t value;
+
+    if (st_parse_u64(text + sign, length - sign, &value) != ST_PARSE_OK)
+        return 0;
+    if (sign && value == 0)
+        return BIT(ST_FLOAT64);
+    return (sign ? 0 : BIT(ST_UINT64)) | (value <= (uint64_t)INT64_MAX + sign ? BIT(ST_INT64) : 0) |
+           (value <= EXACT_MAX ? BIT(ST_FLOAT64) : 0);
+}
+
+/* `declared`: the file marks it as a number, so its spelling means nothing. */
+static wk_nature of_number(const char *text, size_t length, const number *n, bool declared)
+{
+    wk_nature nature = {.typed = true};
+    char spelled[WK_SPELLED_MAX];
+    double value;
+
+    if (n->whole > 1 && text[n->sign] == '0') /* 007 is a code */
+        return nature;
+    if (!n->point && n->mantissa == length) {
+        nature.natural = integer_types(text, length);
+        return nature;
+    }
+    bool bare_exponent = !declared && !n->point && is_digit(text[n->mantissa + 1]);
+    if ((bare_exponent && text[n->mantissa] == 'E') || /* and so is 12E3 */
+        (n->power > SAFE_POWER && st_parse_f64(text, length, &value) != ST_PARSE_OK))
+        return nature;
+    nature.natural = BIT(ST_FLOAT64);
+    bool padded = !declared && n->mantissa == length && n->fraction > 1 && text[length - 1] == '0';
+    nature.changes = (padded ? BIT(WK_CHANGE_ZEROS) : 0) | (bare_exponent ? BIT(WK_CHANGE_EXPONENT) : 0) |
+                     (is_rounded(n) ? BIT(WK_CHANGE_DIGITS) : 0);
+    /* R writes the integer 100000 as 1e+05, since that is shorter. */
+    size_t size = n->mantissa < length && text[n->mantissa] == 'e' && text[n->mantissa + 1] == '+'
+                      ? wk_respell(&(wk_spelling){0}, ST_INT64, text, length, spelled)
+                      : 0;
+    if (size > length && integer_types(spelled, size) & BIT(ST_FLOAT64))
+        nature.natural |= integer_types(spelled, size);
+    return nature;
+}
+
+/* ---- any value ---- */
+
+/* Of a timestamp in any spelling that ends with its offset. */
+static bool has_offset(const char *text, size_t length)
+{
+    bool zero = true;
+
+    for (size_t at = length; at > 11 && at + 6 > length; at--) {
+        if (text[at - 1] == '+' || text[at - 1] == '-')
+            return !zero;
+        zero &= text[at - 1] == '0' || text[at - 1] == ':';
+    }
+    return false;
+}
+
+/* In the text form of a type; string is left out. */
+static wk_nature of_text(const char *text, size_t length, bool declared)
+{
+    number n;
+    union {
+        bool boolean;
+        int32_t days;
+        int64_t us;
+        double f64;
+    } value;
+
+    if (split_number(text, length, &n))
+        return of_number(text, length, &n, declared);
+    unsigned types = st_parse_f64(text, length, &value.f64) == ST_PARSE_OK        ? BIT(ST_FLOAT64)
+                     : st_parse_bool(text, length, &value.boolean) == ST_PARSE_OK ? BIT(ST_BOOL)
+                     : st_parse_date(text, length, &value.days) == ST_PARSE_OK    ? TIMES
+                     : st_parse_timestamp(text, length, &value.us) == ST_PARSE_OK ? BIT(ST_TIMESTAMP)
+                                                                                  : 0;
+    bool shifted = types == BIT(ST_TIMESTAMP) && has_offset(text, length);
+    return (wk_nature){.natural = types, .changes = shifted ? BIT(WK_CHANGE_OFFSET) : 0, .typed = types != 0};
+}
+
+/* Of the other spellings, only those that leave no doubt about the type: not t and f, and 41.0 stays a float.
+ * `spelling` NULL: an item of a list, which has none. */
+static wk_nature of_scalar(const wk_spelling *spelling, wk_cell_kind kind, const char *text, size_t length)
+{
+    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_FLOAT64};
+    size_t count = !spelling || length < 2 || kind > WK_CELL_STRING ? 0 : kind == WK_CELL_STRING ? 2 : 4;
+    wk_nature nature = of_text(text, length, kind == WK_CELL_NUMBER);
+    char spelled[WK_SPELLED_MAX];
+
+    if (count && spelling->decimal_comma && nature.natural & BIT(ST_FLOAT64) && memchr(text, '.', length))
+        nature = (wk_nature){.typed = true};
+    for (size_t i = 0; i < count && !nature.typed; i++) {
+        size_t size = wk_respell(spelling, types[i], text, length, spelled);
+        wk_nature other = size ? of_text(spelled, size, false) : nature;
+        if (other.natural & BIT(types[i]))
+            nature = other;
+    }
+    nature.natural |= kind <= WK_CELL_STRING ? BIT(ST_STRING) : 0;
+    nature.possible = nature.natural;
+    if (kind == WK_CELL_STRING) {
+        nature.natural &= TIMES | BIT(ST_STRING);
+        /* JSON has no other way to write NaN and Infinity. */
+        if (nature.possible != nature.natural && !(nature.possible & BIT(ST_FLOAT64) && text[length - 1] > '9'))
+            nature.changes |= BIT(WK_CHANGE_QUOTES);
+    }
+    return nature;
+}
+
+wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell)
+{
+    wk_nature all = {.natural = ~0u, .possible = ~0u};
+    st_tokens tokens;
+    st_token item;
+
+    if (cell->kind != WK_CELL_LIST)
+        return of_scalar(spelling, cell->kind, cell->text, cell->length);
+    st_tokens_begin_data(&tokens, cell->text, cell->length);
+    (void)st_tokens_next(&tokens, &item); /* the bracket */
+    while (!all.nested && st_tokens_next(&tokens, &item) && tokens.depth > 0) {
+        all.nested = tokens.depth > 1;
+        if (all.nested || item.kind == ST_TOKEN_NULL)
+            continue;
+        wk_nature one = item.kind == ST_TOKEN_STRING
+                            ? of_scalar(NULL, WK_CELL_STRING, item.text, item.length)
+                            : of_scalar(NULL, WK_CELL_NUMBER, item.text, (size_t)(tokens.at - item.text));
+        all.natural &= one.natural;
+        all.possible &= one.possible;
+        all.changes |= one.changes;
+    }
+    return all;
+}
+
+unsigned wk_changes_of(st_type type)
+{
+    if (st_type_has_items(type))
+        type = st_type_item(type);
+    if (type == ST_FLOAT64)
+        return BIT(WK_CHANGE_ZEROS) | BIT(WK_CHANGE_DIGITS) | BIT(WK_CHANGE_EXPONENT) | BIT(WK_CHANGE_QUOTES);
+    if (type == ST_INT64 || type == ST_UINT64 || type == ST_BOOL)
+        return BIT(WK_CHANGE_QUOTES);
+    return type == ST_TIMESTAMP ? BIT(WK_CHANGE_OFFSET) : 0;
+}
+
+/* ---- the rows after a sample ---- */
+
+/* A shortcut for most values that the loader has accepted as `type`: they are natural, and not changed. */
+static bool is_ordinary(st_type type, unsigned reported, const char *text, size_t length)
+{
+    size_t sign = text[0] == '-';
+    bool point = false;
+
+    if (type == ST_TIMESTAMP)
+        return reported & BIT(WK_CHANGE_OFFSET) || !has_offset(text, length);
+    if (type == ST_BOOL)
+        return length > 1;
+    for (size_t at = sign; at < length; at++)
+        if (!is_digit(text[at])) {
+            if (text[at] != '.' || type != ST_FLOAT64)
+                return false;
+            point = true;
+        }
+    if (length == sign || (text[sign] == '0' && length > 1 && (length == sign + 1 || text[sign + 1] != '.')))
+        return false;
+    return type != ST_FLOAT64 ||
+           (length <= EXACT_DIGITS && (!point || text[length - 1] != '0' || reported & BIT(WK_CHANGE_ZEROS)));
+}
+
+static bool is_like_sample(const wk_rows *rows, st_type type, unsigned reported, const wk_field *field,
+                           const char *text)
+{
+    const wk_dialect *dialect = rows->input->dialect;
+    bool csv = rows->input->format->has_header, quoted = field->flags & WK_FIELD_QUOTED;
+    bool list = st_type_has_items(type);
+
+    if (!list && (csv || !quoted || type == ST_TIMESTAMP) && is_ordinary(type, reported, text, field->length))
+        return true;
+    if (field->flags & WK_FIELD_NULL ||
+        (csv && (wk_is_null_word(text, field->length, quoted) ||
+                 (field->length == rows->null_length && memcmp(text, dialect->null_token, field->length) == 0))))
+        return true;
+    wk_cell_kind kind = csv                            ? WK_CELL_BARE
+                        : quoted                       ? WK_CELL_STRING
+                        : field->flags & WK_FIELD_LIST ? WK_CELL_LIST
+                                                       : WK_CELL_NUMBER;
+    wk_nature nature = wk_nature_of(&dialect->spelling, &(wk_cell){kind, text, field->length});
+    return list == (kind == WK_CELL_LIST) && !(nature.changes & wk_changes_of(type) & ~reported) &&
+           (list ? nature.natural & BIT(st_type_item(type)) : nature.possible & BIT(type));
+}
+
+void wk_natural_check(const wk_rows *rows, const wk_record *record, wk_fault *fault)
+{
+    const uint8_t *inferred = rows->input->remap.inferred;
+
+    if (record->mapping->loose)
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "a column is unlike those of the sample");
+    for (uint32_t i = 0; record->fields && i < record->kept; i++) {
+        const wk_target *target = &record->mapping->targets[i];
+        const wk_field *field = &record->fields[i];
+        if (target->kind == WK_TARGET_COLUMN && inferred[target->column] && field->length > 0 &&
+            !is_like_sample(rows, rows->specs[target->column].type, inferred[target->column], field,
+                            (const char *)record->text + field->start))
+            wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, "a value is unlike those of the sample");
+    }
+}

@@ -1,0 +1,40 @@
+/*
+ * The types that a value of a text file can have without loss.
+ *
+ * Inference gives a column the first type that is natural for all its values. When it has read only a sample, the loader
+ * applies the same rule to the remaining rows (wk_natural_check), and import starts again if one of them would have
+ * changed a type or a note. Each rule here looks at one value and can only remove types or add changes, so the result
+ * does not depend on the order of the rows.
+ */
+#ifndef WORKER_INGEST_NATURAL_H
+#define WORKER_INGEST_NATURAL_H
+
+#include "worker/ingest/format.h"
+
+/* What a natural type still drops from a text. Inference reports each kind once per column. */
+typedef enum wk_change {
+    WK_CHANGE_ZEROS,    /* 1.10 as float64 */
+    WK_CHANGE_DIGITS,   /* 0.12345678901234567890 as float64 */
+    WK_CHANGE_EXPONENT, /* 12e3 as float64 */
+    WK_CHANGE_QUOTES,   /* the JSON string "12" as a number or bool */
+    WK_CHANGE_OFFSET,   /* 10:00+02:00 as timestamp */
+    WK_CHANGES
+} wk_change;
+
+#define WK_INFERRED (1u << WK_CHANGES) /* in wk_remap.inferred, with the bits of the reported changes */
+
+typedef struct wk_nature { /* of a list: of all its items */
+    unsigned natural;      /* bits by st_type */
+    unsigned possible;     /* also the types that a JSON string has without its quotes */
+    unsigned changes;      /* bits by wk_change */
+    bool typed;            /* it reads as something other than text, though perhaps with loss */
+    bool nested;           /* a list has lists or objects */
+} wk_nature;
+
+/* `cell` is text, or a JSON scalar or well-formed list. */
+wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell);
+unsigned wk_changes_of(st_type type); /* the bits of the changes that the type makes */
+/* Sets the fault if a record that was just added to `rows` contradicts the sample. */
+void wk_natural_check(const wk_rows *rows, const wk_record *record, wk_fault *fault);
+
+#endif
