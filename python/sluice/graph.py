@@ -70,7 +70,8 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
 
     `path` may also be an open or connected graph.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
-    flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}. workers=0 runs in this process. Returns the command's JSON result, with the
+    flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}.
+    workers=0 runs in this process. Returns the command's JSON result, with the
     lines of its report in "decisions". After a refusal, the error's `report` has them, with every question.
     """
     inputs = [each for source in data for each in

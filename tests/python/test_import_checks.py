@@ -85,13 +85,16 @@ class Checks(ProgramTest):
                 error = self.refusal({"n.csv": nodes, "e.csv": "from,to\n" + edges}, **flags)
                 self.assertIn(want, str(error))
                 self.assertIn("fill in the capitals", error.hint)
-        self.imported({"n.csv": "id,rank\n1,2\n2,9\n3,1\n", "e.csv": "from,to\n1,2\n2,9\n"}, key="n=id", create_nodes=True)
+        self.imported({"n.csv": "id,rank\n1,2\n2,9\n3,1\n", "e.csv": "from,to\n1,2\n2,9\n"},
+                      key="n=id", create_nodes=True)
         self.assertEqual(self.result["rows"], {"n": 4, "e": 2})
-        self.assertIn("replace FROM_TYPE", self.refusal({"e.csv": "from,to\n1,2\n"}, endpoints="e=FROM_TYPE,TO_TYPE").text)
+        self.assertIn("replace FROM_TYPE",
+                      self.refusal({"e.csv": "from,to\n1,2\n"}, endpoints="e=FROM_TYPE,TO_TYPE").text)
 
     def test_edges_give_positions(self) -> None:
         for first in 0, 1:
-            self.imported(document(["ash", "elm", "oak"], (first, first + 1), (first + 1, first + 2)), create_nodes=True)
+            self.imported(document(["ash", "elm", "oak"], (first, first + 1), (first + 1, first + 2)),
+                          create_nodes=True)
             self.assertEqual(self.pairs("Edge"), [("ash", "elm"), ("elm", "oak")])
         files = {"n.csv": 'name\nash\n"e,lm"\noak\nyew\n', "e.csv": "from,to,total\n1,2,5\n"}
         self.assertIn("positions=['n=FIRST']", self.refusal(files).hint)
@@ -101,8 +104,10 @@ class Checks(ProgramTest):
         self.imported(files, positions={"n": 0}, plan_out=plan)
         sluice.import_graph(self.graph, plan=plan, workers=0)
         self.assertEqual(self.pairs("e"), [("e,lm", "oak")])
-        self.assertIn('no row at position "4"', self.refusal({**files, "e.csv": "from,to,total\n1,4,5\n"}, plan=plan).text)
-        self.assertIn("could shift", self.refusal({**files, "n.csv": "name\na\nb,c\nd\ne\n"}, positions="n=0", on_error="skip").hint)
+        self.assertIn('no row at position "4"',
+                      self.refusal({**files, "e.csv": "from,to,total\n1,4,5\n"}, plan=plan).text)
+        self.assertIn("could shift", self.refusal({**files, "n.csv": "name\na\nb,c\nd\ne\n"},
+                                                  positions="n=0", on_error="skip").hint)
 
     def test_nodes_without_a_key_are_joined_by_position(self) -> None:
         self.follow({"node-feat.csv": "5,0,10\n5,0,11\n7,0,12\n5,0,13\n", "edge.csv": "0,1\n3,2\n"})
@@ -140,7 +145,8 @@ class Checks(ProgramTest):
         error = self.refusal(FEED)
         self.assertEqual(sum(line.startswith("question") for line in error.report["decisions"]), 3)
         self.follow(FEED)
-        self.assertEqual(self.result["rows"], {"routes": 2, "calendar": 2, "calendar_dates": 2, "shapes": 2, "stops": 2})
+        self.assertEqual(self.result["rows"],
+                         {"routes": 2, "calendar": 2, "calendar_dates": 2, "shapes": 2, "stops": 2})
         error = self.refusal({"a.csv": PEOPLE, "b.csv": PEOPLE, "e.csv": "from,to\n1,2\n", "f.csv": "from,to\n2,3\n"})
         self.assertIn("endpoints=['e=FROM_TYPE,TO_TYPE', 'f=FROM_TYPE,TO_TYPE']", error.hint)
 
@@ -173,7 +179,8 @@ class Checks(ProgramTest):
         self.assertIn("400 unconnected nodes", self.imported(
             {"n.csv": "id\n" + "".join(f"{i}\n" for i in range(1000)), "e.csv": "from,to\n" + many}))
         self.assertIn("1 unconnected node (n: 1)", self.imported(
-            {"n.csv": "a,b\n1,x\n1,y\n2,x\n", "e.csv": "from.a,from.b,to.a,to.b\n1,x,2,x\n2,x,1,x\n"}, key={"n": ("a", "b")}))
+            {"n.csv": "a,b\n1,x\n1,y\n2,x\n", "e.csv": "from.a,from.b,to.a,to.b\n1,x,2,x\n2,x,1,x\n"},
+            key={"n": ("a", "b")}))
         more = sluice.import_graph(self.graph, self.path(self.write("p.csv", PEOPLE)), workers=0)
         self.assertIn("result: 3 nodes, 0 edges, 3 unconnected nodes of new types (p: 3)", more["decisions"])
 
