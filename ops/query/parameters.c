@@ -195,15 +195,25 @@ static sluice_status bind_one(const binding *to, const char *parameter, sluice_e
     return failed ? pf_duck_fail(duck.prepare_error(to->statement), SLUICE_USAGE, err) : SLUICE_OK;
 }
 
-sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, bool narrow, sluice_error *err)
+sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, unsigned fallbacks,
+                       sluice_error *err)
 {
     if (parameters->number == 0)
         return SLUICE_OK;
-    binding to = {statement, duck.nparams(statement), .narrow = narrow};
+    binding to = {statement, duck.nparams(statement), .narrow = fallbacks & SQL_INTEGERS};
     to.compared = calloc(to.count + 1, sizeof *to.compared);
-    sluice_status status = to.compared && sql_each_compared(text, mark_compared, &to) ? SLUICE_OK : pf_fail_memory(err);
+    sluice_status status = to.compared && (fallbacks & SQL_FLOATS || sql_each_compared(text, mark_compared, &to))
+                               ? SLUICE_OK
+                               : pf_fail_memory(err);
     for (uint64_t i = 0; i < parameters->number && status == SLUICE_OK; i++)
         status = bind_one(&to, parameters->items[i], err);
     free(to.compared);
     return status;
+}
+
+unsigned sql_fallback_for(const char *problem)
+{
+    if (strstr(problem, "Binder Error")) /* some functions take no BIGINT, as in DATE + $days */
+        return SQL_INTEGERS;
+    return strstr(problem, "DECIMAL") ? SQL_FLOATS : 0; /* an overflow, as in a product of long fractions */
 }

@@ -10,9 +10,16 @@
 
 #include "ops/field.h"
 
+typedef enum sql_fallback {                   /* for a statement that failed without it */
+                            SQL_INTEGERS = 1, /* an integer that fits is an INTEGER, as its literal is */
+                            SQL_FLOATS = 2    /* a condition uses float64 too */
+} sql_fallback;
+
 /* Binds each NAME=VALUE, whose type follows from the value's JSON, or NAME:TYPE=VALUE, with a property type and a value
- * in its text form. `text` is the statement's. With `narrow`, an integer that fits is an INTEGER, as its literal is.
- * USAGE if the statement has no such parameter or a value is invalid. */
-sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, bool narrow, sluice_error *err);
+ * in its text form. `text` is the statement's. USAGE if the statement has no such parameter or a value is invalid. */
+sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, unsigned fallbacks,
+                       sluice_error *err);
+/* The fallback that may cure one of DuckDB's errors; 0: none. */
+unsigned sql_fallback_for(const char *problem);
 
 #endif

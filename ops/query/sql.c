@@ -43,7 +43,7 @@ typedef struct query {
     sql_session session;
     const char *text;
     op_value parameters;
-    bool narrow;              /* see sql_bind */
+    unsigned fallbacks;       /* sql_fallback */
     uint64_t memory, seconds; /* 0: the default */
     pf_watch *watch;
     bool timed_out;
@@ -113,18 +113,19 @@ static sluice_status prepare(query *q, const char *text, sluice_error *err)
             pf_hint(err, "this looks like openCypher: run it with query instead of sql");
         return status;
     }
-    return sql_bind(q->statement, q->text, &q->parameters, q->narrow, err);
+    return sql_bind(q->statement, q->text, &q->parameters, q->fallbacks, err);
 }
 
 static sluice_status execute(query *q, sluice_error *err)
 {
     while (duck.execute_prepared_streaming(q->statement, &q->result)) {
         const char *problem = duck.result_error(&q->result);
-        if (q->narrow || q->parameters.number == 0 || !problem || !strstr(problem, "Binder Error"))
+        unsigned untried = problem && q->parameters.number > 0 ? sql_fallback_for(problem) & ~q->fallbacks : 0;
+        if (!untried)
             return pf_duck_fail(problem, SLUICE_USAGE, err);
-        q->narrow = true; /* some functions take no BIGINT, as in DATE + $days */
+        q->fallbacks |= untried;
         duck.destroy_result(&q->result);
-        PF_TRY(sql_bind(q->statement, q->text, &q->parameters, q->narrow, err));
+        PF_TRY(sql_bind(q->statement, q->text, &q->parameters, q->fallbacks, err));
     }
     if (duck.column_count(&q->result) > COLUMNS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a result has at most %u columns", COLUMNS_MAX);

@@ -42,7 +42,7 @@ class SqlValues(ProgramTest):
         return json.loads(self.output(query, "jsonl", *parameters))
 
     def test_a_parameter_finds_what_its_literal_finds(self):
-        for number in NUMBERS:
+        for number in NUMBERS if os.environ.get("SLUICE_LONG") else ("0.7", "12345678901234567.89"):
             literals, named, parameters = [], [], []
             for i, (column, condition) in enumerate((c, each) for c in "fdnm" for each in CONDITIONS):
                 item = f"list(id ORDER BY id) FILTER ({condition}) AS c{i}"  # each with a parameter of its own
@@ -60,6 +60,7 @@ class SqlValues(ProgramTest):
     def test_arithmetic_keeps_floats_and_takes_small_integers(self):
         self.assertEqual(self.row("SELECT 300 * $a AS a, count(*) n FROM P WHERE id * 1000 * $b > 2900",
                                   f"a={1 / 3}", f"b={1 / 3}"), {"a": 100, "n": 1})
+        self.assertEqual(self.row("SELECT id FROM P WHERE id * $a * $a * $a > 0.3", f"a={1 / 3}"), {"id": 9})
         self.assertEqual(self.row("SELECT $n * $n AS n", "n=100000"), {"n": 10**10})
         self.assertEqual(self.row("SELECT DATE '2024-02-28' + $n AS day, round(1.25::DOUBLE, $n) r", "n=1"),
                          {"day": "2024-02-29", "r": 1.3})
