@@ -178,6 +178,7 @@ class NeighborWithColumns(Neighbor):  # type: ignore[misc]
     key: Any
     depth: int
     properties: Optional[Dict[str, Any]] = None
+    ndim = 0  # one record, as numpy has it; pandas 3.1 would otherwise read it as a sequence of three
 
     def _asdict(self) -> Dict[str, Any]:
         return {**super()._asdict(), "properties": self.properties}
