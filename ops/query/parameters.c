@@ -79,8 +79,8 @@ static void *scalar_value(st_type type, st_datum datum, bool narrow)
     case ST_BOOL:
         return duck.create_bool(as.boolean);
     case ST_INT32:
+        return narrow ? duck.create_int32(as.i32) : duck.create_int64(as.i32);
     case ST_INT64:
-        as.i64 = type == ST_INT32 ? as.i32 : as.i64;
         return narrow && as.i64 == as.i32 ? duck.create_int32(as.i32) : duck.create_int64(as.i64);
     case ST_UINT64:
         return duck.create_uint64(as.u64);
