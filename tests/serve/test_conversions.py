@@ -163,7 +163,10 @@ class Conversions(ApiTest):
             self.assertEqual(out, "query", error)  # its integers have 64 bits and a sign
             self.assertIn(type, ("uint64", "json", "decimal(38,9)"), error)
             return
-        self.assertEqual(repr(value_of(found)), repr(stored))
+        if out == "query" and type == "json" and stored:  # a statement's maps are sorted by key
+            self.assertEqual(json.loads(found.as_py(), parse_float=Decimal), json.loads(stored, parse_float=Decimal))
+        else:
+            self.assertEqual(repr(value_of(found)), repr(stored))
 
     def test_every_value_is_equal_or_refused(self) -> None:
         sluice.Graph.create(self.path("G"), SCHEMA).close()
