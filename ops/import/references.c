@@ -171,7 +171,7 @@ static numbering search_positions(const imp_inference *in, const search *s)
 sluice_status imp_number_rows(imp_inference *in, sluice_error *err)
 {
     const op_value *list = imp_option(in->job, "positions");
-    char text[ST_SCALAR_TEXT_MAX];
+    char text[ST_SCALAR_TEXT_MAX] = "";
     imp_key *added;
 
     for (uint64_t i = 0; i < list->number; i++) {
