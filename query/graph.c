@@ -136,8 +136,10 @@ void qy_graph_close(qy_graph *graph)
         return;
     for (size_t i = 0; i < graph->tables.count; i++) {
         qy_table *table = graph->tables.items[i];
-        st_nearby_close(table->ends[0].adjacency);
-        st_nearby_close(table->ends[1].adjacency);
+        for (uint32_t end = 0; end < 2; end++) {
+            st_nearby_close(table->ends[end].adjacency);
+            free(table->ends[end].sparse.links);
+        }
         PF_ARRAY_FREE(&table->pending);
         PF_ARRAY_FREE(&table->stale);
     }
@@ -165,6 +167,7 @@ const st_view *qy_graph_view(const qy_graph *graph)
 void qy_graph_begin(qy_graph *graph, st_watch watch)
 {
     graph->watch = watch;
+    graph->statement++;
     graph->baseline = graph->writable ? 0 : graph->arena.bytes + graph->unpacked;
 }
 
@@ -236,9 +239,8 @@ static bool may_hold_nodes(const qy_table *table, const qy_names *labels)
 
 /* ---- scans ---- */
 
-/* Appends the live ones of the table's next `limit` rows. The pending rows count as one more fragment. */
-static sluice_status next_rows(qy_graph *graph, qy_table *table, qy_scan *scan, size_t limit, qy_refs *rows,
-                               bool *ret_done, sluice_error *err)
+sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan, size_t limit, qy_refs *rows,
+                                 bool *ret_done, sluice_error *err)
 {
     PF_TRY(qy_note_scan(graph, table, err));
     if (table->rows > 0)
@@ -272,7 +274,7 @@ sluice_status qy_graph_scan(qy_graph *graph, const qy_names *labels, qy_scan *sc
     if (scan->done)
         return SLUICE_OK;
     qy_table *table = graph->tables.items[scan->table_];
-    PF_TRY(next_rows(graph, table, scan, limit, nodes, &finished, err));
+    PF_TRY(qy_table_next_rows(graph, table, scan, limit, nodes, &finished, err));
     scan->table_ += finished;
     if (table->labels_column < 0)
         return SLUICE_OK;
@@ -292,7 +294,7 @@ sluice_status qy_table_each(qy_graph *graph, qy_table *table, qy_row_fn *each, v
     qy_refs rows = {0};
     sluice_status status = SLUICE_OK;
     for (bool finished = false, stop = false; !finished && !stop; rows.count = 0) {
-        PF_GOTO(status, done, next_rows(graph, table, &scan, ST_WATCH_ROWS, &rows, &finished, err));
+        PF_GOTO(status, done, qy_table_next_rows(graph, table, &scan, ST_WATCH_ROWS, &rows, &finished, err));
         for (size_t i = 0; i < rows.count && !stop; i++) {
             PF_GOTO(status, done, each(graph, rows.items[i], context, &stop, err));
             PF_GOTO(status, done, qy_graph_step(graph, err));

@@ -99,13 +99,15 @@ sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_na
 /* The node with this elementId, if any. */
 sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t length, qy_refs *nodes, sluice_error *err);
 
-typedef struct qy_step { /* one relationship pattern, seen from its bound node */
+/* One relationship pattern, seen from its bound node. As in a name, calls cache its meaning in it. */
+typedef struct qy_step {
     qy_names types, far_labels;
     st_direction direction; /* with ST_BOTH a loop is returned once */
+    uint64_t stamp_, known_[2], matches_[2];
 } qy_step;
 /* The relationships of `node` that match the step. `far`, if not NULL, is the only node that they may lead to; the
  * graph then picks the side to probe. */
-sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, const qy_step *step, const qy_ref *far, qy_hops *hops,
+sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, qy_step *step, const qy_ref *far, qy_hops *hops,
                               sluice_error *err);
 
 /* Keeps the elements for which `element.name op constant` is true. `op` is one of the six comparisons. */
@@ -113,8 +115,7 @@ sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy
                               sluice_error *err);
 
 /* Exact counts, mostly without reading rows. */
-sluice_status qy_graph_degree(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t *ret_count,
-                              sluice_error *err);
+sluice_status qy_graph_degree(qy_graph *graph, qy_ref node, qy_step *step, uint64_t *ret_count, sluice_error *err);
 sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint64_t *ret_count, sluice_error *err);
 
 /* ---- reading one element. Properties and labels of a deleted one are an EntityNotFound error. ---- */

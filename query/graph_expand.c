@@ -2,7 +2,8 @@
  * The relationships of a node (query/graph.h).
  *
  * Stored edges come from adjacency where it covers a fragment, and from the runs of endpoints elsewhere. A node's list,
- * with the places of its far nodes, is cached, so that a pattern which returns to a node pays for it once.
+ * with the places of its far nodes, is cached, so that a pattern which returns to a node pays for it once. A read
+ * that has listed a good part of a table builds the lists of all nodes at once (graph_links.c).
  */
 #include "query/graph_impl.h"
 #include "store/read/attached_index.h"
@@ -10,6 +11,8 @@
 #define SHORT_LIST   32u /* between two bound nodes, a longer one makes it worth trying the other */
 #define PAGE_NODES   16u /* neighbouring rows share an entry of the cache, which keeps its hash table small */
 #define WRITE_PROBES 64u /* before a write opens adjacency; the runs stay open from one write to the next */
+#define JOIN_GAIN    32u /* a probe costs about so many rows of a join, for each node and edge that it lists */
+#define JOIN_LEAST   256u
 
 typedef struct link_list {
     uint64_t count;
@@ -115,9 +118,20 @@ static sluice_status list_edges(listing *list, qy_ref node, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* The list has no items if there are more than `limit`. They are valid until the next call. */
-static sluice_status stored_links(qy_graph *graph, qy_table *edges, uint32_t end, qy_ref node, uint64_t limit,
-                                  link_list *ret_list, sluice_error *err)
+/* Joins the table once the probes of this statement have cost as much. A short statement therefore never waits for that. */
+static sluice_status count_probe(qy_graph *graph, qy_table *edges, uint32_t end, uint64_t listed, sluice_error *err)
+{
+    qy_end *side = &edges->ends[end];
+    const uint64_t before = side->statement == graph->statement ? side->listed : 0;
+    const uint64_t enough = JOIN_LEAST + (edges->rows + side->nodes->rows + edges->ends[!end].nodes->rows) / JOIN_GAIN;
+    side->statement = graph->statement;
+    side->listed = before + listed;
+    return !graph->writable && before < enough && side->listed >= enough ? qy_sparse_build(graph, edges, end, err)
+                                                                         : SLUICE_OK;
+}
+
+static sluice_status probe_links(qy_graph *graph, qy_table *edges, uint32_t end, qy_ref node, uint64_t limit,
+                                 link_list *ret_list, sluice_error *err)
 {
     static const qy_link none;
     qy_lookup *pages = &edges->ends[end].stored;
@@ -136,6 +150,7 @@ static sluice_status stored_links(qy_graph *graph, qy_table *edges, uint32_t end
     PF_TRY(list_edges(&list, node, err));
     const size_t count = graph->links.count, bytes = count <= limit ? count * sizeof none : 0;
     *ret_list = (link_list){count, count > limit ? NULL : count > 0 ? graph->links.items : &none};
+    PF_TRY(count_probe(graph, edges, end, 1 + count, err));
     if (!qy_may_cache(graph, bytes))
         return SLUICE_OK;
     if (!page) {
@@ -149,11 +164,23 @@ static sluice_status stored_links(qy_graph *graph, qy_table *edges, uint32_t end
     return SLUICE_OK;
 }
 
+/* The list has no items if there are more than `limit`. They are valid until the next call. */
+static inline sluice_status stored_links(qy_graph *graph, qy_table *edges, uint32_t end, qy_ref node, uint64_t limit,
+                                         link_list *ret_list, sluice_error *err)
+{
+    const qy_sparse *sparse = &edges->ends[end].sparse;
+    if (!sparse->starts)
+        return probe_links(graph, edges, end, node, limit, ret_list, err);
+    const uint32_t *start = &sparse->starts[qy_sparse_number(sparse, node.id)], count = start[1] - start[0];
+    *ret_list = (link_list){count, count <= limit ? &sparse->links[*start] : NULL};
+    return SLUICE_OK;
+}
+
 /* ---- one edge table in one direction ---- */
 
 typedef struct expansion {
     qy_graph *graph;
-    const qy_step *step;
+    qy_step *step;
     qy_table *edges;
     uint32_t end; /* of the node */
     qy_ref node;
@@ -208,6 +235,10 @@ static sluice_status expand_stored(const expansion *at, sluice_error *err)
         *at->count += list.count;
         return SLUICE_OK;
     }
+    /* A pattern often goes on over the same table. The cache misses of all far nodes then overlap. */
+    const qy_sparse *next = &at->edges->ends[at->end].sparse;
+    for (uint64_t i = 0; next->starts && far_table->index == at->node.table && i < list.count && i < SHORT_LIST; i++)
+        __builtin_prefetch(&next->links[next->starts[qy_sparse_number(next, list.items[i].far)]]);
     PF_TRY(PF_ARRAY_RESERVE(at->hops, list.count, err));
     for (const qy_link *link = list.items; link < list.items + list.count; link++)
         if (all)
@@ -235,14 +266,31 @@ static sluice_status expand_new(const expansion *at, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* The step remembers this for the first 64 tables. */
+static inline bool may_follow(qy_step *step, const qy_table *edges, uint32_t end)
+{
+    const uint64_t bit = edges->index < 64 ? UINT64_C(1) << edges->index : 0;
+    if (step->known_[end] & bit)
+        return step->matches_[end] & bit;
+    const bool matches =
+        qy_table_may_match(edges, &step->types) && qy_table_may_match(edges->ends[!end].nodes, &step->far_labels);
+    step->known_[end] |= bit;
+    step->matches_[end] = (step->matches_[end] & ~bit) | (matches ? bit : 0);
+    return matches;
+}
+
 static sluice_status expand(expansion *at, sluice_error *err)
 {
+    const uint64_t stamp = at->graph->tables.items[0]->stamp; /* any growth of the schema renews all stamps */
+    if (at->step->stamp_ != stamp) {
+        at->step->stamp_ = stamp;
+        at->step->known_[0] = at->step->known_[1] = 0;
+    }
     for (at->end = 0; at->end < 2; at->end++) {
         at->edges = qy_follows(at->step->direction, at->end) ? qy_table_of(at->graph, at->node)->edges[at->end] : NULL;
         for (; at->edges; at->edges = at->edges->ends[at->end].next) {
-            const qy_table *far_table = at->edges->ends[!at->end].nodes;
-            if ((at->far && at->far->table != far_table->index) || !qy_table_may_match(at->edges, &at->step->types) ||
-                !qy_table_may_match(far_table, &at->step->far_labels))
+            if (!may_follow(at->step, at->edges, at->end) ||
+                (at->far && at->far->table != at->edges->ends[!at->end].nodes->index))
                 continue;
             PF_TRY(expand_stored(at, err));
             if (at->edges->pending.count > 0)
@@ -252,13 +300,13 @@ static sluice_status expand(expansion *at, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, const qy_step *step, const qy_ref *far, qy_hops *hops,
+sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, qy_step *step, const qy_ref *far, qy_hops *hops,
                               sluice_error *err)
 {
     return expand(&(expansion){.graph = graph, .step = step, .node = node, .far = far, .hops = hops}, err);
 }
 
-sluice_status qy_graph_degree(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t *ret_count, sluice_error *err)
+sluice_status qy_graph_degree(qy_graph *graph, qy_ref node, qy_step *step, uint64_t *ret_count, sluice_error *err)
 {
     *ret_count = graph->hops.count = 0;
     PF_TRY(expand(&(expansion){.graph = graph, .step = step, .node = node, .hops = &graph->hops, .count = ret_count},

@@ -6,6 +6,7 @@
  *   graph_element.c  properties, labels and ids
  *   graph_find.c     nodes by their properties
  *   graph_expand.c   relationships by their nodes
+ *   graph_links.c    the same for a whole table, in memory
  *   graph_write.c    pending writes
  *   graph_schema.c   which type and column a write goes to; schema growth; constraints
  *   effect.c         the net effect, for a commit
@@ -57,12 +58,24 @@ typedef struct qy_pending { /* a row that is new, changed or deleted */
 } qy_pending;
 typedef PF_ARRAY(qy_pending *) qy_pending_rows;
 
+typedef struct qy_link { /* places */
+    uint64_t edge, far;
+} qy_link;
+
+typedef struct qy_sparse { /* the stored edges of a table, by their node at one end */
+    uint32_t *firsts;      /* by fragment of the nodes: the number of its first row */
+    uint32_t *starts;      /* by that number, and one more: the node's first link. NULL: not built */
+    qy_link *links;        /* on the heap */
+} qy_sparse;
+
 typedef struct qy_end { /* of an edge table: 0 is `from`, 1 is `to` */
     struct qy_table *nodes;
     struct qy_table *next; /* edge table with the same nodes at this end */
     st_nearby *adjacency;
     bool covered; /* by adjacency, entirely */
     uint64_t probes;
+    uint64_t listed, statement; /* the nodes and edges that the probes of that statement have listed */
+    qy_sparse sparse;
     qy_lookup stored, added; /* by page of nodes: their cached edges; by node: its last new edge */
 } qy_end;
 
@@ -86,10 +99,6 @@ typedef struct qy_table {
     uint64_t noted; /* the row that was last recorded as read */
 } qy_table;
 
-typedef struct qy_link { /* places */
-    uint64_t edge, far;
-} qy_link;
-
 struct qy_graph {
     st_snapshot *snapshot;
     const st_schema *schema; /* the snapshot's, or `grown` */
@@ -98,13 +107,13 @@ struct qy_graph {
     bool writable;
     st_watch watch;
     uint32_t steps;
-    pf_arena arena;   /* tables and pending writes */
-    pf_arena cache;   /* what only saves time; optional entries stop at cache_limit */
-    pf_arena scratch; /* within one step of a call */
-    size_t cache_limit;
-    size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
+    pf_arena arena;                 /* tables and pending writes */
+    pf_arena cache;                 /* what only saves time; optional entries stop at cache_limit */
+    pf_arena scratch;               /* within one step of a call */
+    size_t cache_limit, link_bytes; /* those of qy_sparse count towards it */
+    size_t unpacked, baseline;      /* bytes of decompressed columns; memory that earlier reads have left */
     PF_ARRAY(qy_probe) probes;
-    uint64_t next_id, visit;
+    uint64_t next_id, visit, statement;
     qy_changes changes;
     qy_refs undetached; /* nodes that this statement has deleted without their relationships */
     /* Reused from call to call: */
@@ -169,6 +178,9 @@ int qy_table_column(const qy_table *table, qy_name *name);
 bool qy_table_may_match(const qy_table *table, const qy_names *labels);
 /* For a row of a table that may match. */
 sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels, bool *ret_matches, sluice_error *err);
+/* Appends the live ones of the table's next `limit` rows. The pending rows count as one more fragment. */
+sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan, size_t limit, qy_refs *rows,
+                                 bool *ret_done, sluice_error *err);
 /* Live rows, stored ones first, until `each` sets *stop. */
 typedef sluice_status qy_row_fn(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err);
 sluice_status qy_table_each(qy_graph *graph, qy_table *table, qy_row_fn *each, void *context, sluice_error *err);
@@ -180,7 +192,7 @@ static inline sluice_status qy_graph_step(qy_graph *graph, sluice_error *err)
 
 static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
 {
-    return graph->cache.bytes + bytes <= graph->cache_limit;
+    return graph->cache.bytes + graph->link_bytes + bytes <= graph->cache_limit;
 }
 
 /* NULL for a stored row that no write has touched. */
@@ -224,12 +236,25 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
 /* The place of the node at an end of a stored edge. `hash`: of its key, if the caller knows it. */
 sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, const uint64_t *hash, uint64_t *ret_place,
                             sluice_error *err);
+/* The hash of that node's key. */
+sluice_status qy_hash_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_hash, sluice_error *err);
+sluice_status qy_fail_endpoint(const qy_table *edges, sluice_error *err);
 
 /* These record a probe of the snapshot, if the graph is writable. */
 sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
                       sluice_error *err);
 sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err);
 sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
+
+/* ---- graph_links.c ---- */
+
+/* Sets `sparse` of the end, unless it would exceed the cache or two nodes have the same hash. For read-only graphs. */
+sluice_status qy_sparse_build(qy_graph *graph, qy_table *edges, uint32_t end, sluice_error *err);
+
+static inline uint32_t qy_sparse_number(const qy_sparse *sparse, uint64_t place)
+{
+    return sparse->firsts[place >> 32] + (uint32_t)place;
+}
 
 /* ---- graph_element.c ---- */
 

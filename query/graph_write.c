@@ -263,10 +263,9 @@ sluice_status qy_graph_set_all(qy_graph *graph, qy_ref element, qy_value map, bo
 
 /* ---- deleting ---- */
 
-static const qy_step any_step = {.direction = ST_BOTH};
-
 static sluice_status delete_relationships(qy_graph *graph, qy_ref node, sluice_error *err)
 {
+    qy_step any_step = {.direction = ST_BOTH};
     qy_hops hops = {0};
     sluice_status status = qy_graph_expand(graph, node, &any_step, NULL, &hops, err);
     for (size_t i = 0; i < hops.count && status == SLUICE_OK; i++)
@@ -294,6 +293,7 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
 
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err)
 {
+    qy_step any_step = {.direction = ST_BOTH};
     uint64_t left = 0;
     while (graph->undetached.count > 0 && left == 0)
         PF_TRY(qy_graph_degree(graph, graph->undetached.items[--graph->undetached.count], &any_step, &left, err));

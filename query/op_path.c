@@ -172,7 +172,7 @@ static sluice_status reach_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     return *keep ? reach_node(run, s, qy_ref_of(run->frame[op->from]), 0, (qy_ref){0}, &index) : SLUICE_OK;
 }
 
-static sluice_status reach_further(qy_run *run, const qy_op *op, qy_state *s)
+static sluice_status reach_further(qy_run *run, qy_op *op, qy_state *s)
 {
     size_t from = s->count++, distance = s->numbers.items[from] + 1;
     s->hops.count = 0;

@@ -137,8 +137,56 @@ static void every_layout_agrees_with_the_model(void **state)
         run_layout(keys[seed % 4], seed / 4 % 2, seed + 1);
 }
 
+/* A read of a few hundred edges joins their table. A transaction probes each node, and so is the reference. */
+static void expect_join_like_probes(st_graph *graph)
+{
+    static const char *const patterns[] = {"(a:P) WITH a LIMIT 999 MATCH (a)-[e]->(b)",
+                                           "(b) WITH b LIMIT 999 MATCH (b)<-[e]-(a)", "(a:P)-[e:E]-(b)-[:E]-(a)",
+                                           "(a:P)-[e:E]->(b)-[:F]->()"};
+    sluice_error err = {0};
+    co_query_options probing = {0};
+    char text[256];
+    ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &probing.transaction, &err));
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
+        (void)snprintf(text, sizeof text, "MATCH %s RETURN count(*), sum(e.w * (1000 * a.n + b.n))", patterns[i]);
+        const answer probed = expect_rows(graph, text, &probing, NULL);
+        assert_int_not_equal(probed.rows[1], '0');
+        (void)expect_rows(graph, text, NULL, probed.rows);
+    }
+    co_transaction_close(probing.transaction);
+}
+
+static void joined_tables_agree_with_probes(void **state)
+{
+    (void)state;
+    for (size_t layout = 0; layout < sizeof keys / sizeof *keys; layout++) {
+        char schema[512];
+        (void)snprintf(schema, sizeof schema,
+                       "{\"nodes\":{\"P\":{%s\"properties\":{\"n\":\"int32\",\"s\":\"string\",\"v\":\"int64?\"}},"
+                       "\"Q\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\"}}},"
+                       "\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\",\"properties\":{\"w\":\"int64\"}},"
+                       "\"F\":{\"from\":\"P\",\"to\":\"Q\",\"properties\":{\"w\":\"int64\"}}}}",
+                       keys[layout]);
+        assert_int_equal(setenv("SLUICE_NO_ATTACH", "0", 1), 0);
+        pf_sim_disk *disk =
+            statement_disk(schema, "UNWIND range(0, 79) AS x CREATE " NODE("a", "x") ", (:Q {n: 79 - x})");
+        st_graph *graph = statement_open(disk);
+        (void)expect_rows(graph,
+                          "MATCH (a:P) UNWIND range(1, 5) AS w MATCH (b:P {n: a.n * w * w % 80}), (q:Q {n: b.n}) "
+                          "CREATE (a)-[:E {w: w}]->(b), (a)-[:F {w: w}]->(q)",
+                          NULL, "");
+        build_adjacency(graph);
+        (void)expect_rows(graph, "MATCH (a:P) WHERE a.n IN [0, 7, 79] DETACH DELETE a", NULL, "");
+        (void)expect_rows(graph, "MATCH (a:P)-[e {w: 2}]->() WHERE a.n % 9 = 1 SET a.v = 1, e.w = 6", NULL, "");
+        expect_join_like_probes(graph);
+        st_graph_close(graph);
+        pf_sim_disk_free(disk);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_layout_agrees_with_the_model)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_layout_agrees_with_the_model),
+                                       cmocka_unit_test(joined_tables_agree_with_probes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
