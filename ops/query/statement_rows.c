@@ -4,15 +4,15 @@
  * A value can be read only while its statement runs, and the rows of a write are printed after its commit. So an
  * encoder first turns each value into a cell: a header, then the bytes that the format needs.
  *
- * The text formats stream. A column of Arrow has one type, which only all of its values decide, so that result is held
- * in memory: values that share no column type become json.
+ * All formats stream. A column of Arrow has one type, so the first rows are held to choose it: values that share no
+ * column type become json. A later value of another type is an error.
  */
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
 #include "query/convert.h"
 
 #define FETCH_BYTES ((size_t)64 << 10)
-#define BATCH_BYTES ((size_t)8 << 20)
+#define HELD_BYTES  ((size_t)64 << 20)
 #define NULL_CELL   ((st_type)ST_KINDS)
 #define EMPTY_LIST  (NULL_CELL + 1) /* fits every list type */
 
@@ -197,6 +197,13 @@ static st_type common_type(st_type a, st_type b)
 
 static sluice_status append_cell(printer *p, uint32_t column, st_type type, st_datum value, sluice_error *err)
 {
+    if (common_type(p->specs[column].type, type) != p->specs[column].type) {
+        pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value does not fit its Arrow column",
+                        "column `%s` has a value of another type than in the first rows, which set its Arrow type",
+                        p->names[column]);
+        pf_hint(err, "give its values one type, with toFloat(), toString() or coalesce(), or use --format jsonl");
+        return SLUICE_CONSTRAINT_TYPE;
+    }
     if (value.bytes && p->specs[column].type == ST_JSON && type != ST_JSON) {
         p->line.length = 0;
         PF_TRY(st_datum_json(type == EMPTY_LIST ? ST_LIST_OF(ST_STRING) : type, value, &p->line, err));
@@ -229,12 +236,9 @@ static sluice_status print_arrow(printer *p, co_query_result *result, pf_arena *
     const st_column_spec **spec_list;
     const st_column **view_list;
     st_column *views;
-    for (bool done = false; !done;) {
-        PF_TRY(co_query_fetch(result, p->cells.length + FETCH_BYTES, &p->cells, &done, err));
-        if (p->cells.length > op_query_memory(p->call))
-            return pf_fail(err, SLUICE_RESOURCE_LIMIT,
-                           "an Arrow result must fit in --memory; the other formats stream");
-    }
+    const uint64_t share = op_query_memory(p->call) / 16;
+    bool done = false;
+    PF_TRY(co_query_fetch(result, share < HELD_BYTES ? (size_t)share : HELD_BYTES, &p->cells, &done, err));
     PF_TRY(PF_ARENA_NEW(arena, p->specs, p->count, err));
     PF_TRY(PF_ARENA_NEW(arena, p->builders, p->count, err));
     PF_TRY(PF_ARENA_NEW(arena, spec_list, p->count, err));
@@ -252,13 +256,17 @@ static sluice_status print_arrow(printer *p, co_query_result *result, pf_arena *
             st_type type = take_cell(&p->cells, &at, &value);
             PF_TRY(append_cell(p, i, type, value, err));
         }
-        if (at - start < BATCH_BYTES && at < p->cells.length)
+        if (at - start < FETCH_BYTES && at < p->cells.length)
             continue;
         for (uint32_t i = 0; i < p->count; i++)
             st_builder_view(p->builders[i], &views[i]);
         PF_TRY(op_rows_add_batch(&p->arrow, view_list, &(st_batch){.rows = views[0].length}, err));
         for (uint32_t i = 0; i < p->count; i++)
             st_builder_truncate(p->builders[i], 0);
+        if (at == p->cells.length && !done) {
+            at = p->cells.length = 0;
+            PF_TRY(co_query_fetch(result, FETCH_BYTES, &p->cells, &done, err));
+        }
         start = at;
     }
     return op_rows_end(&p->arrow, err);

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import functools
+import itertools
 import json
-from typing import TYPE_CHECKING, Any, Generator, Iterator, NamedTuple
+from typing import TYPE_CHECKING, Any, Generator, Iterator, Mapping, NamedTuple, Sequence
 
 from ._values import Document, from_microseconds
 from .display import ROWS, Preview
@@ -75,7 +77,8 @@ def _row(columns: tuple[str, ...], values: tuple[Any, ...]) -> Row:
     return _row_class(*columns)(values)
 
 
-def _arrow_column(values: list[Any]) -> pyarrow.Array:
+def _typed_column(values: Sequence[Any]) -> pyarrow.Array | None:
+    """None if the values share no Arrow type."""
     import pyarrow
 
     kinds = {(type(value), getattr(value, "kind", None)) for value in values if value is not None}
@@ -88,15 +91,38 @@ def _arrow_column(values: list[Any]) -> pyarrow.Array:
             return pyarrow.array(values)
         except (pyarrow.ArrowException, OverflowError):
             pass  # nodes, or lists of mixed values
-    return pyarrow.array([None if value is None else json.dumps(value, default=plain, ensure_ascii=False)
-                          for value in values])
+    return None
+
+
+class _ArrowColumn:
+    """Converts the values of a column, batch by batch. Unless its type is given, the first batch sets it."""
+
+    def __init__(self, name: str, type: pyarrow.DataType | None = None) -> None:
+        self._name, self._type, self._json = name, type, False
+
+    def convert(self, values: Sequence[Any]) -> pyarrow.Array:
+        import pyarrow
+
+        array = None if self._json else _typed_column(values)
+        if self._type is None:
+            self._type, self._json = (pyarrow.string(), True) if array is None else (array.type, False)
+        if self._json:
+            return pyarrow.array([None if value is None else json.dumps(value, default=plain, ensure_ascii=False)
+                                  for value in values], self._type)
+        if array is not None:
+            with contextlib.suppress(pyarrow.ArrowException):  # a cast alone would also parse text and drop members
+                schemas = [pyarrow.schema([("", type)]) for type in (self._type, array.type)]
+                if pyarrow.unify_schemas(schemas, promote_options="permissive") == schemas[0]:
+                    return array if array.type == self._type else pyarrow.array(values, self._type)
+        raise ValueError(f"column {self._name!r} has values that do not fit its type {self._type}; name a wider one "
+                         "in `types`, or convert the values in the statement")
 
 
 class Result:
     """The rows of a statement. A context manager.
 
-    A `for` loop streams a large result, and so can read it only once. len(), indexing, list() and the other methods
-    first read all rows, and keep them.
+    A `for` loop or batches() streams a large result, and so can read it only once. len(), indexing, list() and the
+    other methods first read all rows, and keep them.
     """
 
     __slots__ = ("_class", "_rows", "_pieces", "_summary", "_streamed")
@@ -225,7 +251,23 @@ class Result:
         """The rows as a table. Nodes, relationships, paths and mixed values become JSON text."""
         import pyarrow
 
-        return pyarrow.table({name: _arrow_column(values) for name, values in self._by_column().items()})
+        return pyarrow.table({name: _ArrowColumn(name).convert(values) for name, values in self._by_column().items()})
+
+    def batches(self, rows: int = 65536,
+                types: Mapping[str, pyarrow.DataType] | None = None) -> Iterator[pyarrow.RecordBatch]:
+        """Streams the rows, as a `for` loop does, in batches with one schema and the columns of to_arrow.
+
+        The first batch sets the type of each column that `types` does not name. A later value that does not fit is a
+        ValueError.
+        """
+        import pyarrow
+
+        names, types, remaining = self.columns, types or {}, iter(self)
+        if rows < 1 or types.keys() - set(names):
+            raise ValueError(f"`rows` must be positive, and `types` can name only the columns {names}")
+        columns = [_ArrowColumn(name, types.get(name)) for name in names]
+        return (pyarrow.record_batch([column.convert(values) for column, values in zip(columns, zip(*batch))], names)
+                for batch in iter(lambda: list(itertools.islice(remaining, rows)), []))
 
     def to_polars(self) -> polars.DataFrame:
         """The rows as a polars frame, with the columns of to_arrow."""

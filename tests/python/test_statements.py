@@ -8,6 +8,7 @@ import decimal
 import math
 import pickle
 import signal
+import tracemalloc
 import uuid
 import zoneinfo
 from typing import Any
@@ -17,6 +18,7 @@ from support.program import ProgramTest, main
 
 import numpy
 import pandas
+import pyarrow
 import sluice
 
 MANY = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b "
@@ -156,6 +158,36 @@ class Statements(Case):
         self.graph.close()
         self.assertEqual((len(list(kept)), list(kept)[-1]), (30000, (30000,)))
         self.assertRaisesRegex(ValueError, "closed", self.graph.query, "RETURN 1")
+
+    def test_streaming_holds_no_past_rows(self) -> None:
+        text = "UNWIND range(1, 4000) AS a RETURN a, $text AS text"  # 16 MB
+        for read, count in ((iter, 4000), (lambda result: result.batches(100), 40)):
+            self.graph.query("RETURN 1").to_arrow()  # imports
+            tracemalloc.start()
+            try:
+                self.assertEqual(sum(1 for _ in read(self.graph.query(text, {"text": "x" * 4000}))), count)
+                self.assertLess(tracemalloc.get_traced_memory()[1], 2 << 20)
+            finally:
+                tracemalloc.stop()
+        with self.graph.query(MANY + "RETURN b") as endless:
+            self.assertEqual(next(endless.batches(3)).to_pydict(), {"b": [1, 2, 3]})
+
+    def test_batches_share_the_types_of_the_first(self) -> None:
+        def column(values: list[Any], **types: pyarrow.DataType) -> list[Any]:
+            batches = self.graph.query("UNWIND $values AS v RETURN v", {"values": values}).batches(2, types)
+            return list(pyarrow.Table.from_batches(batches)["v"].to_pylist())
+
+        for values in ([0.5, 1, 2], [1, 2, None], [[1], [], []], [{"a": 1}, {"b": 2}, {"b": 3}]):
+            whole = self.graph.query("UNWIND $values AS v RETURN v", {"values": values}).to_arrow()
+            self.assertEqual(column(values), whole["v"].to_pylist())
+        self.assertEqual(column([1, "x", "y"]), ["1", '"x"', '"y"'])
+        self.assertEqual(column([None, None, 1, 2, 0.5], v=pyarrow.float64()), [None, None, 1, 2, 0.5])
+        for late in (0.5, "3", True):
+            self.assertRaisesRegex(ValueError, "'v' has values that do not fit", column, [1, 2, late])
+        self.assertRaisesRegex(ValueError, "do not fit", column, [{"a": 1}, {"a": 2}, {"b": 3}])
+        self.assertRaisesRegex(ValueError, "do not fit", column, [0.5, 0.5, 2**53 + 1])
+        self.assertRaisesRegex(ValueError, "only the columns", column, [1], w=pyarrow.int64())
+        self.assertEqual(list(self.graph.query("UNWIND [] AS v RETURN v").batches()), [])
 
     def test_a_late_failure_is_not_a_short_result(self) -> None:
         result = self.graph.query("UNWIND range(50000, 0, -1) AS a RETURN 50000 / a")

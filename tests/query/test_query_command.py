@@ -159,9 +159,17 @@ class Command(ProgramTest):
         )
         hungry = "UNWIND range(1, 10000) AS a UNWIND range(1, 10000) AS b RETURN "
         self.assertIn("--memory", self.refused(10, "query", "G", hungry + "collect([a, b])", "--memory", "32M").err)
-        self.assertIn(
-            "--memory", self.refused(10, "query", "G", hungry + "a", "--memory", "32M", "--format", "arrow").err
-        )
+
+    def test_arrow_streams_with_the_types_of_the_first_rows(self) -> None:
+        text = "UNWIND range(1, 10000) AS a RETURN a, $wide, CASE a WHEN 1 THEN 'x' ELSE a END AS early"
+        flags = ("--format", "arrow", "--memory", "64M", "--param", "wide=" + "w" * 8000)
+        batches = list(pyarrow.ipc.open_stream(self.start("query", "G", text, *flags).communicate()[0]))
+        table = pyarrow.Table.from_batches(batches)
+        self.assertGreater(len(batches), 4)
+        self.assertEqual((table["a"].to_pylist(), table["early"][-1].as_py()), (list(range(1, 10001)), "10000"))
+        late = self.start("query", "G", text + ", CASE a WHEN 9999 THEN 'x' ELSE a END AS late", *flags)
+        self.assertIn(b"column `late` has a value of another type", late.communicate()[1])
+        self.assertNotEqual(late.returncode, 0)
 
     def test_rows_stream_and_an_interrupted_write_commits_nothing(self) -> None:
         reader = self.start(
