@@ -1,7 +1,7 @@
 """openCypher from Python, for the part "cypher" of scripts/bench.
 
 bench_cypher.py create DATABASE NODES.csv EDGES.csv   makes Ladybug's database
-bench_cypher.py read ENGINE DATABASE NODES            measures reads, and prints their answers for comparison
+bench_cypher.py read ENGINE DATABASE NODES            measures reads, and prints checksums of their answers
 bench_cypher.py write HOW GRAPH WRITERS SECONDS ROWS  measures upserts into Sluice by "query" or by "mutate"
 """
 
@@ -9,14 +9,19 @@ from __future__ import annotations
 
 import functools
 import importlib
+import itertools
+import json
 import multiprocessing
 import statistics
 import sys
 import time
-from typing import Any, Callable
+from typing import Any, Callable, Iterable
 
 from peers.python_peer import show, some_ids
 
+Run = Callable[..., list[Any]]
+
+TURNS = 4  # of each lookup; the first warms up
 LOOKUPS = {  # bench_statements.c has the same
     "by key": "MATCH (a:Person {id: $k}) RETURN a.name, a.age",
     "1 hop": "MATCH (a:Person {id: $k})-[:KNOWS]->(b) RETURN b.name",
@@ -55,36 +60,52 @@ def create(database: str, nodes: str, edges: str) -> None:
         COPY Person FROM '{nodes}' (HEADER=true); COPY KNOWS FROM '{edges}' (HEADER=true); CHECKPOINT""")
 
 
-def runner(engine: str, database: str) -> Callable[..., list[Any]]:
+def runner(engine: str, database: str) -> Run:
     module = importlib.import_module("ladybug" if engine == "ladybug" else "sluice")
     if engine == "ladybug":
         connection = module.Connection(module.Database(database, read_only=True))
-        return lambda *statement: list(connection.execute(*statement).get_all())
+        return lambda *statement: connection.execute(*statement).get_all()
     graph = module.Graph.open(database, write=False)
     if engine == "sql":
         return lambda text: [list(row.values()) for row in graph.sql(text).to_pylist()]
-    return lambda *statement: list(graph.query(*statement).all())
+    return lambda *statement: graph.query(*statement).all()
+
+
+def checksum(rows: Iterable[Any]) -> int:
+    """Of the values of all rows, in any order. bench_statements.c computes the same."""
+    lines = (json.dumps(list(row), separators=(",", ":")).encode() for row in rows)
+    return sum(int.from_bytes(line, "big") % 1000000007 for line in lines)
+
+
+def look_up(run: Run, nodes: int) -> None:
+    """No key is used twice, so that neither a statement with a literal nor the first node is cached."""
+    most = min(nodes // (6 * TURNS), 1000)
+    keys = (7 * number + 3 for number in some_ids(6 * TURNS * most, nodes))
+    for style, (name, text) in itertools.product(("parameters", "literals"), LOOKUPS.items()):
+        times, answer, count = [], 0, most if style == "parameters" else most // 8
+        for _ in range(TURNS):
+            took = 0.0
+            for key in itertools.islice(keys, count):
+                statement = (text, {"k": key}) if style == "parameters" else (text.replace("$k", str(key)),)
+                began = time.perf_counter()
+                rows = run(*statement)
+                took += time.perf_counter() - began
+                answer += checksum(rows)
+            times.append(took)
+        show(f"{name}, {style}", "µs", statistics.median(times[1:]) * 1e6 / count)
+        show(f"answer of {name}, {style}", "", answer)
 
 
 def read(engine: str, database: str, nodes: str) -> None:
-    run, count = runner(engine, database), min(int(nodes) // 10, 1000)
-    keys = [7 * number + 3 for number in some_ids(4 * count, int(nodes))]
-
-    def look_up(text: str, literal: bool, turn: int) -> int:  # each turn has other keys, so that no literal is cached
-        return sum(
-            len(run(text.replace("$k", str(key))) if literal else run(text, {"k": key}))
-            for key in keys[turn * count : (turn + 1) * count]
-        )
-
-    for name, text in LOOKUPS.items() if engine != "sql" else ():
-        for style in ("parameters", "literals"):
-            turns = [timed(functools.partial(look_up, text, style == "literals", turn)) for turn in range(4)][1:]
-            show(f"{name}, {style}", "µs", statistics.median(took for took, _ in turns) * 1e6 / count)
-            show(f"answer of {name}, {style}", "", sum(rows for _, rows in turns))
+    if engine != "sql":
+        look_up(runner(engine, database), int(nodes))
     for name, texts in SCANS.items():
-        took, rows = [timed(functools.partial(run, texts[engine == "sql"])) for _ in range(2)][1]
-        show(name, "ms", took * 1e3)
-        show("answer of " + name, "", sum(row[-1] for row in rows))
+        scan = functools.partial(runner(engine, database), texts[engine == "sql"])  # on a new handle
+        took, rows = timed(scan)
+        show(name + ", first", "ms", took * 1e3)
+        show("answer of " + name, "", checksum(rows))
+        if engine != "ladybug" or name != "triangles":  # no target needs that, and it takes the longest
+            show(name, "ms", statistics.median(timed(scan)[0] for _ in range(9 if took < 0.1 else 1)) * 1e3)
 
 
 def upsert(graph: Any, how: str, ids: range) -> None:
@@ -101,23 +122,33 @@ def upsert(graph: Any, how: str, ids: range) -> None:
         )
 
 
-def commit_for(how: str, path: str, seconds: float, writer: int) -> float:
+def commit_for(how: str, path: str, start: float, seconds: float, writer: int) -> tuple[int, float]:
+    """The number of commits, and the time at which the last one ended."""
     with importlib.import_module("sluice").Graph.open(path) as graph:
-        began, first, count = time.perf_counter(), (writer + 1) << 32, 0
-        while time.perf_counter() - began < seconds:
+        first, count = (writer + 1) << 32, 0
+        time.sleep(max(start - time.monotonic(), 0))
+        while count == 0 or time.monotonic() < start + seconds:
             upsert(graph, how, range(first + count, first + count + 1))
             count += 1
-        return count / (time.perf_counter() - began)
+        return count, time.monotonic()
 
 
 def write(how: str, path: str, writers: str, seconds: str, rows: str) -> None:
-    if int(rows) > 1:
-        with importlib.import_module("sluice").Graph.open(path) as graph:
-            show("batch", "s", timed(lambda: upsert(graph, how, range(int(rows))))[0])
-        return
-    with multiprocessing.Pool(int(writers)) as pool:
-        rates = pool.map(functools.partial(commit_for, how, path, float(seconds)), range(int(writers)), chunksize=1)
-    show("commits", "/s", sum(rates))
+    sluice, written = importlib.import_module("sluice"), int(rows)
+    if written > 1:
+        with sluice.Graph.open(path) as graph:
+            show("batch", "s", timed(lambda: upsert(graph, how, range(written)))[0])
+    else:
+        with multiprocessing.Pool(int(writers)) as pool:
+            start = time.monotonic() + float(seconds) / 10  # for all writers
+            commit = functools.partial(commit_for, how, path, start, float(seconds))
+            counts, ends = zip(*pool.map(commit, range(int(writers)), chunksize=1))
+        written = sum(counts)
+        show("commits", "/s", written / (max(ends) - start))
+    with sluice.Graph.open(path, write=False) as graph:
+        found = graph.query("MATCH (p:Person) RETURN p.name, p.age, count(*)").all()
+    if found != [("new", 1, written)]:
+        sys.exit(f"{written} nodes were written, but the graph has {found}")
 
 
 if __name__ == "__main__":

@@ -43,10 +43,11 @@ def run(bench: Any) -> None:
         if case != "reads":
             bench.new_graph("cypher/written", "cypher/schema.json")
         ran = bench.run(*words, env=env)
-        for what, value in ran.measures().items():
-            if what.startswith("answer") and answers.setdefault(what, value) != value:
-                raise measure.Failed(f"the {what} differs: {value[1]} and {answers[what][1]}")
-        bench.results.add_printed("cypher", case, subject, number, ran)
+        for what, (unit, value) in ran.measures().items():
+            if not what.startswith("answer"):
+                bench.results.add("cypher", case, subject, what, unit, number, value)
+            elif answers.setdefault(what, value) != value:
+                raise measure.Failed(f"the {what} differs: its checksums are {value} and {answers[what]}")
 
     def compare(case: str, subjects: dict[str, tuple[Any, ...]]) -> None:
         bench.in_turns(
