@@ -181,15 +181,40 @@ sluice_status qy_temporal_add(qy_context *cx, qy_value value, qy_value duration,
     return qy_instant(cx, moment, ret);
 }
 
+typedef struct fraction { /* each part has at most 64 bits */
+    qy_nanos numerator, denominator;
+} fraction;
+
+/* A float stands for the first convergent of its continued fraction that rounds to it, so 0.3 is 3/10 and 1 / 3.0 is
+ * 1/3. Multiplied in binary, its last bit would be worth nanoseconds of a month. Beyond the integers, it is 1/0. */
+static fraction fraction_of(qy_value number)
+{
+    int64_t whole = number.integer;
+    int exponent = 0;
+    if (number.kind == QY_FLOAT && !qy_truncate(number.real, &whole))
+        return (fraction){1, 0};
+    if (number.kind != QY_FLOAT || (double)whole == number.real || fabs(number.real) < 0x1p-63)
+        return (fraction){whole, 1};
+    const double real = fabs(number.real);
+    qy_nanos dividend = (int64_t)ldexp(frexp(real, &exponent), 53), divisor = (qy_nanos)1 << (53 - exponent);
+    fraction before = {0, 1}, last = {1, 0};
+    do {
+        const qy_nanos term = dividend / divisor, rest = dividend % divisor;
+        const fraction next = {term * last.numerator + before.numerator, term * last.denominator + before.denominator};
+        if (next.denominator > INT64_MAX)
+            break;
+        before = last, last = next;
+        dividend = divisor, divisor = rest;
+    } while (divisor != 0 && (double)last.numerator / (double)last.denominator != real);
+    return (fraction){number.real < 0 ? -last.numerator : last.numerator, last.denominator};
+}
+
 sluice_status qy_add_amount(qy_context *cx, qy_value amount, int64_t unit, qy_nanos *total)
 {
-    int64_t whole = amount.integer;
-    if (amount.kind == QY_FLOAT) {
-        if (!qy_truncate(amount.real, &whole))
-            return out_of_range(cx, QY_DURATION);
-        *total += llround((amount.real - (double)whole) * (double)unit);
-    }
-    *total += (qy_nanos)whole * unit;
+    const fraction f = fraction_of(amount);
+    if (f.denominator == 0)
+        return out_of_range(cx, QY_DURATION);
+    *total += (f.numerator * unit + SIGN(f.numerator, 0) * (f.denominator / 2)) / f.denominator;
     return SLUICE_OK;
 }
 
@@ -200,26 +225,27 @@ sluice_status qy_duration_spread(qy_context *cx, qy_duration totals, qy_value *r
                              ret);
 }
 
+/* Rounds towards zero. False if the product is far beyond every duration. */
+static bool multiply(qy_nanos nanos, fraction f, qy_nanos *ret)
+{
+    if (f.denominator == 0 || fabs((double)nanos * (double)f.numerator / (double)f.denominator) > 0x1p120)
+        return false;
+    *ret = nanos / f.denominator * f.numerator + nanos % f.denominator * f.numerator / f.denominator;
+    return true;
+}
+
+/* The whole length is rounded once, and the nanoseconds take what the months and days leave of it. */
 sluice_status qy_duration_scale(qy_context *cx, qy_value duration, qy_value factor, bool divide, qy_value *ret)
 {
-    static const int64_t units[] = {QY_MONTH, QY_DAY, QY_SECOND, 1};
-    qy_duration d = qy_duration_of(duration);
-    int64_t parts[] = {(int64_t)d.months, (int64_t)d.days, (int64_t)(d.nanos / QY_SECOND),
-                       (int64_t)(d.nanos % QY_SECOND)};
-    qy_nanos totals[4] = {0};
+    const qy_duration d = qy_duration_of(duration);
+    const fraction given = fraction_of(factor), f = divide ? (fraction){given.denominator, given.numerator} : given;
+    qy_duration totals;
+    qy_nanos length = 0;
     if (divide && qy_real(factor) == 0)
         return qy_fail(cx->err, QY_ARITHMETIC_ERROR, "DivisionByZero", "division by zero");
-    if (divide && factor.kind == QY_INTEGER)
-        return qy_duration_spread(cx,
-                                  (qy_duration){d.months * QY_MONTH / factor.integer, d.days * QY_DAY / factor.integer,
-                                                d.nanos / factor.integer},
-                                  ret);
-    for (size_t i = 0; i < 4; i++) {
-        qy_value amount;
-        PF_TRY(qy_apply(cx, divide ? QY_DIVIDE : QY_MULTIPLY, qy_integer(parts[i]), factor, &amount));
-        if (units[i] == 1 && amount.kind == QY_FLOAT)
-            amount.real = trunc(amount.real);
-        PF_TRY(qy_add_amount(cx, amount, units[i], &totals[i]));
-    }
-    return qy_duration_spread(cx, (qy_duration){totals[0], totals[1], totals[2] + totals[3]}, ret);
+    if (isnan(qy_real(factor)) || !multiply(d.months * QY_MONTH, f, &totals.months) ||
+        !multiply(d.days * QY_DAY, f, &totals.days) || !multiply(qy_temporal_nanos(duration), f, &length))
+        return out_of_range(cx, QY_DURATION);
+    totals.nanos = length - totals.months - totals.days;
+    return qy_duration_spread(cx, totals, ret);
 }
