@@ -112,7 +112,9 @@ enum {
     QY_U_DELETE, /* target */
     QY_U_DETACH_DELETE,
     QY_U_CONSTRAINT, /* names: the label, then the properties */
-    QY_U_CONSTRAINT_IF_ABSENT
+    QY_U_CONSTRAINT_IF_ABSENT,
+    QY_U_DROP_CONSTRAINT, /* names: its name */
+    QY_U_DROP_CONSTRAINT_IF_PRESENT
 };
 
 typedef struct qy_update {

@@ -397,6 +397,8 @@ sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena
 
 bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name)
 {
+    if (kind == QY_NAME_CONSTRAINT)
+        return qy_knows_constraint(graph, name);
     for (size_t i = 0; i < graph->tables.count; i++) {
         const qy_table *table = graph->tables.items[i];
         if (kind == QY_NAME_PROPERTY ? table->extra_column >= 0 || qy_table_column(table, name) >= 0

@@ -71,7 +71,7 @@ bool qy_graph_is_worth_keeping(const qy_graph *graph);
 
 /* ---- statistics: estimates, which record nothing ---- */
 
-typedef enum qy_name_kind { QY_NAME_LABEL, QY_NAME_TYPE, QY_NAME_PROPERTY } qy_name_kind;
+typedef enum qy_name_kind { QY_NAME_LABEL, QY_NAME_TYPE, QY_NAME_PROPERTY, QY_NAME_CONSTRAINT } qy_name_kind;
 /* Does the schema know the name? Always true for a property where rows may hold undeclared ones. For warnings. */
 bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name);
 double qy_graph_estimate_nodes(qy_graph *graph, const qy_names *labels);
@@ -166,6 +166,8 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
  * statement gives is not stored: a constraint is called by its label and properties, as in "Person_email". */
 sluice_status qy_graph_add_constraint(qy_graph *graph, qy_name *label, const qy_names *properties, bool lenient,
                                       sluice_error *err);
+/* DROP CONSTRAINT, by that name. `lenient`: IF EXISTS. */
+sluice_status qy_graph_drop_constraint(qy_graph *graph, const qy_name *name, bool lenient, sluice_error *err);
 /* SHOW CONSTRAINTS: a list of rows, each a list of name, type, entityType, labelsOrTypes and properties. */
 sluice_status qy_graph_constraints(qy_graph *graph, pf_arena *arena, qy_value *ret_rows, sluice_error *err);
 

@@ -274,6 +274,8 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
 /* The column for a value that is not null: the property's own, or `_extra`. *value becomes what will be read back. */
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err);
+/* Is there a constraint of this name, or has the running statement dropped it? */
+bool qy_knows_constraint(const qy_graph *graph, const qy_name *name);
 
 /* ---- graph_write.c ---- */
 

@@ -391,6 +391,77 @@ sluice_status qy_graph_add_constraint(qy_graph *graph, qy_name *label, const qy_
     return SLUICE_OK;
 }
 
+static bool skip_text(const char **at, const char *end, const char *text)
+{
+    const size_t length = strlen(text);
+    const bool found = length <= (size_t)(end - *at) && memcmp(*at, text, length) == 0;
+    *at += found ? length : 0;
+    return found;
+}
+
+/* The inverse of the name in describe_constraint. */
+static bool is_named(const st_type_def *type, const uint32_t *columns, uint32_t count, const qy_name *name)
+{
+    const char *at = name->text, *end = at + name->length;
+    bool same = count > 0 && skip_text(&at, end, type->name);
+    for (uint32_t i = 0; i < count && same; i++)
+        same = skip_text(&at, end, "_") && skip_text(&at, end, type->properties[columns[i]].name);
+    return same && at == end;
+}
+
+typedef struct named_constraints {
+    uint32_t count; /* A_b.c and A.b_c have one name */
+    const qy_table *table;
+    const st_unique *unique; /* NULL: the key */
+} named_constraints;
+
+static named_constraints find_constraints(const qy_graph *graph, const qy_name *name)
+{
+    named_constraints found = {0};
+    for (size_t t = 0; t < graph->tables.count; t++) {
+        const qy_table *table = graph->tables.items[t];
+        const st_type_def *type = table->type;
+        if (!type->edge && !qy_has_hidden_key(type) && is_named(type, type->key, type->key_count, name))
+            found = (named_constraints){found.count + 1, table, NULL};
+        for (uint32_t i = 0; i < type->unique_count; i++)
+            if (is_named(type, type->uniques[i].properties, type->uniques[i].count, name))
+                found = (named_constraints){found.count + 1, table, &type->uniques[i]};
+    }
+    return found;
+}
+
+bool qy_knows_constraint(const qy_graph *graph, const qy_name *name)
+{
+    return graph->changes.constraints_removed > 0 || find_constraints(graph, name).count > 0;
+}
+
+sluice_status qy_graph_drop_constraint(qy_graph *graph, const qy_name *name, bool lenient, sluice_error *err)
+{
+    const named_constraints found = find_constraints(graph, name);
+    PF_TRY(qy_check_writable(graph, err));
+    if (found.count == 0 && lenient)
+        return SLUICE_OK;
+    if (found.count == 0) {
+        sluice_status status = qy_fail(err, QY_ENTITY_NOT_FOUND, "ConstraintNotFound", "there is no constraint `%.*s`",
+                                       (int)name->length, name->text);
+        pf_hint(err, "a constraint is named after its type and properties; SHOW CONSTRAINTS lists the names");
+        return status;
+    }
+    if (found.count > 1 || !found.unique) {
+        sluice_status status =
+            qy_fail(err, QY_UNSUPPORTED, "ConstraintNotDroppable", "`%.*s` names %s", (int)name->length, name->text,
+                    found.count > 1 ? "several constraints" : "a key");
+        pf_hint(err, "change the schema with `sluice schema apply GRAPH FILE`");
+        return status;
+    }
+    const uint32_t index = (uint32_t)(found.unique - found.table->type->uniques);
+    PF_TRY(make_private(graph, err));
+    st_schema_drop_unique(graph->grown, found.table->id, index);
+    rebind(graph);
+    graph->changes.constraints_removed++;
+    return SLUICE_OK;
+}
+
 static sluice_status describe_constraint(qy_context *cx, const qy_table *table, bool key, const uint32_t *columns,
                                          uint32_t count, qy_value *ret_row)
 {

@@ -133,6 +133,10 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
     case QY_U_DETACH_DELETE:
         PF_TRY(qy_eval(run, update->target, &value));
         return delete_value(run, value, update->kind == QY_U_DETACH_DELETE);
+    case QY_U_DROP_CONSTRAINT:
+    case QY_U_DROP_CONSTRAINT_IF_PRESENT:
+        return qy_graph_drop_constraint(run->graph, update->names.items,
+                                        update->kind == QY_U_DROP_CONSTRAINT_IF_PRESENT, run->cx.err);
     default:
         return qy_graph_add_constraint(run->graph, update->names.items,
                                        &(qy_names){update->names.items + 1, update->names.count - 1},

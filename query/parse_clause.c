@@ -242,6 +242,20 @@ static sluice_status parse_constraint(qy_parser *p, qy_clause *clause)
     return QY_PUSH(p, &clause->updates, update);
 }
 
+/* The rest of DROP CONSTRAINT name [IF EXISTS]. */
+static sluice_status parse_drop_constraint(qy_parser *p, qy_clause *clause)
+{
+    qy_update update = {0};
+    qy_name name;
+    if (qy_is_name(p->token) && p->token[1].kind == '(')
+        return QY_HINT(p, QY_REFUSE(p, p->token->at, "DROP CONSTRAINT with a pattern"),
+                       "give the name that SHOW CONSTRAINTS lists");
+    PF_TRY(qy_parse_name(p, "the name of a constraint", &name));
+    PF_TRY(qy_names_add(p->arena, &update.names, name, p->err));
+    update.kind = qy_accept_words(p, "IF EXISTS") ? QY_U_DROP_CONSTRAINT_IF_PRESENT : QY_U_DROP_CONSTRAINT;
+    return QY_PUSH(p, &clause->updates, update);
+}
+
 /* ---- CALL ---- */
 
 static sluice_status find_procedure(qy_parser *p, uint32_t at, const char *name, const qy_procedure **ret)
@@ -407,6 +421,7 @@ static const clause_form forms[] = {
     {"SHOW CONSTRAINTS", parse_show_constraints, QY_C_PROCEDURE, .command = true},
     {"SHOW INDEXES", .hint = INDEX_HINT},
     {"SHOW", .hint = "only SHOW CONSTRAINTS is; see also CALL db.labels()"},
+    {"DROP CONSTRAINT", parse_drop_constraint, QY_C_UPDATE, .writes = true, .command = true},
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
     {"LOAD CSV", .hint = "use the command load, or pass the rows as a parameter to UNWIND"},
     {"OPTIONAL CALL", .hint = "use OPTIONAL MATCH inside the subquery"},

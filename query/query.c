@@ -257,8 +257,10 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
 
 const char *const *qy_warnings(qy_run *run, size_t *count)
 {
-    static const char *const kinds[] = {
-        [QY_NAME_LABEL] = "label", [QY_NAME_TYPE] = "relationship type", [QY_NAME_PROPERTY] = "property"};
+    static const char *const kinds[] = {[QY_NAME_LABEL] = "label",
+                                        [QY_NAME_TYPE] = "relationship type",
+                                        [QY_NAME_PROPERTY] = "property",
+                                        [QY_NAME_CONSTRAINT] = "constraint"};
     const qy_mention *reported[MAX_WARNINGS];
     const char **warnings = NULL;
     *count = 0;

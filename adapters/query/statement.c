@@ -100,8 +100,9 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
     summary->warnings = copies;
     summary->warning_count = count;
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
-    if (run->statement->no_constraints && summary->changes.constraints_added > 0)
-        return pf_fail(err, SLUICE_PERMISSION, "the statement adds a constraint, but this access may only write rows");
+    if (run->statement->no_constraints && summary->changes.constraints_added + summary->changes.constraints_removed > 0)
+        return pf_fail(err, SLUICE_PERMISSION,
+                       "the statement changes a constraint, but this access may only write rows");
     return SLUICE_OK;
 }
 

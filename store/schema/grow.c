@@ -148,6 +148,15 @@ sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint
     return SLUICE_OK;
 }
 
+void st_schema_drop_unique(st_schema *schema, uint64_t table, uint32_t index)
+{
+    st_type_def *type = find_type(schema, table);
+    PF_ASSERT(index < type->unique_count);
+    free(type->uniques[index].properties);
+    type->unique_count--;
+    memmove(&type->uniques[index], &type->uniques[index + 1], (type->unique_count - index) * sizeof *type->uniques);
+}
+
 /* ---- labels ---- */
 
 static sluice_status add_label(st_labels *labels, const char *label, sluice_error *err)

@@ -38,6 +38,8 @@ sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const cha
 /* A unique constraint on properties, by index. The caller checks the existing rows. */
 sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,
                                    sluice_error *err);
+/* Removes the type's unique constraint with this index. Its id is not used again. */
+void st_schema_drop_unique(st_schema *schema, uint64_t table, uint32_t index);
 
 /* ---- for whatever drops types or properties ---- */
 

@@ -73,6 +73,8 @@ class Hosted(ApiTest):
         self.ok("POST", "query", "CREATE (:Constraint {constraint: 1})", token="G-write")
         made = self.ok("POST", "query", f"CREATE /* y */ CONSTRAINT {rest}", token="G-admin")
         self.assertEqual(made.document["changes"]["constraints_added"], 1)
+        self.assertEqual(self.ask("POST", "query", "DROP CONSTRAINT Q_a", token="G-write").outcome, (403, "PERMISSION"))
+        self.ok("POST", "query", "DROP CONSTRAINT Q_a", token="G-admin")
 
     def test_the_command_and_the_socket(self) -> None:
         self.assertIn("nodes created: 1", self.client("query", "G", "CREATE (:Q)").out)
