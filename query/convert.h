@@ -35,7 +35,7 @@ static inline sluice_status qy_from_column(qy_context *cx, const st_column *colu
 
 typedef enum qy_fit {
     QY_FIT_NONE,    /* the type cannot hold the value; no datum */
-    QY_FIT_ROUNDED, /* reads back as a nearby value: a float in a float32 or vector, nanoseconds in a timestamp */
+    QY_FIT_ROUNDED, /* a float in a float32 or vector: reads back as the nearest one, as after a load */
     QY_FIT_EQUAL,   /* reads back as an equal number of the other kind (1 and 1.0), or as the same instant in UTC */
     QY_FIT_EXACT    /* reads back as the same value; null always does */
 } qy_fit;

@@ -214,7 +214,7 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
     return SLUICE_OK;
 }
 
-/* A declared column converts and rounds a value. One that a statement has added keeps values as they are, unless a rule
+/* A declared column converts a value as a load does. One that a statement has added keeps values as they are, unless a rule
  * needs them all in the column. */
 static sluice_status try_column(qy_graph *graph, const qy_table *table, int column, qy_value *value, bool *ret_fits,
                                 sluice_error *err)
@@ -233,6 +233,16 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
             status = qy_copy(&graph->scratch, *value, value, err);
     }
     pf_buffer_free(&room.buffer);
+    return status;
+}
+
+static sluice_status fail_type(const st_type_def *type, const st_property *property, qy_value value, sluice_error *err)
+{
+    sluice_status status =
+        qy_fail(err, QY_TYPE_ERROR, "InvalidPropertyType", "%s.%s has type %s, which cannot hold this %s", type->name,
+                property->name, st_type_name(property->type), qy_kind_name((qy_kind)value.kind));
+    if (property->type == ST_TIMESTAMP && value.kind == QY_DATETIME)
+        pf_hint(err, "a timestamp has 64 bits of microseconds; datetime.truncate('microsecond', x) drops nanoseconds");
     return status;
 }
 
@@ -284,9 +294,7 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
         PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
     const bool has_room = graph->schema->open || (column >= 0 ? table->extra_column >= 0 : old.kind != QY_NULL);
     if (column >= 0 && (!has_room || st_property_has_rule(table->type, (uint32_t)column)))
-        return qy_fail(err, QY_TYPE_ERROR, "InvalidPropertyType", "%s.%s has type %s, which cannot hold this %s",
-                       table->type->name, table->type->properties[column].name,
-                       st_type_name(table->type->properties[column].type), qy_kind_name((qy_kind)value->kind));
+        return fail_type(table->type, &table->type->properties[column], *value, err);
     if (!has_room)
         return fail_property(graph, table, name, err);
     PF_TRY(qy_check_property(&(qy_context){.arena = &graph->scratch, .err = err}, *value));

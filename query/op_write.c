@@ -23,6 +23,31 @@ static sluice_status eval_properties(qy_run *run, const qy_op *op, const qy_elem
     return SLUICE_OK;
 }
 
+/* MERGE must be able to match what it creates, but a float32 rounds a value and a timestamp drops its zone. */
+static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_value properties)
+{
+    if (properties.kind != QY_MAP)
+        return SLUICE_OK;
+    PF_TRY(qy_graph_set_all(run->graph, made, properties, false, run->cx.err));
+    for (size_t i = 0; op->type == &qy_op_merge && i < properties.length; i++) {
+        const qy_entry *entry = &properties.entries[i];
+        qy_name name = {.text = entry->key.text, .length = entry->key.length};
+        qy_value stored;
+        if (!qy_has_kind(entry->value, QY_IS(QY_FLOAT) | QY_IS(QY_DATETIME) | QY_IS(QY_LIST)))
+            continue;
+        PF_TRY(qy_graph_property(run->graph, made, &name, run->cx.arena, &stored, run->cx.err));
+        if (qy_order(stored, entry->value) == 0)
+            continue;
+        sluice_status status = qy_fail(run->cx.err, QY_TYPE_ERROR, "InvalidPropertyType",
+                                       "the property `%.*s` would change this value, so MERGE could never match it",
+                                       (int)name.length, name.text);
+        pf_hint(run->cx.err,
+                "a float32 is rounded and a timestamp is in UTC; give the value as it is stored, or SET it");
+        return status;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element)
 {
     qy_value *slot = &run->frame[element->slot], properties;
@@ -33,7 +58,7 @@ static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element 
     PF_TRY(eval_properties(run, op, element, &properties));
     PF_TRY(qy_graph_create_node(run->graph, &element->names, &node, run->cx.err));
     *slot = qy_node(node);
-    return properties.kind == QY_MAP ? qy_graph_set_all(run->graph, node, properties, false, run->cx.err) : SLUICE_OK;
+    return initialize(run, op, node, properties);
 }
 
 static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_element *element)
@@ -45,7 +70,7 @@ static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_
     PF_TRY(qy_graph_create_relationship(run->graph, qy_ref_of(run->frame[element[-ahead].slot]), element->names.items,
                                         qy_ref_of(run->frame[element[ahead].slot]), &made, run->cx.err));
     run->frame[element->slot] = qy_relationship(made);
-    return properties.kind == QY_MAP ? qy_graph_set_all(run->graph, made, properties, false, run->cx.err) : SLUICE_OK;
+    return initialize(run, op, made, properties);
 }
 
 static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *pattern)

@@ -5,8 +5,9 @@
 #include "query/temporal.h"
 #include "store/arrow/list.h"
 #include "store/schema/scalar.h"
-#include <float.h>
 #include <math.h>
+
+#define FLOAT32_OVERFLOW 0x1.ffffffp127 /* the least number whose nearest float32 is infinite */
 
 typedef union number {
     int32_t i32;
@@ -123,7 +124,7 @@ static qy_fit fit_number(st_type type, qy_value value, number *n)
                                                           : QY_FIT_EQUAL;
     if (type == ST_FLOAT32 || type == ST_FLOAT64) {
         double real = n->f64 = qy_real(value);
-        if (type == ST_FLOAT32 && isfinite(real) && fabs(real) > (double)FLT_MAX)
+        if (type == ST_FLOAT32 && isfinite(real) && fabs(real) >= FLOAT32_OVERFLOW)
             return QY_FIT_NONE;
         if (type == ST_FLOAT32)
             real = widen(n->f32 = (float)real);
@@ -150,10 +151,9 @@ static qy_fit fit_instant(qy_value value, number *n)
     if (value.kind == QY_DATE)
         return (n->i32 = (int32_t)count) == count ? QY_FIT_EXACT : QY_FIT_NONE;
     qy_moment moment = qy_moment_of(value);
-    return (n->i64 = (int64_t)count) != count ? QY_FIT_NONE
-           : count * unit != nanos            ? QY_FIT_ROUNDED
-           : moment.offset || moment.zone     ? QY_FIT_EQUAL
-                                              : QY_FIT_EXACT;
+    if ((n->i64 = (int64_t)count) != count || count * unit != nanos)
+        return QY_FIT_NONE;
+    return moment.offset || moment.zone ? QY_FIT_EQUAL : QY_FIT_EXACT;
 }
 
 static qy_fit fit_scalar(st_type type, qy_value value, uint8_t fixed[16], st_datum *ret_datum)
