@@ -40,6 +40,7 @@ static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err
     mut_model_free(job);
     job->write = write;
     job->graph = write->graph;
+    job->id_base = pf_xxh64_of(write->request->operation.bytes, sizeof write->request->operation.bytes);
     job->schema = st_snapshot_view(write->base)->schema;
     /* A recast base's schema may not outlive the plan. */
     return mut_model_make(job, write->base->recast ? NULL : st_snapshot_view(write->base)->schema, err);

@@ -36,6 +36,7 @@ sluice_status mut_begin_task(const mut_bulk *bulk, const co_task *task, mut_job 
     *ret_job = (mut_job){.graph = task->write->graph,
                          .text = bulk->job->text,
                          .watch = task->watch,
+                         .id_base = bulk->job->id_base,
                          .write = task->write,
                          .schema = st_snapshot_view(task->write->base)->schema,
                          .detachments = bulk->detachments};

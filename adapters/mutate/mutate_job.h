@@ -141,6 +141,7 @@ struct mut_job {
     st_graph *graph;
     const mut_text *text;
     st_watch watch;
+    uint64_t id_base; /* of generated keys: a hash of the operation id */
     /* of one plan */
     co_write *write;
     const st_schema *schema;

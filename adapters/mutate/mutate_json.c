@@ -104,10 +104,13 @@ static sluice_status add_key(mut_job *job, const mut_record *record, uint32_t me
     if (type->key_count == 0)
         return add_member(job, type->key_specs, "_row_id", record->row_id ? record->row_id : record->key, builder, err);
     const st_column_spec *spec = &type->key_specs[type->ends + member];
-    const st_node *node = record->key ? member_node(record->key, member, def->key_count, spec->name)
-                                      : st_node_member(record->set, spec->name);
+    const st_node *node = record->key   ? member_node(record->key, member, def->key_count, spec->name)
+                          : record->set ? st_node_member(record->set, spec->name)
+                                        : NULL;
     if (node)
         return add_member(job, spec, spec->name, node, builder, err);
+    if (!record->key) /* an `_id`. Like any key it is checked, so a collision would be a KEY_CONFLICT */
+        return st_append_i64(builder, (int64_t)((job->id_base + record->number) & INT64_MAX), err);
     mut_fault(job, record->number, SLUICE_INPUT_SYNTAX, "the key of %s is %s", def->name,
               def->key_count == 1 ? "one value" : "a list of its values, or an object of their names and values");
     return SLUICE_OK;

@@ -4,6 +4,7 @@
 #include "adapters/mutate/mutate.h"
 #include "adapters/mutate/mutate_job.h"
 #include "platform/array.h"
+#include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -214,6 +215,8 @@ static bool check_name(reading *r)
         return refuse(r, "an edge is named by \"from\" and \"to\"");
     if (def->key_count == 0)
         return !record->key || refuse(r, "edges of this type have no key other than their endpoints");
+    if (record->op == MUT_INSERT && st_property_is_hidden(&def->properties[def->key[0]])) /* it can be generated */
+        return true;
     return record->key || (makes && names_key(r)) || refuse_unnamed(r);
 }
 
