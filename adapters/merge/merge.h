@@ -36,6 +36,7 @@ typedef struct co_conflict {
     char *type, *key, *property, *text; /* key as JSON; property NULL: the object as a whole */
     pf_id ours, theirs;                 /* the commits that last wrote the object on each side; nil: it is not there */
     char *values[CO_SIDES];             /* JSON: the property, else the row; NULL: absent or unknown */
+    const char *remedy;                 /* static; NULL: that of its kind */
 } co_conflict;
 
 typedef struct co_merge_options {

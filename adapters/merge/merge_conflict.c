@@ -242,6 +242,8 @@ done:
 
 static const char *remedy(const co_conflict *conflict)
 {
+    if (conflict->remedy)
+        return conflict->remedy;
     switch (conflict->kind) {
     case CO_CONFLICT_INSERT:
     case CO_CONFLICT_UPDATE:

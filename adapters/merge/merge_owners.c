@@ -76,7 +76,12 @@ static sluice_status check_owner(mrg_job *job, const st_type_def *type, sluice_e
                    "one branch constrained the label %s, and the other gave it to nodes of type %s, which the "
                    "constraint cannot cover",
                    label, sharer->name);
-    return mrg_schema_conflict(job, type->name, NULL, NULL, text, err);
+    const uint32_t listed = job->result->conflict_count;
+    PF_TRY(mrg_schema_conflict(job, type->name, NULL, NULL, text, err));
+    if (job->result->conflict_count > listed)
+        job->result->conflicts[listed].remedy =
+            "REMOVE the label from those nodes on their branch, or DROP CONSTRAINT on the other; then merge again";
+    return SLUICE_OK;
 }
 
 sluice_status mrg_check_owners(mrg_job *job, sluice_error *err)
