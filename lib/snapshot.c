@@ -101,7 +101,7 @@ sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char
     PF_GOTO(status, done, parse_key(def, key_text, &key, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
-    PF_GOTO(status, done, op_get_node(snapshot->snapshot, def, &key, &json, &found, err));
+    PF_GOTO(status, done, op_get_node(snapshot->snapshot, def, &key, &json, &found, NULL, err));
     if (!found)
         goto done;
     st_json_object_end(&json);

@@ -8,6 +8,7 @@
 #include "ops/output/rows.h"
 #include "ops/pool.h"
 #include "ops/query/sql.h"
+#include "ops/read/extra_warning.h"
 #include "platform/s3/s3_files.h"
 #include <stdlib.h>
 #include <string.h>
@@ -284,6 +285,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         return status;
     for (uint32_t i = 0; i < schema->type_count; i++) {
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
+        PF_TRY(op_warn_of_extra(call, &schema->types[i], err));
         job.count.total += rows;
     }
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);

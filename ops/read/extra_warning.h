@@ -7,15 +7,21 @@
 #include "ops/operation.h"
 #include "store/read/extra_scan.h"
 
-static inline sluice_status op_warn_of_extra(op_call *call, const st_type_def *type, sluice_error *err)
+/* `name`: a property with such values, or NULL. */
+static inline void op_note_extra(op_call *call, const st_type_def *type, const char *name)
 {
-    const char *name = NULL;
-    PF_TRY(st_extra_search(call->snapshot, type, NULL, &name, err));
     if (name)
         op_note(call,
                 "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, and "
                 "openCypher reads them all",
                 type->name, name);
+}
+
+static inline sluice_status op_warn_of_extra(op_call *call, const st_type_def *type, sluice_error *err)
+{
+    const char *name = NULL;
+    PF_TRY(st_extra_search(call->snapshot, type, NULL, &name, err));
+    op_note_extra(call, type, name);
     return SLUICE_OK;
 }
 

@@ -2,6 +2,7 @@
  * get: nodes by key, one document each.
  */
 #include "ops/operation.h"
+#include "ops/read/extra_warning.h"
 #include "ops/read/node.h"
 
 static const op_field fields[] = {
@@ -21,8 +22,9 @@ sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const
 }
 
 sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, st_json *json,
-                          bool *ret_found, sluice_error *err)
+                          bool *ret_found, const char **ret_in_extra, sluice_error *err)
 {
+    const int extras = st_hidden_column(type, ST_PROPERTY_EXTRA);
     st_row_place place = {0};
     st_row_json row = {0};
     sluice_status status;
@@ -35,6 +37,11 @@ sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const 
         op_put_number(json, "_row_id", row.row_id);
     for (uint32_t i = 0; i < row.count; i++)
         PF_GOTO(status, done, st_row_json_value(&row, i, row.specs[i].name, json, err));
+    if (ret_in_extra && extras >= 0) {
+        st_column column;
+        st_builder_view(row.builders[extras], &column);
+        status = st_extra_search_row(type, &column, 0, NULL, ret_in_extra, err);
+    }
 done:
     st_row_json_free(&row);
     return status;
@@ -50,15 +57,17 @@ static sluice_status run_get(op_call *call, sluice_error *err)
     for (uint64_t i = 0; i < keys->number; i++) {
         st_key_values key;
         bool found = false;
+        const char *in_extra = NULL;
         sluice_status status = st_key_parse(type, keys->items[i], &key, err);
         if (status == SLUICE_OK)
-            status = op_get_node(call->snapshot, type, &key, op_begin(call), &found, err);
+            status = op_get_node(call->snapshot, type, &key, op_begin(call), &found, &in_extra, err);
         st_key_values_free(&key);
         PF_TRY(status);
         if (found)
             PF_TRY(op_end(call, err));
         else
             op_note(call, "%s %s: not found", type->name, keys->items[i]);
+        op_note_extra(call, type, in_extra);
         any |= found;
     }
     if (any)

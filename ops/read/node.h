@@ -11,9 +11,10 @@
 
 sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, bool *ret_found,
                            st_row_place *ret_place, sluice_error *err);
-/* Adds the node's properties, and the row id of a type without a key, to the open object. */
+/* Adds the node's properties, and the row id of a type without a key, to the open object. *ret_in_extra (NULL allowed)
+ * is set to a property whose value is in `_extra`, if there is one. */
 sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, st_json *json,
-                          bool *ret_found, sluice_error *err);
+                          bool *ret_found, const char **ret_in_extra, sluice_error *err);
 
 #define OP_NO_PATH "there is no path" /* the message of that NOT_FOUND; SQL and Python return no rows instead */
 

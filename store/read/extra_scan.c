@@ -16,6 +16,16 @@ static const char *find_member(const st_type_def *type, const st_extra *extra, c
     return NULL;
 }
 
+sluice_status st_extra_search_row(const st_type_def *type, const st_column *extras, uint64_t row, const char *name,
+                                  const char **ret_found, sluice_error *err)
+{
+    st_extra extra;
+    PF_TRY(st_extra_read(extras, row, &extra, err));
+    *ret_found = find_member(type, &extra, name);
+    st_tree_free(extra.tree);
+    return SLUICE_OK;
+}
+
 sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
                               sluice_error *err)
 {
@@ -28,12 +38,8 @@ sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const 
         return SLUICE_OK;
     PF_TRY(st_scan_open(rows, type, &(uint32_t){(uint32_t)column}, 1, &scan, err));
     while (!*ret_found && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
-        for (uint64_t row = 0; row < batch->rows && !*ret_found; row++) {
-            st_extra extra;
-            PF_GOTO(status, done, st_extra_read(batch->columns, row, &extra, err));
-            *ret_found = find_member(type, &extra, name);
-            st_tree_free(extra.tree);
-        }
+        for (uint64_t row = 0; row < batch->rows && !*ret_found; row++)
+            PF_GOTO(status, done, st_extra_search_row(type, batch->columns, row, name, ret_found, err));
 done:
     st_scan_close(scan);
     return status;
