@@ -9,6 +9,7 @@
 #define ADAPTERS_QUERY_QUERY_H
 
 #include "coord/pool/fork.h"
+#include "platform/clock.h"
 #include "query/query.h"
 
 typedef struct co_query_result co_query_result;
@@ -36,7 +37,7 @@ typedef struct co_query_options {
     int64_t timeout_ms;  /* from the start, for all attempts; 0: none */
     st_watch watch;      /* may cancel; must outlive the result */
     bool read_only;      /* a statement that writes is refused with PERMISSION */
-    bool no_constraints; /* and likewise one that adds a constraint */
+    bool no_constraints; /* and likewise one that adds or drops a constraint */
     /* At most one of these; without any, the head of commit.branch. The first two cannot be written to. */
     const char *at;
     st_snapshot *snapshot; /* must outlive the result */
@@ -71,6 +72,17 @@ void co_query_close(co_query_result *result);                               /* a
  * failed while running, it can only be closed. `operation`: nil, or the id to commit under. */
 sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
                                    co_transaction **ret_transaction, sluice_error *err);
+/* A client without a handle rebuilds its transaction for each request, from the commit at which it began and its
+ * statements. A mark is what repeats a statement beside its text and parameters, and what shows that it was repeated. */
+#define CO_MARK_BYTES 33
+void co_query_mark(const co_query_result *result, char ret_mark[CO_MARK_BYTES]);
+/* As co_transaction_begin, at a commit of the branch; NULL: at its head. Its replays and its commit end at `deadline`. */
+sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const char *at, const pf_id *operation,
+                                      pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err);
+/* Runs an earlier statement again. WRITE_CONFLICT unless its outcome is the marked one. Its writes stay in memory, so
+ * the handle may be read-only. */
+sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark,
+                                    const co_query_options *options, sluice_error *err);
 /* Commits all its writes as one commit; `branch` and `operation` of the options are ignored. If the head has moved, the
  * statements run again there: WRITE_CONFLICT if one of them fails or gives another result. Afterwards it can only be
  * closed. */

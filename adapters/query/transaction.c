@@ -6,6 +6,8 @@
  * made on the new base, and its read set is that of all its statements there.
  */
 #include "adapters/query/statement.h"
+#include <inttypes.h>
+#include <stdio.h>
 
 struct co_transaction {
     st_graph *handle;
@@ -40,25 +42,31 @@ void co_transaction_close(co_transaction *transaction)
     free(transaction);
 }
 
-static sluice_status begin(co_transaction *transaction, const char *branch, sluice_error *err)
+static sluice_status begin(co_transaction *transaction, const char *branch, const char *at, sluice_error *err)
 {
     if (branch && !(transaction->branch = strdup(branch)))
         return pf_fail_memory(err);
     ad_session_release(transaction->handle);
-    PF_TRY(st_snapshot_open(transaction->handle, branch, NULL, &transaction->snapshot, err));
+    PF_TRY(st_snapshot_open(transaction->handle, branch, at, &transaction->snapshot, err));
     return qy_graph_open(transaction->snapshot, &transaction->operation, &transaction->graph, err);
 }
 
 sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
                                    co_transaction **ret_transaction, sluice_error *err)
 {
+    return co_transaction_begin_at(graph, branch, NULL, operation, PF_FOREVER, ret_transaction, err);
+}
+
+sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const char *at, const pf_id *operation,
+                                      pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err)
+{
     co_transaction *transaction;
     PF_TRY(PF_NEW(transaction, 1, err));
     transaction->handle = graph;
     transaction->operation_given = operation && !pf_id_is_nil(operation);
     transaction->operation = transaction->operation_given ? *operation : st_graph_new_id(graph);
-    transaction->limits.deadline = PF_FOREVER;
-    sluice_status status = begin(transaction, branch, err);
+    transaction->limits.deadline = deadline;
+    sluice_status status = begin(transaction, branch, at, err);
     if (status == SLUICE_OK)
         *ret_transaction = transaction;
     else
@@ -92,6 +100,50 @@ failed:
     return status;
 }
 
+static sluice_status fail_changed(const char *cause, size_t statement, sluice_error *err)
+{
+    pf_fail(err, SLUICE_WRITE_CONFLICT, "%s changed the result of statement %zu of the transaction", cause, statement);
+    pf_details(err, "{\"statement\":%zu}", statement);
+    pf_hint(err, "nothing was written; run the transaction again");
+    return SLUICE_WRITE_CONFLICT;
+}
+
+/* The clock and the digest of the outcome, each as 16 hexadecimal digits. */
+void co_query_mark(const co_query_result *result, char ret_mark[CO_MARK_BYTES])
+{
+    const ad_outcome *outcome = &result->outcome;
+    (void)snprintf(ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64, (uint64_t)result->statement.options.now_ns,
+                   outcome->digest + pf_xxh64_of(&outcome->summary.changes, sizeof(qy_changes)));
+}
+
+static sluice_status replay(co_transaction *transaction, co_query_result *result, const char *text, const char *mark,
+                            const co_query_options *options, sluice_error *err)
+{
+    char clock[17] = "", again[CO_MARK_BYTES];
+    if (strlen(mark) != CO_MARK_BYTES - 1 || strspn(mark, "0123456789abcdef") != CO_MARK_BYTES - 1)
+        return pf_fail(err, SLUICE_USAGE, "a statement of the transaction has an invalid mark");
+    PF_TRY(ad_statement_make(result->handle, text, strlen(text), options, &result->statement, err));
+    result->statement.options.now_ns = (int64_t)strtoull(memcpy(clock, mark, 16), NULL, 16);
+    PF_TRY(ad_transaction_run(transaction, result, text, strlen(text), options, err));
+    pf_buffer_free(&result->outcome.rows);
+    co_query_mark(result, again);
+    return strcmp(again, mark) == 0 ? SLUICE_OK : fail_changed("running it again", transaction->results.count, err);
+}
+
+sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark,
+                                    const co_query_options *options, sluice_error *err)
+{
+    co_query_result *result;
+    PF_TRY(PF_NEW(result, 1, err));
+    result->handle = transaction->handle;
+    result->limits = (ad_limits){.deadline = transaction->limits.deadline, .watch = options->watch};
+    sluice_status status = replay(transaction, result, text, mark, options, err);
+    co_query_close(result);
+    if (status != SLUICE_OK)
+        end(transaction);
+    return status;
+}
+
 /* Did the statement fail because of the rows that it met? */
 static bool depends_on_rows(sluice_status status)
 {
@@ -115,11 +167,7 @@ static sluice_status run_again(void *context, qy_graph *graph, sluice_error *err
         if (status != SLUICE_OK && !depends_on_rows(status))
             return status;
         pf_error_clear(err);
-        pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit changed the result of statement %zu of the transaction",
-                i + 1);
-        pf_details(err, "{\"statement\":%zu}", i + 1);
-        pf_hint(err, "nothing was written; run the transaction again");
-        return SLUICE_WRITE_CONFLICT;
+        return fail_changed("another commit", i + 1, err);
     }
     return SLUICE_OK;
 }

@@ -19,6 +19,7 @@ static const op_field fields[] = {
     {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time or checkpoint", 0},
     OP_DRY_RUN_FIELD,
     OP_COMMIT_FIELDS,
+    {"transaction", 0, OP_TEXT, "JSON", "for clients of a host: the statements before this one", OP_OBJECT},
     {0},
 };
 
@@ -103,6 +104,9 @@ static sluice_status run_query(op_call *call, sluice_error *err)
     PF_TRY(op_limit_memory(call, err));
     if (call->owns_process && !call->hosted && call->op->traits & OP_WRITES)
         pf_hold_interrupts();
+    status = op_given(call, "transaction") ? op_transaction_resume(call, &statement, err) : SLUICE_OK;
+    if (status != SLUICE_OK || statement.done)
+        goto done;
     PF_GOTO(status, done, op_query_parameters(call, &storage, &parameters, err));
     PF_GOTO(status, done, op_statement_start(call, parameters, &statement, err));
     status = print_result(call, &statement, format, err);

@@ -8,7 +8,9 @@
 #include <stdatomic.h>
 #include <strings.h>
 
-#define READ_BYTES ((size_t)64 << 10)
+#define READ_BYTES       ((size_t)64 << 10)
+#define RECORD_NODES_MAX 65536u /* four for each statement of a transaction */
+#define COMMIT_TEXT      "COMMIT"
 
 /* ---- routing ---- */
 
@@ -55,6 +57,8 @@ const op_def *op_query_def_for(const char *text)
         size_t length = (size_t)(end - at);
         if (!before && is_keyword(at, length, "EXPLAIN"))
             return def;
+        if (!before && is_keyword(at, length, COMMIT_TEXT))
+            return &op_query_write_def;
         if (def == &op_query_write_def && length > 0) /* the word after the first clause's keyword */
             return is_keyword(at, length, "CONSTRAINT") && isalpha((unsigned char)before) ? &op_query_schema_def : def;
         bool is_name = before == '.' || before == ':' || before == '$' || *end == ':';
@@ -80,6 +84,26 @@ void op_query_route(op_call *call)
 
 /* ---- the summary ---- */
 
+static void put_mark(st_json *json, const op_statement *statement)
+{
+    char mark[CO_MARK_BYTES];
+    if (!statement->resumed)
+        return;
+    co_query_mark(statement->result, mark);
+    op_put_text(json, "mark", mark);
+}
+
+static void put_receipt(op_call *call)
+{
+    op_put_commit(call);
+    op_put_changes(call);
+    op_put_bool(&call->json, "dry_run", op_given(call, "dry-run"));
+    op_put_operation(call);
+    op_put_bool(&call->json, "acknowledged", call->receipt.acknowledged);
+    op_put_number(&call->json, "time_us", (uint64_t)call->receipt.time_us);
+    op_put_number(&call->json, "restarts", call->receipt.restarts);
+}
+
 static void put_warnings(st_json *json, const co_query_summary *summary)
 {
     if (summary->warning_count == 0)
@@ -102,15 +126,9 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     PUT(properties_set), PUT(labels_added), PUT(labels_removed), PUT(constraints_added), PUT(constraints_removed);
 #undef PUT
     st_json_object_end(json);
-    if (!statement->transaction) {
-        op_put_commit(call);
-        op_put_changes(call);
-        op_put_bool(json, "dry_run", op_given(call, "dry-run"));
-        op_put_operation(call);
-        op_put_bool(json, "acknowledged", call->receipt.acknowledged);
-        op_put_number(json, "time_us", (uint64_t)call->receipt.time_us);
-        op_put_number(json, "restarts", call->receipt.restarts);
-    }
+    if (!statement->transaction)
+        put_receipt(call);
+    put_mark(json, statement);
     put_warnings(json, summary);
     st_json_object_end(json);
     return st_json_end(json, true, err);
@@ -200,6 +218,7 @@ sluice_status op_statement_read(op_statement *statement, sluice_error *err)
         return pf_buffer_append(&statement->text, statement->summary.data, statement->summary.length, err);
     st_json_begin(&json, &statement->text);
     st_json_object(&json);
+    put_mark(&json, statement);
     put_warnings(&json, summary);
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
@@ -208,6 +227,8 @@ sluice_status op_statement_read(op_statement *statement, sluice_error *err)
 void op_statement_close(op_statement *statement)
 {
     co_query_close(statement->result);
+    if (statement->resumed)
+        co_transaction_close(statement->transaction);
     pf_buffer_free(&statement->text);
     pf_buffer_free(&statement->summary);
 }
@@ -229,4 +250,72 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
 void op_transaction_close(co_transaction *transaction)
 {
     co_transaction_close(transaction);
+}
+
+/* ---- transactions that a client keeps (docs/http.md) ---- */
+
+static sluice_status refuse_record(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_USAGE,
+                   "a transaction needs \"at\", \"operation\" and \"statements\", each with \"query\" and \"mark\"");
+}
+
+static bool is_commit(const op_call *call)
+{
+    return strcasecmp(op_text(call, "query"), COMMIT_TEXT) == 0;
+}
+
+static sluice_status replay(op_call *call, const st_node *record, op_statement *statement, sluice_error *err)
+{
+    const char *at = op_member_text(record, "at"), *id = op_member_text(record, "operation");
+    const st_node *earlier = op_member(record, "statements");
+    co_query_options options = {
+        .memory = op_query_memory(call), .watch = {check_cancelled, statement}, .no_constraints = true};
+    if (!at || !id || !*id || !earlier || earlier->kind != ST_NODE_ARRAY)
+        return refuse_record(err);
+    const pf_id operation = op_id_of_text(id);
+    /* A host finds the outcome of a lost request by its operation id. */
+    if (is_commit(call) && !pf_id_equal(&operation, &op_arg(call, "op-id")->id))
+        return pf_fail(err, SLUICE_USAGE, "COMMIT needs the transaction's operation id as its own");
+    PF_TRY(op_open(call, call->op->traits & OP_WRITES ? PF_WRITE : PF_READ, err));
+    PF_TRY(co_transaction_begin_at(call->graph, op_text(call, "branch"), at, &operation,
+                                   pf_deadline_in_ms(statement->timeout_ms), &statement->transaction, err));
+    statement->resumed = true;
+    statement->cancelled = call->cancelled;
+    statement->context = call->context;
+    for (const st_node *one = earlier->first; one; one = one->next) {
+        const char *text = op_member_text(one, "query"), *mark = op_member_text(one, "mark");
+        options.parameters = op_member_text(one, "params");
+        options.parameters_length = options.parameters ? strlen(options.parameters) : 0;
+        PF_TRY(text && mark ? co_transaction_replay(statement->transaction, text, mark, &options, err)
+                            : refuse_record(err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status op_transaction_resume(op_call *call, op_statement *statement, sluice_error *err)
+{
+    const char *text = op_text(call, "transaction"), *problem = NULL;
+    st_tree *tree = NULL;
+    uint64_t line = 0;
+    if (statement->encode || call->snapshot || op_given(call, "at"))
+        return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
+    if (call->op == &op_query_schema_def || (is_commit(call) && call->op != &op_query_write_def)) {
+        pf_fail(err, SLUICE_USAGE, "a transaction through a host can only change rows");
+        pf_hint(err, "send CREATE CONSTRAINT or DROP CONSTRAINT as a statement of its own");
+        return SLUICE_USAGE;
+    }
+    sluice_status status = st_tree_parse(text, strlen(text), RECORD_NODES_MAX, &tree, &problem, &line, err);
+    if (status == SLUICE_INPUT_SYNTAX)
+        return pf_fail(err, SLUICE_USAGE, "the transaction is not JSON: %s", problem);
+    PF_TRY(status);
+    status = replay(call, st_tree_root(tree), statement, err);
+    st_tree_free(tree);
+    if (status != SLUICE_OK || !is_commit(call))
+        return status;
+    statement->done = true;
+    PF_TRY(op_transaction_commit(call, statement->transaction, err));
+    op_begin(call);
+    put_receipt(call);
+    return op_end(call, err);
 }

@@ -3,7 +3,7 @@
  *
  * Hosts, guards and error messages decide by an operation's traits whether it writes, but for `query` that depends on
  * the text. So it has three definitions with one name and the same fields. op_query_def is in the table and refuses every
- * write; op_query_write_def refuses to add a constraint. A front end calls op_query_route to choose; a mistake there can
+ * write; op_query_write_def refuses to change a constraint. A front end calls op_query_route to choose; a mistake there can
  * only refuse.
  */
 #ifndef OPS_QUERY_STATEMENT_H
@@ -34,6 +34,7 @@ typedef struct op_statement {
     pf_buffer text;    /* what op_statement_read last returned */
     pf_buffer summary; /* of a write: a JSON object and a newline */
     bool began, done;
+    bool resumed; /* it owns its transaction, and its summary has a mark */
 } op_statement;
 
 /* Starts the statement of a call with the fields of `query`; a write is committed when this returns. The statement
@@ -54,5 +55,8 @@ sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t fo
 sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err);
 sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
 void op_transaction_close(co_transaction *transaction);
+/* Rebuilds the transaction of the field "transaction" for op_statement_start; `timeout_ms` must be set. If the text is
+ * COMMIT, it commits instead, prints the receipt and sets statement->done. */
+sluice_status op_transaction_resume(op_call *call, op_statement *statement, sluice_error *err);
 
 #endif

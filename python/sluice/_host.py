@@ -9,21 +9,14 @@ import os
 import shutil
 import stat
 import tempfile
-import time
-import uuid
 from typing import IO, Generator
 
 from . import _command
 from ._local import rows_in_files
-from ._operation import WITH_ID, Operation
+from ._operation import WITH_ID, Operation, new_operation_id
 from ._sources import Input, upload_name
 from ._values import Document
 from .errors import SluiceError, from_document, refusal
-
-
-def _new_id() -> str:
-    """A UUIDv7, which the host looks up faster than others."""
-    return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
 
 
 def scratch_file(files: contextlib.ExitStack) -> IO[bytes]:
@@ -66,7 +59,7 @@ class Host(abc.ABC):
         if operation.request.get("workers") == 0:
             del operation.request["workers"]
         if operation.name in WITH_ID or (operation.name == "query" and operation.writes):
-            operation.request.setdefault("op_id", _new_id())
+            operation.request.setdefault("op_id", new_operation_id())
         with rows_in_files(operation), contextlib.ExitStack() as files:
             last = yield from self._exchange(operation, files)
         if last["event"] == "error":

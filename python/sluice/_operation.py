@@ -5,6 +5,8 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
+import time
+import uuid
 import warnings
 from typing import IO, Any, Callable, Sequence
 
@@ -15,7 +17,12 @@ from .results import Receipt, Reject
 Progress = Callable[[int, int], Any]
 WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
            "checkpoint_create", "checkpoint_delete")
-_MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b", re.IGNORECASE)
+_MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
+
+
+def new_operation_id() -> str:
+    """A UUIDv7, which the host looks up faster than others."""
+    return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
 
 
 @dataclasses.dataclass

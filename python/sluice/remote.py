@@ -14,15 +14,15 @@ from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
 from . import _command
 from ._call import Lock
 from ._local import rows_in_files
-from ._operation import Operation, Progress
+from ._operation import Operation, Progress, new_operation_id
 from ._sources import Sources, resolve
 from ._statements import Transaction
-from ._values import Document, Path, Place, choice, from_timestamp, place
+from ._values import Document, Path, Place, choice, from_microseconds, from_timestamp, place
 from .errors import SluiceError, refusal
 from .feed import Feed, change_from_json
 from .graph import Graph
 from .result import Result, from_pieces
-from .results import Change, Copied, Neighbor, Reject
+from .results import Change, Copied, Neighbor, Receipt, Reject
 from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
 from .table import Table
 
@@ -135,8 +135,7 @@ class RemoteGraph(Graph):
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None) -> Transaction:
-        raise refusal("USAGE", "a host does not keep transactions open",
-                      "combine the statements into one, or open the graph's directory")
+        return RemoteTransaction(self._open_host(), branch, operation, message)
 
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
         return RemoteSnapshot(self._open_host(), branch, at).pin()
@@ -238,6 +237,49 @@ class RemoteSnapshot(Snapshot):
 
     def diff(self, to: Snapshot) -> list[Change]:
         return list(map(change_from_json, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))
+
+
+class RemoteTransaction(Transaction):
+    """The host keeps nothing: each request has the commit at which the transaction began, and all its statements."""
+
+    def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None) -> None:
+        self._host, self._branch, self._message = host, branch, message
+        self._record: Document = {"at": RemoteSnapshot(host, branch, None).pin().commit,
+                                  "operation": new_operation_id() if operation is None else operation, "statements": []}
+        self._open, self._failed, self._writes = True, False, False
+        self.receipt = None
+
+    def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Operation:
+        if not self._open or self._host.closed:
+            raise ValueError("the transaction is closed")
+        if self._failed:
+            raise refusal("USAGE", "the transaction has ended: a statement in it failed", "begin a new one")
+        record = json.dumps(self._record, ensure_ascii=False)
+        return Operation("query", query_request(text, parameters, branch=self._branch, transaction=record, **fields))
+
+    def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
+              timeout: float | None = None) -> Result:
+        operation = self._request(text, parameters, memory=memory, timeout=timeout)
+        self._failed = True
+        result = from_pieces(self._host.stream(operation))
+        summary = result._summarized()
+        self._record["statements"].append(
+            {"query": text, "params": operation.request.get("params"), "mark": summary["mark"]})
+        self._failed, self._writes = False, self._writes or "changes" in summary
+        return result
+
+    def commit(self) -> Receipt:
+        operation_id = self._record["operation"]
+        try:
+            operation = self._request("COMMIT", None, operation=operation_id, message=self._message)
+            self.receipt = (self._host.run(operation).receipt if self._writes else
+                            Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
+        finally:
+            self.rollback()
+        return self.receipt
+
+    def rollback(self) -> None:
+        self._open = False
 
 
 class RemoteFeed(Feed):

@@ -109,7 +109,6 @@ class Hosted(ApiTest):
                 self.assertEqual(made.receipt.commit, graph.log()[0].commit)
                 self.assertEqual(graph.query(COUNT).single().n, before.query(COUNT).single().n + 1)
                 self.assertRaises(sluice.SluiceError, before.query, "CREATE (:Q)")
-                self.assertRaisesRegex(sluice.SluiceError, "transactions", graph.transaction)
                 with graph.query(MANY) as streaming:
                     self.assertIn((20000,), iter(streaming))
 
