@@ -87,7 +87,8 @@ class TextInputs(ProgramTest):
         self.put("out/P-header.csv", ":ID;name;genes:string[];:LABEL")
         self.put("out/P-part000.csv", "P1;'alpha';'g1|g2';P|Entity\nP2;'a;b';'g3';P|Entity\n")
         self.imported("out")
-        self.assertEqual([(row["name"], row["genes"]) for row in self.rows("P")], [("alpha", ["g1", "g2"]), ("a;b", ["g3"])])
+        found = [(row["name"], row["genes"]) for row in self.rows("P")]
+        self.assertEqual(found, [("alpha", ["g1", "g2"]), ("a;b", ["g3"])])
 
     def test_partition_directories_are_columns(self) -> None:
         self.put("d/p/year=2020/city=S%C3%A3o%2FP/part-0.csv", "id\n1\n")

@@ -67,8 +67,10 @@ static bool is_rounded(const number *n)
         return false;
     if (n->significant > FLOAT_DIGITS || n->power < -2 * SAFE_POWER)
         return true;
-    for (int64_t left = n->power < 0 ? -n->power : n->power; left; left /= 2, square *= square)
+    for (int64_t left = n->power < 0 ? -n->power : n->power; left; left /= 2) {
         scale *= left % 2 ? square : 1;
+        square *= square;
+    }
     long double exact = n->power < 0 ? (long double)digits / scale : (long double)digits * scale;
     while (digits % 10 == 0)
         digits /= 10;
