@@ -15,9 +15,10 @@ from typing import TYPE_CHECKING, Any, Iterator
 
 from . import _command
 from ._call import Call, Handle, c_text
+from ._dicts import Encoder
 from ._library import ffi, lib, string
 from ._operation import Operation
-from ._sources import Input, json_lines
+from ._sources import Input, frame, json_lines
 from ._values import Path, to_json
 from .errors import SluiceError, refusal
 
@@ -127,10 +128,13 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
             return given
         if operation.request.get("format") not in (None, "jsonl"):
             raise ValueError("dicts cannot be loaded together with format=")
+        rows = encoder.as_columns(given.type, given.rows)
+        if isinstance(rows, dict):
+            return Input(given.type, *frame(rows))
         file = files.enter_context(tempfile.NamedTemporaryFile(prefix="dicts-", suffix=".jsonl",
                                                                dir=_command.scratch_directory()))
         names[os.path.basename(file.name)] = f"dicts of {given.type}"
-        file.writelines(json_lines(given))
+        file.writelines(json_lines(given._replace(rows=rows), encoder))
         file.flush()
         return Input(given.type, file.name, file.tell())
 
@@ -141,6 +145,8 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
         return text
 
     names: dict[str, str] = {}  # of the files, which mean nothing to the caller
+    planned = "plan" in operation.request  # its columns need not be named like their properties
+    encoder = Encoder(None if planned else operation.read_schema, operation.name in ("import", "infer") and not planned)
     known = len(operation.rejects or ())
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]

@@ -36,6 +36,7 @@ class Operation:
     output: bytes = b""
     sink: IO[bytes] | None = None  # a file that receives the output instead
     info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
+    read_schema: Callable[[], Document] | None = None  # of the graph that receives the inputs
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
     def __post_init__(self) -> None:

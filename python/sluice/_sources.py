@@ -6,10 +6,13 @@ import glob
 import itertools
 import os
 import re
-from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, Union
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Union
 
 from . import _frames
+from ._dicts import Encoder, located
 from ._values import Path, to_json, typed_sources
+from .errors import SluiceError
 
 if TYPE_CHECKING:
     import pyarrow
@@ -28,15 +31,24 @@ class Input(NamedTuple):
     size: int = 0  # in bytes; 0 if unknown
 
 
-def resolve(data: Sources) -> list[Input]:
-    return [Input(name, rows, size) for name, source in typed_sources(data) for rows, size in _expand(source)]
+def resolve(data: Sources, flags: Mapping[str, Any] = MappingProxyType({}), imports: bool = False) -> list[Input]:
+    """`flags` are those of the request. They decide which files may be below directories named COLUMN=VALUE."""
+    def keeps_partitions(path: str) -> bool:
+        name = path.lower()
+        return bool(flags.get("ignore_unknown") or name.endswith((".parquet", ".pq")) or (
+            (imports or flags.get("plan")) and not name.endswith((".arrow", ".arrows", ".feather", ".ipc"))))
+
+    return [Input(name, rows, size) for name, source in typed_sources(data)
+            for rows, size in _expand(source, keeps_partitions)]
 
 
-def json_lines(given: Input) -> Iterator[bytes]:
+def json_lines(given: Input, encoder: Encoder) -> Iterator[bytes]:
     """Mappings as JSON Lines. A value that JSON cannot hold is reported with its row and column."""
     for number, row in enumerate(given.rows, 1):
         try:
-            line = to_json(row).encode()
+            line = encoder.row(given.type, row).encode()
+        except SluiceError as error:
+            raise located(error, f"dicts of {given.type}:{number}") from None
         except (TypeError, ValueError) as error:
             column = next((f" column {name}:" for name, value in row.items() if not _is_json(value)), "") \
                 if isinstance(row, Mapping) else ""
@@ -53,9 +65,9 @@ def _is_json(value: Any) -> bool:
     return True
 
 
-def _expand(source: Any) -> Iterator[tuple[Any, int]]:
+def _expand(source: Any, keeps_partitions: Callable[[str], bool]) -> Iterator[tuple[Any, int]]:
     if isinstance(source, (str, os.PathLike)):
-        yield from _files(os.fspath(source))
+        yield from _files(os.fspath(source), keeps_partitions)
     elif isinstance(source, (list, tuple, Iterator)) and not hasattr(source, "__arrow_c_stream__"):
         items = iter(source)
         first = list(itertools.islice(items, 1))
@@ -66,12 +78,12 @@ def _expand(source: Any) -> Iterator[tuple[Any, int]]:
             yield itertools.chain(first, items), 0
         else:
             for item in itertools.chain(first, items):
-                yield from _expand(item)
+                yield from _expand(item, keeps_partitions)
     else:
-        yield _frame(source)
+        yield frame(source)
 
 
-def _frame(source: Any) -> tuple[pyarrow.RecordBatchReader, int]:
+def frame(source: Any) -> tuple[pyarrow.RecordBatchReader, int]:
     import pyarrow
 
     source = _frames.to_table(source)
@@ -99,7 +111,7 @@ def _walk(path: str) -> Iterator[str]:
             yield from _walk(os.path.join(path, name))
 
 
-def _files(pattern: str) -> Iterator[tuple[Any, int]]:
+def _files(pattern: str, keeps_partitions: Callable[[str], bool]) -> Iterator[tuple[Any, int]]:
     """A pattern without a match is passed on as a path, which the library then reports."""
     if pattern.startswith("s3://"):  # the library lists and fetches it
         yield pattern, 0
@@ -112,9 +124,9 @@ def _files(pattern: str) -> Iterator[tuple[Any, int]]:
     paths = dict.fromkeys(path for match in matches for path in _walk(match)) or [pattern]
     for path in paths:
         partitioned = "=" in os.path.dirname(os.path.relpath(path or ".", root))
-        if partitioned and not path.lower().endswith((".parquet", ".pq")):
-            raise ValueError(f"{path}: directories named COLUMN=VALUE become columns only for Parquet; "
-                             "pass a list of the files to ignore them")
+        if partitioned and not keeps_partitions(path):
+            raise ValueError(f"{path}: directories named COLUMN=VALUE become columns only for Parquet, and for CSV and "
+                             "JSON with import_graph; ignore_unknown=True skips these columns")
         yield path, os.path.getsize(path) if os.path.isfile(path) else 0
 
 

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
 from . import _command, copies
 from ._call import Handle, c_text
+from ._dicts import Encoder
 from ._library import lib
 from ._local import Local, call_library, rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction
-from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
+from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
 from .result import Result
@@ -51,7 +53,7 @@ def _dialect(columns: str | Sequence[str] | None = None, **fields: Any) -> Docum
 
 def infer_schema(data: Sources, **dialect: Any) -> Document:
     """The schema with which `data` would load. Takes the sources of Graph.load and its arguments for reading files."""
-    operation = Operation("infer", _dialect(**dialect), resolve(data))
+    operation = Operation("infer", _dialect(**dialect), resolve(data, dialect))
     with rows_in_files(operation):
         call_library(operation)
     return operation.document
@@ -62,6 +64,22 @@ def _choices(value: str | Mapping[str, Any] | Iterable[str]) -> list[str]:
     if not isinstance(value, Mapping):
         return [value] if isinstance(value, str) else list(value)
     return [f"{name}={each if isinstance(each, (str, int)) else ','.join(each or ())}" for name, each in value.items()]
+
+
+def schema_at(path: Path | Graph, request: Document) -> Document:
+    """The schema of the branch that a request writes; empty if there is no such graph or branch yet."""
+    branch = request.get("from" if request.get("create_branch") else "branch")
+    try:
+        with contextlib.nullcontext(path) if isinstance(path, Graph) else Graph.open(path, write=False) as graph:
+            if request.get("create_branch"):
+                with contextlib.suppress(SluiceError):  # it may be a commit or checkpoint instead
+                    return graph.schema(branch=branch)
+                return graph.schema(at=branch)
+            return graph.schema(branch=branch)
+    except SluiceError as error:
+        if error.code == "NOT_FOUND" or (error.code in ("UNSUPPORTED_FORMAT", "USAGE") and not isinstance(path, Graph)):
+            return {}
+        raise
 
 
 def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
@@ -75,12 +93,14 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
     lines of its report in "decisions". After a refusal, the error's `report` has them, with every question.
     """
     inputs = [each for source in data for each in
-              ([Input("", os.fspath(source))] if isinstance(source, (str, os.PathLike)) else resolve(source))]
+              ([Input("", os.fspath(source))] if isinstance(source, (str, os.PathLike)) else
+               resolve(source, flags, imports=True))]
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
                for name, value in _dialect(workers=workers or None, **flags).items()}
     request.update({name: _choices(request[name]) for name in ("key", "endpoints", "link", "positions")
                     if request.get(name) is not None})
-    operation = Operation("import", request, inputs, None, progress, rejects)
+    operation = Operation("import", request, inputs, None, progress, rejects,
+                          read_schema=lambda: schema_at(path, request))
     place, environment = (path.path, path._environment()) if isinstance(path, Graph) else (os.fspath(path), None)
     with rows_in_files(operation):
         try:
@@ -155,7 +175,8 @@ class Graph:
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
              rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
-        return self._local.run(Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink))
+        return self._local.run(Operation(name, fields, resolve(data, fields), actor, progress, rejects, sink=sink,
+                                         read_schema=lambda: schema_at(self, fields)))
 
     def _environment(self) -> dict[str, str] | None:
         """What the command needs, besides `path`, to reach the graph."""
@@ -289,7 +310,7 @@ class Graph:
                     if isinstance(changes, os.PathLike) else "load({type: frame}, mode='upsert') writes a frame")
             raise TypeError(f"mutate takes a list of changes, not a {type(changes).__name__}: {cure}")
         elif not isinstance(changes, str):
-            changes = "\n".join(map(to_json, changes))
+            changes = "\n".join(Encoder(lambda: schema_at(self, {"branch": branch})).changes(changes))
         if changes and not changes.endswith("\n"):
             changes += "\n"  # as a C batch does, so that a retry has the same digest
         return self._run("mutate", text=changes, branch=branch, message=message, actor=actor, op_id=operation,

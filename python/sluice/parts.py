@@ -16,7 +16,7 @@ from ._local import call_library, rows_in_files
 from ._operation import Operation
 from ._sources import Sources, resolve
 from ._values import Path, choice
-from .graph import Graph, _dialect
+from .graph import Graph, _dialect, schema_at
 from .results import Receipt
 
 MODES = ("insert", "overwrite")
@@ -64,7 +64,9 @@ def stage(path: Path, ticket: str, part: int, data: Sources, **flags: Any) -> st
 
     Takes the sources of Graph.load, its arguments for reading files, and `compress`. It is safe to repeat.
     """
-    operation = Operation("load_stage", _dialect(**flags), resolve(data))
+    operation = Operation(
+        "load_stage", _dialect(**flags), resolve(data, flags), read_schema=lambda: schema_at(path, {})
+    )
     graph = Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)
     try:
         with rows_in_files(operation):

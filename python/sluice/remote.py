@@ -20,7 +20,7 @@ from ._statements import Transaction
 from ._values import Document, Path, Place, choice, from_microseconds, from_timestamp, place
 from .errors import SluiceError, refusal
 from .feed import Feed, change_from_json
-from .graph import Graph
+from .graph import Graph, schema_at
 from .result import Result, from_pieces
 from .results import Change, Copied, Neighbor, Receipt, Reject
 from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
@@ -85,7 +85,8 @@ class RemoteGraph(Graph):
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
              rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
-        operation = Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink)
+        operation = Operation(name, fields, resolve(data, fields), actor, progress, rejects, sink=sink,
+                              read_schema=lambda: schema_at(self, fields))
         if fields.get("workers") == 0:
             del fields["workers"]
         if name in ("export", "backup"):

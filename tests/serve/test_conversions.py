@@ -299,6 +299,48 @@ class Conversions(ApiTest):
         self.graph.load({name: [{"id": 1, "x": "a"}]}, on_error="skip", rejects=rejects)
         self.assertEqual([each.input for each in rejects], [f"dicts of {name}"])
 
+    def test_dicts_follow_the_table_in_loads_imports_and_mutations(self) -> None:
+        sluice.Graph.create(self.path("G"), SCHEMA).close()
+        self.configure_api("G")
+        self.serve()
+        remote = self.enterContext(sluice.connect(self.url(), token="G-admin"))
+        token, day, noon = uuid.UUID(int=5), date(2024, 1, 2), datetime(2024, 1, 2, 12)
+        for value, stored in (
+            (b"\xd7m\xf8", {"bytes": "1234"}),  # its base64 is also a number
+            (day, {"date": "2024-01-02", "timestamp": "2024-01-02T00:00:00Z"}),
+            (noon, {"timestamp": "2024-01-02T12:00:00Z"}),
+            (token, {"string": str(token), "bytes": "AAAAAAAAAAAAAAAAAAAABQ=="}),
+            (
+                Decimal("0.1"),
+                {"float32": 0.1, "float64": 0.1, "decimal(38,9)": "0.100000000", "string": "0.1", "json": 0.1},
+            ),
+            (Decimal("0.10000000000000000001"), {"string": "0.10000000000000000001", "json": 0.1}),
+            ([b"ab"], {"json": ["YWI="]}),
+            ({"a": Decimal("1.5"), "b": day}, {"json": {"a": 1.5, "b": "2024-01-02"}}),
+        ):
+            for (type, name), route in itertools.product(TYPES.items(), ("load", "mutate", "import")):
+                key = next(self.numbers)
+                if not LONG and type not in stored and key % 4:
+                    continue
+                graph, row = remote if key % 5 == 0 and route != "import" else self.graph, {"id": key, "x": value}
+                write = {
+                    "load": lambda: graph.load({name: [row]}),  # noqa: B023
+                    "mutate": lambda: graph.mutate([{"op": "insert", "node": name, "set": row}]),  # noqa: B023
+                    "import": lambda: sluice.import_graph(graph.path, {name: [row]}, workers=0),  # noqa: B023
+                }[route]
+                with self.subTest(value=value, type=type, route=route, remote=graph is remote):
+                    if type in stored:
+                        write()
+                        self.assertEqual(graph.get(name, key)["x"], stored[type])
+                    else:
+                        self.assertRaisesRegex(sluice.SluiceError, r":1:.* x\b", write)
+        types, rows = self.imported([{"id": 1, "b": b"ab", "d": Decimal("1.50"), "t": day}, {"id": 2}])
+        self.assertEqual(types, {"id": "int64", "b": "bytes?", "d": "decimal(3,2)?", "t": "date?"})
+        self.assertEqual(rows[0], {"id": 1, "b": "YWI=", "d": "1.50", "t": "2024-01-02"})
+        self.assertRaisesRegex(
+            sluice.SluiceError, "common type", self.imported, [{"id": 1, "x": day}, {"id": 2, "x": "a"}]
+        )
+
     def test_a_cursor_with_only_to_arrow_reader_loads(self) -> None:
         class Cursor:
             to_arrow_reader = pa.table({"id": [1]}).to_reader

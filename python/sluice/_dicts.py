@@ -1,0 +1,193 @@
+"""Dicts as JSON Lines, under the rules of the conversion table (docs/conversions.md).
+
+JSON has no bytes, dates, UUIDs or decimals, and the library would read their text as that of any type. So each is
+compared here with the type of its property. Rows without such values need no schema.
+"""
+
+from __future__ import annotations
+
+import decimal
+import functools
+import itertools
+import json
+import struct
+from typing import Any, Callable, Iterable, Iterator, Mapping, Union
+
+from . import _frames
+from ._values import Document, to_json
+from .errors import SluiceError, refusal
+
+Target = Union[str, Mapping[str, Any], None]  # a property type, the targets of members by name, or unknown
+
+_HEAD_ROWS = 10000
+_NUMBERS = ("int32", "int64", "uint64", "float32", "float64", "decimal")
+# The property types that take a kind of value. The first is its own.
+_TAKERS = {
+    "bytes": ("bytes",),
+    "date": ("date", "timestamp"),
+    "datetime": ("timestamp", "date"),
+    "datetime64": ("timestamp", "date"),
+    "UUID": ("string", "bytes"),
+    "Decimal": ("decimal", "string", "json", *_NUMBERS),
+}
+_NEW = "new"  # the target of a column whose type will be inferred from its text
+_ENDPOINTS = {"from": ("from", "src", "source"), "to": ("to", "dst", "target")}
+_PLAIN = (str, int, float, bool, type(None))
+_plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
+
+
+def _kind(value: Any) -> str:
+    return next(iter(_frames._families([value])), "")
+
+
+def _prints_alike(value: decimal.Decimal, type: str) -> bool:
+    """Whether the shortest text of the nearest float is the same number."""
+    if type == "float64":
+        return decimal.Decimal(repr(float(value))) == value
+    try:
+        single = struct.pack("f", float(value))
+        texts = (f"{struct.unpack('f', single)[0]:.{digits}g}" for digits in range(1, 10))
+        return decimal.Decimal(next(text for text in texts if struct.pack("f", float(text)) == single)) == value
+    except OverflowError:
+        return False
+
+
+def _scalar(value: Any, kind: str, target: str, column: str) -> str:
+    type = target.partition("(")[0].partition("<")[0]
+    if target == _NEW and kind in ("bytes", "Decimal"):
+        problem, hint = "has no inferred type so late in the input", "pass a frame, or create the type first"
+    elif target != _NEW and type not in _TAKERS[kind]:
+        problem = f"cannot be stored in a property of type {target}"
+        hint = f"convert the value first, or give the property the type {_TAKERS[kind][0]}"
+    elif kind == "Decimal" and type.startswith("float") and value.is_finite() and not _prints_alike(value, type):
+        problem, hint = f"would be rounded as {type}", "pass float(value), or give the property a decimal type"
+    else:
+        return to_json(value.bytes if (kind, type) == ("UUID", "bytes") else value)
+    text = f"column {column}: {value!r:.60} {problem}"
+    raise refusal("CONSTRAINT_TYPE", "a value does not fit its property", hint, text=text)
+
+
+def _text(value: Any, target: Target, column: str) -> str:
+    """What to_json gives, but for the values that their target takes in another form, or refuses."""
+    if target is None or type(value) in _PLAIN:
+        return to_json(value)
+    kind = _kind(value)
+    if target == "json" and kind in ("dict", "list", "Decimal"):
+        return _json(value)
+    if kind == "dict" and isinstance(target, Mapping):
+        return "{%s}" % ", ".join(
+            to_json({name: 0})[1:-2] + _text(item, target.get(str(name).partition(":")[0]), str(name))
+            for name, item in value.items()
+        )
+    if kind == "list":
+        if isinstance(target, Mapping):  # the members of a key, in order
+            items: Iterable[Target] = itertools.chain(target.values(), itertools.repeat(None))
+        else:
+            inner = "float32" if target.startswith("vector") else target.partition("<")[2].rstrip(">")
+            items = itertools.repeat(inner or (_NEW if target == _NEW else None))
+        return "[%s]" % ", ".join(_text(item, each, column) for item, each in zip(value, items))
+    if kind in _TAKERS and isinstance(target, str) and to_json(value) != "null":
+        return _scalar(value, kind, target, column)
+    return to_json(value)
+
+
+def _json(value: Any) -> str:
+    """The value of a json property, in which a decimal is a number."""
+    if isinstance(value, Mapping):
+        return "{%s}" % ", ".join(to_json({name: 0})[1:-2] + _json(item) for name, item in value.items())
+    if isinstance(value, (list, tuple)):
+        return "[%s]" % ", ".join(map(_json, value))
+    return format(value, "f") if isinstance(value, decimal.Decimal) and value.is_finite() else to_json(value)
+
+
+def _properties(definition: Document) -> dict[str, Target]:
+    return {
+        name: (each if isinstance(each, str) else each["type"]).rstrip("?")
+        for name, each in definition.get("properties", {}).items()
+    }
+
+
+def _key(definition: Document) -> Target:
+    key, properties = definition.get("key") or [], _properties(definition)
+    members = {name: properties[name] for name in ([key] if isinstance(key, str) else key)}
+    return members if len(members) != 1 else members.popitem()[1]
+
+
+class Encoder:
+    """Writes the dicts of one operation. It reads the schema once, when a value first needs it."""
+
+    def __init__(self, read_schema: Callable[[], Document] | None, infers: bool = False) -> None:
+        self._read_schema, self._infers = read_schema, infers
+        self._columns: dict[str, dict[str, Target]] = {}
+
+    @functools.cached_property
+    def _schema(self) -> Document:
+        return self._read_schema() if self._read_schema else {}
+
+    def _definition(self, type: str) -> Document | None:
+        return next(
+            (self._schema[part][type] for part in ("nodes", "edges") if type in self._schema.get(part, ())), None
+        )
+
+    def _columns_of(self, type: str) -> dict[str, Target]:
+        if type not in self._columns:
+            definition, columns = self._definition(type) or {}, self._columns.setdefault(type, {})
+            for end, names in _ENDPOINTS.items() if "from" in definition else ():
+                key = _key(self._schema["nodes"][definition[end]])
+                columns.update(dict.fromkeys(names, key))
+                if isinstance(key, Mapping):
+                    columns.update({f"{name}.{member}": each for name in names for member, each in key.items()})
+            columns.update(_properties(definition))
+        return self._columns[type]
+
+    def _is_new(self, type: str) -> bool:
+        return self._infers and self._definition(type) is None
+
+    def as_columns(self, type: str, rows: Iterable[Any]) -> dict[str, list[Any]] | Iterator[Any]:
+        """The rows of a new type as columns, if their first values have a type that inference from text would miss."""
+        rest = iter(rows)
+        head = list(itertools.islice(rest, _HEAD_ROWS if self._infers else 0))
+        values: dict[str, list[Any]] = {}
+        for row in head:
+            for name, value in row.items() if isinstance(row, Mapping) else ():
+                values.setdefault(name, []).extend(value if isinstance(value, (list, tuple)) else [value])
+        kinds = [_frames._families(each) for each in values.values()]
+        times = {"date", "datetime", "datetime64"}
+        typed = any(each & {"bytes", "Decimal"} or (each & times and each - times) for each in kinds)
+        if not typed or not self._is_new(type):
+            return itertools.chain(head, rest)
+        head += rest
+        return {name: [row.get(name) for row in head] for name in dict.fromkeys(itertools.chain.from_iterable(head))}
+
+    def _line(self, value: Any, target: Callable[[], Target]) -> str:
+        try:
+            return _plain_json(value)
+        except (TypeError, ValueError):
+            text = to_json(value)  # reports what no property takes
+        return _text(value, target(), "") if isinstance(value, Mapping) else text
+
+    def row(self, type: str, row: Any) -> str:
+        return self._line(row, lambda: dict.fromkeys(row, _NEW) if self._is_new(type) else self._columns_of(type))
+
+    def _change_target(self, change: Mapping[str, Any]) -> Target:
+        type = str(change.get("node") or change.get("edge"))
+        columns = self._columns_of(type)
+        return {
+            **dict.fromkeys(("set", "if", "equals"), columns),
+            **{end: columns.get(end) for end in _ENDPOINTS},
+            "key": _key(self._definition(type) or {}),
+        }
+
+    def changes(self, changes: Iterable[Any]) -> Iterator[str]:
+        for number, change in enumerate(changes, 1):
+            try:
+                yield self._line(change, functools.partial(self._change_target, change))
+            except SluiceError as error:
+                raise located(error, f"batch:{number}") from None
+
+
+def located(error: SluiceError, place: str) -> SluiceError:
+    """The refusal of a value, with its place. Any other error is about reading the schema."""
+    if error.code != "CONSTRAINT_TYPE":
+        return error
+    return refusal(error.code, error.message, error.hint, text=f"{place}: {error.text}")
