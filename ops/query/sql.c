@@ -32,6 +32,7 @@ static const op_field fields[] = {
     {0},
 };
 
+#define OUT_OF_RANGE   ": a value is outside the range of "
 #define PARQUET        4 /* among the choices */
 #define HOSTED_SECONDS 60u
 #define FETCH_CHUNKS   16u
@@ -202,22 +203,47 @@ static sluice_status append_parquet_type(pf_buffer *sql, const char *type, bool 
     return SLUICE_OK;
 }
 
+/* Opens a CASE that fails for a date or timestamp that the other formats refuse; nothing for another type. */
+static sluice_status append_range_check(pf_buffer *sql, const char *type, const char *name, unsigned number,
+                                        bool *ret_opened, sluice_error *err)
+{
+    static const char *const times[] = {"DATE", "TIMESTAMP", "TIMESTAMP WITH TIME ZONE", "TIMESTAMP_S", "TIMESTAMP_MS"};
+    size_t length = strcspn(type, "[");
+    bool list = type[length] != '\0';
+
+    *ret_opened = false;
+    for (size_t i = 0; i < sizeof times / sizeof *times; i++)
+        *ret_opened |= strlen(times[i]) == length && strncmp(type, times[i], length) == 0;
+    *ret_opened &= !list || strchr(type, ']')[1] == '\0'; /* deeper lists are JSON there */
+    if (!*ret_opened)
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append_format(
+        sql, err, " CASE WHEN %s(#%u) < '0000-01-01' OR %s(#%u) >= '10000-01-01' THEN error('column ' || ",
+        list ? "list_min" : "", number, list ? "list_max" : "", number));
+    PF_TRY(pf_duck_quote(sql, '\'', name, err));
+    return pf_buffer_append_format(sql, err, " || '" OUT_OF_RANGE "%s') ELSE", type[0] == 'D' ? "date" : "timestamp");
+}
+
 /* A row of DESCRIBE as an item of a select list. */
 static sluice_status append_parquet_column(query *q, const st_column *names, const st_column *types, uint64_t row,
                                            pf_buffer *text, sluice_error *err)
 {
     st_datum name = st_column_datum(names, row), type = st_column_datum(types, row);
-    bool replaced = false;
+    bool replaced = false, checked = false;
     text->length = 0;
     PF_TRY(pf_buffer_append_format(text, err, "%.*s%c%.*s%c", (int)type.length, (const char *)type.bytes, '\0',
                                    (int)name.length, (const char *)name.bytes, '\0'));
-    PF_TRY(pf_buffer_append_format(&q->sql, err, "%s #%u", row ? "," : "COPY (SELECT", (unsigned)row + 1));
+    const char *type_text = (const char *)text->data, *name_text = type_text + strlen(type_text) + 1;
+    PF_TRY(pf_buffer_append_text(&q->sql, row ? "," : "COPY (SELECT", err));
+    if (!q->parquet_names) /* an export holds only stored values */
+        PF_TRY(append_range_check(&q->sql, type_text, name_text, (unsigned)row + 1, &checked, err));
+    PF_TRY(pf_buffer_append_format(&q->sql, err, " #%u%s", (unsigned)row + 1, checked ? " END" : ""));
     size_t uncast = q->sql.length;
     PF_TRY(pf_buffer_append_text(&q->sql, "::", err));
-    PF_TRY(append_parquet_type(&q->sql, (const char *)text->data, &replaced, err));
+    PF_TRY(append_parquet_type(&q->sql, type_text, &replaced, err));
     q->sql.length = replaced ? q->sql.length : uncast;
     PF_TRY(pf_buffer_append_text(&q->sql, " AS ", err));
-    return pf_duck_quote(&q->sql, '"', (const char *)text->data + strlen((const char *)text->data) + 1, err);
+    return pf_duck_quote(&q->sql, '"', name_text, err);
 }
 
 static sluice_status start_parquet(query *q, sluice_error *err)
@@ -249,6 +275,12 @@ static sluice_status start_parquet(query *q, sluice_error *err)
     (void)snprintf(target, sizeof target, ") TO %s (FORMAT parquet, USE_TMP_FILE false)", q->parquet_path);
     PF_GOTO(status, done, pf_buffer_append_text(&q->sql, " FROM", err));
     status = execute_around(q, target, err);
+    if (status == SLUICE_USAGE && err && strstr(err->text, OUT_OF_RANGE) && strstr(err->text, "column ")) {
+        const sluice_error cause = *err;
+        status = pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is outside the range of its type", "%s",
+                                 strstr(cause.text, "column "));
+        pf_hint(err, "cast the column to VARCHAR in the query");
+    }
 done:
     st_column_builder_free(builders[0]);
     st_column_builder_free(builders[1]);
