@@ -52,28 +52,6 @@ static sluice_status note_found(void *context, const char *path, bool listed, sl
     return SLUICE_OK;
 }
 
-sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_error *err)
-{
-    const co_load_input *inputs = (const void *)job->inputs.data;
-    const char *file = job->inputs.length ? inputs[0].path : NULL, *extension;
-    int directory = file ? (int)(imp_base_name(file) - file) : (int)strlen(given->path);
-
-    if (given->type[0] || given->scratch || imp_option(job, "plan")->given || find_schema_file(job, &extension))
-        return SLUICE_OK;
-    for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
-        const char *path = imp_format(job, "%.*s%s" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, directory,
-                                      file ? file : given->path, file ? "" : "/", extensions[e]);
-        bool found = false;
-        if (file && !type_length(imp_base_name(file), extensions[e]))
-            continue;
-        if (pf_is_s3_url(path)) /* fails if there is no such object */
-            (void)imp_expand(job, path, note_found, &found, NULL);
-        if (found || (!pf_is_s3_url(path) && pf_path_exists(path)))
-            return pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof *inputs, err);
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice_error *err)
 {
     pf_buffer *text = &job->schema_text;
@@ -90,6 +68,59 @@ static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice
 done:
     pf_input_close(input);
     return status;
+}
+
+static bool exists(imp_job *job, const char *path)
+{
+    bool found = false;
+
+    if (!pf_is_s3_url(path))
+        return pf_path_exists(path);
+    (void)imp_expand(job, path, note_found, &found, NULL); /* fails if there is no such object */
+    return found;
+}
+
+/* Listing a directory skips the files of types whose names start with a dot. The last input is the schema. */
+static sluice_status list_hidden_types(imp_job *job, const char *extension, sluice_error *err)
+{
+    static const char *const packings[] = {"", ".gz", ".zst"};
+
+    PF_TRY(imp_fetch_inputs(job, err));
+    const co_load_input schema =
+        ((const co_load_input *)(const void *)job->inputs.data)[job->inputs.length / sizeof schema - 1];
+    PF_TRY(read_schema(job, &schema, err));
+    for (uint32_t i = 0; i < job->exported->type_count; i++)
+        for (size_t p = 0; job->exported->types[i].name[0] == '.' && p < sizeof packings / sizeof *packings; p++) {
+            const char *path = imp_format(job, "%.*s%s.%s%s", (int)(imp_base_name(schema.path) - schema.path),
+                                          schema.path, job->exported->types[i].name, extension, packings[p]);
+            if (exists(job, path))
+                PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof schema, err));
+        }
+    st_schema_free(job->exported); /* imp_open_export decides whether it applies */
+    job->exported = NULL;
+    job->schema_text.length = 0;
+    return SLUICE_OK;
+}
+
+sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_error *err)
+{
+    const co_load_input *inputs = (const void *)job->inputs.data;
+    const char *file = job->inputs.length ? inputs[0].path : NULL, *extension;
+    int directory = file ? (int)(imp_base_name(file) - file) : (int)strlen(given->path);
+
+    if (given->type[0] || given->scratch || imp_option(job, "plan")->given || find_schema_file(job, &extension))
+        return SLUICE_OK;
+    for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
+        const char *path = imp_format(job, "%.*s%s" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, directory,
+                                      file ? file : given->path, file ? "" : "/", extensions[e]);
+        if ((file && !type_length(imp_base_name(file), extensions[e])) || !exists(job, path))
+            continue;
+        PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof *inputs, err));
+        bool whole_directory =
+            (size_t)directory >= strlen(given->path) && strncmp(path, given->path, strlen(given->path)) == 0;
+        return whole_directory ? list_hidden_types(job, extensions[e], err) : SLUICE_OK;
+    }
+    return SLUICE_OK;
 }
 
 static const st_type_def *type_of(imp_job *job, const char *path, const char *extension)

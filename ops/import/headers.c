@@ -141,6 +141,38 @@ static verdict weigh_typed(const evidence *e, const imp_table *table)
     return series ? IS_HEADER : period || !alike ? IS_DOUBTFUL : IS_DATA;
 }
 
+/* Keeps a question that `field` answers, for imp_decide to ask together with all others. */
+static sluice_status defer(imp_job *job, imp_table *table, const char *field, const sluice_error *question,
+                           sluice_error *err)
+{
+    if (job->schema_only) {
+        if (err)
+            *err = *question;
+        return question->code;
+    }
+    IMP_NEW(job, table->doubt, 1);
+    *table->doubt = *question;
+    table->doubted = field;
+    return SLUICE_OK;
+}
+
+static sluice_status check_delimiter(imp_job *job, imp_table *table, bool has_own_header, sluice_error *err)
+{
+    const char *inner = has_own_header && table->count == 1 ? strpbrk(table->columns[0].heading, ";|\t") : NULL;
+    sluice_error question = {0};
+
+    if (table->dialect.rival)
+        (void)imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
+                       imp_format(job, "choose one, for example: --delimiter '%c'", table->dialect.rival), &question,
+                       "the delimiter may be '%c' or '%c'", table->dialect.delimiter, table->dialect.rival);
+    else if (inner && !job->options.dialect.delimiter)
+        (void)imp_fail(
+            table, 1, SLUICE_INPUT_SYNTAX,
+            imp_format(job, "if that is several columns, add: --delimiter '%c'; if it is one: --delimiter ,", *inner),
+            &question, "its only column is called \"%s\"", table->columns[0].heading);
+    return question.code == SLUICE_OK ? SLUICE_OK : defer(job, table, "delimiter", &question, err);
+}
+
 /* `has_sibling`: another file of its type has a header row that would fit. */
 static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibling, bool *ret_header, sluice_error *err)
 {
@@ -184,12 +216,14 @@ static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibli
     *ret_header = found != IS_DATA;
     if (found != IS_DOUBTFUL || job->schema_only)
         return SLUICE_OK;
-    return imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
-                    has_sibling
-                        ? "if it names the columns, add --header each; if only the first file of each type has a "
-                          "header row, add --header first"
-                        : "if it names the columns, add --header each; if it is data, add --no-header",
-                    err, "cannot tell whether the first row is a header");
+    sluice_error question = {0};
+    (void)imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
+                   has_sibling
+                       ? "if it names the columns, add --header each; if only the first file of each type has a "
+                         "header row, add --header first"
+                       : "if it names the columns, add --header each; if it is data, add --no-header",
+                   &question, "cannot tell whether the first row is a header");
+    return defer(job, table, "header", &question, err);
 }
 
 static sluice_status find_envelope(void *context, imp_table *table, sluice_error *err)
@@ -309,6 +343,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
 
     job->sets += 2;
     for (imp_table *table = job->tables; table < end; table++) {
+        if (table->format == WK_FORMAT_CSV)
+            PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, table) == table, err));
         if (table->json) {
             PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, true}, err));
             table->count = 0;
@@ -316,18 +352,12 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         doubt |= table->format == WK_FORMAT_CSV && !stated && !table->dialect.no_header && !has_header_word(job, table);
     }
     for (imp_table *table = job->tables; doubt && table < end; table++)
-        PF_TRY(collect_table(&e, table, err));
+        if (!table->doubt)
+            PF_TRY(collect_table(&e, table, err));
     for (imp_table *table = job->tables; table < end; table++) {
-        if (table->format != WK_FORMAT_CSV || table->dialect.no_header)
+        if (table->format != WK_FORMAT_CSV || table->dialect.no_header || table->doubt)
             continue;
         const imp_table *owner = header_owner(job, table);
-        if (owner == table && table->count == 1 && strpbrk(table->columns[0].heading, ";|\t") &&
-            !job->options.dialect.delimiter)
-            return imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
-                            imp_format(job,
-                                       "if that is several columns, add: --delimiter '%c'; if it is one: --delimiter ,",
-                                       *strpbrk(table->columns[0].heading, ";|\t")),
-                            err, "its only column is called \"%s\"", table->columns[0].heading);
         bool header = true;
         if (owner != table)
             PF_TRY(borrow_header(job, table, owner, err));

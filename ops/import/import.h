@@ -66,6 +66,8 @@ typedef struct imp_table {
     uint32_t mapping_count;
     bool skip_other_rows; /* that no mapping selects */
     bool sampled;         /* inference has seen only its first rows */
+    sluice_error *doubt;  /* the open question about its header row or delimiter; NULL */
+    const char *doubted;  /* the field that answers it */
 
     /* The current row of a scan */
     wk_cell *cells;
@@ -124,7 +126,9 @@ struct imp_job {
     struct imp_inference *inference;
     struct imp_inquiry *inquiry; /* of imp_decide */
     op_value *assumed;           /* the request, with the answers that imp_decide assumes */
-    const char *summary;         /* of imp_summarize */
+    const char *summary;         /* of imp_summarize, like the next two */
+    uint64_t loaded[2];          /* nodes, edges */
+    uint64_t unconnected;        /* UINT64_MAX: not counted */
     const st_node **entries;     /* of a given plan, per table */
 
     pf_buffer request, inputs, key;
@@ -237,6 +241,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err);
 sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err);
 /* Sets job->summary from a finished load. With the `path` of its graph, also counts unconnected nodes. */
 void imp_summarize(imp_job *job, const char *path, const char *branch, const co_load_result *result);
+void imp_put_summary(const imp_job *job, st_json *json);                /* its counts, as members */
 void imp_report(imp_job *job);                                          /* the decisions of imp_infer, as events */
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err); /* fails if job->sampled */
 sluice_status imp_plan_inputs(imp_job *job, sluice_error *err);         /* of --plan: sets job->inputs and entries */

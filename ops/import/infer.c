@@ -312,6 +312,21 @@ static void report_property(imp_inference *in, const imp_type *type, const imp_p
                 pf_word(word, imp_format(in->job, "%s.%s=%s", type->name, p->name, p->refers_to->name)));
 }
 
+/* The unvisited pages of a crawl are such nodes, but so is the other side of a bipartite graph. */
+static void report_unmatched(imp_job *job, const imp_group *group, int end)
+{
+    const imp_table *table = group->source->table;
+    const char *name = group->unmatched[end]->name, *other = group->pairs->ends[!end]->name;
+    char word[PF_WORD_BYTES];
+
+    op_note(job->call,
+            "warning: %s: column %s: no value is a key of %s, and --create-nodes adds them all to %s; if they are "
+            "another kind of node, import into a new graph with --endpoints %s",
+            table->given.path, table->columns[group->ends[end]].name, name, name,
+            pf_word(word, imp_format(job, "%s=%s,%s", group->type->name, end ? other : "FROM_TYPE",
+                                     end ? "TO_TYPE" : other)));
+}
+
 void imp_report(imp_job *job)
 {
     imp_inference *in = job->inference;
@@ -321,6 +336,10 @@ void imp_report(imp_job *job)
     for (uint32_t i = 0; i < job->table_count; i++)
         report_source(in, &in->sources[i]);
     imp_report_decisions(job);
+    IMP_EACH (const imp_group, group, in->groups)
+        for (int end = 0; end < 2; end++)
+            if (group->unmatched[end])
+                report_unmatched(job, group, end);
     IMP_EACH (const imp_type, type, in->types) {
         imp_suggest_edges(in, type);
         if (type->implied)

@@ -119,8 +119,9 @@ typedef struct imp_group {
     const char *file_ends[2]; /* node types that the file's name gives */
     imp_pair *pairs;
     struct endpoint *endpoints;
-    bool probed; /* its endpoints were compared with keys */
-    void *work;  /* of the running step */
+    const imp_type *unmatched[2]; /* it gets all these endpoints as new nodes, although none was its key; NULL */
+    bool probed;                  /* its endpoints were compared with keys */
+    void *work;                   /* of the running step */
 } imp_group;
 
 typedef struct imp_inference {

@@ -107,7 +107,7 @@ sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t lengt
 
 typedef struct listing {
     imp_job *job;
-    const char *type;
+    const char *type, *pattern;
 } listing;
 
 static bool is_auxiliary(const imp_job *job, const char *path)
@@ -125,17 +125,36 @@ static bool is_auxiliary(const imp_job *job, const char *path)
             imp_is_one_of(dot + 1, strlen(dot + 1), "md rst pdf html png jpg svg py sh ipynb sql cypher yml yaml crc"));
 }
 
+/* Refuses a file that was found below a directory COLUMN=VALUE, if its reader would lose that column. */
+static sluice_status check_partitions(const listing *list, const char *path, sluice_error *err)
+{
+    const char *name = imp_base_name(path), *dot = strrchr(name, '.');
+    size_t named = strcspn(list->pattern, "*?["); /* the directories that the user spelled out are no partitions */
+    bool maps = op_field_index(list->job->call->op, "plan-out") >= 0 || imp_option(list->job, "plan")->given;
+
+    while (list->pattern[named] && named > 0 && list->pattern[named - 1] != '/')
+        named--;
+    if ((size_t)(name - path) <= named || strcmp(path, list->pattern) == 0 ||
+        !memchr(path + named, '=', (size_t)(name - path) - named) || imp_option(list->job, "ignore-unknown")->given ||
+        strcasestr(name, ".parquet") || (dot && strcasecmp(dot, ".pq") == 0) ||
+        (maps && !(dot && imp_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc"))))
+        return SLUICE_OK;
+    pf_fail_private(
+        err, SLUICE_USAGE, "partition columns would be lost",
+        "%s: directories named COLUMN=VALUE become columns only for Parquet, and for CSV and JSON with `import`", path);
+    pf_hint(err, "%sadd --ignore-unknown to skip these columns", maps ? "" : "give the same inputs to `import`, or ");
+    return SLUICE_USAGE;
+}
+
 static sluice_status add_file(void *context, const char *path, bool listed, sluice_error *err)
 {
     const listing *list = context;
     co_load_input input = {.type = list->type, .path = imp_format(list->job, "%s", path)};
 
-    if (listed && op_field_index(list->job->call->op, "plan-out") < 0 && !imp_option(list->job, "plan")->given &&
-        memchr(path, '=', (size_t)(imp_base_name(path) - path)) && !strcasestr(imp_base_name(path), ".parquet"))
-        op_note(list->job->call,
-                "warning: %s: directories named COLUMN=VALUE become columns only for Parquet, or with `import`", path);
-    if (!listed || !is_auxiliary(list->job, path))
+    if (!listed || !is_auxiliary(list->job, path)) {
+        PF_TRY(check_partitions(list, path, err));
         return pf_buffer_append(&list->job->inputs, &input, sizeof input, err);
+    }
     op_on_info(list->job->call, imp_format(list->job, "%s: skipped, not a data file", path));
     return SLUICE_OK;
 }
@@ -151,7 +170,7 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
             return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
                                    input->type);
         if (expand && !input->scratch)
-            PF_TRY(imp_expand(job, input->path, add_file, &(listing){job, input->type}, err));
+            PF_TRY(imp_expand(job, input->path, add_file, &(listing){job, input->type, input->path}, err));
         else
             PF_TRY(pf_buffer_append(&job->inputs, input, sizeof *input, err));
         if (expand && untyped && i == 0)

@@ -3,11 +3,15 @@
  *
  * Inference runs in rounds. A step records each question with an answer, and the next round runs as if the user had
  * given those answers, until a round assumes nothing new. So a command without placeholders has passed inference.
+ * Questions about header rows and delimiters precede the rounds, which go on with a guess and ask nothing else about
+ * those files.
  * An import succeeds only if no question was recorded; assumptions without one are decisions, and are reported.
  */
 #include "ops/import/questions.h"
 
 #define ROUNDS_MAX 256u
+
+static const char placeholder[] = "CHOICE"; /* for a delimiter or --header */
 
 typedef struct question {
     struct question *next;
@@ -26,6 +30,7 @@ typedef struct imp_inquiry {
     question *questions;
     decision *decisions;
     bool revised, has_blanks;
+    bool muted; /* the last question rested on a guess, so its answers are not shown */
 } imp_inquiry;
 
 static sluice_status add_question(imp_job *job, const char *file, const sluice_error *error, sluice_error *err)
@@ -52,6 +57,8 @@ sluice_status imp_ask(imp_job *job, const imp_table *table, uint64_t line, sluic
     va_end(args);
     if (!text)
         return pf_fail_memory(err);
+    if (job->inquiry && (job->inquiry->muted = table->doubt != NULL))
+        return SLUICE_OK;
     sluice_status status = imp_fail(table, line, code, hint, job->inquiry ? &error : err, "%s", text);
     return job->inquiry ? add_question(job, table->given.path, &error, err) : status;
 }
@@ -87,8 +94,8 @@ sluice_status imp_answer(imp_job *job, imp_answer_kind kind, const char *field, 
 
     if (!inquiry || index < 0)
         return SLUICE_OK;
-    inquiry->has_blanks |= kind == IMP_BLANK;
-    if (kind & IMP_BLANK) {
+    inquiry->has_blanks |= kind == IMP_BLANK && !inquiry->muted;
+    if (kind & IMP_BLANK && !inquiry->muted) {
         PF_TRY(set_value(job, &inquiry->shown[index], type, value, NULL, err));
         PF_TRY(set_value(job, &inquiry->added[index], type, value, NULL, err));
     }
@@ -159,6 +166,8 @@ static const char *value_text(imp_job *job, const op_field *field, const op_valu
     const char *choice = field->value;
     char id[PF_ID_TEXT];
 
+    if (value->text == placeholder)
+        return placeholder;
     switch (field->kind) {
     case OP_NUMBER:
     case OP_SIZE:
@@ -244,6 +253,10 @@ static sluice_status refuse(imp_job *job, sluice_error *err)
     const char *files = "", *last = "";
     uint32_t count = 0;
 
+    job->inquiry->muted = false;
+    for (const imp_table *table = job->tables; first->next && table < job->tables + job->table_count; table++)
+        if (table->doubt)
+            PF_TRY(imp_answer(job, IMP_BLANK, table->doubted, NULL, placeholder, err));
     IMP_EACH (const question, q, first->next ? first : NULL) {
         op_note(job->call, "question %u: %s%s%s", ++count, q->error.text, q->error.hint[0] ? "; " : "", q->error.hint);
         if (q != first && q->file && strcmp(q->file, last) != 0 && strlen(files) < sizeof err->text)
@@ -285,13 +298,17 @@ sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err)
     memcpy(job->assumed, job->call->values, sizeof job->call->values);
     memcpy(job->inquiry->shown, job->call->values, sizeof job->call->values);
     PF_TRY(check_placeholders(job, err));
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (table->doubt)
+            PF_TRY(add_question(job, table->given.path, table->doubt, err));
+    bool guessing = job->inquiry->questions != NULL;
     do {
         job->inquiry->revised = false;
         pf_error_clear(&error);
-        status = imp_infer(job, sample, &error);
+        status = imp_infer(job, sample && !guessing, &error);
     } while (job->inquiry->revised && ++rounds < ROUNDS_MAX && status != SLUICE_CANCELLED);
     bool of_input = status == SLUICE_USAGE || sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX);
-    if (job->inquiry->questions && of_input)
+    if (job->inquiry->questions && of_input && !guessing) /* the guess may be its cause */
         PF_TRY(add_question(job, NULL, &error, err));
     if (job->inquiry->questions && (of_input || status == SLUICE_OK))
         return refuse(job, err);

@@ -113,6 +113,7 @@ static sluice_status describe_unconnected(imp_job *job, st_snapshot *snapshot, c
             list = imp_format(job, "%s%s%s: %llu", list, list[0] ? ", " : " (", schema->types[i].name,
                               (unsigned long long)count);
     }
+    job->unconnected = examined ? total : UINT64_MAX;
     if (examined)
         *ret_text = imp_format(job, ", %s%s%s%s", counted(job, total, "unconnected node"),
                                job->base ? " of new types" : "", list,
@@ -134,6 +135,8 @@ void imp_summarize(imp_job *job, const char *path, const char *branch, const co_
         const st_type_def *type = st_schema_find(job->schema, result->types[i].name);
         rows[type && type->edge] += result->types[i].rows;
     }
+    memcpy(job->loaded, rows, sizeof rows);
+    job->unconnected = UINT64_MAX;
     /* The rows may be committed already, so a failure here must not fail the import. */
     if (path && !job->options.dry_run &&
         ((!job->graph && op_graph_open(path, PF_READ, &graph, &error) != SLUICE_OK) ||
@@ -144,4 +147,14 @@ void imp_summarize(imp_job *job, const char *path, const char *branch, const co_
     st_graph_close(graph);
     job->summary =
         imp_format(job, "result: %s, %s%s", counted(job, rows[0], "node"), counted(job, rows[1], "edge"), unconnected);
+}
+
+void imp_put_summary(const imp_job *job, st_json *json)
+{
+    op_put_number(json, "nodes", job->loaded[0]);
+    op_put_number(json, "edges", job->loaded[1]);
+    if (job->unconnected == UINT64_MAX)
+        op_put_json(json, "unconnected", NULL);
+    else
+        op_put_number(json, "unconnected", job->unconnected);
 }

@@ -372,7 +372,8 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     call->receipt = result->receipt;
     if (!job->base && !job->options.dry_run)
         PF_TRY(op_note_filesystem(call, err));
-    return op_load_report(call, result, err);
+    imp_put_summary(job, op_load_begin_report(call, result));
+    return op_end(call, err);
 }
 
 static sluice_status write_plan(imp_job *job, sluice_error *err)

@@ -59,6 +59,7 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
 /* The parts of load and init that import shares. */
 sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluice_error *err); /* without inputs */
 sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err);
+st_json *op_load_begin_report(op_call *call, const co_load_result *result); /* op_end follows */
 sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err);
 sluice_status op_note_filesystem(op_call *call, sluice_error *err); /* opens a new graph, and warns of its risks */
 

@@ -49,7 +49,7 @@ static void warn(op_call *call, const co_load_result *result)
                 (unsigned long long)result->rejected);
 }
 
-sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err)
+st_json *op_load_begin_report(op_call *call, const co_load_result *result)
 {
     warn(call, result);
     st_json *json = op_begin(call);
@@ -69,6 +69,12 @@ sluice_status op_load_report(op_call *call, const co_load_result *result, sluice
     bool inserts = !result->receipt.committed && op_number(call, "mode") != CO_LOAD_DELETE;
     for (uint32_t i = 0; inserts && i < result->type_count; i++)
         call->receipt.inserted += result->types[i].rows;
+    return json;
+}
+
+sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err)
+{
+    (void)op_load_begin_report(call, result);
     return op_end(call, err);
 }
 

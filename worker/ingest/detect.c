@@ -212,7 +212,8 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
         d->whitespace = true;
         d->delimiter = ' ';
     }
-    if (!rival)
+    d->rival = rival;
+    if (!rival || d->infers)
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the delimiter is ambiguous",
                           "%s:1: the delimiter may be '%c' or '%c'", name, d->delimiter, rival);

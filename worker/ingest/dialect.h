@@ -28,7 +28,8 @@ typedef struct wk_dialect {
     uint64_t stated_rows;    /* by the file itself; 0: not stated */
     uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */
     /* For detection: */
-    bool infers;                                      /* there is no schema to go by */
+    bool infers; /* there is no schema to go by */
+    char rival;  /* with `infers`: another delimiter fits as well, so the caller must ask */
     bool delimiter_given, quote_given, any_extension; /* set by wk_dialect_resolve */
     bool format_assumed;                              /* likewise: CSV only because nothing names a format */
 } wk_dialect;
