@@ -110,7 +110,7 @@ class Conversions(ApiTest):
         try:
             sluice.dask.load(graph, {name: source}) if route == "dask" else graph.load({name: source})
         except (sluice.SluiceError, TypeError, ValueError) as error:
-            self.assertRegex(str(error), r"column x\b")
+            self.assertRegex(str(error), r"column x\b|^dicts of .*U\+0000")  # no JSON line may hold it
             if route in TYPED:
                 self.assertTrue(error.hint or cell in ("parsed", "items") or "map" in str(kind), error)
                 self.assertNotEqual(cell, "exact", error)
