@@ -246,6 +246,7 @@ typedef struct st_mark {
     uint64_t number;  /* highest acknowledged generation */
     uint64_t segment; /* the segment in which that was said: CURRENT named it durably */
     st_mark_place place;
+    bool damaged; /* it fails its checksum, and the rest is zero. No crash does that to a sector */
 } st_mark;
 sluice_status st_mark_make(pf_volume *volume, const char *folder, const st_mark *mark, sluice_error *err);
 /* A mark that is missing or torn reads as zero. *file is opened when it is not yet. */

@@ -172,6 +172,20 @@ static sluice_status follow_switch(st_log *log, const st_mark *before, sluice_er
     return SLUICE_OK;
 }
 
+/* Only the watermark tells an interrupted append from a damaged commit. */
+static sluice_status check_clean_tail(const st_log *log, sluice_error *err)
+{
+    uint8_t bytes[ST_RECORD_HEAD];
+    size_t got = 0;
+    PF_TRY(pf_read(log->active.file, log->active.end, bytes, sizeof bytes, &got, err));
+    if (st_bytes_are_zero(bytes, got))
+        return SLUICE_OK;
+    (void)log_corrupt(log, "both its newest record and the durable watermark are damaged", err);
+    pf_hint(err, "restore a backup, or remove %s/acknowledged in the graph's directory to go on without that record",
+            log->folder);
+    return SLUICE_CORRUPT;
+}
+
 static sluice_status look(st_log *log, sluice_error *err)
 {
     const st_mark before = log->mark;
@@ -190,7 +204,7 @@ static sluice_status look(st_log *log, sluice_error *err)
         return log_corrupt(log, "its tail is below the durable watermark", err);
     if (log->active.number < log->mark.segment)
         return log_corrupt(log, "CURRENT names an older segment than was acknowledged", err);
-    return SLUICE_OK;
+    return log->mark.damaged ? check_clean_tail(log, err) : SLUICE_OK;
 }
 
 sluice_status st_log_refresh(st_log *log, sluice_error *err)

@@ -67,7 +67,8 @@ sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access acce
     for (int reads = 0; reads < READS_MAX; reads++) { /* a writer may be at work: until two reads agree */
         PF_TRY(pf_read(*file, 0, bytes, sizeof(bytes), &got, err));
         memset(bytes + got, 0, sizeof(bytes) - got);
-        if (st_sector_decode(magic, bytes, &sector) == ST_SECTOR_VALID) {
+        st_sector_state state = st_sector_decode(magic, bytes, &sector);
+        if (state == ST_SECTOR_VALID) {
             *ret_mark = (st_mark){.number = sector.first,
                                   .segment = sector.second,
                                   .place = {.offset = pf_get_u64(sector.digest.bytes),
@@ -75,8 +76,10 @@ sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access acce
             memcpy(ret_mark->place.own, sector.digest.bytes + 16, sizeof(ret_mark->place.own));
             return SLUICE_OK;
         }
-        if (reads > 0 && memcmp(before, bytes, sizeof(bytes)) == 0)
+        if (reads > 0 && memcmp(before, bytes, sizeof(bytes)) == 0) {
+            ret_mark->damaged = state == ST_SECTOR_BAD;
             break;
+        }
         memcpy(before, bytes, sizeof(bytes));
     }
     return SLUICE_OK;
