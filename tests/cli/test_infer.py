@@ -273,8 +273,8 @@ class Infer(ProgramTest):
             "d": "string"}}}, "edges": {"K": {"from": "P", "to": "P", "properties": {"w": "float64"}}}})
         self.done("init", "G", "--infer", "P=p.arrow", "K=k.feather")
         self.assertEqual(self.load("P=p.arrow", "K=k.feather")["rows"], {"P": 2, "K": 2})
-        pyarrow.feather.write_feather(pyarrow.table({"id": [1], "l": [[[1, 2]]]}), self.path("l.arrow"), compression="uncompressed")
-        self.assertIn('l.arrow:1: column "l"', self.refused(4, "load", "none", "--infer", "P=l.arrow").err)
+        pyarrow.feather.write_feather(pyarrow.table({"id": [1], "l": pyarrow.array([1], pyarrow.duration("s"))}), self.path("l.arrow"), compression="uncompressed")
+        self.assertIn("l.arrow:1: column l", self.refused(4, "load", "none", "--infer", "P=l.arrow").err)
         self.assertEqual(self.infer("P=l.arrow", "--ignore-unknown")["nodes"]["P"], {"key": "id", "properties": {"id": "int64"}})
 
 

@@ -56,7 +56,7 @@ class Open(Case):
         for form in ("csv", "jsonl", "arrow"):
             self.done("export", "G", form, "--format", form)
             self.done("init", form + "-copy", "--schema", "schema.json")
-            files = [name for name in os.listdir(self.path(form)) if name != "schema.json"]
+            files = [name for name in os.listdir(self.path(form)) if not name.startswith(".")]
             self.done("load", form + "-copy", *(f"{name.split('.')[0]}={form}/{name}" for name in files))
             self.assertEqual(self.elements(form + "-copy"), self.elements(), form)
         self.done("export", "G", "xml", "--format", "graphml")
