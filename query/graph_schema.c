@@ -195,7 +195,8 @@ static sluice_status look_for_value(qy_graph *graph, qy_ref row, void *context, 
     return status;
 }
 
-/* CREATE CONSTRAINT adds a missing property as a string. Its first value decides the type. */
+/* CREATE CONSTRAINT adds a missing property as a string. Its first value decides the type, unless a schema file has
+ * since said more about the property. */
 static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, qy_value value, sluice_error *err)
 {
     const st_property *property = &table->type->properties[column];
@@ -203,6 +204,7 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
     st_type type = ST_STRING;
     if (property->type != ST_STRING || value.kind == QY_STRING || !graph->schema->open ||
         property->id < ST_DERIVED_ID_FIRST || !st_property_has_rule(table->type, (uint32_t)column) ||
+        st_property_has_check(property) || property->default_value.present || !st_initial_is_null(property) ||
         !qy_column_type(value, &type))
         return SLUICE_OK;
     PF_TRY(qy_table_each(graph, table, look_for_value, &sought, err));

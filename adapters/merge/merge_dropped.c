@@ -1,11 +1,18 @@
 /*
  * A type or property that one side dropped, checked against the rows of the side that kept it. Data written there since
  * the merge base would vanish with the drop, so it is a conflict. With several bases, a difference from any one counts.
+ *
+ * A statement changes a property's type by replacing the property (store/schema/grow.h). That looks like a drop, but
+ * nobody chose to discard values, so no rule resolves it.
  */
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
+#include "store/schema/extra.h"
+#include "store/schema/grow.h"
+#include <stdio.h>
+#include <string.h>
 
 typedef struct dropped {
     mrg_job *job;
@@ -15,6 +22,7 @@ typedef struct dropped {
     st_row_json row, base_row;
     st_column_builder *fallback; /* the property's default */
     int base_property;
+    const st_property *successor; /* NULL unless the property was replaced */
     bool written;
 } dropped;
 
@@ -28,18 +36,32 @@ static sluice_status report_value(dropped *drop, const st_row_change *change, co
     const st_type_def *type = drop->step->before;
     const char *text = drop->keeper == CO_SIDE_OURS ? "written here, but the other branch dropped the property"
                                                     : "the property was dropped here, but the other branch wrote it";
+    const st_property *property = &type->properties[drop->step->property_before];
+    const uint32_t listed = drop->job->result->conflict_count;
+    char replaced[192];
     pf_buffer key = {0};
     st_column before;
+    if (drop->successor && drop->successor->type == property->type) {
+        text = "one branch removed the property and added it again, the other one wrote it";
+    } else if (drop->successor) {
+        const st_property *ours = drop->keeper == CO_SIDE_OURS ? property : drop->successor;
+        const st_property *theirs = drop->keeper == CO_SIDE_OURS ? drop->successor : property;
+        (void)snprintf(replaced, sizeof replaced, "the property has type %s here and %s on the other branch",
+                       st_type_name(ours->type), st_type_name(theirs->type));
+        text = replaced;
+    }
     sluice_status status = change->row_id
                                ? pf_buffer_append_format(&key, err, "%llu", (unsigned long long)change->row_id)
                                : st_key_to_json(change->key, change->key_count, change->key_row, &key, err);
     if (status == SLUICE_OK)
         status = pf_buffer_append(&key, "", 1, err);
     if (status == SLUICE_OK)
-        status = mrg_schema_conflict(drop->job, type->name, (const char *)key.data,
-                                     type->properties[drop->step->property_before].name, text, err);
+        status = mrg_schema_conflict(drop->job, type->name, (const char *)key.data, property->name, text, err);
     pf_buffer_free(&key);
     PF_TRY(status);
+    if (drop->successor && drop->job->result->conflict_count > listed)
+        drop->job->result->conflicts[listed].remedy =
+            "REMOVE these values on their branch, merge, then write them again in the property's new type";
     PF_TRY(mrg_conflict_value(drop->job, drop->keeper, &(st_column_spec){.type = value->type}, value, 0, err));
     if (change->kind == ST_INSERTED)
         return SLUICE_OK;
@@ -73,6 +95,24 @@ static sluice_status check_value(void *context, const st_row_change *change, slu
     return report_value(drop, change, &value, err);
 }
 
+/* The property that a statement put in the dropped one's place: it has the name or, if renamed since, a constraint. */
+static const st_property *find_successor(const st_step *step)
+{
+    const st_property *old = &step->before->properties[step->property_before];
+    const bool constrained = st_property_has_rule(step->before, (uint32_t)step->property_before);
+    const st_property *found = NULL;
+    for (uint32_t i = 0; old->id >= ST_DERIVED_ID_FIRST && i < step->after->property_count; i++) {
+        const st_property *added = &step->after->properties[i];
+        if (added->id < ST_DERIVED_ID_FIRST || st_type_find_property_id(step->before, added->id) >= 0)
+            continue;
+        if (strcmp(added->name, old->name) == 0)
+            return added;
+        if (constrained && old->type == ST_STRING && added->type != ST_STRING && st_property_has_rule(step->after, i))
+            found = added;
+    }
+    return found;
+}
+
 static sluice_status check_property(dropped *drop, const st_type_def *base_type, sluice_error *err)
 {
     const st_type_def *type = drop->step->before;
@@ -81,7 +121,8 @@ static sluice_status check_property(dropped *drop, const st_type_def *base_type,
     const co_merge_rule drop_wins = drop->keeper == CO_SIDE_OURS ? CO_MERGE_THEIRS : CO_MERGE_OURS;
     sluice_status status;
     drop->base_property = st_type_find_property_id(base_type, property->id);
-    if (drop->base_property < 0 || drop->job->options->rule == drop_wins)
+    drop->successor = find_successor(drop->step);
+    if (drop->base_property < 0 || (drop->job->options->rule == drop_wins && !drop->successor))
         return SLUICE_OK;
     PF_GOTO(status, done, st_column_builder_new(&spec, &drop->fallback, err));
     PF_GOTO(status, done, st_value_append(&property->default_value, drop->fallback, err));

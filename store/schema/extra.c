@@ -14,15 +14,19 @@ int st_hidden_column(const st_type_def *type, const char *name)
     return property >= 0 && type->edge ? property + 2 : property;
 }
 
+bool st_property_has_check(const st_property *property)
+{
+    return !property->nullable || property->minimum.present || property->maximum.present || property->has_min_length ||
+           property->has_max_length || property->pattern || property->enumeration_count > 0;
+}
+
 bool st_property_has_rule(const st_type_def *type, uint32_t property)
 {
-    const st_property *own = &type->properties[property];
     for (uint32_t u = 0; u < type->unique_count; u++)
         for (uint32_t i = 0; i < type->uniques[u].count; i++)
             if (type->uniques[u].properties[i] == property)
                 return true;
-    return !own->nullable || own->minimum.present || own->maximum.present || own->has_min_length ||
-           own->has_max_length || own->pattern || own->enumeration_count > 0;
+    return st_property_has_check(&type->properties[property]);
 }
 
 sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret_extra, sluice_error *err)

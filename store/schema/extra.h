@@ -18,7 +18,9 @@ typedef struct st_extra { /* zeroed: no members */
 
 /* The position of a hidden property in the type's layout, or -1. */
 int st_hidden_column(const st_type_def *type, const char *name);
-/* Is the property required, checked or part of a unique constraint? */
+/* Is the property required or checked? */
+bool st_property_has_check(const st_property *property);
+/* Is it that, or part of a unique constraint? */
 bool st_property_has_rule(const st_type_def *type, uint32_t property);
 
 /* The cell may be null. On success the caller frees `tree`. */

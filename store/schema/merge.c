@@ -334,11 +334,16 @@ static sluice_status merge_parts(merging *m, const st_type_def *type, st_propert
 }
 
 /* One side dropped the property: is the other's as it was? */
-static sluice_status judge_dropped(merging *m, const st_type_def *type, const st_property *left)
+static sluice_status judge_dropped(merging *m, const st_type_def *type, const st_property *left,
+                                   const st_type_def *dropper)
 {
-    return property_as_base(m, type->table, left)
-               ? SLUICE_OK
-               : clash(m, type->name, left->name, "one branch dropped it, the other one changed it");
+    if (property_as_base(m, type->table, left))
+        return SLUICE_OK;
+    const int at = left->id >= ST_DERIVED_ID_FIRST ? st_type_find_property(dropper, left->name) : -1;
+    return clash(m, type->name, left->name,
+                 at >= 0 && dropper->properties[at].type != left->type
+                     ? "the branches gave it different types"
+                     : "one branch dropped it, the other one changed it");
 }
 
 /* The properties of both into *into, which names what the copies own. */
@@ -352,7 +357,7 @@ static sluice_status merge_properties(merging *m, st_type_def *ours, st_type_def
         st_property *property = &ours->properties[i];
         int at = st_type_find_property_id(theirs, property->id);
         if (at < 0 && had_property(m, ours->table, property->id)) {
-            PF_TRY(judge_dropped(m, ours, property));
+            PF_TRY(judge_dropped(m, ours, property, theirs));
             continue;
         }
         if (at >= 0)
@@ -364,7 +369,7 @@ static sluice_status merge_properties(merging *m, st_type_def *ours, st_type_def
         if (st_type_find_property_id(ours, property->id) >= 0)
             continue;
         if (had_property(m, ours->table, property->id))
-            PF_TRY(judge_dropped(m, ours, property));
+            PF_TRY(judge_dropped(m, ours, property, ours));
         else
             into->properties[into->property_count++] = *property;
     }
