@@ -49,7 +49,10 @@ sluice_status qy_check_property(qy_context *cx, qy_value value);
 
 typedef enum qy_json_style {
     QY_JSON_PLAIN, /* no tags: what a tag would hold stands alone, so a date is a string */
-    QY_JSON_TAGGED
+    QY_JSON_TAGGED,
+    /* Tagged, for reading `_extra`, into which a load can put any object. The object itself and a tag with invalid
+     * content are maps, and a number beyond 64 bits is its text. */
+    QY_JSON_EXTRA
 } qy_json_style;
 sluice_status qy_to_json(qy_context *cx, qy_value value, qy_json_style style, pf_buffer *buffer);
 sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_json_style style, qy_value *ret);

@@ -139,9 +139,11 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
         return SLUICE_OK;
     }
     qy_context cx = {.arena = arena, .err = err};
-    if ((int)property == table->extra_column)
-        return qy_from_json(&cx, datum.bytes, datum.length, QY_JSON_TAGGED, ret_value);
-    return qy_from_datum(&cx, column->type, datum, ret_value);
+    if ((int)property != table->extra_column)
+        return qy_from_datum(&cx, column->type, datum, ret_value);
+    const sluice_status status = qy_from_json(&cx, datum.bytes, datum.length, QY_JSON_EXTRA, ret_value);
+    qy_context_free(&cx); /* a datetime without an offset has loaded its zone */
+    return status;
 }
 
 sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, qy_value *ret_value, sluice_error *err)

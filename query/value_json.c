@@ -113,6 +113,7 @@ sluice_status qy_to_json(qy_context *cx, qy_value value, qy_json_style style, pf
 
 typedef struct reader {
     qy_context *cx;
+    qy_json_style style;
     st_tokens tokens;
     PF_ARRAY(qy_value) stack; /* the parts of the open arrays and objects */
 } reader;
@@ -125,8 +126,9 @@ static sluice_status next_token(reader *r, st_token *ret_token)
                    r->tokens.problem);
 }
 
-static sluice_status read_number(qy_context *cx, const st_token *token, qy_value *ret)
+static sluice_status read_number(const reader *r, const st_token *token, qy_value *ret)
 {
+    qy_context *cx = r->cx;
     *ret = qy_integer(0);
     st_parse parsed = st_parse_i64(token->text, token->length, &ret->integer);
     if (memchr(token->text, '.', token->length) || memchr(token->text, 'e', token->length) ||
@@ -136,6 +138,8 @@ static sluice_status read_number(qy_context *cx, const st_token *token, qy_value
     }
     if (parsed == ST_PARSE_OK)
         return SLUICE_OK;
+    if (r->style == QY_JSON_EXTRA)
+        return qy_string_copy(cx, token->text, token->length, ret);
     return qy_fail(cx->err, QY_ARGUMENT_ERROR, "NumberOutOfRange", "%.*s does not fit a 64-bit %s",
                    token->length < 80 ? (int)token->length : 80, token->text, qy_kind_name(ret->kind));
 }
@@ -145,7 +149,7 @@ static sluice_status read_value(reader *r, const st_token *token, qy_value *ret)
 {
     qy_context *cx = r->cx;
     if (token->kind == ST_TOKEN_NUMBER)
-        return read_number(cx, token, ret);
+        return read_number(r, token, ret);
     if (token->kind == ST_TOKEN_STRING || token->kind == ST_TOKEN_NAME) {
         char *text = NULL;
         PF_TRY(qy_string_new(cx, token->length, &text, ret));
@@ -199,32 +203,50 @@ static sluice_status read_tagged(qy_context *cx, qy_kind kind, qy_value content,
     return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "invalid content of a %s tag", tags[kind]);
 }
 
-/* In place: the reader has just allocated the parts. */
-static sluice_status resolve_tags(qy_context *cx, qy_value *value)
+/* Leaves the map as it is if its tag has invalid content. */
+static sluice_status try_tagged(qy_context *cx, qy_kind kind, qy_value *map)
 {
-    qy_kind kind = value->kind == QY_MAP ? tag_of(*value) : QY_NULL;
-    if (kind != QY_NULL) {
+    sluice_error cause = {0}, *err = cx->err;
+    qy_value value;
+    cx->err = &cause;
+    const sluice_status status = read_tagged(cx, kind, map->entries[0].value, &value);
+    cx->err = err;
+    if (status == SLUICE_OK)
+        *map = value;
+    if (status != SLUICE_RESOURCE_LIMIT)
+        return SLUICE_OK;
+    if (err)
+        *err = cause;
+    return status;
+}
+
+/* In place: the reader has just allocated the parts. */
+static sluice_status resolve_tags(qy_context *cx, qy_json_style style, bool outermost, qy_value *value)
+{
+    const qy_kind kind = value->kind == QY_MAP ? tag_of(*value) : QY_NULL;
+    if (kind == QY_MAP && value->entries[0].value.kind == QY_MAP)
         *value = value->entries[0].value;
-        if (kind != QY_MAP || value->kind != QY_MAP)
-            return read_tagged(cx, kind, *value, value);
-    }
+    else if (kind != QY_NULL && style == QY_JSON_TAGGED)
+        return read_tagged(cx, kind, value->entries[0].value, value);
+    else if (kind != QY_NULL && !outermost)
+        PF_TRY(try_tagged(cx, kind, value));
     for (size_t i = 0; value->depth > 1 && i < qy_part_count(*value); i++)
         if (value->items[i].depth > 0)
-            PF_TRY(resolve_tags(cx, (qy_value *)(uintptr_t)&value->items[i]));
+            PF_TRY(resolve_tags(cx, style, false, (qy_value *)(uintptr_t)&value->items[i]));
     return SLUICE_OK;
 }
 
 sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_json_style style, qy_value *ret)
 {
-    reader r = {.cx = cx};
+    reader r = {.cx = cx, .style = style};
     st_token token;
     sluice_status status;
     st_tokens_begin(&r.tokens, text, length);
     PF_GOTO(status, done, next_token(&r, &token));
     PF_GOTO(status, done, read_value(&r, &token, ret));
     PF_GOTO(status, done, next_token(&r, &token));
-    if (style == QY_JSON_TAGGED)
-        status = resolve_tags(cx, ret);
+    if (style != QY_JSON_PLAIN)
+        status = resolve_tags(cx, style, true, ret);
 done:
     PF_ARRAY_FREE(&r.stack);
     return status;

@@ -175,6 +175,17 @@ static bool check_extra(const st_type_def *type, const char *name, const st_colu
     return valid;
 }
 
+/* Does the list have the item before this place? It has few items, since each is another label of the type. */
+static bool is_repeated(const st_value *list, st_datum item)
+{
+    st_datum rest = {list->bytes, list->length}, earlier;
+
+    while (st_items_next(list->type, &rest, &earlier) && earlier.bytes != item.bytes)
+        if (earlier.length == item.length && memcmp(earlier.bytes, item.bytes, item.length) == 0)
+            return true;
+    return false;
+}
+
 static bool check_hidden(const wk_check *check, const char *name, const st_value *value, wk_fault *fault)
 {
     st_datum rest = {value->bytes, value->length}, item;
@@ -185,6 +196,11 @@ static bool check_hidden(const wk_check *check, const char *name, const st_value
     while (st_items_next(value->type, &rest, &item)) {
         if (!item.bytes || !st_label_is_valid(item.bytes, item.length))
             return refuse(fault, name, value, "not a list of labels", NULL);
+        if (is_repeated(value, item)) {
+            wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: the label %s is repeated", name,
+                         wk_shown(item.bytes, item.length, shown));
+            return false;
+        }
         *(char *)mempcpy(label, item.bytes, item.length) = '\0';
         if (st_type_may_have_label(check->owner, label))
             continue;
