@@ -13,6 +13,7 @@
 #include "ops/query/session.h"
 #include "ops/query/sql_text.h"
 #include "ops/read/extra_warning.h"
+#include "ops/read/label_warning.h"
 #include "platform/process/memory.h"
 #include "platform/process/thread.h"
 #include "platform/process/watch.h"
@@ -101,12 +102,43 @@ static bool begins_with(const char *text, const char *keywords)
     return sql_token_in(sql_first_token(text), keywords);
 }
 
+/* The type that DuckDB's message misses, if it has no view because of a name that differs only by case; else NULL. */
+static const st_type_def *find_hidden_type(const st_schema *schema, const char *problem, const st_type_def **ret_twin)
+{
+    static const char before[] = "Table with name ", after[] = " does not exist";
+    const char *name = problem ? strstr(problem, before) : NULL, *end = name ? strstr(name, after) : NULL;
+    const st_type_def *found = NULL;
+    *ret_twin = NULL;
+    if (!end || end < name + strlen(before))
+        return NULL;
+    name += strlen(before);
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        const size_t length = strlen(type->name);
+        if (name + length != end || strncasecmp(name, type->name, length) != 0)
+            continue;
+        const bool better = !found || strncmp(name, type->name, length) == 0;
+        *ret_twin = better ? found : type;
+        found = better ? type : found;
+    }
+    return *ret_twin ? found : NULL;
+}
+
 static sluice_status prepare(query *q, const char *text, sluice_error *err)
 {
     duck.destroy_result(&q->result);
     duck.destroy_prepare(&q->statement);
     if (duck.prepare(q->session.db.connection, text, &q->statement)) {
         const char *problem = duck.prepare_error(q->statement);
+        const st_type_def *twin = NULL;
+        const st_type_def *hidden =
+            find_hidden_type(st_snapshot_view(q->session.call->snapshot)->schema, problem, &twin);
+        if (hidden) {
+            pf_fail_private(err, SLUICE_USAGE, "the names of two types differ only by case",
+                            "the types %s and %s differ only by case, which SQL ignores in table names", hidden->name,
+                            twin->name);
+            pf_hint(err, "write FROM scan('%s')", hidden->name);
+            return SLUICE_USAGE;
+        }
         sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
         if (problem && has_bare_endpoint(problem))
             pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
@@ -556,8 +588,8 @@ static sluice_status run_sql(op_call *call, sluice_error *err)
         run_query(q, call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL, &csv,
                   call->out, err);
     for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
-        if (scanned[i])
-            status = op_warn_of_extra(call, &schema->types[i], err);
+        if (scanned[i] && (status = op_warn_of_extra(call, &schema->types[i], err)) == SLUICE_OK)
+            status = op_warn_of_labels(call, &schema->types[i], err);
     free(scanned);
     if (status == SLUICE_OK && csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);

@@ -2,6 +2,7 @@
  * count: the number of rows of one type, or of each.
  */
 #include "ops/operation.h"
+#include "ops/read/label_warning.h"
 
 static const op_field fields[] = {OP_TYPE_FIELD(0), OP_SNAPSHOT_FIELDS, {0}};
 
@@ -10,6 +11,8 @@ static sluice_status run_count(op_call *call, sluice_error *err)
     const st_type_def *only;
     PF_TRY(op_pin_type(call, &only, err));
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    if (only) /* a list of all types shows by itself that it is not one of labels */
+        PF_TRY(op_warn_of_labels(call, only, err));
     st_json *json = op_begin(call);
     for (uint32_t i = 0; i < schema->type_count; i++) {
         uint64_t rows;

@@ -142,7 +142,7 @@ class RemoteGraph(Graph):
         return RemoteSnapshot(self._open_host(), branch, at).pin()
 
     def count(self, type: str, *, branch: str | None = None, at: Place | None = None) -> int:
-        return RemoteSnapshot(self._open_host(), branch, at).count(type)
+        return int(RemoteSnapshot(self._open_host(), branch, at)._run("count", type=type).warn().document[type])
 
     def get(self, type: str, key: Any, *, typed: bool = False, branch: str | None = None,
             at: Place | None = None) -> Document | None:
