@@ -131,12 +131,19 @@ static sluice_status check_values(const schema_check *check)
 
 /* ---- values outside their column ---- */
 
-sluice_status co_schema_check_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
-                                    sluice_error *err)
+sluice_status co_unique_in_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
+                                 const char **ret_name, sluice_error *err)
+{
+    *ret_name = NULL;
+    for (uint32_t i = 0; i < unique->count && !*ret_name; i++)
+        PF_TRY(st_extra_search(rows, type, type->properties[unique->properties[i]].name, ret_name, err));
+    return SLUICE_OK;
+}
+
+static sluice_status check_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique, sluice_error *err)
 {
     const char *name = NULL;
-    for (uint32_t i = 0; i < unique->count && !name; i++)
-        PF_TRY(st_extra_search(rows, type, type->properties[unique->properties[i]].name, &name, err));
+    PF_TRY(co_unique_in_extra(rows, type, unique, &name, err));
     if (!name)
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a unique property has values of several types",
@@ -146,6 +153,17 @@ sluice_status co_schema_check_extra(st_snapshot *rows, const st_type_def *type, 
 }
 
 /* ---- rows of one value ---- */
+
+void co_unique_names(const st_type_def *type, const st_unique *unique, char *ret_text, size_t size)
+{
+    const bool several = unique->count > 1;
+    for (size_t i = 0, at = 0; i < unique->count; i++, at = strlen(ret_text))
+        (void)snprintf(ret_text + at, size - at, "%s%s%s",
+                       i > 0     ? ", "
+                       : several ? "("
+                                 : "",
+                       type->properties[unique->properties[i]].name, several && i + 1 == unique->count ? ")" : "");
+}
 
 typedef struct group_check {
     const schema_check *check;
@@ -269,7 +287,7 @@ static sluice_status check_step(const schema_check *check)
         return check_values(check);
     }
     case ST_STEP_ADD_UNIQUE:
-        PF_TRY(co_schema_check_extra(check->rows, check->type, check->step->unique, check->err));
+        PF_TRY(check_extra(check->rows, check->type, check->step->unique, check->err));
         return check_groups(check, ST_RUN_UNIQUE, find_twins, 1);
     case ST_STEP_TIGHTEN_CARDINALITY:
         PF_TRY(check_groups(check, ST_RUN_FROM, find_crowds, check->type->max_out));

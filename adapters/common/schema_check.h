@@ -38,9 +38,11 @@ sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_
  * least of the first step that has one. */
 sluice_status co_schema_check(st_snapshot *base, const co_schema_plan *plan, sluice_error *err);
 
-/* CONSTRAINT_TYPE if a row's `_extra` holds a member of the tuple: the constraint and its lookups would miss the value. */
-sluice_status co_schema_check_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
-                                    sluice_error *err);
+/* A member of the tuple that a row's `_extra` holds, or NULL. The constraint and its lookups would miss the value. */
+sluice_status co_unique_in_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
+                                 const char **ret_name, sluice_error *err);
+/* For a message: "a" or "(a, b)", truncated to `size`. */
+void co_unique_names(const st_type_def *type, const st_unique *unique, char *ret_text, size_t size);
 
 /* A row that breaks a rule; its name is made of `columns`, or is its row id. */
 typedef struct co_schema_breach {

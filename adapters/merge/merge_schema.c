@@ -294,7 +294,7 @@ static bool demands(const mrg_job *job, const st_step *step)
     return entry && entry->rows > 0;
 }
 
-/* The source may have written rows without a unique constraint of the target. */
+/* Either side may have written rows without a unique constraint of the other. */
 static sluice_status check_extras(mrg_job *job, sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(job->merged)->schema;
@@ -302,8 +302,18 @@ static sluice_status check_extras(mrg_job *job, sluice_error *err)
                         &st_snapshot_view(job->write->base)->schema_identity))
         return SLUICE_OK;
     for (uint32_t t = 0; t < schema->type_count; t++)
-        for (uint32_t i = 0; i < schema->types[t].unique_count; i++)
-            PF_TRY(co_schema_check_extra(job->merged, &schema->types[t], &schema->types[t].uniques[i], err));
+        for (uint32_t i = 0; i < schema->types[t].unique_count; i++) {
+            const uint32_t listed = job->result->conflict_count;
+            const char *name = NULL;
+            PF_TRY(co_unique_in_extra(job->merged, &schema->types[t], &schema->types[t].uniques[i], &name, err));
+            if (name)
+                PF_TRY(mrg_schema_conflict(
+                    job, schema->types[t].name, NULL, name,
+                    "it cannot be unique: one branch constrained it, the other one wrote values of another type", err));
+            if (job->result->conflict_count > listed)
+                job->result->conflicts[listed].remedy =
+                    "convert or REMOVE those values on their branch, or DROP CONSTRAINT on the other; then merge again";
+        }
     return SLUICE_OK;
 }
 
@@ -312,6 +322,10 @@ sluice_status mrg_check_schema(mrg_job *job, sluice_error *err)
     staying rows = {.job = job};
     const co_schema_watch watch = {
         .context = &rows, .elsewhere = is_elsewhere, .found = note_breach, .progress = job->options->watch};
+    const uint64_t found = job->result->conflicts_found;
+    PF_TRY(check_extras(job, err));
+    if (job->result->conflicts_found > found) /* co_schema_look would fail on these values */
+        return SLUICE_OK;
     for (uint32_t i = 0; i < job->changes.count; i++) {
         const st_step *step = &job->changes.steps[i];
         if (!demands(job, step))
@@ -320,7 +334,7 @@ sluice_status mrg_check_schema(mrg_job *job, sluice_error *err)
         rows.table = &job->tables[step->after - job->schema->types];
         PF_TRY(co_schema_look(job->merged, &one, &watch, err));
     }
-    return check_extras(job, err);
+    return SLUICE_OK;
 }
 
 /* ---- the delta ---- */

@@ -3,6 +3,7 @@
  *
  * A tuple may be taken that another object of the file gives up, by deletion or by another value: so two may swap.
  */
+#include "adapters/common/schema_check.h"
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
@@ -120,14 +121,27 @@ static int by_row(const void *a, const void *b)
     return (left->row_id > right->row_id) - (left->row_id < right->row_id);
 }
 
-void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, uint32_t other)
+void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, const char *value,
+                      uint32_t other)
 {
     const char *name = type->def->properties[unique->properties[0]].name;
-    if (other && job->text->lines[other].number > 0)
+    char names[MUT_KEY_ROOM];
+    co_unique_names(type->def, unique, names, sizeof names);
+    if (job->text->typed) /* no line shows the type and the value */
+        mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "%s.%s must be unique, but another %s has the value %s",
+                  type->def->name, names, type->def->edge ? "relationship" : "node", value);
+    else if (other && job->text->lines[other].number > 0)
         mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "column %s: line %u has the same unique value", name,
                   job->text->lines[other].number);
     else
         mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "column %s: the unique value is taken", name);
+}
+
+static void refuse_tuple(const tuples *all, const tuple *item, uint32_t other)
+{
+    char value[MUT_KEY_ROOM];
+    mut_format_key(all->columns, all->unique->count, item->row, value);
+    mut_fault_unique(all->job, item->record, all->type, all->unique, value, other);
 }
 
 /* A row of the base has the tuple: does it keep it? */
@@ -141,7 +155,7 @@ static sluice_status meet(void *context, uint32_t fragment, uint64_t position, b
         found = bsearch(&sought, all->by_row, all->by_row_count, sizeof(*all->by_row), by_row);
     if (found && (!(*found)->exists || sets_tuple(*found, all->unique)))
         return SLUICE_OK;
-    mut_fault_unique(all->job, all->asked->record, all->type, all->unique, 0);
+    refuse_tuple(all, all->asked, 0);
     *stop = true;
     return SLUICE_OK;
 }
@@ -181,7 +195,7 @@ static sluice_status judge(tuples *all, sluice_error *err)
     for (uint32_t i = 0; i < all->count; i++) {
         for (uint32_t k = i; k-- > 0 && all->items[k].hash == all->items[i].hash;)
             if (st_key_equal(all->columns, all->items[k].row, all->columns, all->items[i].row, all->unique->count)) {
-                mut_fault_unique(all->job, all->items[i].record, all->type, all->unique, all->items[k].record);
+                refuse_tuple(all, &all->items[i], all->items[k].record);
                 break;
             }
         all->asked = &all->items[i];

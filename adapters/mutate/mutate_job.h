@@ -261,7 +261,8 @@ sluice_status mut_check(mut_job *job, sluice_error *err);
 void mut_fault_endpoint(mut_job *job, uint32_t record, const mut_type *edge, uint32_t end, const char *key);
 void mut_fault_cardinality(mut_job *job, uint32_t record, const mut_type *edge, uint32_t end, const char *key);
 void mut_fault_attached(mut_job *job, uint32_t record, const mut_type *node, const char *key, const mut_type *edge);
-void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, uint32_t other);
+void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const st_unique *unique, const char *value,
+                      uint32_t other);
 
 /* The last record that set a member of the tuple; 0 if the object keeps the tuple that it has in the base. */
 uint32_t mut_tuple_record(const mut_object *object, const st_unique *unique);

@@ -8,7 +8,10 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/mutate/mutate_typed.h"
 #include "adapters/query/statement.h"
+#include "platform/check.h"
 #include "store/graph/transaction.h"
+#include "store/read/key_pass.h"
+#include "store/read/key_text.h"
 
 static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                sluice_error *err)
@@ -55,19 +58,49 @@ static sluice_status add_read(co_write *write, const qy_probe *probe, sluice_err
 
 /* ---- a grown schema ---- */
 
-/* Growth demands nothing of stored rows, except for new unique constraints. */
-static sluice_status check_stored_rows(st_snapshot *base, st_schema *grown, sluice_error *err)
+static bool is_never_elsewhere(void *context, const st_step *step, uint64_t row_id)
 {
-    co_schema_plan plan = {.newer = grown};
-    PF_TRY(st_schema_compare(st_snapshot_view(base)->schema, grown, &plan.evolution, err));
-    sluice_status status = PF_NEW(plan.steps, plan.evolution.count, err);
-    for (uint32_t i = 0; i < plan.evolution.count && status == SLUICE_OK; i++)
-        if (plan.evolution.steps[i].kind == ST_STEP_ADD_UNIQUE)
-            plan.steps[i].cost = CO_COST_CHECKS;
-    if (status == SLUICE_OK)
-        status = co_schema_check(base, &plan, err);
-    free(plan.steps);
-    st_evolution_free(&plan.evolution);
+    (void)context, (void)step, (void)row_id;
+    return false;
+}
+
+/* Names the value, since statements do not show the keys of rows. */
+static sluice_status refuse_duplicate(void *context, const co_schema_breach *breach, sluice_error *err)
+{
+    const st_unique *unique = breach->step->unique;
+    st_table_reader *reader = NULL;
+    st_row_key tuple;
+    pf_buffer value = {0};
+    char names[160];
+    uint32_t fragment = 0;
+    uint64_t position = 0;
+    bool found = false;
+    sluice_status status;
+    PF_TRY(st_table_reader_get(context, breach->type->table, &reader, err));
+    PF_TRY(st_reader_find_row(reader, breach->row_id, &found, &fragment, &position, err));
+    PF_ALWAYS(found && !breach->type->edge);
+    PF_TRY(st_row_key_read(reader, unique->properties, unique->count, fragment, position, &tuple, err));
+    PF_GOTO(status, done, st_key_to_json(tuple.columns, unique->count, tuple.row, &value, err));
+    co_unique_names(breach->type, unique, names, sizeof names);
+    status = pf_fail_private(err, SLUICE_CONSTRAINT_UNIQUE, "two rows violate a new unique constraint",
+                             "%s.%s cannot be unique: several nodes have the value %.*s", breach->type->name, names,
+                             (int)value.length, (const char *)value.data);
+    pf_hint(err, "change or delete the duplicates, then create the constraint again; nothing has changed");
+done:
+    pf_buffer_free(&value);
+    return status;
+}
+
+/* Growth demands nothing of stored rows, except for new unique constraints. `rows` has the grown schema. */
+static sluice_status check_stored_rows(const st_schema *stored, st_snapshot *rows, st_watch progress, sluice_error *err)
+{
+    const co_schema_watch watch = {rows, is_never_elsewhere, refuse_duplicate, progress};
+    st_evolution growth = {0};
+    sluice_status status = st_schema_compare(stored, st_snapshot_view(rows)->schema, &growth, err);
+    for (uint32_t i = 0; i < growth.count && status == SLUICE_OK; i++)
+        if (growth.steps[i].kind == ST_STEP_ADD_UNIQUE)
+            status = co_schema_look(rows, &(st_evolution){.steps = &growth.steps[i], .count = 1}, &watch, err);
+    st_evolution_free(&growth);
     return status;
 }
 
@@ -88,12 +121,14 @@ static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, 
                                       sluice_error *err)
 {
     st_snapshot *base = write->base, *recast = NULL;
-    PF_TRY(check_stored_rows(base, effect->schema, err));
-    PF_TRY(stage_schema(write, effect->schema, err));
+    sluice_status status;
     PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
+    PF_GOTO(status, done, check_stored_rows(st_snapshot_view(base)->schema, recast, watch, err));
+    PF_GOTO(status, done, stage_schema(write, effect->schema, err));
     write->base = recast;
-    sluice_status status = plan_rows(write, effect, pool, watch, err);
+    status = plan_rows(write, effect, pool, watch, err);
     write->base = base;
+done:
     st_snapshot_close(recast);
     PF_TRY(status);
     return ad_gate_schema(write, err);

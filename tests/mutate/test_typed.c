@@ -128,7 +128,7 @@ static void a_broken_rule_names_no_line(void **state)
     assert_int_equal(PLAN(with, {MUT_INSERT, P, .key = LIST(INT(3)), CELLS({1, TEXT("b")})},
                           {MUT_INSERT, P, .key = LIST(INT(4)), CELLS({1, TEXT("b")})}),
                      SLUICE_CONSTRAINT_UNIQUE);
-    assert_string_equal(with->error.text, "column u: the unique value is taken");
+    assert_string_equal(with->error.text, "P.u must be unique, but another node has the value \"b\"");
     assert_int_equal(PLAN(with, {MUT_INSERT, P, .key = LIST({0})}), SLUICE_CONSTRAINT_NULL);
     assert_int_equal(PLAN(with, {MUT_UPDATE, P, .key = LIST(INT(1)), CELLS({0, INT(5)})}), SLUICE_CONSTRAINT_CHECK);
     assert_int_not_equal(PLAN(with, {MUT_INSERT, C, .key = LIST(TEXT("c"), REAL(NAN))}), SLUICE_OK);
