@@ -363,7 +363,8 @@ static bool is_detached(imp_inference *in, const imp_group *group)
     for (int end = 0; end < 2; end++) {
         const endpoint *e = &group->endpoints[end];
         const imp_type *node = e->candidates->node;
-        if (e->found || !e->missing.shown || node->known || !node->rows || chosen_type(in, group, end))
+        bool listed = node->rows || (node->known && !imp_option(in->job, "create-nodes")->given);
+        if (e->found || !e->missing.shown || !listed || chosen_type(in, group, end))
             return false;
     }
     return true;
@@ -381,7 +382,7 @@ static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, in
 
     if (node->numbered)
         hint = "edges give positions in its rows: add the missing rows, or --on-error skip to skip such edges";
-    else if (!fitting && !node->known && !job->schema_only && !keyless_type(in))
+    else if (!fitting && !job->schema_only && !keyless_type(in))
         hint = imp_format(job,
                           "%s endpoints in this column are keys: add the file of their nodes; or name the types, "
                           "which may be new, with --endpoints, and add --create-nodes",
@@ -448,7 +449,8 @@ static bool is_open(const imp_group *group)
     return has_candidates(group) && group->endpoints[0].count + group->endpoints[1].count > 2;
 }
 
-/* With one candidate each, the keys are read only to find missing nodes before a schema is stored. */
+/* With one candidate each, the keys are read only to check the result. For a type of the graph the loader does that,
+ * unless it skips rows or the endpoints may refer to something else in the nodes that come with them. */
 static bool needs_probe(const imp_job *job, const imp_group *group)
 {
     if (!has_candidates(group))
@@ -458,7 +460,9 @@ static bool needs_probe(const imp_job *job, const imp_group *group)
             return false;
     if (group->endpoints[0].candidates->node->implied && group->endpoints[1].candidates->node->implied)
         return is_open(group);
-    return is_open(group) || imp_option(job, "create-nodes")->given || (!job->sampled && !group->type->known);
+    bool checked = !group->type->known || job->options.skip_bad_rows || group->endpoints[0].candidates->node->first ||
+                   group->endpoints[1].candidates->node->first;
+    return is_open(group) || imp_option(job, "create-nodes")->given || (!job->sampled && checked);
 }
 
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)

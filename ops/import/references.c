@@ -82,7 +82,7 @@ static sluice_status count_hits(imp_inference *in, imp_group *group, sluice_erro
 
 static bool is_searched(const imp_reference *reference, const imp_type *node)
 {
-    return !node->edge && node->first && !node->known && !node->numbered &&
+    return !node->edge && node->first && !node->numbered &&
            (!reference->type || strcmp(reference->type, node->name) == 0);
 }
 
@@ -244,6 +244,11 @@ static sluice_status use_column(imp_inference *in, const search *s, bool unmatch
     const imp_type *node = s->best->node;
     const char *column = s->best->property->name, *flag = option(job, "key", node, column);
 
+    if (node->known)
+        return ASK(in, s->reference,
+                   imp_format(job, "a type keeps its key: write the endpoints as keys, or import into a new graph%s",
+                              or_keep_key(job, node)),
+                   "are values of %s.%s, which is not its key in the graph", node->name, column);
     if (imp_has_decision(job, node->name)) {
         PF_TRY(ASK(in, s->reference, "a type has one key: rewrite one of the endpoint columns",
                    "are values of %s.%s, but other endpoints use another column of it", node->name, column));
@@ -290,7 +295,8 @@ sluice_status imp_find_reference(imp_inference *in, const imp_reference *referen
             PF_TRY(search_columns(in, &s, node, &row, err));
     numbering positions = search_positions(in, &s);
     bool complete = s.best && s.best->hits[reference->end] == s.distinct[reference->end];
-    if (!unmatched && s.best && (!complete || imp_choice(job, "key", s.best->node->name)))
+    if (s.best &&
+        (imp_choice(job, "key", s.best->node->name) ? !unmatched || s.best->node->known : !unmatched && !complete))
         s.best = NULL;
     if (positions.node && (imp_has_decision(job, positions.node->name) ||
                            (!unmatched && (!positions.convincing || imp_choice(job, "key", positions.node->name)))))

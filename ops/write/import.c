@@ -18,6 +18,7 @@
 #include "store/state/init.h"
 #include <stdlib.h>
 
+#define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
 #define DIGEST_STEP   ((size_t)256 << 10)
 #define BRANCH_BYTES  (7 + PF_ID_TEXT) /* "import-" and an id */
 #define BRANCH_PREFIX (7 + 18)         /* up to the id's first 8 bytes */
@@ -320,6 +321,57 @@ static bool prints_rejects(const imp_job *job)
     return job->options.skip_bad_rows && !job->options.rejects_path;
 }
 
+/* Lists the keyless types among the inputs that have rows: an insert cannot tell those from the new ones. */
+static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_filled, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    for (uint32_t t = 0; t < job->schema->type_count && status == SLUICE_OK; t++) {
+        const st_type_def *type = &job->schema->types[t];
+        const st_type_def *known = st_schema_find(st_snapshot_view(snapshot)->schema, type->name);
+        uint64_t rows = 0;
+        bool loaded = false, keyed = type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
+        for (uint32_t i = 0; !keyed && i < job->options.input_count; i++)
+            loaded |= strcmp(job->options.inputs[i].type, type->name) == 0;
+        *ret_any |= loaded;
+        if (loaded && known)
+            status = st_snapshot_count(snapshot, known, &rows, err);
+        if (rows && strlen(*ret_filled) < NAMES_SHOWN)
+            *ret_filled = imp_format(job, "%s%s%s", *ret_filled, **ret_filled ? ", " : "", type->name);
+    }
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+static sluice_status load_existing_graph(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source";
+    const char *filled = "";
+    bool keyless = false;
+    sluice_status status;
+
+    if (job->options.mode != CO_LOAD_OVERWRITE)
+        PF_TRY(find_keyless(job, &keyless, &filled, err));
+    if (job->schema->type_count > job->base->type_count)
+        status = load_new_types(job, result, err);
+    else if ((status = op_load_run(job->call, &job->options, result, err)) == SLUICE_OK)
+        imp_summarize(job, NULL, NULL, result);
+    if (status == SLUICE_OK && filled[0] && !result->receipt.repeated)
+        op_note(job->call, "warning: rows are added to those of %s, where no key detects duplicates; %s", filled,
+                overwrite);
+    if (status != SLUICE_KEY_CONFLICT || !keyless || !err || !err->hint[0])
+        return status;
+    bool offers_modes = strstr(err->hint, "--mode upsert"); /* it is refused, and skipping adds keyless rows again */
+    if (filled[0])
+        pf_hint(err, "%s; %s", offers_modes ? imp_format(job, "no key detects duplicates in %s", filled) : err->hint,
+                overwrite);
+    else if (offers_modes)
+        pf_hint(err, "--on-error skip keeps the existing rows and loads the others");
+    return status;
+}
+
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     if (!job->entries)
@@ -328,13 +380,7 @@ static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, 
     PF_TRY(imp_split(job, err));
     if (!job->entries && !prints_rejects(job))
         imp_report(job);
-    if (!job->base)
-        return load_new_graph(job, result, err);
-    if (job->schema->type_count > job->base->type_count)
-        return load_new_types(job, result, err);
-    PF_TRY(op_load_run(job->call, &job->options, result, err));
-    imp_summarize(job, NULL, NULL, result);
-    return SLUICE_OK;
+    return job->base ? load_existing_graph(job, result, err) : load_new_graph(job, result, err);
 }
 
 static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
