@@ -5,6 +5,7 @@
  */
 #include "ops/import/readers.h"
 #include "ops/output/graphml.h"
+#include "store/format/tokens.h"
 #include "worker/ingest/foreign.h"
 #include <expat.h>
 
@@ -47,7 +48,7 @@ typedef enum tag {
 } tag;
 
 typedef struct key {
-    const char *id, *name, *type, *fallback;
+    const char *id, *name, *type /* "": inferred */, *fallback;
     uint32_t column;   /* the number of the first key with this name and these domains */
     unsigned domains;  /* bits NODE and EDGE */
     bool graphics;     /* of yEd: only the caption is a value */
@@ -132,6 +133,8 @@ static void unify_key(reader *r, key *added)
                 added->column = other->column;
             if (other->graphics != added->graphics)
                 (other->graphics ? other : added)->name = "graphics_label";
+            else if (!added->type[0])
+                added->type = other->type;
             else if (!is(other->type, added->type))
                 other->type = added->type = imp_is_one_of(other->type, strlen(other->type), "int64 float64") &&
                                                     imp_is_one_of(added->type, strlen(added->type), "int64 float64")
@@ -140,7 +143,7 @@ static void unify_key(reader *r, key *added)
         }
 }
 
-static sluice_status add_key(reader *r, const char **attributes)
+static sluice_status add_key(reader *r, const char **attributes, bool declared)
 {
     const char *id = attribute(attributes, "id", NULL);
     const char *domain = !r->gexf ? attribute(attributes, "for", "all") : r->of_edges ? "edge" : "node";
@@ -161,7 +164,9 @@ static sluice_status add_key(reader *r, const char **attributes)
     r->key = &r->keys[r->key_count++];
     *r->key = (key){imp_format(r->job, "%s", id),
                     imp_format(r->job, "%s", name),
-                    list ? imp_format(r->job, "list<%s>", value_type(list)) : value_type(type),
+                    list                           ? imp_format(r->job, "list<%s>", value_type(list))
+                    : declared || r->table->schema ? value_type(type)
+                                                   : "",
                     .domains = is(domain, "all") ? 3u : (is(domain, "node") ? 1u : 0u) | (is(domain, "edge") ? 2u : 0u),
                     .graphics = graphics,
                     .dynamic = r->dynamic,
@@ -183,7 +188,7 @@ static sluice_status find_key(reader *r, const char *id, tag owner)
         r->key = NULL;
     r->of_edges = owner == EDGE;
     r->dynamic = false;
-    return r->key ? SLUICE_OK : add_key(r, (const char *[]){"id", id, NULL});
+    return r->key ? SLUICE_OK : add_key(r, (const char *[]){"id", id, NULL}, false);
 }
 
 /* ---- nodes and edges ---- */
@@ -211,10 +216,26 @@ static sluice_status bracket_list(reader *r, wk_name *list, bool strings)
     return SLUICE_OK;
 }
 
+/* Bare if CSV would read it as a number or bool. Its spelling stays, since the column may turn out to be text. */
+static void put_undeclared(const reader *r, st_json *json, wk_name value)
+{
+    wk_nature nature = wk_nature_of(&r->table->dialect.spelling, &(wk_cell){WK_CELL_BARE, value.text, value.length});
+    const char *end = value.text + value.length;
+    st_token token;
+
+    if (!value.length)
+        st_json_null(json);
+    else if (nature.natural & (1u << ST_BOOL | 1u << ST_INT64 | 1u << ST_UINT64 | 1u << ST_FLOAT64) &&
+             st_token_scalar(value.text, end, &token) == end)
+        st_json_raw(json, value.text, value.length);
+    else
+        st_json_bytes_text(json, value.text, value.length);
+}
+
 static sluice_status put_value(reader *r, frame *f, const key *k, const char *text)
 {
     const char *label = (const char *)f->label.data;
-    bool own = r->table->schema, exact = is(k->type, "string") && !k->graphics;
+    bool own = r->table->schema, exact = (is(k->type, "string") && !k->graphics) || !k->type[0];
     wk_name value = exact ? (wk_name){text, strlen(text)} : trim(text, strlen(text));
 
     if (!label[0] && (is(own ? k->id : k->name, f->tag == NODE ? "labelV" : "labelE") ||
@@ -231,8 +252,11 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
         PF_TRY(bracket_list(r, &value, is(k->type, "list<string>")));
     if (is(k->type, "bool") && imp_is_one_of(value.text, value.length, "0 1"))
         value = value.text[0] == '1' ? (wk_name){"true", 4} : (wk_name){"false", 5};
-    PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), own ? NULL : k->type));
-    st_json_bytes_text(&f->element.json, value.text, value.length);
+    PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), own || !k->type[0] ? NULL : k->type));
+    if (k->type[0])
+        st_json_bytes_text(&f->element.json, value.text, value.length);
+    else
+        put_undeclared(r, &f->element.json, value);
     return SLUICE_OK;
 }
 
@@ -471,7 +495,7 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
     if (f->tag == NODE || f->tag == EDGE)
         return begin_record(r, f, attributes);
     if (f->tag == KEY)
-        return add_key(r, attributes);
+        return add_key(r, attributes, true);
     if (f->tag >= GEXF && f->tag <= PARENT)
         return open_gexf(r, f, name, attributes);
     r->sink->undirected |= f->tag == GRAPH && is(attribute(attributes, "edgedefault", NULL), "undirected");
