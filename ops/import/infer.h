@@ -33,6 +33,7 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
     unsigned kinds;                 /* bits by wk_cell_kind */
     uint64_t count, empty, null_words, typed;
+    bool outlier;                    /* of one Arrow column: a value exceeds int64, or has a null item */
     imp_example untyped;             /* the first plain text */
     imp_example misfit;              /* the first value that left no type possible */
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */

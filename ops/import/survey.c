@@ -330,6 +330,18 @@ static bool is_taken(const imp_group *group, uint32_t column, const char *name)
     return !st_name_is_valid(name, strlen(name), group->edge);
 }
 
+/* Is this a member of the record itself, whose envelope has a member of the same name? */
+static bool is_shadowed(const imp_group *group, uint32_t column)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; table->envelope && i < table->count; i++)
+        if (i != column && group->fields[i].values.count > 0 &&
+            imp_equals(imp_heading_of(table, i).name, table->columns[column].heading))
+            return true;
+    return false;
+}
+
 static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
 {
     const imp_table *table = group->source->table;
@@ -358,7 +370,8 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
             name = known->properties[i].name;
     if (!name[0])
         name = is_id ? "id" : is_label ? "label" : imp_format(job, "column%u", column + 1);
-    bool yields = strcmp(name, own) != 0 || is_label || column == group->source->layout.id;
+    bool yields =
+        strcmp(name, own) != 0 || is_label || column == group->source->layout.id || is_shadowed(group, column);
     if (yields ? !is_taken(group, column, name)
                : st_name_is_valid(name, strlen(name), group->edge) &&
                      imp_column_of(group, imp_property_find(group->type, name)) == IMP_NONE)
@@ -385,7 +398,10 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
     wk_heading heading = imp_heading_of(source->table, column);
     st_type stored = source->table->columns[column].stored, type = stored;
     bool declared = declared_type(heading, &type);
+    bool widened = !declared && field->values.outlier && (stored == ST_INT64 || st_vector_length(stored));
 
+    if (widened) /* decimals without a fraction are int64 while they fit, so that they can be keys */
+        stored = stored == ST_INT64 ? ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, 0) : ST_LIST_OF(ST_FLOAT32);
     if (declared && type == ST_DATE && imp_values_type(&field->values) == ST_TIMESTAMP) /* Neptune's Date */
         type = ST_TIMESTAMP;
     if (column == source->layout.labels[group->edge] && group->type->label_lists) {
@@ -394,7 +410,7 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
     }
     if (!declared && stored != WK_UNTYPED && !(declared = st_type_is_extended(type = stored)))
         imp_values_declare(&property->values, stored);
-    if (declared && (!property->declared || st_type_widens(property->type, type) ||
+    if (declared && (!property->declared || widened || st_type_widens(property->type, type) ||
                      (property->type == ST_DATE && type == ST_TIMESTAMP)))
         property->type = type;
     property->declared |= declared;

@@ -3,6 +3,7 @@
  * else the first possible one. Whatever that type drops from a value's text is reported.
  */
 #include "ops/import/infer.h"
+#include "store/schema/scalar.h"
 #include <inttypes.h>
 
 #define BIT(n)   (1u << (n))
@@ -48,6 +49,10 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
     values->count++;
     values->empty += cell->length == 0;
     values->kinds |= BIT(cell->kind);
+    if (cell->kind == WK_CELL_STORED && cell->length && !values->outlier)
+        values->outlier = cell->text[0] == '[' ? memmem(cell->text, cell->length, "null", 4) != NULL
+                                               : cell->length > 18 && st_parse_i64(cell->text, cell->length,
+                                                                                   &(int64_t){0}) != ST_PARSE_OK;
     if (cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_OBJECT)
         return;
     if (imp_is_null_word(cell))
