@@ -149,6 +149,9 @@ def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any,
     for each in scalars if "datetime" in kinds else ():
         if getattr(each, "nanosecond", 0) > 0:
             raise ValueError(f"{each} is finer than microseconds")
+    for each in scalars if "Decimal" in kinds else ():
+        if isinstance(each, decimal.Decimal) and not each.is_finite() and not (from_pandas and each.is_qnan()):
+            raise ValueError(f"{each!r} is not finite, so no decimal holds it")
     if "UUID" in kinds or kinds == {"date", "datetime"}:
         values = [_unified(each) for each in values]
     try:

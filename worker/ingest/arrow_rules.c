@@ -90,6 +90,15 @@ const wk_arrow_rule *wk_arrow_rule_of(const st_arrow_field *field)
     return &wk_arrow_rules[st_arrow_field_is_list(field) ? LIST : rules[class]];
 }
 
+const char *wk_arrow_value_cure(const st_arrow_field *field)
+{
+    const wk_arrow_rule *rule = wk_arrow_rule_of(st_arrow_field_is_list(field) ? field->children : field);
+
+    if (rule != &wk_arrow_rules[NESTED])
+        return rule->cure;
+    return "change that part of the nested value first; for a timestamp, round it to microseconds or cast it to int64";
+}
+
 wk_conversion wk_arrow_conversion(const st_arrow_field *field, st_type type)
 {
     static const uint8_t columns[ST_KINDS] = {

@@ -28,6 +28,7 @@ extern const wk_arrow_rule wk_arrow_rules[]; /* the last has no source */
 
 /* The rule for values of this field; for a nested field that cannot be read, that of the child which is the cause. */
 const wk_arrow_rule *wk_arrow_rule_of(const st_arrow_field *field);
+const char *wk_arrow_value_cure(const st_arrow_field *field); /* for a refused value, item or member; NULL: none */
 wk_conversion wk_arrow_conversion(const st_arrow_field *field, st_type type); /* never WK_ITEMS */
 /* The type that holds every value of a readable field. */
 st_type wk_arrow_type(const st_arrow_field *field);

@@ -97,7 +97,10 @@ static sluice_status add_row(spooler *s, const st_arrow_array *arrays, uint64_t 
         if (status == SLUICE_OK)
             status = st_append_datum(s->builders[i], datum, &error);
         if (status != SLUICE_OK) {
-            const char *cure = wk_arrow_rule_of(arrays[i].field)->cure;
+            const char *cure =
+                st_vector_length(s->specs[i].type)
+                    ? "cast the column to a list of variable size first, for a property of type list<float32>"
+                    : wk_arrow_value_cure(arrays[i].field);
             (void)pf_fail_private(err, status, error.message, "row %llu: column %.200s: %s",
                                   (unsigned long long)s->rows + 1, s->specs[i].name, error.text);
             if (cure && status == SLUICE_CONSTRAINT_TYPE)

@@ -417,10 +417,18 @@ static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *er
 static void add_cure(const arrow_reader *r, uint32_t i, wk_fault *fault)
 {
     const st_arrow_field *field = r->state->columns[i].field;
-    const char *cure = wk_arrow_rule_of(st_arrow_field_is_list(field) ? field->children : field)->cure;
+    st_arrow_class class = st_arrow_field_class(st_arrow_field_is_list(field) ? field->children : field);
+    const char *cure = wk_arrow_value_cure(field);
 
-    if (cure && fault->code == SLUICE_CONSTRAINT_TYPE && !fault->hint[0])
+    if (fault->code != SLUICE_CONSTRAINT_TYPE || fault->hint[0])
+        return;
+    if (cure && st_arrow_field_is_list(field) && class != ST_CLASS_DAY && class != ST_CLASS_MOMENT) {
+        st_type type = wk_arrow_type(field);
+        wk_hint(fault, "give the property the type %s, or change the items first",
+                st_type_name(st_vector_length(type) ? ST_LIST_OF(ST_FLOAT32) : type));
+    } else if (cure) {
         wk_hint(fault, "%s", cure);
+    }
 }
 
 /* A value that cannot be had is asked for again, to learn why: clearing an error for each value would cost more than

@@ -308,7 +308,11 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         return too_long(target, length, fault);
     if (slot.spec->type == ST_STRING && length > 0 && memchr(text, 0, length) != NULL) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name, "there is a NUL byte in the text");
-        wk_hint(fault, "remove such bytes first, for example: tr -d '\\000'");
+        if (rows->input->format == &wk_csv_ops)
+            wk_hint(fault, "remove such bytes from the uncompressed UTF-8 text first, for example: tr -d '\\000'");
+        else
+            wk_hint(fault, "remove NUL from the values first; to keep it, cast an Arrow or Parquet column to binary, "
+                           "for a property of type bytes");
         return SLUICE_OK;
     }
     if (slot.spec->type == ST_STRUCT) {
