@@ -71,7 +71,8 @@ class Again(ProgramTest):
         for name, document, node, value in [
             ("a.gexf", "<gexf><graph><nodes>%s</nodes></graph></gexf>",
              '<node id="%d"><attvalues>%s</attvalues></node>', '<attvalue for="%s" value="%s"/>'),
-            ("a.graphml", "<graphml><graph>%s</graph></graphml>", '<node id="%d">%s</node>', '<data key="%s">%s</data>'),
+            ("a.graphml", "<graphml><graph>%s</graph></graphml>",
+             '<node id="%d">%s</node>', '<data key="%s">%s</data>'),
         ]:
             nodes = "".join(node % (i, "".join(value % item for item in row.items())) for i, row in enumerate(rows))
             self.imported("g" + name, self.file(name, document % nodes))
