@@ -227,6 +227,7 @@ class OnS3(Parts, S3Test):
         patient = {  # on a loaded machine, Dask would give up workers that are only slow
             "distributed.comm.timeouts.connect": TIMEOUT,
             "distributed.comm.timeouts.tcp": TIMEOUT,
+            "distributed.deploy.lost-worker-timeout": TIMEOUT,
             "distributed.scheduler.worker-ttl": None,
             "distributed.worker.profile.enabled": False,
         }
