@@ -147,7 +147,7 @@ static sluice_status follow_active(st_log *log, const st_mark *before, sluice_er
         return log_corrupt(log, "CURRENT names another opening record of the same segment", err);
     sluice_status status = st_segment_follow(&log->active, err);
     bool proven = log->mark.number > before->number && log->mark.number <= st_segment_end_number(&log->active);
-    if (memcmp(before, &log->mark, sizeof(*before)) != 0 &&
+    if (memcmp(before, &log->mark, offsetof(st_mark, damaged)) != 0 &&
         (st_segment_contradicts(&log->active, &log->mark) || (!proven && has_lost(log, before))))
         return fail_overwritten(log, err);
     return status;

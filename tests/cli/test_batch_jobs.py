@@ -122,7 +122,8 @@ class BatchJobs(ProgramTest):
         os.remove(self.path("out/N.csv"))
         self.write("out/E.csv", "mine")
         self.assertIn("--force", self.run_program("export", "G", "out", "--workers", "2", env=BULK).err)
-        self.assertEqual((sorted(os.listdir(self.path("out"))), self.read("out/E.csv")), ([".schema.csv.json", "E.csv"], "mine"))
+        self.assertEqual(sorted(os.listdir(self.path("out"))), [".schema.csv.json", "E.csv"])
+        self.assertEqual(self.read("out/E.csv"), "mine")
 
     def test_an_interrupt_cancels_the_workers(self):
         self.fill()
