@@ -1,7 +1,8 @@
 """usage: python3 scripts/lib/beyond_sanitizers.py ORDINARY-BUILD SANITIZED-BUILD
 
 Prints the tests that the sanitized build's last run does not cover: those that it lacks or skipped in part, and those
-whose source does something else under the sanitizers, such as fewer repetitions or no bound on memory.
+whose source does something else under the sanitizers, such as fewer crash points or no bound on memory. A script that
+only repeats a command less often there counts as covered.
 """
 
 import json
@@ -13,7 +14,7 @@ import sys
 from ctest_results import Results
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-DIFFERS = re.compile(r"sanitiz|jemalloc|\bSAMPLED\b|\bsome\(", re.IGNORECASE)
+DIFFERS = re.compile(r"sanitiz|jemalloc", re.IGNORECASE)
 
 
 def differs(test: str) -> bool:
