@@ -119,9 +119,11 @@ class Processes(unittest.TestCase):
         with graph.snapshot(branch="side") as snapshot:
             schema = snapshot.schema()
         schema["nodes"]["A"]["unique"] = [["x"]]
-        for change in lambda: graph.merge("side"), lambda: graph.apply_schema(schema, branch="side"):
-            with self.assertRaisesRegex(sluice.SluiceError, "A.x cannot be unique"):
-                change()
+        with self.assertRaises(sluice.MergeConflict) as raised:
+            graph.merge("side")
+        self.assertIn("cannot be unique", str(raised.exception.conflicts))
+        with self.assertRaisesRegex(sluice.SluiceError, "A.x cannot be unique"):
+            graph.apply_schema(schema, branch="side")
         graph.query("MATCH (a:A {x: 'one'}) SET a.x = 2", branch="side")
         graph.merge("side")
         self.assertEqual(list(graph.query("MATCH (a:A {x: 2}) RETURN a.x")), [(2,)])
