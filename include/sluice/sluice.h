@@ -178,8 +178,8 @@ typedef struct sluice_write_options {
     const char *branch;    /* NULL: main */
     const char *message;   /* kept with the commit */
     const char *actor;     /* who writes, kept with the commit; NULL: "library" */
-    const char *operation; /* a UUID: the same id with the same content gives the first receipt and changes nothing,
-                            * also after a crash; NULL: a new one */
+    const char *operation; /* any text: the same id with the same content gives the first receipt and changes
+                            * nothing, also after a crash; NULL: a new one */
     const char *if_head;   /* only if this commit is the head of the branch, else READ_SET_CHANGED; NULL: always */
     bool dry_run;          /* check everything and change nothing */
     /* Called by this thread now and then. `progress`: rows and bytes done so far. `cancelled` returning true, before
