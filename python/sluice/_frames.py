@@ -80,6 +80,8 @@ def _column(name: str, column: Any) -> tuple[Any, dict[str, str] | None]:
         raise TypeError(f"a dict is read as columns, and {column!r:.60} is no column; pass one row as [row]")
     if _is_a(column, "polars", "Series"):
         kind = str(column.dtype)
+        if "Struct" in kind or "Array" in kind:  # polars exports a slice of these with a wrong offset
+            column = column.gather(sys.modules["polars"].int_range(len(column), eager=True))
         if kind not in ("Object", "Int128", "UInt128"):  # Arrow has none of these
             return pyarrow.table(column.to_frame()).column(0), None
         values = column.to_list()

@@ -226,6 +226,13 @@ class Conversions(ApiTest):
                 ],
             )
 
+    def test_a_slice_of_a_polars_struct_with_nulls_loads(self) -> None:
+        frame = polars.DataFrame({"id": [1, 2, 3], "x": [{"n": 1}, {"n": 2}, None]}).slice(1)
+        schema = {"nodes": {"T": {"key": "id", "properties": {"id": "int64", "x": "json?"}}}}
+        with sluice.Graph.create(self.path("sliced"), schema) as graph:
+            graph.load({"T": frame})
+            self.assertEqual([graph.get("T", key)["x"] for key in (2, 3)], [{"n": 2}, None])
+
     def test_long_nested_columns_keep_their_rows(self) -> None:
         values = [None if i % 7 == 0 else {"l": [[i] * (i % 3), None], "s": str(i)} for i in range(9001)]
         values[9] = {"l": [[1] * 150000] * 2, "s": "more items than a slice has"}
