@@ -294,6 +294,13 @@ done:
     return status;
 }
 
+sluice_status st_filter_parse_with(const char *text, const char *parameters, const st_column_spec *specs,
+                                   uint32_t count, st_filter **ret_filter, sluice_error *err)
+{
+    return parameters ? pf_fail(err, SLUICE_USAGE, "filter: parameters are not supported")
+                      : st_filter_parse(text, specs, count, ret_filter, err);
+}
+
 void st_filter_mark(const st_filter *filter, bool *needed)
 {
     for (uint32_t i = 0; i < filter->count; i++)
@@ -347,6 +354,12 @@ bool st_filter_meets(const st_filter *filter, const st_column *const *columns, u
             return false;
     }
     return true;
+}
+
+void st_filter_apply(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep)
+{
+    for (uint64_t row = 0; row < rows; row++)
+        keep[row] = keep[row] && st_filter_meets(filter, columns, row);
 }
 
 static bool fixes_run(const st_filter *filter, const st_type_def *type, st_run_use use, uint32_t unique,

@@ -20,11 +20,16 @@ typedef struct st_filter st_filter;
 /* Columns are numbered as in `specs`. USAGE when it is not understood or names no column. */
 sluice_status st_filter_parse(const char *text, const st_column_spec *specs, uint32_t count, st_filter **ret_filter,
                               sluice_error *err);
+/* The same with the values of $name, as the text of a JSON object (NULL: none). The filter keeps no pointer into it. */
+sluice_status st_filter_parse_with(const char *text, const char *parameters, const st_column_spec *specs,
+                                   uint32_t count, st_filter **ret_filter, sluice_error *err);
 void st_filter_free(st_filter *filter); /* NULL allowed */
 /* Sets needed[i] for every column that it looks at. */
 void st_filter_mark(const st_filter *filter, bool *needed);
 /* `columns[i]` is column i of specs, or NULL when it is not needed. */
 bool st_filter_meets(const st_filter *filter, const st_column *const *columns, uint64_t row);
+/* The same for the first `rows` rows at once: sets keep[row], which is 0 or 1, to 0 where the row fails. */
+void st_filter_apply(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep);
 
 typedef struct st_filter_key { /* values, in row 0, that a run can look up; borrowed from the filter */
     st_run_use use;
