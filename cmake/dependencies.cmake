@@ -12,11 +12,15 @@ pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(MICROHTTPD REQUIRED libmicrohttpd)
 pkg_check_modules(CURL REQUIRED libcurl)
+# Only their headers are needed here: store/index/analyzer.c loads them, because linking them slows every start.
+pkg_check_modules(UTF8PROC REQUIRED libutf8proc)
+find_path(STEMMER_INCLUDE_DIR libstemmer.h REQUIRED)
 
 add_library(sluice_external INTERFACE)
 target_link_libraries(sluice_external INTERFACE PkgConfig::CJSON PkgConfig::UUID PkgConfig::XXHASH PkgConfig::CRYPTO
   PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::LZ4 PkgConfig::PCRE2 PkgConfig::EXPAT Threads::Threads m ${CMAKE_DL_LIBS})
-target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS} ${CURL_INCLUDE_DIRS}) # loaded when needed
+target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS} ${CURL_INCLUDE_DIRS}
+  ${UTF8PROC_INCLUDE_DIRS} ${STEMMER_INCLUDE_DIR}) # loaded when needed
 # The allocator is the program's: a library never chooses one for the process that it is in.
 add_library(sluice_allocator INTERFACE)
 if(SLUICE_JEMALLOC AND NOT SLUICE_SANITIZE)
