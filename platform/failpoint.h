@@ -61,6 +61,8 @@
     X(MAINTAIN_AFTER_LIST, "maintain.after_list")                                                                      \
     X(MAINTAIN_AFTER_TASK_RESULT, "maintain.after_task_result")                                                        \
     X(MAINTAIN_AFTER_EDITS, "maintain.after_edits")                                                                    \
+    X(INDEX_BEFORE_PUBLISH, "index.before_publish")                                                                    \
+    X(INDEX_AFTER_PUBLISH, "index.after_publish")                                                                      \
     X(PREPARE_AFTER_PLAN, "prepare.after_plan")                                                                        \
     X(GATES_AFTER, "gates.after")                                                                                      \
     X(REVALIDATE_AFTER, "revalidate.after")                                                                            \

@@ -79,10 +79,12 @@ typedef struct st_type_def {
     st_edge_identity identity; /* edges: KEYED for "key": [...] (also []), PARALLEL when absent */
     st_unique *uniques;
     uint32_t unique_count, next_unique; /* the id of the next unique tuple */
-    uint32_t from, to;                  /* edges: indexes into the schema's types */
-    uint64_t max_out, max_in;           /* edges; ST_NO_LIMIT for "*" */
-    bool labeled;                       /* `labels` applies; otherwise the only label is the name */
-    st_labels labels, other_labels;     /* the latter may also occur in the property _labels */
+    struct st_index_def *indexes;       /* indexes.h; ascending by name */
+    uint32_t index_count;
+    uint32_t from, to;              /* edges: indexes into the schema's types */
+    uint64_t max_out, max_in;       /* edges; ST_NO_LIMIT for "*" */
+    bool labeled;                   /* `labels` applies; otherwise the only label is the name */
+    st_labels labels, other_labels; /* the latter may also occur in the property _labels */
 } st_type_def;
 
 typedef struct st_schema {
@@ -104,10 +106,12 @@ void st_schema_free(st_schema *schema); /* NULL allowed; the last owner's frees 
 st_schema *st_schema_share(st_schema *schema);
 /* Hands out ids: types get *next_table++, properties *next_property++ (in order). */
 void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *next_property);
-/* The lowest version that fits is written: 2 has extended types; 3 has `open`, labels and hidden properties. */
+/* The lowest version that fits is written: 2 has extended types; 3 has `open`, labels and hidden properties; 4 has
+ * indexes. */
 #define ST_SCHEMA_FORMAT_1 "sluice-schema/1"
 #define ST_SCHEMA_FORMAT_2 "sluice-schema/2"
 #define ST_SCHEMA_FORMAT_3 "sluice-schema/3"
+#define ST_SCHEMA_FORMAT_4 "sluice-schema/4"
 /* Canonical JSON of the accepted schema (with ids), and back; decoding re-encodes and compares bytes (else CORRUPT). */
 sluice_status st_schema_encode(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
 /* Of one type alone, an edge's with those of its ends: a schema by itself. */
