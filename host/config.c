@@ -86,6 +86,13 @@ static sluice_status read_number(const config_parser *parser, const st_node *obj
     return SLUICE_OK;
 }
 
+static sluice_status read_flag(const config_parser *parser, const st_node *object, const char *name, bool *value)
+{
+    const st_node *node = st_node_member(object, name);
+    *value = node && node->boolean;
+    return node ? expect(parser, node, ST_NODE_BOOL) : SLUICE_OK;
+}
+
 static sluice_status read_u32(const config_parser *parser, const st_node *object, const char *name, uint32_t least,
                               uint32_t most, uint32_t *value)
 {
@@ -293,7 +300,8 @@ static sluice_status read_tls(const config_parser *parser, const st_node *object
 static sluice_status read_api(const config_parser *parser, const st_node *object, host_api_config *api)
 {
     static const char *const names[] = {
-        "listen", "tls", "proxy", "tokens", "max_body", "requests_per_second", "connections", "idle_seconds", NULL};
+        "listen",      "tls",          "proxy",      "tokens", "max_body", "requests_per_second",
+        "connections", "idle_seconds", "access_log", NULL};
     const st_node *address;
     bool loopback = false;
     if (!object)
@@ -306,10 +314,8 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
         return fault(parser, address, "\"%s\" is not a numeric ADDRESS:PORT such as 127.0.0.1:8080 or [::]:8443",
                      address->text);
     PF_TRY(read_tls(parser, st_node_member(object, "tls"), api));
-    const st_node *proxy = st_node_member(object, "proxy");
-    if (proxy)
-        PF_TRY(expect(parser, proxy, ST_NODE_BOOL));
-    api->proxy = proxy && proxy->boolean;
+    PF_TRY(read_flag(parser, object, "proxy", &api->proxy));
+    PF_TRY(read_flag(parser, object, "access_log", &api->access_log));
     if (!loopback && !api->key && !api->proxy)
         return fault(parser, address,
                      "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
@@ -508,27 +514,26 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
     size_t host = (size_t)(colon - node->text);
     char *end = NULL;
     unsigned long port = strtoul(colon + 1, &end, 10);
+    bool loopback = false, valid = pf_address_is_valid(node->text, &loopback);
     bool local =
         (host == 9 && memcmp(node->text, "127.0.0.1", 9) == 0) || (host == 5 && memcmp(node->text, "[::1]", 5) == 0);
-    if (!local || end == colon + 1 || *end != '\0' || port > 65535)
-        return fault(parser, node, "\"%s\" is neither 127.0.0.1:PORT nor [::1]:PORT nor the path of a socket",
-                     node->text);
+    if (!(local || (valid && parser->config->http_public)) || end == colon + 1 || *end != '\0' || port > 65535) {
+        sluice_status status =
+            fault(parser, node, "\"%s\" is neither 127.0.0.1:PORT nor [::1]:PORT nor the path of a socket", node->text);
+        pf_hint(parser->err,
+                "\"http_public\": true serves /metrics and /healthz at any numeric address, without a token");
+        return status;
+    }
     return copy(parser, node->text, &parser->config->http);
-}
-
-static sluice_status read_flag(const config_parser *parser, const st_node *object, const char *name, bool *value)
-{
-    const st_node *node = st_node_member(object, name);
-    *value = node && node->boolean;
-    return node ? expect(parser, node, ST_NODE_BOOL) : SLUICE_OK;
 }
 
 static sluice_status read_root(const config_parser *parser, const st_node *root)
 {
     static const char *const names[] = {
-        "socket",  "socket_mode", "directory",           "open_graphs",     "stuck_seconds", "http_graph_ids", "http",
-        "workers", "connections", "requests_per_second", "stopped_seconds", "http_names",    "graphs",         "log",
-        "api",     NULL};
+        "socket",          "socket_mode", "directory", "open_graphs", "stuck_seconds",
+        "http_graph_ids",  "http",        "workers",   "connections", "requests_per_second",
+        "stopped_seconds", "http_names",  "graphs",    "log",         "api",
+        "http_public",     NULL};
     host_config *config = parser->config;
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
@@ -538,6 +543,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     if (strlen(config->socket) > PF_SOCKET_PATH_MAX)
         return fault(parser, socket, "the path of a socket has at most %u bytes", PF_SOCKET_PATH_MAX);
     PF_TRY(read_mode(parser, root));
+    PF_TRY(read_flag(parser, root, "http_public", &config->http_public));
     PF_TRY(read_http(parser, root));
     PF_TRY(read_api(parser, st_node_member(root, "api"), &config->api));
     PF_TRY(read_flag(parser, root, "http_names", &config->http_names));

@@ -88,7 +88,7 @@ typedef struct host_tokens {
 typedef struct host_api_config {
     char *listen;            /* ADDRESS:PORT; NULL: no API */
     char *certificate, *key; /* PEM files; NULL: no TLS */
-    bool proxy;
+    bool proxy, access_log;
     uint64_t max_body;
     uint32_t connections, requests_per_second, idle_seconds;
     host_tokens operators;
@@ -116,6 +116,7 @@ typedef struct host_config {
     bool log_json;       /* else logfmt */
     bool http_names;     /* names of graphs, branches and people are shown there */
     char *http;          /* NULL: none; absolute path, or ADDRESS:PORT */
+    bool http_public;    /* metrics and health are served to any address */
     bool http_graph_ids; /* every metric of a graph has its id as a label */
     char *directory;     /* of the catalog; absolute, NULL: none */
     uint32_t open_graphs, stuck_seconds;

@@ -220,6 +220,8 @@ struct host_graph {
     bool listed;     /* in the configuration that is being read */
     bool leaving;    /* not in the configuration any more: gone when its jobs have ended */
     bool ready;
+    bool store_failed;    /* its object store failed or denied the last job that tried it */
+    int64_t probe_due_ns; /* when that store is checked next */
     sluice_error problem; /* not ready: why */
     uint64_t device, inode;
     pf_volume *volume;
@@ -331,6 +333,7 @@ typedef struct host_http_held { /* a request that waits for commits to be read *
 typedef struct host_gateway {
     int listener;                     /* -1: no API */
     pf_child children[HOST_GATEWAYS]; /* pid 0: none */
+    pf_shared_memory shared;          /* an api_shared (host/api/server.h), with every gateway */
     uint32_t current;
     int64_t started_ns;
 } host_gateway;
@@ -372,6 +375,10 @@ struct host_server {
     uint32_t used[HOST_LANES];
     uint64_t memory, memory_used; /* that there is; that running jobs may have */
     uint64_t pass[HOST_LANES];    /* of the graph that was served last */
+    bool reload_failed;           /* the last reload left old settings in force */
+    bool backup_failed;           /* the last backup of the host did */
+    host_job *probe;              /* that checks an object store; NULL: none */
+    int64_t reads_end_ns;         /* while draining: when running reads are cancelled */
     bool draining;
     unsigned interrupts;
     bool over;
