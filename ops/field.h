@@ -70,6 +70,10 @@ const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES]);
 #define OP_READ_BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to read (default: main)", OP_BRANCH}
 #define OP_WRITE_BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to write (default: main)", OP_BRANCH}
 #define OP_TYPE_FIELD(traits) {"type", 0, OP_TEXT, "TYPE", "a node or edge type", OP_OPERAND | (traits)}
+#define OP_PARAMETER_FIELDS \
+    {"param", 0, OP_LIST, "NAME=VALUE", \
+     "binds $NAME to a JSON value, or else to the text; NAME:TYPE=VALUE sets the type", 0}, \
+    {"params", 0, OP_TEXT, "JSON", "all parameters, as one object", OP_OBJECT}
 #define OP_DRY_RUN_FIELD {"dry-run", 0, OP_FLAG, NULL, "check everything and change nothing", 0}
 #define OP_ID_FIELD \
     {"op-id", 0, OP_ID, "ID", "a UUID or any text; a retry with the same id and request returns the first result", OP_DERIVED}

@@ -8,9 +8,7 @@
 
 static const op_field fields[] = {
     {"query", 0, OP_TEXT, "QUERY", "one openCypher statement", OP_OPERAND | OP_REQUIRED},
-    {"param", 0, OP_LIST, "NAME=VALUE",
-     "binds $NAME to a JSON value, or else to the text; NAME:TYPE=VALUE sets the type", 0},
-    {"params", 0, OP_TEXT, "JSON", "all parameters, as one object", OP_OBJECT},
+    OP_PARAMETER_FIELDS,
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow|typed", "output format (default: table; with --json: jsonl)", 0},
     {"timeout", 0, OP_NUMBER, "SECONDS", "fail if the statement takes longer (on a host at most 60)", OP_POSITIVE},
     OP_MEMORY_FIELD,

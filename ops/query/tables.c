@@ -149,7 +149,7 @@ static sluice_status take_fragment(table_scan *all, thread_scan *own, sluice_err
     own->scan = NULL;
     if (all->next_fragment < all->fragments)
         status = st_scan_open_detached(own->session->call->snapshot, all->table.type, all->columns, all->count,
-                                       all->next_fragment++, all->row_id_output != UINT32_MAX, &own->scan, err);
+                                       all->next_fragment++, all->row_id_output != UINT32_MAX, NULL, &own->scan, err);
     sql_unlock(own->session);
     return status;
 }

@@ -404,8 +404,8 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
 }
 
 sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
-                                    uint32_t count, uint32_t fragment, bool row_ids, st_scan **ret_scan,
-                                    sluice_error *err)
+                                    uint32_t count, uint32_t fragment, bool row_ids, const st_filter *filter,
+                                    st_scan **ret_scan, sluice_error *err)
 {
     st_scan *scan = NULL;
     st_table_reader *reader = NULL;
@@ -418,7 +418,9 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
     PF_TRY(st_read_ahead_at(&reader->ahead, &pass, fragment, err));
     PF_TRY(st_scan_open_fragment(snapshot, type, columns, count, fragment, &scan, err));
     scan->no_row_ids = !row_ids;
-    sluice_status status = next_fragment(scan, &any, err);
+    sluice_status status = st_scan_narrow(scan, filter, err);
+    if (status == SLUICE_OK)
+        status = next_fragment(scan, &any, err);
     if (scan->fragment)
         st_fragment_set_volume(scan->fragment, NULL);
     if (status == SLUICE_OK)

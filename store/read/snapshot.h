@@ -62,6 +62,7 @@ typedef struct st_batch {
     const bool *borrowed; /* per column */
 } st_batch;
 typedef struct st_scan st_scan;
+struct st_filter;
 /* `columns`: indexes into st_type_columns' layout of the type; NULL: all. Rows come in list order, then file order. */
 sluice_status st_scan_open(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns, uint32_t count,
                            st_scan **ret_scan, sluice_error *err);
@@ -74,14 +75,13 @@ sluice_status st_scan_open_fragment(st_snapshot *snapshot, const st_type_def *ty
                                     uint32_t count, uint32_t fragment, st_scan **ret_scan, sluice_error *err);
 /* One fragment, opened now, so that st_scan_next may run on another thread while the snapshot is in use. */
 sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
-                                    uint32_t count, uint32_t fragment, bool row_ids, st_scan **ret_scan,
-                                    sluice_error *err);
+                                    uint32_t count, uint32_t fragment, bool row_ids, const struct st_filter *filter,
+                                    st_scan **ret_scan, sluice_error *err);
 /* Repeats an st_scan_next of such a scan that gave CORRUPT, now replacing a damaged cached copy. It uses the snapshot. */
 sluice_status st_scan_retry_detached(st_scan *scan, const st_batch **ret_batch, sluice_error *err);
 void st_scan_only_fragment(st_scan *scan, uint32_t fragment); /* before the first batch */
-/* Before the first batch: where the filter (NULL allowed) fixes a key, a unique tuple or an endpoint, the scan looks
- * those rows up in the runs and skips all others. The caller still applies the filter, which must outlive the scan. */
-struct st_filter;
+/* Before the first batch: restricts the scan to what store/read/selection.h selects by the filter (NULL allowed), which
+ * must outlive the scan. */
 sluice_status st_scan_narrow(st_scan *scan, const struct st_filter *filter, sluice_error *err);
 /* *ret_batch NULL at the end. */
 sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_error *err);
@@ -93,8 +93,9 @@ const st_column_spec *st_scan_specs(const st_scan *scan, uint32_t *ret_count);
 typedef struct st_stream_options {
     const char *const *columns; /* by name, in this order; "_row_id" as the first one only; NULL: all */
     size_t column_count;
-    const char *where; /* a filter (store/read/filter.h); NULL: all rows */
-    uint64_t limit;    /* 0: none */
+    const char *where;      /* a filter (store/read/filter.h); NULL: all rows */
+    uint64_t limit;         /* 0: none */
+    const char *parameters; /* of the filter: a JSON object; NULL: none */
 } st_stream_options;
 struct ArrowArrayStream;
 sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, const st_stream_options *options,
