@@ -100,6 +100,7 @@ static const char *hint_of_object_store(const sluice_error *error)
         {SLUICE_PERMISSION, "object store", keys},
         {SLUICE_PERMISSION, "credential", keys},
         {SLUICE_IO, "object store", "check AWS_ENDPOINT_URL, the network and the server"},
+        {SLUICE_TIMEOUT, "object store", "try again, or check AWS_ENDPOINT_URL, the network and the server"},
         {SLUICE_NO_SPACE, "object store", "raise the bucket's quota or free space on the server, and try again"},
     };
     for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
@@ -201,6 +202,8 @@ void cli_print_error(const cli_run *run, const sluice_error *error)
     print_failure(error, text, suffix);
     if (error->hint[0])
         print_hint(run, error->hint);
+    else if (hint_of_object_store(error))
+        print_hint(run, hint_of_object_store(error));
     else if (reads && (error->code == SLUICE_CANCELLED ||
                        (!hint_of_code(error->code) && sluice_status_action(error->code) == SLUICE_ACTION_RETRY)))
         print_hint(run, "run the command again if needed");

@@ -188,7 +188,8 @@ static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error 
             status = st_log_fork(log, &fork, &local);
         if (status == SLUICE_OK)
             status = add_merged(graph, log, roots, &local);
-        bool unknown = status == SLUICE_IO || status == SLUICE_RESOURCE_LIMIT; /* it may be whole for all that */
+        /* it may be whole for all that */
+        bool unknown = status == SLUICE_IO || status == SLUICE_TIMEOUT || status == SLUICE_RESOURCE_LIMIT;
         if (unknown || (status != SLUICE_OK && !co_roots_may_be_half_made(roots, i))) {
             if (err)
                 *err = local;

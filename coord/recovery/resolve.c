@@ -25,6 +25,7 @@
 #include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/s3/store_failure.h"
 #include "platform/sabotage.h"
 #include <stdio.h>
 #include <string.h>
@@ -235,7 +236,8 @@ static sluice_status follow_up(const co_resolution *how, const co_adapter *adapt
             continue;
         sluice_status status = adapter->effects->follow(how->graph, how->graph_locks, &intent->effects[i],
                                                         &intent->scope.operation, how->deadline, &cause);
-        if (status != SLUICE_IO && status != SLUICE_NO_SPACE && status != SLUICE_QUOTA && status != SLUICE_FENCED)
+        if (status != SLUICE_IO && status != SLUICE_NO_SPACE && status != SLUICE_QUOTA && status != SLUICE_FENCED &&
+            !pf_is_store_failure(status, cause.message))
             continue;
         if (err)
             *err = cause;

@@ -33,7 +33,7 @@ static sluice_status perform_all(pf_s3 *s3, pf_s3_call *calls, size_t count, slu
             return SLUICE_OK;
         failures = left < before ? 1 : failures + 1;
         if (!pf_objects_may_retry(&s3->port, failures))
-            return SLUICE_IO; /* described by the last round */
+            return SLUICE_TIMEOUT; /* described by the last round */
         PF_TRY(pf_objects_pause(&s3->port, failures, err));
     }
 }
@@ -96,7 +96,7 @@ static sluice_status complete_upload(upload *own, pf_object_reply *ret_reply, sl
         (void)snprintf(own->request->etag, PF_ETAG_BYTES, "%.*s", (int)strcspn(bare, "\""), bare);
         *ret_reply = PF_REPLY_DONE;
     } else {
-        pf_fail(err, SLUICE_IO, "the object store did not complete a multipart upload");
+        pf_fail(err, SLUICE_TIMEOUT, "the object store did not complete a multipart upload");
     }
 done:
     pf_buffer_free(&list);

@@ -363,13 +363,13 @@ static sluice_status judge_broken(const transfer *own, CURLcode result, sluice_e
     s3->addresses_expire = PF_AT_ONCE;
     const char *problem = own->call->reply == PF_REPLY_BUSY ? "cannot connect to the object store"
                                                             : "the connection to the object store was lost";
-    pf_fail_private(err, SLUICE_IO, problem, "%s at %s: %s", problem, s3->bucket_url, s3->curl.easy_strerror(result));
-    if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
-        pf_hint(err, "its certificate could not be verified; name a private authority's file in AWS_CA_BUNDLE");
-        return SLUICE_IO;
-    }
-    pf_hint(err, "check AWS_ENDPOINT_URL, the network and the server");
-    return result == CURLE_URL_MALFORMAT ? SLUICE_IO : SLUICE_OK;
+    bool untrusted = result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
+    bool lasting = untrusted || result == CURLE_URL_MALFORMAT;
+    pf_fail_private(err, lasting ? SLUICE_IO : SLUICE_TIMEOUT, problem, "%s at %s: %s", problem, s3->bucket_url,
+                    s3->curl.easy_strerror(result));
+    pf_hint(err, untrusted ? "its certificate could not be verified; name a private authority's file in AWS_CA_BUNDLE"
+                           : "check AWS_ENDPOINT_URL, the network and the server");
+    return lasting ? SLUICE_IO : SLUICE_OK;
 }
 
 static bool is_among(const char *code, const char *words)
@@ -433,7 +433,7 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
     if (own->crc_sent[0] && (status == 400 || status == 501 ||
                              (status == 200 && !code[0] && strcmp(own->crc_sent, own->crc_confirmed) != 0))) {
         own->s3->lacks_crc = true;
-        fail_reply(own, SLUICE_IO, "the object store did not confirm an upload's checksum", code, err);
+        fail_reply(own, SLUICE_TIMEOUT, "the object store did not confirm an upload's checksum", code, err);
     } else if (status / 100 == 2 && !code[0]) { /* an error can follow "200 OK" */
         curl_off_t size = (curl_off_t)own->received;
         PF_TRY(write_block(own, err));
@@ -457,10 +457,10 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
     } else if (status == 408 || status == 409 || status == 429 ||
                is_among(code, " RequestTimeout BadDigest IncompleteBody ")) {
         call->reply = PF_REPLY_BUSY;
-        fail_reply(own, SLUICE_IO, "the object store is busy", code, err);
+        fail_reply(own, SLUICE_TIMEOUT, "the object store is busy", code, err);
     } else if (status == 500 || (status >= 502 && status <= 504) ||
                is_among(code, " InternalError SlowDown ServiceUnavailable ")) {
-        fail_reply(own, SLUICE_IO, "the object store keeps failing", code, err);
+        fail_reply(own, SLUICE_TIMEOUT, "the object store keeps failing", code, err);
     } else {
         return judge_denial(own, status, code, err);
     }

@@ -169,9 +169,9 @@ static sluice_status send_root(bk_volume *bucket, bk_root *next, const pf_buffer
         *ret_result = won ? SWAP_WON : SWAP_LOST;
         return SLUICE_OK;
     }
-    pf_fail(err, SLUICE_IO, "the object store did not confirm the commit");
+    pf_fail(err, SLUICE_TIMEOUT, "the object store did not confirm the commit");
     pf_hint(err, "check the network and the server, then retry with the same operation id");
-    return SLUICE_IO;
+    return SLUICE_TIMEOUT;
 }
 
 /* Commits the changes, or with `changed` false only moves ROOT on. A lost race is no error. */

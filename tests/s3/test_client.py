@@ -121,8 +121,8 @@ class Client(S3Test):
         proxy.rule = in_turn("cut-reply", (200, "InternalError"))
         self.assertEqual(len(self.ask("list", "", retries=2)["entries"]), 8)
         proxy.rule = lambda request: (503, "SlowDown")
-        self.assertIn("HTTP 503 SlowDown", self.ask("put", "k", "in", status="IO", retries=2)["text"])
-        self.ask("list", "", status="IO", retries=2)
+        self.assertIn("HTTP 503 SlowDown", self.ask("put", "k", "in", status="TIMEOUT", retries=2)["text"])
+        self.ask("list", "", status="TIMEOUT", retries=2)
         for fault in ((501, "NotImplemented"), (400, "InvalidRequest"), (404, "")):
             proxy.rule = in_turn(fault)
             self.ask("get", "k", "out", status="IO", retries=0)
@@ -196,7 +196,7 @@ class Client(S3Test):
             endpoint = "http://127.0.0.1:%d" % closed.getsockname()[1]
             self.connect(**environment(endpoint), AWS_MAX_ATTEMPTS="2")
             reply = self.ask(
-                "put", "k", "out", "*", status="IO", outcome="failed", message="cannot connect to the object store"
+                "put", "k", "out", "*", status="TIMEOUT", outcome="failed", message="cannot connect to the object store"
             )
             self.assertIn(endpoint, reply["text"])
         self.use_proxy(in_turn((400, "ExpiredToken"), (301, "PermanentRedirect")))

@@ -116,7 +116,8 @@ static bool after_call(history *run, st_graph **graph, sluice_status status, con
     }
     seen.fenced += status == SLUICE_FENCED;
     if (status == SLUICE_CORRUPT || status == SLUICE_INTERNAL || status == SLUICE_SUSPECT ||
-        status == SLUICE_RECOVERY_REQUIRED || (status == SLUICE_IO && run->fault_one_in == 0))
+        status == SLUICE_RECOVERY_REQUIRED ||
+        ((status == SLUICE_IO || status == SLUICE_TIMEOUT) && run->fault_one_in == 0))
         fail_msg("seed %llu: %s", (unsigned long long)run->seed, err->text);
     return false;
 }
