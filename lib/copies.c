@@ -34,7 +34,7 @@ sluice_status sluice_backup(sluice_graph *graph, const char *destination, sluice
                             sluice_backup_result *ret_result, sluice_error *err)
 {
     backup_watch watch = {each, context};
-    op_backup_watch backup = {.hooks = {each ? tell_backup : NULL, NULL, &watch}};
+    op_backup_watch backup = {.hooks = {.progress = each ? tell_backup : NULL, .context = &watch}};
     op_call call = {.op = &op_backup_watched_def, .context = &backup};
     if (ret_result)
         *ret_result = (sluice_backup_result){0};

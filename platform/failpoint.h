@@ -111,6 +111,15 @@
     X(CATALOG_AFTER_PUBLISH, "catalog.after_publish")                                                                  \
     X(CATALOG_AFTER_RETIRE, "catalog.after_retire")                                                                    \
     X(CATALOG_AFTER_DELETE, "catalog.after_delete")                                                                    \
+    X(CATALOG_BEFORE_REPLACE, "catalog.before_replace")                                                                \
+    X(CATALOG_DURING_REPLACE, "catalog.during_replace")                                                                \
+    X(CATALOG_AFTER_MOVE, "catalog.after_move")                                                                        \
+    X(HOST_BACKUP_AFTER_COPY, "host_backup.after_copy")                                                                \
+    X(HOST_BACKUP_AFTER_RECORD, "host_backup.after_record")                                                            \
+    X(HOST_BACKUP_BEFORE_DELETE, "host_backup.before_delete")                                                          \
+    X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
+    X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
+    X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \
     X(BUCKET_AFTER_CLAIM, "bucket.after_claim")                                                                        \
     X(BUCKET_AFTER_UPLOAD, "bucket.after_upload")                                                                      \
     X(BUCKET_AFTER_IMAGE, "bucket.after_image")                                                                        \

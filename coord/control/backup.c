@@ -228,7 +228,7 @@ static sluice_status begin_first(co_backup_job *job, sluice_error *err)
     PF_TRY(pf_is_there(job->to, "FORMAT", &there, err));
     if (there)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory has just finished");
-    return st_backup_make_layout(st_graph_volume(job->source), job->to, err);
+    return st_backup_make_layout(st_graph_volume(job->source), job->to, job->hooks.compact, err);
 }
 
 /* The branches that something there reaches and that are copied again; other folders are what a backup left that was
@@ -363,5 +363,6 @@ sluice_status co_backup_run(st_graph *graph, pf_volume *to, const char *destinat
 sluice_status co_backup_on(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress, void *context,
                            co_backup_report *ret_report, sluice_error *err)
 {
-    return co_backup_run(graph, destination, NULL, (co_backup_hooks){progress, NULL, context}, ret_report, err);
+    return co_backup_run(graph, destination, NULL, (co_backup_hooks){.progress = progress, .context = context},
+                         ret_report, err);
 }

@@ -36,6 +36,7 @@ typedef struct co_backup_hooks { /* either may be NULL */
     co_backup_progress_fn *progress;
     co_backup_pool_fn *pool; /* not used with an object store */
     void *context;
+    bool compact; /* a first copy in a directory is laid out as by st_graph_init_compact */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

@@ -94,7 +94,8 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
     co_backup_report report = {0};
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(open_source(call, err));
-    sluice_status status = back_up(call, (co_backup_hooks){show, run_pool, call}, &report, err);
+    sluice_status status =
+        back_up(call, (co_backup_hooks){.progress = show, .pool = run_pool, .context = call}, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));
     st_json *json = op_begin(call);
     op_put_id(json, "graph", st_graph_id(call->graph));

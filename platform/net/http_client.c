@@ -99,7 +99,7 @@ static sluice_status prepare(transfer *own, sluice_error *err)
     bool set = pf_curl_prepare(&own->curl, own->easy, post->url, NULL) && SET(HTTPHEADER, own->headers) &&
                SET(ERRORBUFFER, own->problem) && SET(CONNECTTIMEOUT, CONNECT_SECONDS) &&
                SET(WRITEFUNCTION, take_body) && SET(WRITEDATA, own) && SET(XFERINFOFUNCTION, check_cancelled) &&
-               SET(XFERINFODATA, own) && SET(NOPROGRESS, 0L) &&
+               SET(XFERINFODATA, own) && SET(NOPROGRESS, 0L) && SET(CUSTOMREQUEST, post->verb) &&
                (own->mime ? SET(MIMEPOST, own->mime)
                           : SET(POSTFIELDSIZE_LARGE, (curl_off_t)post->length) &&
                                 SET(POSTFIELDS, post->length ? post->body : ""));

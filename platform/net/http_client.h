@@ -16,6 +16,7 @@ typedef struct pf_http_part { /* of multipart/form-data */
 
 typedef struct pf_http_post {
     const char *url;
+    const char *verb;           /* NULL: POST */
     const char *const *headers; /* "Name: value"; ends with NULL */
     const void *body;           /* unless there are parts */
     size_t length;

@@ -69,7 +69,7 @@ sluice_status st_cut_remove(pf_volume *volume, const char *file, sluice_error *e
 sluice_status st_cut_put_back(pf_volume *volume, const st_cut *before, sluice_error *err);
 /* A folder for a first backup of `from`: backup.new must be there already. What an earlier attempt left of logs, names
  * and the like is removed; folders and files of a graph are made, synced, but FORMAT. */
-sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, sluice_error *err);
+sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, bool compact, sluice_error *err);
 /* The lock file alone, so that its backup byte can be taken. */
 sluice_status st_backup_make_locks(pf_volume *to, sluice_error *err);
 /* FORMAT, synced: from here on it is a graph. */

@@ -155,7 +155,7 @@ sluice_status st_remove_tree(pf_volume *volume, const char *folder, sluice_error
 
 /* ---- a folder for a first backup ---- */
 
-sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, sluice_error *err)
+sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, bool compact, sluice_error *err)
 {
     static const char *const folders[] = {ST_CONTROL_FOLDER, ST_REFS_FOLDER, "branches"};
     static const char *const files[] = {ST_INFO_FILE, ST_INTENTS_FILE, ST_CLAIMS_FILE, ST_RESERVE_FILE};
@@ -165,7 +165,7 @@ sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, sluice_error
         PF_TRY(st_remove_tree(to, folders[i], err));
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
         PF_TRY(pf_remove_if_there(to, files[i], err));
-    PF_TRY(st_layout_make(to, false, err));
+    PF_TRY(st_layout_make(to, compact, err));
     PF_TRY(pf_remove_folder(to, ST_CONTROL_FOLDER, err)); /* the copy of its log makes it */
     PF_GOTO(status, done, st_document_read(from, ST_INFO_FILE, ST_BACKUP_MAX, &info, err));
     PF_GOTO(status, done, st_make_file(to, ST_INFO_FILE, info.data, info.length, err));

@@ -24,6 +24,11 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
                          "cache.before_admit", "lease.after_take", "summary.before_publish", "gc.after_expiry", "gc.after_delete",
                          "parts.after_begin", "parts.after_stage", "parts.before_commit", "parts.after_commit"),
                         "needs an object store or the library: tests/s3/test_kills.py strikes here"),
+        **dict.fromkeys(("catalog.before_replace", "catalog.during_replace", "catalog.after_move"),
+                        "only a host passes it: tests/serve/test_management.py strikes here"),
+        **dict.fromkeys(("host_backup.after_copy", "host_backup.after_record", "host_backup.before_delete",
+                         "host_backup.after_delete", "host_restore.after_copy", "host_restore.after_entry"),
+                        "needs a host's directory: tests/serve/test_host_backup.py strikes here"),
         **dict.fromkeys(("catalog.before_publish", "catalog.after_publish", "catalog.after_retire", "catalog.after_delete"),
                         "only a host passes it: tests/serve/test_catalog.py strikes here")}
 

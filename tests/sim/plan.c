@@ -67,6 +67,15 @@ static const struct {
     {PF_FP_CATALOG_AFTER_PUBLISH, hosted},
     {PF_FP_CATALOG_AFTER_RETIRE, hosted},
     {PF_FP_CATALOG_AFTER_DELETE, hosted},
+    {PF_FP_CATALOG_BEFORE_REPLACE, hosted},
+    {PF_FP_CATALOG_DURING_REPLACE, hosted},
+    {PF_FP_CATALOG_AFTER_MOVE, hosted},
+    {PF_FP_HOST_BACKUP_AFTER_COPY, hosted},
+    {PF_FP_HOST_BACKUP_AFTER_RECORD, hosted},
+    {PF_FP_HOST_BACKUP_BEFORE_DELETE, hosted},
+    {PF_FP_HOST_BACKUP_AFTER_DELETE, hosted},
+    {PF_FP_HOST_RESTORE_AFTER_COPY, hosted},
+    {PF_FP_HOST_RESTORE_AFTER_ENTRY, hosted},
 };
 
 const char *sim_plan_why_not(pf_failpoint point)
