@@ -6,7 +6,7 @@
 
 #include "coord/base/adapter.h"
 
-extern const co_adapter ad_load, ad_mutate, ad_merge, ad_schema, ad_revert, ad_optimize, ad_index, ad_query;
+extern const co_adapter ad_load, ad_mutate, ad_merge, ad_schema, ad_revert, ad_optimize, ad_index, ad_query, ad_purge;
 extern const co_registry ad_registry;
 
 #endif

@@ -102,6 +102,10 @@
     X(GC_AFTER_MOVE, "gc.after_move")                                                                                  \
     X(GC_AFTER_LINEAGE, "gc.after_lineage")                                                                            \
     X(GC_AFTER_SEGMENT, "gc.after_segment")                                                                            \
+    X(PURGE_AFTER_REWRITE, "purge.after_rewrite")                                                                      \
+    X(PURGE_AFTER_FRAME, "purge.after_frame")                                                                          \
+    X(PURGE_AFTER_SEGMENT, "purge.after_segment")                                                                      \
+    X(PURGE_AFTER_COMMIT, "purge.after_commit")                                                                        \
     X(INIT_AFTER_LAYOUT, "init.after_layout")                                                                          \
     X(INIT_BEFORE_PUBLISH, "init.before_publish")                                                                      \
     X(INIT_AFTER_PUBLISH, "init.after_publish")                                                                        \

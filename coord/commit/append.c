@@ -71,6 +71,12 @@ sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err)
     return st_log_upgrade(log, st_graph_format(graph), &opening, err);
 }
 
+sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err)
+{
+    opening_context context = {graph, log, NULL};
+    return st_log_rotate(log, &(st_opening_source){.context = &context, .encode = encode_healed}, err);
+}
+
 static sluice_status check_object(void *context, const char *path, sluice_error *err)
 {
     co_append *append = context;

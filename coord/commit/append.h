@@ -50,5 +50,7 @@ sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err);
 /* After co_make_reliable: raises the log to the graph's format version. Every append does it first, so an interrupted
  * upgrade never leaves new layouts in a log that an older program would write. */
 sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err);
+/* After co_make_reliable: continues the log in a new segment. */
+sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err);
 
 #endif

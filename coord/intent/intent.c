@@ -484,6 +484,54 @@ done:
     return status;
 }
 
+static bool has_remains(const slot_image *image)
+{
+    return !all_zero(image->bytes + frame_at[0] + CO_FRAME_HEAD, CO_FRAME_BYTES - CO_FRAME_HEAD) ||
+           !all_zero(image->bytes + frame_at[1] + CO_FRAME_HEAD, CO_FRAME_BYTES - CO_FRAME_HEAD);
+}
+
+/* Writes a retired frame at its full size. */
+static sluice_status scrub_frame(co_slot *slot, sluice_error *err)
+{
+    pf_buffer frame = {0};
+    sluice_status status;
+    PF_GOTO(status, done, encode_frame(slot->sequence + 1, CO_PHASE_RETIRED, NULL, NULL, &frame, err));
+    PF_GOTO(status, done, pf_buffer_reserve(&frame, CO_FRAME_BYTES - frame.length, err));
+    memset(frame.data + frame.length, 0, CO_FRAME_BYTES - frame.length);
+    frame.length = CO_FRAME_BYTES;
+    PF_GOTO(status, done, write_frame(slot, slot->file, &frame, err));
+    status = PF_FAILPOINT(PURGE_AFTER_FRAME, err);
+done:
+    pf_buffer_free(&frame);
+    return status;
+}
+
+static sluice_status scrub(co_slot *slot, slot_image *image, bool *ret_done, sluice_error *err)
+{
+    bool taken = false;
+    PF_TRY(read_image(slot->file, slot->number, image, err));
+    *ret_done = !has_remains(image);
+    if (*ret_done || !image_is_free(image)) /* the owner byte of a dead owner must stay free for its recoverer */
+        return SLUICE_OK;
+    PF_TRY(try_byte(slot, OWNER_BYTE, &taken, err));
+    if (taken)
+        PF_TRY(learn(slot, slot->file, ret_done, err));
+    for (unsigned i = 0; *ret_done && i < 2; i++)
+        PF_TRY(scrub_frame(slot, err));
+    return SLUICE_OK;
+}
+
+sluice_status co_slot_scrub(pf_volume *volume, uint32_t number, bool *ret_done, sluice_error *err)
+{
+    co_slot slot = {.volume = volume, .number = number};
+    PF_TRY(pf_open(volume, ST_INTENTS_FILE, PF_WRITE, &slot.file, err));
+    slot_image *image = malloc(sizeof *image);
+    sluice_status status = image ? scrub(&slot, image, ret_done, err) : pf_fail_memory(err);
+    free(image);
+    (void)pf_close(slot.file, NULL); /* synced, or its failure is the answer; the lock falls */
+    return status;
+}
+
 sluice_status co_slots_sync(pf_volume *volume, sluice_error *err)
 {
     pf_file *file = NULL;

@@ -252,6 +252,12 @@ sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_sou
     return PF_FAILPOINT(UPGRADE_AFTER_LOG, err);
 }
 
+sluice_status st_log_rotate(st_log *log, const st_opening_source *opening, sluice_error *err)
+{
+    PF_TRY(check_ready(log, err));
+    return switch_segment(log, log->active.version, opening, 0, err);
+}
+
 static sluice_status note_written(st_log *log, const pf_buffer *bytes, sluice_error *err)
 {
     st_head head;

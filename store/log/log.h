@@ -181,6 +181,8 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
 /* Switches to a segment of this version if the active one is older. Older programs then refuse the log, also on an open
  * handle. The log must be settled and not suspect. */
 sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err);
+/* Switches to a new segment, so that no later record shares a file with an earlier one. The same conditions hold. */
+sluice_status st_log_rotate(st_log *log, const st_opening_source *opening, sluice_error *err);
 /* Syncs the mark when this handle wrote it since: on closing (st_log_close does it) and after a segment
  * switch. */
 sluice_status st_log_sync_mark(st_log *log, sluice_error *err);

@@ -223,6 +223,15 @@ static bool is_wasteful(const bound_tier *bound)
     return !bound->dropped && bound->listed_entries < bound->entries / 2;
 }
 
+bool st_key_tiers_drop_stale(st_key_tiers *tiers)
+{
+    bool any = false;
+    for (bound_tier *bound = tiers->bound; bound < tiers->bound + tiers->stored.count; bound++)
+        if (bound->listed_entries < bound->entries)
+            any = bound->dropped = true;
+    return any;
+}
+
 uint32_t st_key_tiers_sources(const st_key_tiers *tiers)
 {
     uint32_t sources = 0;

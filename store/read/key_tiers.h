@@ -22,6 +22,8 @@ sluice_status st_key_tiers_probe(st_key_tiers *tiers, uint64_t hash, st_match_fn
                                  sluice_error *err);
 bool st_key_tiers_cover(const st_key_tiers *tiers, uint32_t fragment);
 
+/* Drops the tiers that have keys of a fragment that has left the list. True if there was one. */
+bool st_key_tiers_drop_stale(st_key_tiers *tiers);
 uint32_t st_key_tiers_sources(const st_key_tiers *tiers);
 /* Will st_key_tiers_merge write files? */
 bool st_key_tiers_need_shards(const st_key_tiers *tiers);
