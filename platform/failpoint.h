@@ -63,6 +63,7 @@
     X(MAINTAIN_AFTER_EDITS, "maintain.after_edits")                                                                    \
     X(INDEX_BEFORE_PUBLISH, "index.before_publish")                                                                    \
     X(INDEX_AFTER_PUBLISH, "index.after_publish")                                                                      \
+    X(SCHEMA_AFTER_REWRITE, "schema.after_rewrite")                                                                    \
     X(PREPARE_AFTER_PLAN, "prepare.after_plan")                                                                        \
     X(GATES_AFTER, "gates.after")                                                                                      \
     X(REVALIDATE_AFTER, "revalidate.after")                                                                            \
