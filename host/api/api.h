@@ -4,7 +4,7 @@
  *   server.c   connections, their limits, and the stages of a request
  *   routes.c   the route table; openapi.c describes it
  *   request.c  the query and headers
- *   body.c     the body, in memory or in temporary files
+ *   body.c     the body, in memory or in temporary files; multipart.c splits one
  *   relay.c    the call to the supervisor, and its output
  *   reply.c    responses
  *
@@ -13,6 +13,7 @@
 #ifndef HOST_API_API_H
 #define HOST_API_API_H
 
+#include "host/api/multipart.h"
 #include "host/mhd.h"
 #include "host/runner/files.h"
 #include "host/socket/access.h"
@@ -154,5 +155,6 @@ enum MHD_Result api_reply(api_request *request);
 
 /* The idle timeout is off while the client waits for us. */
 void api_count_idle(const api_request *request, bool counts);
+uint32_t api_heartbeat_seconds(void); /* after which a silent response shows a proxy that it is alive */
 
 #endif

@@ -9,11 +9,10 @@
 #include <string.h>
 #include <strings.h>
 
-#define MULTIPART_BUFFER (UINT32_C(256) << 10)
-#define BLOCK_BYTES      ((size_t)256 << 10) /* large, aligned writes into allocated space take a third of the time */
-#define AHEAD_BYTES      (UINT64_C(4) << 20)
-#define NODES_MAX        60000u /* fewer than the supervisor takes */
-#define LABEL_BYTES      1024u
+#define BLOCK_BYTES ((size_t)256 << 10) /* large, aligned writes into allocated space take a third of the time */
+#define AHEAD_BYTES (UINT64_C(4) << 20)
+#define NODES_MAX   60000u /* fewer than the supervisor takes */
+#define LABEL_BYTES 1024u
 
 static const char *extension_of(const char *content_type)
 {
@@ -142,12 +141,19 @@ static const char *restore_quotes(char *name)
     return name;
 }
 
-static sluice_status begin_part(api_request *request, const char *type, const char *file, const char *content_type)
+static sluice_status begin_part(void *context, const api_part *part, sluice_error *err)
 {
+    api_request *request = context;
+    const char *type = part->name, *file = part->file, *content_type = part->content_type;
+    const char *encoding = part->transfer_encoding;
     char name[LABEL_BYTES + 16], type_name[3 * API_NAME_BYTES + 1]; /* if truncated, still too long */
     const char *base = *file ? file : "part", *extension = extension_of(content_type);
+    if (*encoding && !api_type_is(encoding, "binary") && !api_type_is(encoding, "8bit") &&
+        !api_type_is(encoding, "7bit"))
+        return api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE,
+                          "Content-Transfer-Encoding is not supported");
     if (strlen(base) > LABEL_BYTES || !st_utf8_is_valid(base, strlen(base)))
-        return pf_fail(&request->error, SLUICE_USAGE, "the file name of a part is too long or not UTF-8");
+        return pf_fail(err, SLUICE_USAGE, "the file name of a part is too long or not UTF-8");
     bool extends = extension && !strchr(strrchr(base, '/') ? strrchr(base, '/') : base, '.');
     (void)snprintf(name, sizeof name, "%s%s%s", base, extends ? "." : "", extends ? extension : "");
     (void)snprintf(type_name, sizeof type_name, "%s", type);
@@ -156,35 +162,10 @@ static sluice_status begin_part(api_request *request, const char *type, const ch
     return add_part(request, restore_quotes(type_name), restore_quotes(name));
 }
 
-static enum MHD_Result take_part(void *context, enum MHD_ValueKind kind, const char *key, const char *file,
-                                 const char *content_type, const char *encoding, const char *bytes, uint64_t offset,
-                                 size_t length)
+static sluice_status take_content(void *context, const void *bytes, size_t length, sluice_error *err)
 {
-    api_request *request = context;
-    sluice_status status = SLUICE_OK;
-    (void)kind;
-    key = key ? key : "";
-    file = file ? file : "";
-    if (encoding && strcasecmp(encoding, "binary") != 0 && strcasecmp(encoding, "8bit") != 0 &&
-        strcasecmp(encoding, "7bit") != 0) {
-        status = api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE,
-                            "Content-Transfer-Encoding is not supported");
-    } else if (offset == 0) {
-        /* The library may announce a part without data first, and then again with it. */
-        const pf_sha256 names[] = {pf_sha256_of(key, strlen(key)), pf_sha256_of(file, strlen(file))};
-        pf_sha256 head = pf_sha256_of(names, sizeof names);
-        if (!pf_sha256_equal(&head, &request->part_head) || request->parts[request->part_count - 1].size > 0)
-            status = begin_part(request, key, file, content_type);
-        request->part_head = head;
-    }
-    return status == SLUICE_OK && append_to_part(request, bytes, length) == SLUICE_OK ? MHD_YES : MHD_NO;
-}
-
-static sluice_status check_multipart(api_request *request, enum MHD_Result result)
-{
-    if (result == MHD_YES || request->error.code != SLUICE_OK)
-        return request->error.code;
-    return pf_fail(&request->error, SLUICE_INPUT_SYNTAX, "the multipart body is malformed or truncated");
+    (void)err; /* it is the request's */
+    return append_to_part(context, bytes, length);
 }
 
 /* ---- the whole ---- */
@@ -214,7 +195,8 @@ sluice_status api_body_begin(api_request *request)
 {
     const char *content_type = api_header(request, "Content-Type"), *encoding = api_header(request, "Content-Encoding");
     bool inputs = request->route.body == API_BODY_INPUTS, multipart = api_type_is(content_type, "multipart/form-data");
-    const char *packing = api_type_is(encoding, "gzip") ? ".gz" : api_type_is(encoding, "zstd") ? ".zst" : "";
+    bool gzip = api_type_is(encoding, "gzip") || api_type_is(encoding, "x-gzip");
+    const char *packing = gzip ? ".gz" : api_type_is(encoding, "zstd") ? ".zst" : "";
     if (encoding && !api_type_is(encoding, "identity") && (!inputs || multipart || !*packing))
         return api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE,
                           "only a single input may have a Content-Encoding, gzip or zstd");
@@ -225,8 +207,8 @@ sluice_status api_body_begin(api_request *request)
     if (request->type)
         return pf_fail(&request->error, SLUICE_USAGE,
                        "a multipart body takes no \"type\": each part is named by its type");
-    request->multipart = mhd.create_post_processor(request->http, MULTIPART_BUFFER, take_part, request);
-    return check_multipart(request, request->multipart ? MHD_YES : MHD_NO);
+    return api_multipart_open(content_type, (api_part_sink){request, begin_part, take_content}, &request->multipart,
+                              &request->error);
 }
 
 static sluice_status spill_content(api_request *request)
@@ -240,7 +222,7 @@ static sluice_status spill_content(api_request *request)
 sluice_status api_body_add(api_request *request, const char *bytes, size_t length)
 {
     if (request->multipart)
-        return check_multipart(request, mhd.post_process(request->multipart, bytes, length));
+        return api_multipart_add(request->multipart, bytes, length, &request->error);
     if (request->part_count > 0)
         return append_to_part(request, bytes, length);
     if (request->route.body == API_BODY_REQUEST && request->text.length + length > API_JSON_MAX)
@@ -253,11 +235,8 @@ sluice_status api_body_add(api_request *request, const char *bytes, size_t lengt
 
 static sluice_status end_inputs(api_request *request)
 {
-    if (request->multipart) {
-        enum MHD_Result result = mhd.destroy_post_processor(request->multipart);
-        request->multipart = NULL;
-        PF_TRY(check_multipart(request, result));
-    }
+    if (request->multipart)
+        PF_TRY(api_multipart_end(request->multipart, &request->error));
     if (!op_given(&request->call, "inputs"))
         return pf_fail(&request->error, SLUICE_USAGE, "the multipart body has no inputs");
     return SLUICE_OK;
@@ -312,8 +291,7 @@ sluice_status api_body_end(api_request *request)
 
 void api_body_free(api_request *request)
 {
-    if (request->multipart)
-        (void)mhd.destroy_post_processor(request->multipart);
+    api_multipart_free(request->multipart);
     for (uint32_t i = 0; i < request->part_count; i++)
         free(request->words[i]);
     pf_buffer_free(&request->block);
