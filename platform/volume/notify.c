@@ -25,9 +25,7 @@ static sluice_status fail_notify(int error_number, sluice_error *err)
 {
     if (error_number != ENOSPC && error_number != EMFILE)
         return pf_fail_errno(err, error_number, "watching a directory");
-    (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "the system has no watch left for a directory");
-    pf_hint(err, "raise fs.inotify.max_user_watches or max_user_instances");
-    return SLUICE_RESOURCE_LIMIT;
+    return SLUICE_RESOURCE_LIMIT; /* the caller polls instead */
 }
 
 static sluice_status add_folder(pf_notify *notify, pf_posix_volume *volume, const char *folder, sluice_error *err)
@@ -44,7 +42,7 @@ static sluice_status add_folder(pf_notify *notify, pf_posix_volume *volume, cons
     return status;
 }
 
-/* An object store sends no notifications, so there may be a change every second. */
+/* An object store sends no notifications, and a system may have no watch left. Then there may be a change every second. */
 static sluice_status open_timer(pf_notify *notify, sluice_error *err)
 {
     const struct itimerspec every_second = {.it_interval.tv_sec = 1, .it_value.tv_sec = 1};
@@ -69,6 +67,12 @@ sluice_status pf_notify_open(pf_volume *volume, const char *const *folders, uint
         status = fail_notify(errno, err);
     for (uint32_t i = 0; !volume->local && i < count && status == SLUICE_OK; i++)
         status = add_folder(notify, pf_posix_of(volume), folders[i], err);
+    if (status == SLUICE_RESOURCE_LIMIT && !volume->local) {
+        if (notify->fd >= 0)
+            (void)close(notify->fd);
+        pf_error_clear(err);
+        status = open_timer(notify, err);
+    }
     if (status == SLUICE_OK)
         *ret_notify = notify;
     else
