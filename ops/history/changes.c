@@ -16,6 +16,8 @@ static const op_field fields[] = {
     {"follow", 'f', OP_FLAG, NULL, "wait for more, until interrupted", 0},
     {"format", 0, OP_CHOICE, "jsonl|arrow", "the output format (default: jsonl)", 0},
     OP_READ_BRANCH_FIELD,
+    {"heartbeat", 0, OP_NUMBER, "SECONDS",
+     "with --follow, write a space or an empty Arrow batch after so long without output", 0},
     {0},
 };
 
@@ -33,6 +35,7 @@ typedef struct outflow {
     bool interrupted; /* what is pending is written if that needs no waiting; then it ends */
     bool cut;         /* standard output takes no more */
     uint64_t notices; /* of something that was written to the branch */
+    pf_deadline next_beat;
     pf_buffer pending;
     op_changes_arrow *arrow;
     char added[ST_CURSOR_TEXT], told[ST_CURSOR_TEXT]; /* behind what is pending; behind what was written */
@@ -94,6 +97,12 @@ static sluice_status write_pending(outflow *flow, sluice_error *err)
     return SLUICE_OK;
 }
 
+static void plan_beat(outflow *flow)
+{
+    uint64_t seconds = op_number(flow->call, "heartbeat");
+    flow->next_beat = seconds == 0 || seconds > INT32_MAX ? PF_FOREVER : pf_deadline_in_ms((int64_t)seconds * 1000);
+}
+
 /* Hands on what is pending. */
 static sluice_status push(outflow *flow, sluice_error *err)
 {
@@ -104,6 +113,8 @@ static sluice_status push(outflow *flow, sluice_error *err)
     if (flow->waits)
         pf_watch_descriptor_change(flow->watch, fd, TAG_OUTPUT, false, false);
     if (status == SLUICE_OK && !flow->cut) {
+        if (flow->pending.length > 0)
+            plan_beat(flow);
         flow->pending.length = 0;
         memcpy(flow->told, flow->added, sizeof flow->told);
     }
@@ -152,6 +163,14 @@ static sluice_status look(outflow *flow, sluice_error *err)
     return status == SLUICE_OK ? pushed : status;
 }
 
+/* Keeps proxies from closing an idle feed. Readers of JSON skip a space, where an empty line would be an error. */
+static sluice_status beat(outflow *flow, sluice_error *err)
+{
+    PF_TRY(flow->arrow ? op_changes_arrow_empty_batch(flow->arrow, err)
+                       : pf_buffer_append(&flow->pending, " ", 1, err));
+    return push(flow, err);
+}
+
 /* A look, and a further one whenever something was written since it began: nothing is missed in between. */
 static sluice_status follow(outflow *flow, sluice_error *err)
 {
@@ -160,8 +179,12 @@ static sluice_status follow(outflow *flow, sluice_error *err)
         pf_event_kind kind;
         bool room;
         PF_TRY(look(flow, err));
-        while (!ends(flow) && flow->notices == before)
-            PF_TRY(take_event(flow, PF_FOREVER, &kind, &room, err));
+        while (!ends(flow) && flow->notices == before) {
+            if (pf_deadline_passed(flow->next_beat))
+                PF_TRY(beat(flow, err));
+            else
+                PF_TRY(take_event(flow, flow->next_beat, &kind, &room, err));
+        }
     }
     return SLUICE_OK;
 }
@@ -214,6 +237,7 @@ static sluice_status run_changes(op_call *call, sluice_error *err)
         PF_GOTO(status, done, watch_branch(&flow, err));
     if (op_number(call, "format") == 1)
         PF_GOTO(status, done, op_changes_arrow_begin(&flow.pending, &flow.arrow, err));
+    plan_beat(&flow);
     status = tell(&flow, err);
 done:
     op_note(call, "cursor %s", flow.told);

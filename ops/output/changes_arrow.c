@@ -132,17 +132,26 @@ sluice_status op_changes_arrow_add(op_changes_arrow *arrow, const st_feed_event 
     return SLUICE_OK;
 }
 
-sluice_status op_changes_arrow_batch(op_changes_arrow *arrow, sluice_error *err)
+static sluice_status write_batch(op_changes_arrow *arrow, sluice_error *err)
 {
     st_column views[COLUMNS];
-    if (st_builder_length(arrow->builders[0]) == 0)
-        return SLUICE_OK;
     for (unsigned i = 0; i < COLUMNS; i++)
         st_builder_view(arrow->builders[i], &views[i]);
     PF_TRY(st_ipc_write(arrow->writer, views, views[0].length, err));
     for (unsigned i = 0; i < COLUMNS; i++)
         st_builder_truncate(arrow->builders[i], 0);
     return SLUICE_OK;
+}
+
+sluice_status op_changes_arrow_batch(op_changes_arrow *arrow, sluice_error *err)
+{
+    return st_builder_length(arrow->builders[0]) == 0 ? SLUICE_OK : write_batch(arrow, err);
+}
+
+sluice_status op_changes_arrow_empty_batch(op_changes_arrow *arrow, sluice_error *err)
+{
+    PF_TRY(op_changes_arrow_batch(arrow, err));
+    return write_batch(arrow, err);
 }
 
 sluice_status op_changes_arrow_end(op_changes_arrow *arrow, sluice_error *err)

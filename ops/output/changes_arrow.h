@@ -15,6 +15,7 @@ sluice_status op_changes_arrow_add(op_changes_arrow *arrow, const st_feed_event 
                                    sluice_error *err);
 /* What was added since as a batch; nothing when that is nothing. */
 sluice_status op_changes_arrow_batch(op_changes_arrow *arrow, sluice_error *err);
+sluice_status op_changes_arrow_empty_batch(op_changes_arrow *arrow, sluice_error *err); /* after those rows */
 sluice_status op_changes_arrow_end(op_changes_arrow *arrow, sluice_error *err);
 void op_changes_arrow_free(op_changes_arrow *arrow); /* NULL allowed */
 

@@ -3,7 +3,7 @@
  *
  * A response of OP_EVENTS_TYPE is a sequence of frames. Each is a line: an event as a JSON object, or the decimal length
  * of the output that follows it. The last frame is the event "end" or "error". Output after the event "file" is the content
- * of the request's output file.
+ * of the request's output file. An output of no bytes is a heartbeat.
  */
 #ifndef OPS_REMOTE_PROTOCOL_H
 #define OPS_REMOTE_PROTOCOL_H
@@ -14,7 +14,8 @@
 #define OP_EVENT_END    "{\"event\":\"end\"}"
 #define OP_EVENT_ERROR  "{\"event\":\"error\"" /* its beginning */
 #define OP_EVENT_FILE   "{\"event\":\"file\"}"
-#define OP_PART_PLAN    "_plan" /* names of multipart parts; no type begins with an underscore */
+#define OP_HOST_STOPS   "{\"shutdown\":true}" /* the details of an error that a restart of the host caused */
+#define OP_PART_PLAN    "_plan"               /* names of multipart parts; no type begins with an underscore */
 #define OP_PART_UNTYPED "_file"
 #define OP_UPLOADS_MAX  4096u /* inputs of one request */
 

@@ -23,6 +23,7 @@ typedef struct remote_call {
     pf_buffer url, body, authorization;
     op_upload upload;
     pf_watch *watch;
+    bool refused; /* we could not take what the host sent */
 } remote_call;
 
 bool op_is_url(const char *graph)
@@ -165,13 +166,19 @@ static sluice_status put_authorization(pf_buffer *header, sluice_error *err)
 static sluice_status receive(void *context, const void *bytes, size_t length, sluice_error *err)
 {
     remote_call *remote = context;
-    return op_response_add(&remote->response, bytes, length, err);
+    sluice_status status = op_response_add(&remote->response, bytes, length, err);
+    remote->refused = status != SLUICE_OK;
+    if (remote->response.follower)
+        remote->response.follower->heard_ns = pf_monotonic_ns();
+    return status;
 }
 
 static bool is_cancelled(void *context)
 {
     remote_call *remote = context;
     pf_event event = {0};
+    if (remote->response.follower && remote->post.status != 0 && op_follow_is_silent(remote->response.follower))
+        return true;
     return op_on_cancelled(remote->call) || (remote->call->owns_process && pf_is_interrupted()) ||
            (remote->watch && pf_watch_next(remote->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
             event.kind == PF_EVENT_INTERRUPT);
@@ -226,18 +233,14 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
     return status;
 }
 
-sluice_status op_run_remote(op_call *call, sluice_error *err)
+static sluice_status request(op_call *call, op_follower *follower, sluice_error *err)
 {
     remote_call remote = {.call = call};
-    if (call->op->traits & OP_LOCAL) {
-        pf_fail(err, SLUICE_USAGE, "%s needs the graph's directory, not a URL", call->op->name);
-        pf_hint(err, "run it on the host's machine, or on a copy from the command's backup; an operator creates graphs "
-                     "with PUT");
-        return SLUICE_USAGE;
-    }
     remote.post = (pf_http_post){.context = &remote, .receive = receive, .cancelled = is_cancelled};
-    remote.response = (op_response){.call = call, .post = &remote.post};
+    remote.response = (op_response){.call = call, .post = &remote.post, .follower = follower};
     sluice_status status = exchange(&remote, err);
+    if (follower)
+        follower->lost = !remote.response.ended && !remote.refused;
     pf_watch_close(remote.watch);
     op_upload_close(&remote.upload);
     op_response_free(&remote.response);
@@ -245,4 +248,15 @@ sluice_status op_run_remote(op_call *call, sluice_error *err)
     pf_buffer_free(&remote.body);
     pf_buffer_free(&remote.authorization);
     return status;
+}
+
+sluice_status op_run_remote(op_call *call, sluice_error *err)
+{
+    if (call->op->traits & OP_LOCAL) {
+        pf_fail(err, SLUICE_USAGE, "%s needs the graph's directory, not a URL", call->op->name);
+        pf_hint(err, "run it on the host's machine, or on a copy from the command's backup; an operator creates graphs "
+                     "with PUT");
+        return SLUICE_USAGE;
+    }
+    return op_can_resume(call) ? op_follow(call, request, err) : request(call, NULL, err);
 }

@@ -7,6 +7,7 @@ through a buffer, so that an interrupted read skips none.
 from __future__ import annotations
 
 import json
+import math
 import time
 from typing import TYPE_CHECKING, Any, Iterator
 
@@ -24,6 +25,7 @@ _KINDS = {getattr(lib, "SLUICE_CHANGE_" + kind.upper()): kind
 _CURSOR_BYTES = 68  # SLUICE_CURSOR_TEXT
 _WAIT_SECONDS = 0.2  # between checks for a close or an interrupt
 _READ_AHEAD = 1000
+_PATIENCE_SECONDS = 120  # for a host or an object store to come back
 
 
 def change_from_c(change: Any) -> Change:
@@ -127,12 +129,24 @@ class Feed:
             if changed[0] or left <= 0:
                 return bool(changed[0])
 
+    def _may_pass(self, error: SluiceError) -> bool:
+        return error.retryable
+
     def __iter__(self) -> Iterator[Change]:
+        deadline, idle = math.inf, False
         while True:
-            with self._lock.mutex:
-                if not self._buffer:
-                    self._fill(_READ_AHEAD)
-                changes = self._take(1)
+            try:
+                idle = idle and not self.wait(_WAIT_SECONDS)
+                with self._lock.mutex:
+                    if not self._buffer and not idle:
+                        self._fill(_READ_AHEAD)
+                    changes = self._take(1)
+            except SluiceError as error:
+                deadline = min(deadline, time.monotonic() + _PATIENCE_SECONDS)
+                if not self._may_pass(error) or time.monotonic() > deadline:
+                    raise
+                time.sleep(_WAIT_SECONDS)
+                idle = False
+                continue
+            deadline, idle = math.inf, not changes
             yield from changes
-            while not changes and not self.wait(_WAIT_SECONDS):
-                pass

@@ -299,6 +299,9 @@ class RemoteFeed(Feed):
         if self._closed:
             raise ValueError("the feed is closed")
 
+    def _may_pass(self, error: SluiceError) -> bool:
+        return error.retryable or error.code == "IO"  # as when the host cannot be reached
+
     def _fill(self, limit: int | None) -> None:
         """Adds whole commits, since only a commit's last line has its kind."""
         self._check_open()
