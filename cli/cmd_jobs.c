@@ -128,6 +128,28 @@ done:
     return status;
 }
 
+static sluice_status print_reloaded(void *context, const st_node *result, sluice_error *err)
+{
+    cli_run *run = context;
+    (void)result;
+    return cli_print(run, err, run->arguments.json ? "{\"reloaded\":true}\n" : "reloaded\n");
+}
+
+static sluice_status run_reload(cli_run *run, sluice_error *err)
+{
+    return ask(run, NULL, "reload", &(pf_buffer){0}, print_reloaded, err);
+}
+
+const cli_command cli_reload = {.name = "reload",
+                                .operands = "",
+                                .summary =
+                                    "Make a supervisor read its configuration again, and report whether it is healthy.",
+                                .options = jobs_options,
+                                .option_count = JOBS_OPTIONS,
+                                .least = 0,
+                                .most = 0,
+                                .run = run_reload};
+
 const cli_command cli_jobs = {.name = "jobs",
                               .operands = "[GRAPH]",
                               .summary = "List the waiting, running and recent jobs of a supervisor or of one graph.",

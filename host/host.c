@@ -7,6 +7,7 @@
 #include "host/api/gateway.h"
 #include "host/api/server.h"
 #include "host/catalog/catalog.h"
+#include "host/monitor/audit.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
@@ -19,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define LAST_READS_MS 3000 /* nobody else is served meanwhile, so reads get no longer to finish */
 #define LAST_WORDS_MS 1000 /* for the answers that are still to be sent at the end */
 
 /* ---- signals ---- */
@@ -26,6 +28,7 @@
 static void drain(host_server *host)
 {
     host->draining = true;
+    host->reads_end_ns = pf_deadline_in_ms(LAST_READS_MS).monotonic_ns;
     pf_notify_manager("STOPPING=1");
     host_log("info", "draining", "clients=%u", host->client_count);
     for (host_job *job = host->oldest; job; job = job->next) {
@@ -51,18 +54,31 @@ static void report_not_reloaded(const host_server *host, const char *event, cons
                       sluice_status_name(error->code));
 }
 
-static void reload(host_server *host)
+static bool differ(const char *one, const char *other)
+{
+    return strcmp(one ? one : "", other ? other : "") != 0;
+}
+
+static bool needs_restart(const host_config *old, const host_config *config)
+{
+    return differ(old->socket, config->socket) || differ(old->http, config->http) ||
+           differ(old->directory, config->directory) || old->socket_mode != config->socket_mode ||
+           old->connections != config->connections || old->http_public != config->http_public;
+}
+
+static sluice_status reload(host_server *host, sluice_error *err)
 {
     host_config config;
-    sluice_error error = {0};
     char reloading[64];
     (void)snprintf(reloading, sizeof reloading, "RELOADING=1\nMONOTONIC_USEC=%lld",
                    (long long)(pf_monotonic_ns() / 1000));
     pf_notify_manager(reloading);
-    if (host_config_read(host->config_file, &config, &error) != SLUICE_OK) {
-        report_not_reloaded(host, "not-reloaded", &error);
-        return;
+    if (host_config_read(host->config_file, &config, err) != SLUICE_OK) {
+        report_not_reloaded(host, "not-reloaded", err);
+        return err->code;
     }
+    if (needs_restart(&host->config, &config))
+        host_log("warn", "restart-needed", "settings=socket,socket_mode,connections,directory,http,http_public");
     host->config.workers = config.workers;
     host->config.requests_per_second = config.requests_per_second;
     host->config.stopped_seconds = config.stopped_seconds;
@@ -76,19 +92,26 @@ static void reload(host_server *host)
     host_status_forget(host);
     host_graphs_apply(host, &config);
     host_access_revoke(host);
-    if (host_gateway_apply(host, &config.api, &error) != SLUICE_OK)
-        report_not_reloaded(host, "api-not-reloaded", &error);
+    if (host_gateway_apply(host, &config.api, err) != SLUICE_OK)
+        report_not_reloaded(host, "api-not-reloaded", err);
     host_config_free(&config);
     host_log("info", "reloaded", "workers=%u", host->config.workers);
+    return err->code;
+}
+
+sluice_status host_reload(host_server *host, sluice_error *err)
+{
+    if (host->draining)
+        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down");
+    host->reload_failed = reload(host, err) != SLUICE_OK;
+    pf_notify_manager("READY=1"); /* with the old configuration, if the new one is none */
+    return err->code;
 }
 
 static void take_signal(host_server *host, uint32_t number)
 {
     if (number == SIGHUP) {
-        if (!host->draining) {
-            reload(host);
-            pf_notify_manager("READY=1"); /* with the old configuration, if the new one is none */
-        }
+        host_audit((host_caller){"signal"}, "reload", NULL, NULL, host_reload(host, &(sluice_error){0}));
         return;
     }
     if (++host->interrupts == 1) {
@@ -163,6 +186,8 @@ static void tick(host_server *host)
     host_usage_tick(host, now);
     host_http_tick(host, now);
     host_gateway_tick(host, now);
+    host_stores_tick(host, now);
+    host_audit_tick();
     if (host->watchdog_ms > 0 && now >= host->next_watchdog_ns) {
         pf_notify_manager("WATCHDOG=1");
         host->next_watchdog_ns = now + host->watchdog_ms * 1000000;

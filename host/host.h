@@ -412,6 +412,9 @@ void host_log(const char *level, const char *event, const char *fmt, ...) PF_PRI
 
 /* ---- host.c ---- */
 
+/* Reads the configuration and the catalog again. `err` is cleared and not NULL. */
+sluice_status host_reload(host_server *host, sluice_error *err);
+
 /* At a Unix socket with this mode, or with `tcp` at ADDRESS:PORT. While the host starts, it waits for the address:
  * a process of a killed host may still have it. */
 sluice_status host_listen(const host_server *host, const char *place, bool tcp, uint32_t mode, int *ret_listener,

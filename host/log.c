@@ -10,7 +10,7 @@
 
 #define LINE 512u
 
-static bool as_json;
+static _Atomic bool as_json;
 
 void host_log_as(bool json)
 {
@@ -88,6 +88,8 @@ void host_log(const char *level, const char *event, const char *fmt, ...)
     va_start(args, fmt);
     (void)vsnprintf(members, sizeof members, fmt, args);
     va_end(args);
+    for (char *at = members; *at; at++) /* no caller passes one; a line stays one line even if one did */
+        *at = (unsigned char)*at < ' ' ? '?' : *at;
     if (as_json)
         write_json(now, level, event, members);
     else

@@ -16,6 +16,8 @@
 /* What became of a job whose process died, found by the next one. */
 typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
 
+#define HOST_STORE_FAILED "{\"storage\":false}" /* the details of an error that the graph's object store caused */
+
 /* What a runner is asked to do. */
 typedef struct co_host_task {
     const char *graph_path; /* as configured: what the words say about the place is not looked at */
@@ -37,6 +39,7 @@ typedef struct co_host_task {
     co_host_fate fate;
     pf_id commit;
     sluice_error failure; /* set by whoever reports the job's error */
+    sluice_error cause;   /* code OK, or what a tenant was not told */
 } co_host_task;
 
 /* Runs a call in a runner. The task, not the request, decides the graph, the limits and the default operation id. */

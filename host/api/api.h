@@ -80,25 +80,27 @@ typedef struct api_request {
     const char *media; /* of the response */
     const char *allow; /* for a 405 */
     bool posted;
-    bool framed, chunks; /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
-    bool closes;         /* the connection ends with this request */
-    sluice_error error;  /* code OK: none yet */
-    unsigned status;     /* 0: by the error's code */
-    int64_t refused_ns;
+    bool framed, chunks;   /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
+    bool closes;           /* the connection ends with this request */
+    sluice_error error;    /* code OK: none yet */
+    unsigned status;       /* 0: by the error's code */
+    bool accepted;         /* the supervisor knows the token */
+    uint32_t graph_number; /* for the log; 0: unknown */
+    int64_t began_ns, refused_ns;
+    unsigned answered; /* the status that was sent; 0: none yet */
 
     /* body.c */
     uint64_t received;
     pf_buffer text;
     st_tree *tree; /* of `text` */
-    struct MHD_PostProcessor *multipart;
+    api_multipart *multipart;
     pf_scratch *bundle;   /* all inputs, in a row */
     pf_buffer block;      /* the end of `bundle`, not written yet */
     pf_input_part *parts; /* of `bundle`; their names are labels, which are never opened */
     char **words;         /* of each part: TYPE=NAME, or only the name */
     uint32_t part_count;
-    bool has_plan;       /* among the parts */
-    char charset[48];    /* of the text inputs so far; "": there is none */
-    pf_sha256 part_head; /* tells a repeated announcement of the last part from a new part */
+    bool has_plan;    /* among the parts */
+    char charset[48]; /* of the text inputs so far; "": there is none */
 
     /* relay.c */
     bool running, explained;

@@ -22,7 +22,7 @@ static _Noreturn void become_gateway(host_server *host, const host_api_config *a
     host_regions_leave(host, NULL, false);
     pf_close_other_descriptors(keep, 2);
     pf_forbid_core();
-    sluice_status status = api_start(api, host->config.socket, listener, &error);
+    sluice_status status = api_start(api, host->config.socket, listener, host->gateway.shared.address, &error);
     if (pf_socket_send(channel, &error, sizeof error, NULL, 0, &done, NULL) != SLUICE_OK || status != SLUICE_OK)
         pf_leave(1);
     pf_descriptor_close(&channel);
@@ -120,6 +120,13 @@ sluice_status host_gateway_apply(host_server *host, host_api_config *api, sluice
 {
     host_api_config old = host->config.api;
     sluice_status status = SLUICE_OK;
+    if (!host->gateway.shared.address) {
+        PF_TRY(pf_shared_memory_make(sizeof(api_shared), &host->gateway.shared, err));
+        pf_descriptor_close(&host->gateway.shared.fd); /* gateways inherit the mapping */
+    }
+    api_shared *shared = host->gateway.shared.address;
+    shared->log_json = host->config.log_json;
+    shared->access_log = api->access_log;
     if (api->listen)
         status = replace(host, api, err);
     else
@@ -164,4 +171,6 @@ void host_gateway_close(host_server *host)
     host_gateway_stop(host);
     for (uint32_t i = 0; i < HOST_GATEWAYS; i++)
         reap(host, &host->gateway.children[i], host->over ? 0 : LEAVE_MS);
+    if (host->gateway.shared.address)
+        pf_shared_memory_free(&host->gateway.shared);
 }

@@ -45,6 +45,7 @@ sluice_status api_authorize(api_request *request, host_role *ret_role)
     sluice_status status = end_params(&json, &request->error);
     if (status == SLUICE_OK)
         status = co_call_ask(*request->link, "authorize", (const char *)params.data, &tree, &result, &request->error);
+    request->graph_number = status == SLUICE_OK ? (uint32_t)op_member_number(result, "number") : 0;
     if (status == SLUICE_OK)
         *ret_role = (host_role)op_member_number(result, "role");
     else

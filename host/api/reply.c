@@ -3,6 +3,7 @@
  * error drops the connection before the last chunk, which every HTTP/1.1 client reports.
  */
 #include "host/api/api.h"
+#include "host/serve.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,11 +39,20 @@ static unsigned status_of(const api_request *request)
         return MHD_HTTP_CREATED;
     if (host_is_unauthenticated(&request->error))
         return MHD_HTTP_UNAUTHORIZED;
+    if (strcmp(request->error.details, HOST_STORE_FAILED) == 0)
+        return MHD_HTTP_SERVICE_UNAVAILABLE;
     for (size_t i = 0; i < sizeof by_code / sizeof *by_code; i++)
         if (by_code[i].code == request->error.code)
             return by_code[i].status;
     size_t exit = (size_t)sluice_status_exit(request->error.code);
     return exit < sizeof by_exit / sizeof *by_exit ? by_exit[exit] : MHD_HTTP_INTERNAL_SERVER_ERROR;
+}
+
+/* The client waits for each event or change, so neither we nor a proxy may hold one back. */
+static bool is_live(const api_request *request)
+{
+    bool follows = op_field_index(request->call.op, "follow") >= 0 && op_given(&request->call, "follow");
+    return follows || (request->framed && request->chunks);
 }
 
 static enum MHD_Result queue(api_request *request, struct MHD_Response *response)
@@ -51,12 +61,14 @@ static enum MHD_Result queue(api_request *request, struct MHD_Response *response
     char media[96];
     if (!response)
         return MHD_NO;
+    request->answered = status;
     (void)snprintf(media, sizeof media, "%s%s", request->media,
                    strncmp(request->media, "text/", 5) == 0 ? "; charset=utf-8" : "");
     const char *const headers[][2] = {
         {"Content-Type", media},
         {"Cache-Control", "no-store"},
         {"X-Content-Type-Options", "nosniff"},
+        {"X-Accel-Buffering", request->running && is_live(request) ? "no" : NULL},
         {"WWW-Authenticate", status == MHD_HTTP_UNAUTHORIZED ? "Bearer" : NULL},
         {"Allow", status == MHD_HTTP_METHOD_NOT_ALLOWED ? request->allow : NULL},
         {"Retry-After", status == MHD_HTTP_TOO_MANY_REQUESTS || status == MHD_HTTP_SERVICE_UNAVAILABLE ? "1" : NULL},
@@ -95,6 +107,18 @@ static sluice_status put_envelope(api_request *request)
     return st_json_end(&json, true, NULL);
 }
 
+/* The heartbeat among events is an output of no bytes. A feed without events has heartbeats in its own format. */
+static void await_output(api_request *request)
+{
+    int pause_ms = request->framed ? (int)api_heartbeat_seconds() * 1000 : -1;
+    pf_deadline beat = request->framed ? pf_deadline_in_ms(pause_ms) : PF_FOREVER;
+    while (request->running && request->pending.length == 0) {
+        api_relay(request, pause_ms);
+        if (request->running && request->pending.length == 0 && pf_deadline_passed(beat))
+            (void)pf_buffer_append(&request->pending, "0\n", 2, NULL); /* else the next turn tries again */
+    }
+}
+
 static ssize_t produce(void *context, uint64_t position, char *bytes, size_t room)
 {
     api_request *request = context;
@@ -105,8 +129,7 @@ static ssize_t produce(void *context, uint64_t position, char *bytes, size_t roo
             return (ssize_t)direct;
         request->sent = request->pending.length = 0;
         api_count_idle(request, false);
-        while (request->running && request->pending.length == 0)
-            api_relay(request, -1);
+        await_output(request);
         api_count_idle(request, true);
         if (!request->running && request->framed)
             api_put_end(request);
@@ -121,8 +144,7 @@ static ssize_t produce(void *context, uint64_t position, char *bytes, size_t roo
 
 static void hold_back(api_request *request)
 {
-    bool follows = op_field_index(request->call.op, "follow") >= 0 && op_given(&request->call, "follow");
-    bool live = follows || (request->framed && request->chunks);
+    bool live = is_live(request);
     bool whole = request->route.one_document && !request->framed;
     int64_t until_ns = pf_deadline_in_ms(HELD_MS).monotonic_ns;
     api_count_idle(request, false);

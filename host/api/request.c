@@ -3,6 +3,7 @@
  */
 #include "host/api/api.h"
 #include "ops/query/statement.h"
+#include "ops/table.h"
 #include "store/format/utf8.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
@@ -201,7 +202,8 @@ static double weight_of(const char *accept, const char *type)
         int match = api_type_is(item, type) ? 3 : api_type_is(item, family) ? 2 : api_type_is(item, "*/*");
         if (match <= best)
             continue;
-        const char *given = memmem(item, strcspn(item, ","), "q=", 2);
+        const char *given = strcasestr(item, "q=");
+        given = given && given < item + strcspn(item, ",") ? given : NULL;
         weight = (given ? strtod(given + 2, NULL) : 1) * (1 + match * 1e-6);
         best = match;
     }
@@ -257,6 +259,9 @@ sluice_status api_negotiate(api_request *request)
         request->call.progress = strstr(accept, "progress=true") != NULL;
         return SLUICE_OK;
     }
+    if (request->call.op == &op_changes_def && op_given(&request->call, "follow") &&
+        !op_given(&request->call, "heartbeat"))
+        op_set_number(&request->call, "heartbeat", api_heartbeat_seconds());
     request->media = api_default_type(&request->route);
     return format ? choose_format(request, format, accept && *accept ? accept : "*/*") : SLUICE_OK;
 }

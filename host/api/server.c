@@ -9,6 +9,7 @@
  */
 #include "host/api/server.h"
 #include "host/api/api.h"
+#include "host/monitor/audit.h"
 #include "platform/check.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/watch.h"
@@ -17,14 +18,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONNECTION_BYTES ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
-#define SPARE            32u                 /* evicted connections whose threads have yet to exit */
-#define ANONYMOUS_MS     10000               /* until a connection has shown a valid token */
-#define DISCARD_BYTES    (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
-#define DISCARD_NS       INT64_C(2000000000) /* or one of unknown size, for so long */
-#define CONNECT_MS       2000                /* the control socket opens just after the gateway has started */
-#define TICK_MS          200
-#define PEM_MAX          (UINT32_C(1) << 20)
+#define CONNECTION_BYTES  ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
+#define SPARE             32u                 /* evicted connections whose threads have yet to exit */
+#define ANONYMOUS_MS      10000               /* until a connection has shown a valid token */
+#define DISCARD_BYTES     (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
+#define DISCARD_NS        INT64_C(2000000000) /* or one of unknown size, for so long */
+#define CONNECT_MS        2000                /* the control socket opens just after the gateway has started */
+#define HEARTBEAT_SECONDS 15u
+#define TICK_MS           200
+#define PEM_MAX           (UINT32_C(1) << 20)
 
 typedef struct api_connection {
     struct api_connection *next, **place;
@@ -33,6 +35,7 @@ typedef struct api_connection {
     int64_t anonymous_until_ns;                        /* INT64_MAX: it has shown a token; 0: it is being closed */
     char graph[API_NAME_BYTES], token[PF_SHA256_TEXT]; /* of its last authorized request */
     host_role role;
+    uint32_t graph_number;
     uint64_t received; /* of the body in progress */
     co_call *link;
 } api_connection;
@@ -40,6 +43,7 @@ typedef struct api_connection {
 static struct {
     const host_api_config *config;
     const char *socket;
+    api_shared *shared;
     struct MHD_Daemon *daemon;
     pf_watch *watch;
     pf_buffer certificate, key, openapi;
@@ -135,6 +139,12 @@ void api_count_idle(const api_request *request, bool counts)
                                     counts ? server.config->idle_seconds : 0u);
 }
 
+uint32_t api_heartbeat_seconds(void)
+{
+    uint32_t half = (server.config->idle_seconds + 1) / 2;
+    return half < HEARTBEAT_SECONDS ? half : HEARTBEAT_SECONDS;
+}
+
 static sluice_status open_link(api_request *request)
 {
     pf_deadline deadline = pf_deadline_in_ms(CONNECT_MS);
@@ -163,6 +173,7 @@ static sluice_status take_share(api_request *request, host_role role)
         memcpy(connection->graph, request->graph, sizeof connection->graph);
         memcpy(connection->token, request->token, sizeof connection->token);
         connection->role = role;
+        connection->graph_number = request->graph_number;
         connection->anonymous_until_ns = INT64_MAX;
     }
     unlock();
@@ -181,9 +192,13 @@ static sluice_status authorize(api_request *request, bool small)
     PF_TRY(api_read_token(request));
     PF_TRY(open_link(request));
     if (small && strcmp(connection->token, request->token) == 0 && strcmp(connection->graph, request->graph) == 0 &&
-        host_check_role(connection->role, request->route.role, NULL) == SLUICE_OK)
+        host_check_role(connection->role, request->route.role, NULL) == SLUICE_OK) {
+        request->accepted = true;
+        request->graph_number = connection->graph_number;
         return SLUICE_OK;
+    }
     PF_TRY(api_authorize(request, &role));
+    request->accepted = true;
     PF_TRY(host_check_role(role, request->route.role, &request->error));
     return take_share(request, role);
 }
@@ -247,6 +262,7 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     *own = request;
     request->connection = connection;
     request->http = http;
+    request->began_ns = pf_monotonic_ns();
     request->link = &connection->link;
     request->socket = connection->socket;
     request->stream = -1;
@@ -260,7 +276,8 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     if (api_header(request, "Transfer-Encoding") ||
         (length && st_parse_u64(length, strlen(length), &announced) != ST_PARSE_OK))
         announced = UINT64_MAX;
-    if (begin_request(request, verb, path, announced) == SLUICE_OK)
+    /* libmicrohttpd leaves out the body. */
+    if (begin_request(request, strcmp(verb, "HEAD") == 0 ? "GET" : verb, path, announced) == SLUICE_OK)
         return MHD_YES;
     request->refused_ns = pf_monotonic_ns();
     bool at_once = api_header(request, "Expect") || (announced > DISCARD_BYTES && announced != UINT64_MAX) ||
@@ -297,6 +314,25 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *http, co
     return reply(request);
 }
 
+/* A token is named only once the supervisor has accepted it: anything else may be a mistyped secret. */
+static void record(const api_request *request)
+{
+    char name[OP_NAME_BYTES];
+    pf_sha256 digest;
+    unsigned status = request->answered;
+    bool known = request->accepted && status != MHD_HTTP_UNAUTHORIZED && pf_sha256_parse(request->token, &digest);
+    host_caller caller = known ? host_token_caller(&digest) : (host_caller){"-"};
+    const char *operation = request->route.op ? op_name(request->route.op, name) : "-";
+    server.shared->responses[status < API_STATUSES ? status : 0]++;
+    host_log_as(server.shared->log_json);
+    if (request->error.code == SLUICE_PERMISSION || request->error.code == SLUICE_QUEUE_FULL)
+        host_audit_refusal(caller, operation, request->graph_number, status, request->error.code);
+    if (server.shared->access_log)
+        host_log("info", "request", "operation=%s by=%s graph=%u status=%u code=%s received=%llu ms=%lld", operation,
+                 caller.text, request->graph_number, status, sluice_status_name(request->error.code),
+                 (unsigned long long)request->received, (long long)((pf_monotonic_ns() - request->began_ns) / 1000000));
+}
+
 static void on_completed(void *context, struct MHD_Connection *http, void **own, enum MHD_RequestTerminationCode code)
 {
     api_request *request = *own;
@@ -305,6 +341,7 @@ static void on_completed(void *context, struct MHD_Connection *http, void **own,
     (void)code;
     if (!request)
         return;
+    record(request);
     api_relay_free(request);
     api_body_free(request);
     op_request_free(&request->call);
@@ -353,8 +390,10 @@ static sluice_status start_daemon(const host_api_config *config, unsigned flags,
     return SLUICE_USAGE;
 }
 
-sluice_status api_start(const host_api_config *config, const char *socket, int listener, sluice_error *err)
+sluice_status api_start(const host_api_config *config, const char *socket, int listener, api_shared *shared,
+                        sluice_error *err)
 {
+    server.shared = shared;
     server.config = config;
     server.socket = socket;
     PF_TRY(pf_watch_open(&server.watch, err)); /* before there are threads, which inherit the signal mask */
@@ -378,6 +417,7 @@ static bool tick(bool interrupted)
 {
     int64_t now = pf_monotonic_ns();
     bool fresh = false;
+    host_audit_tick();
     lock();
     for (api_connection *each = server.connections; each; each = each->next) {
         if (is_anonymous(each) && now > each->anonymous_until_ns)

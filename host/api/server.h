@@ -10,8 +10,16 @@
 
 #include "host/config.h"
 
+#define API_STATUSES 600u
+
+typedef struct api_shared { /* by the supervisor, which sets the flags, and its gateways, which count */
+    _Atomic bool log_json, access_log;
+    _Atomic uint64_t responses[API_STATUSES];
+} api_shared;
+
 /* Once per process. The arguments must stay valid. */
-sluice_status api_start(const host_api_config *config, const char *socket, int listener, sluice_error *err);
+sluice_status api_start(const host_api_config *config, const char *socket, int listener, api_shared *shared,
+                        sluice_error *err);
 /* Returns after SIGINT or SIGTERM, once no request is in progress. The process must then exit. */
 void api_serve(void);
 /* Would it start with this certificate and key? For a process that does not serve. */

@@ -44,7 +44,7 @@ const char host_page_style[] =
     "{background:var(--warn)}.off::before{background:none;border:1px solid var(--dim)}\n"
     "meter{width:48px;vertical-align:middle}"
     ".none{color:var(--dim);margin:0;padding:10px "
-    "14px}bdi{unicode-bidi:isolate;display:inline-block;max-width:18em;overflow:hidden;text-overflow:ellipsis;vertical-"
+    "14px}bdi{unicode-bidi:isolate;display:inline-block;max-width:9em;overflow:hidden;text-overflow:ellipsis;vertical-"
     "align:bottom}h1 bdi,h2 bdi,.wide bdi{max-width:100%}footer{margin-top:28px;color:var(--dim);"
     "font-size:13px}footer a{margin-right:14px}\n"
     ".lineage{display:flex}.commits{flex:none}.commits path{fill:none;stroke-width:2}.commits .cut{stroke-dasharray:2 "

@@ -63,6 +63,15 @@ static void put_points(pf_buffer *page, const double *values, double most)
         PUT("%s%.1f,%.1f", i ? " " : "", WIDTH * i / (HOST_SAMPLES - 1), HEIGHT - (HEIGHT - TOP) * values[i] / most);
 }
 
+/* Enough for %g to need no exponent. */
+static int digits_of(double value)
+{
+    int digits = 4;
+    for (uint64_t whole = (uint64_t)(value + 0.5); whole >= 10000; whole /= 10)
+        digits++;
+    return digits;
+}
+
 void host_draw_plot(pf_buffer *page, const host_plot *plot)
 {
     double most = 0;
@@ -73,14 +82,14 @@ void host_draw_plot(pf_buffer *page, const host_plot *plot)
     most = round_up(most);
     PUT("<figure class=\"card\"><figcaption><span>%s</span>", plot->title);
     for (uint32_t line = 0; line < plot->lines; line++)
-        PUT("<b class=\"v%u\">%.4g<small> %s%s%s</small></b>", line, plot->now[line], plot->unit,
-            plot->names[line] ? " " : "", plot->names[line] ? plot->names[line] : "");
+        PUT("<b class=\"v%u\">%.*g<small> %s%s%s</small></b>", line, digits_of(plot->now[line]), plot->now[line],
+            plot->unit, plot->names[line] ? " " : "", plot->names[line] ? plot->names[line] : "");
     PUT("</figcaption><svg viewBox=\"0 0 340 90\" role=\"img\" aria-label=\"%s over the last %u minutes\">",
         plot->title, HOST_SAMPLES * HOST_SAMPLE_MS / 60000);
     for (unsigned step = 0; step <= 2; step++) {
         double y = HEIGHT - (HEIGHT - TOP) * step / 2;
-        PUT("<path class=\"grid\" d=\"M0 %.1fH%.0f\"/><text class=\"tick\" x=\"%.0f\" y=\"%.1f\">%.4g</text>", y, WIDTH,
-            WIDTH + 5, y + 3, most * step / 2);
+        PUT("<path class=\"grid\" d=\"M0 %.1fH%.0f\"/><text class=\"tick\" x=\"%.0f\" y=\"%.1f\">%.*g</text>", y, WIDTH,
+            WIDTH + 5, y + 3, digits_of(most), most * step / 2);
     }
     for (uint32_t line = plot->lines; line-- > 0;) {
         PUT("<polygon class=\"a%u\" points=\"0,%.0f ", line, HEIGHT);

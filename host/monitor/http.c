@@ -5,6 +5,7 @@
  * connect may read, so nothing here names a graph, a branch or a user unless the configuration allows it: graphs have
  * their numbers, as in the logs (`status` on the control socket maps them to names). On loopback only requests to
  * loopback by name are answered, so that a page from elsewhere, whose own name was made to point here, reads nothing.
+ * With "http_public" the metrics and the health check, which name nothing, are served to any address and name.
  * Everything is made when it is asked for, from counters; a request for commits that have to be read first is held back
  * for a moment.
  */
@@ -98,6 +99,8 @@ static bool is_here(const host_server *host, struct MHD_Connection *connection)
     const char *name = mhd.lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
     if (host->config.http[0] == '/') /* who can open the socket is meant */
         return true;
+    if (!pf_socket_peer_is_loopback(mhd.get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd))
+        return false;
     for (unsigned i = 0; name && i < sizeof names / sizeof names[0]; i++) {
         size_t length = strlen(names[i]);
         if (strncmp(name, names[i], length) == 0 && (name[length] == ':' || name[length] == '\0'))
@@ -110,11 +113,7 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
 {
     pf_buffer made = {0};
     pf_buffer *page = &made;
-    uint32_t graphs = 0, lost = 0;
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
-        graphs += !graph->leaving;
-        lost += !graph->leaving && !graph->ready && !graph->change;
-    }
+    char faults[HOST_FAULTS_TEXT];
     if (host->draining)
         return respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "draining\n");
     uint32_t stuck = host_jobs_stuck(host, pf_monotonic_ns());
@@ -122,13 +121,9 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
         PUT("stuck: %u job%s made no progress for %u s\n", stuck, stuck == 1 ? "" : "s", host->config.stuck_seconds);
         return respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
     }
-    if (lost == 0 && host->stale_entries > 0) {
-        PUT("degraded: the settings of %u of %u graphs could not be reloaded\n", host->stale_entries, graphs);
-        return respond(connection, MHD_HTTP_OK, "text/plain; charset=utf-8", page);
-    }
-    if (lost == 0)
+    if (!host_is_degraded(host, faults))
         return respond_text(connection, MHD_HTTP_OK, "ok\n");
-    PUT("degraded: %u of %u graphs are not hosted\n", lost, graphs);
+    PUT("degraded: %s\n", faults);
     return respond(connection, MHD_HTTP_OK, "text/plain; charset=utf-8", page);
 }
 
@@ -176,7 +171,8 @@ static enum MHD_Result answer(void *context, struct MHD_Connection *connection, 
     }
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
         return respond_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET\n");
-    if (!is_here(host, connection))
+    bool public = host->config.http_public && (strcmp(url, "/metrics") == 0 || strcmp(url, "/healthz") == 0);
+    if (!public && !is_here(host, connection))
         return respond_text(connection, MHD_HTTP_FORBIDDEN, "the Host header must be 127.0.0.1 or localhost\n");
     if (strcmp(url, "/metrics") == 0) {
         host_metrics_put(&page, host);

@@ -7,6 +7,7 @@
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
+#include "host/api/server.h"
 #include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -101,9 +102,10 @@ static void put_graphs(pf_buffer *page, const host_server *host, const char *nam
 static void put_inventory(pf_buffer *page, const host_server *host)
 {
     const host_graph *graph;
-    put_head(page, "sluice_graph_up", "gauge", "One while the graph is hosted.");
+    put_head(page, "sluice_graph_up", "gauge", "One while the graph is hosted and its object store, if any, works.");
     for (graph = host->graphs; graph; graph = graph->next)
-        put_value(page, host, "sluice_graph_up", graph, NULL, NULL, graph->ready || graph->change);
+        put_value(page, host, "sluice_graph_up", graph, NULL, NULL,
+                  (graph->ready || graph->change) && !graph->store_failed);
     put_head(page, "sluice_graph_info", "gauge", "The permanent id of each graph number.");
     for (graph = host->graphs; graph; graph = graph->next)
         PUT("sluice_graph_info{%s} 1\n", graph_labels(graph, true));
@@ -388,9 +390,32 @@ static void put_supervisor(pf_buffer *page, const host_server *host)
             (double)host->renderings);
 }
 
+static void put_health(pf_buffer *page, const host_server *host)
+{
+    uint32_t counts[HOST_FAULTS];
+    (void)host_faults(host, counts);
+    put_head(page, "sluice_degraded", "gauge", "Faults that the health check reports, by reason.");
+    for (unsigned fault = 0; fault < HOST_FAULTS; fault++)
+        PUT("sluice_degraded{reason=\"%s\"} %u\n", host_fault_names[fault], counts[fault]);
+}
+
+/* Refusals are there from the start, so that the first one is seen as an increase. */
+static void put_responses(pf_buffer *page, const host_server *host)
+{
+    api_shared *shared = host->gateway.shared.address;
+    put_head(page, "sluice_http_requests_total", "counter", "Finished requests to the HTTP API, by status.");
+    for (unsigned status = 0; shared && status < API_STATUSES; status++) {
+        uint64_t count = shared->responses[status];
+        if (count > 0 || status == 401 || status == 403)
+            PUT("sluice_http_requests_total{status=\"%u\"} %llu\n", status, (unsigned long long)count);
+    }
+}
+
 void host_metrics_put(pf_buffer *page, const host_server *host)
 {
     put_supervisor(page, host);
+    put_health(page, host);
+    put_responses(page, host);
     put_processes(page, host);
     put_heaps(page, host);
     put_inventory(page, host);

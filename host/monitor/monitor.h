@@ -31,6 +31,25 @@ uint64_t host_graph_conflicts(const host_graph *graph);
 const pf_buffer *host_status_kept(host_server *host, const host_client *client, bool detail);
 void host_status_forget(host_server *host); /* users may see something else from now on */
 
+/* ---- health.c ---- */
+
+typedef enum host_fault {
+    HOST_FAULT_GRAPH,
+    HOST_FAULT_SETTINGS,
+    HOST_FAULT_STORE,
+    HOST_FAULT_RELOAD,
+    HOST_FAULT_BACKUP,
+    HOST_FAULTS
+} host_fault;
+extern const char *const host_fault_names[HOST_FAULTS];
+
+#define HOST_FAULTS_TEXT 384u
+
+uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
+bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */
+void host_store_note(host_server *host, const host_job *job);                /* which has ended */
+void host_stores_tick(host_server *host, int64_t now);
+
 /* ---- http.c ---- */
 
 sluice_status host_http_open(host_server *host, sluice_error *err); /* where the configuration wants it */

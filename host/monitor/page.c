@@ -13,8 +13,9 @@
 
 #define PUT(...) (void)pf_buffer_append_format(page, NULL, __VA_ARGS__) /* out of memory: the page is shorter */
 
-#define JOBS_SHOWN 12u
-#define STEP_S     (HOST_SAMPLE_MS / 1000.0)
+#define OWN_JOBS_SHOWN 3u /* that have succeeded: more would crowd out the jobs of users */
+#define JOBS_SHOWN     12u
+#define STEP_S         (HOST_SAMPLE_MS / 1000.0)
 
 static void put_bytes(pf_buffer *page, uint64_t bytes)
 {
@@ -254,21 +255,24 @@ static void put_user_and_reason(pf_buffer *page, const host_server *host, const 
 
 static void put_jobs(pf_buffer *page, const host_server *host, const host_graph *only)
 {
-    static const char *const heads[] = {"job",    "graph", "command", "state", "attempts",
-                                        "waited", "took",  "user",    "reason"};
+    static const char *const heads[] = {"job",      "UTC",    "graph", "command", "state",
+                                        "attempts", "waited", "took",  "user",    "reason"};
     int64_t now = pf_monotonic_ns();
-    uint32_t shown = 0;
+    uint32_t shown = 0, own = 0;
     PUT("<h2>Queue and latest jobs</h2>\n");
-    put_heads(page, heads, "llllrrrll", sizeof heads / sizeof heads[0]);
+    put_heads(page, heads, "lllllrrrll", sizeof heads / sizeof heads[0]);
     for (const host_job *job = host->newest; job && shown < 2 * JOBS_SHOWN; job = job->previous) {
         if (!job->graph || (only && job->graph != only) || (shown >= JOBS_SHOWN && job->code == SLUICE_OK))
             continue;
+        if (job->low && job->state == HOST_ENDED && job->code == SLUICE_OK && own++ >= OWN_JOBS_SHOWN)
+            continue;
+        int64_t second = (host->began_us + (job->submitted_ns - host->began_ns) / 1000) / 1000000 % 86400;
         int64_t began = job->started_ns ? job->started_ns : job->state == HOST_ENDED ? job->ended_ns : now;
         int64_t ended = job->state == HOST_ENDED ? job->ended_ns : now;
         const char *state = host_state_name(job);
         PUT("<tr><td>");
         host_put_id(page, &job->id);
-        PUT("</td><td>");
+        PUT("</td><td>%02d:%02d:%02d</td><td>", (int)(second / 3600), (int)(second / 60 % 60), (int)(second % 60));
         put_graph_link(page, host, job->graph);
         PUT("</td><td>%s%s</td><td class=\"state %s\">%s</td><td class=\"n\">%u</td><td class=\"n\">%.3f s</td><td "
             "class=\"n\">%.3f s</td>",
@@ -286,9 +290,12 @@ static void put_jobs(pf_buffer *page, const host_server *host, const host_graph 
 static void put_state(pf_buffer *page, const host_server *host)
 {
     const char *state = host->draining ? "draining" : "serving";
+    char faults[HOST_FAULTS_TEXT];
     PUT("<p class=\"state %s\">%s for ", state, state);
     put_time(page, (pf_monotonic_ns() - host->began_ns) / 1000000000);
     PUT("</p>");
+    if (host_is_degraded(host, faults))
+        PUT("<p class=\"state failed\">%s</p>", faults);
 }
 
 void host_page_put(pf_buffer *page, const host_server *host)

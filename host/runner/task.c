@@ -11,6 +11,8 @@
 #include "ops/table.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
+#include "platform/s3/s3.h"
+#include "platform/s3/store_failure.h"
 #include "platform/volume/allowance.h"
 #include <stdio.h>
 #include <string.h>
@@ -100,6 +102,24 @@ static sluice_status check_quota(co_host_task *task, op_call *call, pf_buffer *s
     return SLUICE_OK;
 }
 
+/* The store and its keys are the operator's. A tenant learns no address, and is not blamed. */
+static sluice_status hide_store(co_host_task *task, sluice_error *err)
+{
+    const sluice_error cause = *err;
+    bool failed = pf_is_store_failure(cause.code, cause.message);
+    if (failed || strstr(cause.text, "s3://") || strstr(cause.hint, "s3://"))
+        err->text[0] = err->hint[0] = '\0';
+    if (!failed)
+        return err->code;
+    task->cause = cause;
+    err->code = cause.committed == SLUICE_FALSE ? SLUICE_WRITER_BUSY : SLUICE_IO; /* a plain retry might write twice */
+    (void)snprintf(err->message, sizeof err->message, "the host cannot use the graph's storage");
+    pf_hint(err, cause.committed == SLUICE_FALSE ? "try again later; the host's health check tells its operator"
+                                                 : "retry later with the same operation id to learn the outcome");
+    pf_details(err, HOST_STORE_FAILED);
+    return err->code;
+}
+
 sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
 {
     apply_task(task, call);
@@ -128,7 +148,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_id_text(&task->operation, err->operation_id);
     }
-    return status;
+    return status != SLUICE_OK && task->foreign && pf_is_s3_url(task->graph_path) ? hide_store(task, err) : status;
 }
 
 static void relay_event(void *context, const char *json)

@@ -187,7 +187,7 @@ static int run(work_state *worker, const st_node *params)
         host_companions_end(companions, &worker->replies);
         worker->answer.fate = (uint32_t)task.fate;
         worker->answer.commit = task.commit;
-        note_failure(worker, &task.failure);
+        note_failure(worker, task.cause.code != SLUICE_OK ? &task.cause : &task.failure);
         pf_inputs_confirm_with(-1);
     }
     free(list);

@@ -14,9 +14,12 @@
  */
 #include "coord/pool/memory.h"
 #include "host/catalog/catalog.h"
+#include "host/monitor/audit.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
+#include "host/socket/access.h"
 #include "host/socket/socket.h"
+#include "ops/remote/protocol.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include <stdio.h>
@@ -520,16 +523,19 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     }
     if (exit != 0 || failed)
         host_log(failed && !is_cancelled(job) ? "warn" : "info", is_cancelled(job) ? "job-cancelled" : "job-failed",
-                 "graph=%u exit=%d attempts=%u code=%s", job->graph->number,
+                 "graph=%u exit=%d attempts=%u code=%s by=%s", job->graph->number,
                  failed ? host_exit_status(failed->code) : exit, job->attempts,
-                 job->code ? sluice_status_name(job->code) : "-");
+                 job->code ? sluice_status_name(job->code) : "-", host_job_caller(job).text);
+    if (!job->low && (host_is_change(job->command) || host_role_of(job->command) == HOST_ADMIN))
+        host_audit(host_job_caller(job), op_name(job->command, (char[OP_NAME_BYTES]){0}), job->graph, NULL, job->code);
+    host_store_note(host, job);
     if (host_is_change(job->command))
         host_change_ended(host, job);
     else if (job == job->graph->maintenance.job)
         host_maintenance_ended(job->graph, job);
     else if (job == job->graph->lineage.job)
         host_lineage_ended(host, job->graph, job);
-    else
+    else if (!job->low)
         count_end(job);
     job->graph->held -= job->descriptor_count;
     drop_request(job);
@@ -616,6 +622,12 @@ static void fail_removed(sluice_error *error)
     pf_hint(error, "ask the host's operator, who has removed it");
 }
 
+static void fail_shutdown(const host_job *job, sluice_error *error)
+{
+    (void)pf_fail(error, job->lane == HOST_FOLLOW ? SLUICE_CANCELLED : SLUICE_WRITER_BUSY, "the host is shutting down");
+    pf_details(error, OP_HOST_STOPS);
+}
+
 void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how)
 {
     host_graph *graph = job->graph;
@@ -648,6 +660,8 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     bool removed = job->cancelled && graph->leaving && graph->change && !host_is_change(job->command);
     if (removed)
         fail_removed(&error);
+    else if (job->cancelled && job->reads && host->draining)
+        fail_shutdown(job, &error);
     else if (job->cancelled)
         (void)pf_fail(&error, SLUICE_CANCELLED, "the job was cancelled");
     else if (job->late)
@@ -717,6 +731,9 @@ void host_jobs_tick(host_server *host, int64_t now)
         } else if (job->state == HOST_RUNNING && now >= job->end_by_ns && job->runner) {
             job->late = true;
             host_runner_kill(job->runner);
+        } else if (job->state == HOST_RUNNING && job->reads && !job->cancelled && host->draining &&
+                   now >= host->reads_end_ns) {
+            (void)host_job_cancel(host, job, NULL); /* never refused for a read */
         }
         job = next;
     }

@@ -7,6 +7,7 @@
  * A request with a token has that token's rights instead of its user's (access.c).
  */
 #include "host/catalog/catalog.h"
+#include "host/monitor/audit.h"
 #include "host/monitor/monitor.h"
 #include "host/runner/copy.h"
 #include "host/scheduler/scheduler.h"
@@ -434,6 +435,7 @@ static void authorize(const rpc_request *request)
     host_rpc_begin(&json, request->client, &request->id);
     op_put_object(&json, "result");
     op_put_number(&json, "role", token->role);
+    op_put_number(&json, "number", request->client->grant.graph ? request->client->grant.graph->number : 0);
     st_json_object_end(&json);
     host_rpc_end(request->host, request->client, &json);
 }
@@ -466,6 +468,30 @@ static void remove_graph(const rpc_request *request)
     change_catalog(request, host_catalog_remove);
 }
 
+static void reload(const rpc_request *request)
+{
+    sluice_error error = {0};
+    char faults[HOST_FAULTS_TEXT];
+    st_json json;
+    if (!is_owner(request->client)) {
+        (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator reloads it");
+    } else {
+        host_caller caller = host_client_caller(request->client);
+        host_audit(caller, "reload", NULL, NULL, host_reload(request->host, &error));
+    }
+    if (error.code == SLUICE_OK && host_is_degraded(request->host, faults)) {
+        (void)pf_fail(&error, SLUICE_IO, "the configuration was reloaded, but the host is degraded: %s", faults);
+        pf_hint(&error, "the host's log has the cause");
+    }
+    if (error.code != SLUICE_OK) {
+        host_rpc_answer_error(request, &error);
+    } else if (request->id.length > 0) {
+        host_rpc_begin(&json, request->client, &request->id);
+        op_put_json(&json, "result", "{\"reloaded\":true}");
+        host_rpc_end(request->host, request->client, &json);
+    }
+}
+
 static void call_method(rpc_request *request, const char *method)
 {
     static const struct {
@@ -477,6 +503,7 @@ static void call_method(rpc_request *request, const char *method)
                    {"cancel", cancel},
                    {"status", status_of},
                    {"authorize", authorize},
+                   {"reload", reload},
                    {"create_graph", create_graph},
                    {"remove_graph", remove_graph}};
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {

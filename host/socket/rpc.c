@@ -2,6 +2,8 @@
  * JSON-RPC 2.0 over the control socket, one document a line (docs/control-socket.md).
  */
 #include "host/socket/rpc.h"
+#include "host/catalog/catalog.h"
+#include "host/monitor/audit.h"
 #include "store/schema/scalar.h"
 #include <stdlib.h>
 #include <string.h>
@@ -48,6 +50,11 @@ void host_rpc_put_error(st_json *json, const sluice_error *error)
 void host_rpc_answer_error(const rpc_request *request, const sluice_error *error)
 {
     st_json json;
+    if (error->code == SLUICE_PERMISSION && !op_member(request->params, "token")) { /* else the gateway logs it */
+        const char *name = op_member_text(request->params, "graph");
+        const host_graph *graph = name ? host_graph_named(request->host, name) : NULL;
+        host_audit_refusal(host_client_caller(request->client), "socket", graph ? graph->number : 0, 0, error->code);
+    }
     if (request->id.length == 0)
         return;
     host_rpc_begin(&json, request->client, &request->id);

@@ -122,14 +122,28 @@ static bool parse_address(const char *place, inet_address *ret_address)
     return inet_pton(AF_INET, text, &ret_address->four.sin_addr) == 1;
 }
 
+static bool is_loopback(const inet_address *address)
+{
+    const struct in6_addr *six = &address->six.sin6_addr;
+    if (address->any.sa_family != AF_INET6)
+        return ntohl(address->four.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(six) || (IN6_IS_ADDR_V4MAPPED(six) && six->s6_addr[12] == IN_LOOPBACKNET);
+}
+
 bool pf_address_is_valid(const char *place, bool *ret_loopback)
 {
     inet_address address;
     if (!parse_address(place, &address))
         return false;
-    *ret_loopback = address.any.sa_family == AF_INET6 ? IN6_IS_ADDR_LOOPBACK(&address.six.sin6_addr)
-                                                      : ntohl(address.four.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    *ret_loopback = is_loopback(&address);
     return true;
+}
+
+bool pf_socket_peer_is_loopback(int fd)
+{
+    inet_address address = {0};
+    socklen_t size = sizeof address;
+    return getpeername(fd, &address.any, &size) == 0 && is_loopback(&address);
 }
 
 sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err)

@@ -32,6 +32,7 @@ bool pf_address_is_valid(const char *place, bool *ret_loopback);
 sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err);
 /* Identifies the peer of a TCP connection: its IPv4 address or IPv6 network. 0: unknown. */
 uint64_t pf_socket_origin(int fd);
+bool pf_socket_peer_is_loopback(int fd); /* of a TCP connection */
 /* Removes the path when it is a socket. */
 void pf_socket_remove(const char *path);
 /* The next connection; *ret_fd -1 when none waits (or its client is gone again). */

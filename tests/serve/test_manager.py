@@ -145,7 +145,7 @@ class Manager(ServeTest):
     def test_the_unit_is_one_that_systemd_takes(self):
         with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "packaging", "sluice.service"), encoding="utf-8") as file:
             unit = file.read()
-        for line in ("Type=notify", "WatchdogSec=", "ExecReload=/bin/kill -HUP $MAINPID", "Restart=on-failure", "KillMode=mixed", "--check"):
+        for line in ("Type=notify", "WatchdogSec=", "ExecReload=/usr/bin/sluice reload", "Restart=on-failure", "KillMode=mixed", "--check"):
             self.assertIn(line, unit)
         with tempfile.TemporaryDirectory() as folder:
             program = os.path.join(folder, "sluice")

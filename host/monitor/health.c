@@ -1,0 +1,86 @@
+/*
+ * What makes a host degraded: it serves, but something needs its operator. /healthz, the gauge sluice_degraded, the status
+ * page and the reply to `reload` all read this one table.
+ *
+ * An object store counts as failed from a job that it failed until one that succeeds. So that this stays true without
+ * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time.
+ */
+#include "host/catalog/catalog.h"
+#include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
+#include "ops/table.h"
+#include "platform/s3/s3.h"
+#include "platform/s3/store_failure.h"
+#include <stdio.h>
+
+#define PROBE_MS        60000
+#define PROBE_FAILED_MS 2000
+
+const char *const host_fault_names[HOST_FAULTS] = {"graph", "settings", "store", "reload", "backup"};
+
+uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
+{
+    counts[HOST_FAULT_GRAPH] = counts[HOST_FAULT_STORE] = 0;
+    counts[HOST_FAULT_SETTINGS] = host->stale_entries;
+    counts[HOST_FAULT_RELOAD] = host->reload_failed;
+    counts[HOST_FAULT_BACKUP] = host->backup_failed;
+    uint32_t graphs = 0;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        graphs += !graph->leaving;
+        counts[HOST_FAULT_GRAPH] += !graph->leaving && !graph->ready && !graph->change;
+        counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
+    }
+    return graphs;
+}
+
+bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
+{
+    static const char *const phrases[HOST_FAULTS][2] = {{"", "are not hosted"},
+                                                        {"the settings of ", "could not be reloaded"},
+                                                        {"the object store of ", "fails or denies access"},
+                                                        {"the last reload failed, and earlier settings apply"},
+                                                        {"the last backup failed"}};
+    uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
+    size_t length = 0;
+    *text = '\0';
+    for (unsigned fault = 0; fault < HOST_FAULTS; fault++) {
+        char part[96];
+        (void)snprintf(part, sizeof part, "%u of %u graphs %s", counts[fault], graphs,
+                       phrases[fault][1] ? phrases[fault][1] : "");
+        if (counts[fault] > 0 && length < HOST_FAULTS_TEXT)
+            length += (size_t)snprintf(text + length, HOST_FAULTS_TEXT - length, "%s%s%s", length ? "; " : "",
+                                       phrases[fault][0], phrases[fault][1] ? part : "");
+    }
+    return length > 0;
+}
+
+void host_store_note(host_server *host, const host_job *job)
+{
+    bool failed = pf_is_store_failure(job->code, job->reason);
+    host_graph *graph = job->graph;
+    if (job == host->probe)
+        host->probe = NULL;
+    if (!pf_is_s3_url(graph->config.path) || (!failed && job->code != SLUICE_OK))
+        return;
+    if (graph->store_failed != failed)
+        host_log(failed ? "error" : "info", failed ? "store-failed" : "store-recovered", "graph=%u message=\"%s\"",
+                 graph->number, job->reason);
+    graph->store_failed = failed;
+    graph->probe_due_ns = pf_deadline_in_ms(failed ? PROBE_FAILED_MS : PROBE_MS).monotonic_ns;
+}
+
+void host_stores_tick(host_server *host, int64_t now)
+{
+    host_graph *due = NULL;
+    for (host_graph *graph = host->graphs; graph && !host->probe && !host->draining; graph = graph->next)
+        if (graph->probe_due_ns <= now && graph->ready && !graph->leaving && pf_is_s3_url(graph->config.path) &&
+            (!due || graph->probe_due_ns < due->probe_due_ns))
+            due = graph;
+    if (!due)
+        return;
+    due->probe_due_ns = pf_deadline_in_ms(PROBE_MS).monotonic_ns;
+    if (host_graph_activate(host, due, HOST_IF_ROOM, NULL) == SLUICE_OK)
+        host->probe = host_job_make_own(due, &(op_call){.op = &op_count_def});
+    if (host->probe)
+        host_job_add(host, host->probe);
+}
