@@ -17,7 +17,7 @@ from support.program import TIMEOUT, main, process_state
 
 LOGFMT = re.compile(r'time=\d+\.\d{6} level=(error|warn|info|debug) event=[a-z-]+( [a-z_]+=([^\s"=]+|"[^"\n]*"))* ?\Z')
 NAMES = {"graph", "code", "message", "weight", "max_jobs", "pid", "workers", "graphs", "clients", "attempt", "how", "signal", "task",
-         "outcome", "exit", "milliseconds", "failures", "crashes", "time", "level", "event", "graph_id"}
+         "outcome", "exit", "milliseconds", "failures", "crashes", "time", "level", "event", "graph_id", "operation", "by", "subject"}
 
 
 class Manager(ServeTest):

@@ -93,7 +93,7 @@ class Hosted(ApiTest):
         self.assertIn("credential_process failed", mutate(0).err)
         give("expired", "2001-01-01T00:00:00Z")
         self.assertIn("denied access", mutate(0).err)
-        self.assertIn("denied access", self.say(self.start("get", self.url(), "P", "0", env=self.tenant)).err)
+        self.assertIn("the graph's storage", self.say(self.start("get", self.url(), "P", "0", env=self.tenant)).err)
         give(SECRET, "2999-01-01T00:00:00Z")
         self.assertEqual(mutate(0).code, 0)
         self.lines("load", "G", "P=" + self.write("p.csv", "id\n1\n"), env=self.tenant)
