@@ -129,6 +129,8 @@ static bool depends_on_rows(const st_step *step)
     case ST_STEP_ORDER:
     case ST_STEP_LABELS:
     case ST_STEP_OPEN:
+    case ST_STEP_ADD_INDEX:
+    case ST_STEP_DROP_INDEX:
     case ST_STEP_KIND_COUNT:
         break;
     }

@@ -6,6 +6,7 @@
 #include "store/format/json.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
+#include "store/schema/index_forms.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -270,6 +271,7 @@ static sluice_status read_type(const cJSON *object, st_schema *schema, sluice_er
     }
     PF_TRY(read_properties(object, type, err));
     PF_TRY(read_key(object, type, err));
+    PF_TRY(st_indexes_decode(object, type, err));
     type->labeled = st_json_field(object, "labels") != NULL;
     PF_TRY(read_labels(object, "labels", &type->labels, err));
     PF_TRY(read_labels(object, "other_labels", &type->other_labels, err));
@@ -364,8 +366,9 @@ static sluice_status read_schema(const cJSON *document, st_schema *schema, sluic
     const cJSON *items, *item;
     void *array = NULL;
     if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
-        st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK)
-        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_3, err));
+        st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK &&
+        st_json_check_format(document, ST_SCHEMA_FORMAT_3, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_4, err));
     PF_TRY(read_growth(document, schema, err));
     PF_TRY(st_json_get_array(document, "types", &items, err));
     PF_TRY(make_array(items, ST_SCHEMA_TYPES_MAX, sizeof(st_type_def), &array, err));

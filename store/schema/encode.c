@@ -7,6 +7,7 @@
 #include "platform/check.h"
 #include "store/format/json.h"
 #include "store/schema/constant.h"
+#include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
 #include <string.h>
 
@@ -130,7 +131,8 @@ void st_labels_write(st_json *json, const char *name, const st_labels *labels)
     st_json_array_end(json);
 }
 
-static void write_type(st_json *json, const st_schema *schema, const st_type_def *type, bool ids, pf_buffer *scratch)
+static void write_type(st_json *json, const st_schema *schema, const st_type_def *type, bool ids, bool indexes,
+                       pf_buffer *scratch)
 {
     st_json_object(json);
     if (ids) {
@@ -163,6 +165,8 @@ static void write_type(st_json *json, const st_schema *schema, const st_type_def
         write_limit(json, "out", type->max_out);
         write_limit(json, "in", type->max_in);
     }
+    if (indexes)
+        st_indexes_write(json, type, ids);
     st_json_object_end(json);
 }
 
@@ -175,6 +179,8 @@ static bool belongs(const st_schema *schema, const st_type_def *only, uint32_t i
 
 static const char *format_of(const st_schema *schema, const st_type_def *only, bool ids)
 {
+    if (!only && st_schema_has_indexes(schema)) /* a fragment's description of its type omits them */
+        return ST_SCHEMA_FORMAT_4;
     bool extended = false, labels = !only && (schema->open || (ids && schema->retired_count > 0));
     for (uint32_t i = 0; i < schema->type_count; i++) {
         const st_type_def *type = &schema->types[i];
@@ -219,7 +225,7 @@ static sluice_status encode(const st_schema *schema, const st_type_def *only, bo
     st_json_array(&json);
     for (uint32_t i = 0; i < schema->type_count; i++)
         if (belongs(schema, only, i))
-            write_type(&json, schema, &schema->types[i], ids, &scratch);
+            write_type(&json, schema, &schema->types[i], ids, !only, &scratch);
     st_json_array_end(&json);
     st_json_object_end(&json);
     pf_buffer_free(&scratch);

@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
+#include "store/schema/indexes.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +35,8 @@ static const char *const names[] = {
     [ST_STEP_ORDER] = "change-order",
     [ST_STEP_LABELS] = "change-labels",
     [ST_STEP_OPEN] = "change-open",
+    [ST_STEP_ADD_INDEX] = "add-index",
+    [ST_STEP_DROP_INDEX] = "drop-index",
 };
 
 const char *st_step_name(st_step_kind kind)
@@ -387,6 +390,20 @@ static sluice_status compare_uniques(comparison *c, const st_type_def *older, co
     return SLUICE_OK;
 }
 
+/* A step for each index of `type` that `other` does not have in the same form. */
+static sluice_status compare_indexes(comparison *c, const st_type_def *type, const st_type_def *other, st_step step,
+                                     st_step_kind kind)
+{
+    step.kind = kind;
+    for (uint32_t i = 0; i < type->index_count; i++) {
+        const st_index_def *def = &type->indexes[i];
+        if (!st_index_same(type, def, other, st_type_find_index(other, def->name)))
+            PF_TRY(add_step(c, step, "%s: the %s index %s is %s", step.after->name, st_index_kind_name(def->kind),
+                            def->name, kind == ST_STEP_ADD_INDEX ? "added" : "dropped"));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status compare_edge(comparison *c, const st_type_def *older, const st_type_def *type, st_step step)
 {
     uint64_t from = c->newer->types[type->from].table, to = c->newer->types[type->to].table;
@@ -421,6 +438,8 @@ static sluice_status compare_type(comparison *c, const st_type_def *older, const
     if (type->edge)
         PF_TRY(compare_edge(c, older, type, step));
     PF_TRY(compare_properties(c, older, type));
+    PF_TRY(compare_indexes(c, older, type, step, ST_STEP_DROP_INDEX));
+    PF_TRY(compare_indexes(c, type, older, step, ST_STEP_ADD_INDEX));
     return compare_uniques(c, older, type);
 }
 

@@ -18,6 +18,7 @@
  * | may not be null any more            | the rows are checked                                             |
  * | checks looser or gone               | metadata                                                         |
  * | checks added or tighter             | the rows are checked                                             |
+ * | add, drop an index                  | metadata; its files are built after the commit                   |
  * | a unique tuple gone                 | metadata                                                         |
  * | a unique tuple added                | the rows are checked                                             |
  * | cardinality looser / tighter        | metadata / the rows are checked                                  |
@@ -53,6 +54,8 @@ typedef enum st_step_kind {
     ST_STEP_ORDER,
     ST_STEP_LABELS,
     ST_STEP_OPEN,
+    ST_STEP_ADD_INDEX,
+    ST_STEP_DROP_INDEX,
     ST_STEP_KIND_COUNT
 } st_step_kind;
 const char *st_step_name(st_step_kind kind); /* "add-type", ...; static storage */

@@ -36,5 +36,12 @@ sluice_status st_index_define(const st_type_def *type, st_index_kind kind, const
                               const char *option, st_index_def *ret_def, sluice_error *err);
 const st_index_def *st_type_find_index(const st_type_def *type, const char *name);    /* NULL when absent */
 const st_index_def *st_type_sorted_index(const st_type_def *type, uint32_t property); /* NULL when absent */
+bool st_index_accepts(st_index_kind kind, st_type type);
+bool st_schema_has_indexes(const st_schema *schema);
+/* Equal in all but the name, with properties compared by id. NULL equals only NULL. */
+bool st_index_same(const st_type_def *a, const st_index_def *one, const st_type_def *b, const st_index_def *two);
+/* The name is valid, and no other index of the type has it. RESOURCE_LIMIT beyond ST_SCHEMA_INDEXES_MAX. */
+sluice_status st_type_add_index(st_type_def *type, const char *name, const st_index_def *def, sluice_error *err);
+void st_type_drop_index(st_type_def *type, const st_index_def *def); /* one of the type's own */
 
 #endif

@@ -7,6 +7,7 @@
 #include "platform/check.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
+#include "store/schema/indexes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -482,6 +483,48 @@ static bool uniques_as_base(const merging *m, const st_type_def *type)
     return true;
 }
 
+/* Has the type the index of this name as all bases have it, or lack it as they do? */
+static bool index_as_base(const merging *m, const st_type_def *type, const char *name)
+{
+    for (uint32_t i = 0; i < m->sides->base_count; i++) {
+        const st_type_def *base = base_type(m, i, type->table);
+        if (!st_index_same(base, st_type_find_index(base, name), type, st_type_find_index(type, name)))
+            return false;
+    }
+    return true;
+}
+
+static sluice_status take_index(merging *m, const st_type_def *of, const st_index_def *index, st_type_def *into)
+{
+    st_index_def def = *index;
+    for (uint32_t i = 0; i < def.count; i++) {
+        const int at = st_type_find_property_id(into, of->properties[index->properties[i]].id);
+        if (at < 0 || !st_index_accepts(def.kind, into->properties[at].type))
+            return clash(m, into->name, NULL, "an index needs a property that one of the branches dropped or retyped");
+        def.properties[i] = (uint32_t)at;
+    }
+    return into->index_count < ST_SCHEMA_INDEXES_MAX ? st_type_add_index(into, index->name, &def, m->err)
+                                                     : clash(m, into->name, NULL, "it would have too many indexes");
+}
+
+/* By name, after the properties are settled. */
+static sluice_status merge_indexes(merging *m, const st_type_def *ours, const st_type_def *theirs, st_type_def *into)
+{
+    for (uint32_t i = 0; i < ours->index_count + theirs->index_count; i++) {
+        const char *name = i < ours->index_count ? ours->indexes[i].name : theirs->indexes[i - ours->index_count].name;
+        const st_index_def *one = st_type_find_index(ours, name), *two = st_type_find_index(theirs, name);
+        if (one && i >= ours->index_count)
+            continue;
+        const choice side =
+            choose(st_index_same(ours, one, theirs, two), index_as_base(m, ours, name), index_as_base(m, theirs, name));
+        if (side == CLASH)
+            PF_TRY(both_changed(m, ours->name, NULL, "indexes"));
+        else if (side == OURS ? one : two)
+            PF_TRY(side == OURS ? take_index(m, ours, one, into) : take_index(m, theirs, two, into));
+    }
+    return SLUICE_OK;
+}
+
 /* Of a type that the other side dropped. */
 static bool type_as_base(const merging *m, const st_schema *schema, const st_type_def *type)
 {
@@ -490,6 +533,8 @@ static bool type_as_base(const merging *m, const st_schema *schema, const st_typ
                 (!type->edge || (limit_as_base(m, type, true) && limit_as_base(m, type, false)));
     for (uint32_t i = 0; same && i < type->property_count; i++)
         same = property_as_base(m, type->table, &type->properties[i]);
+    for (uint32_t i = 0; same && i < type->index_count; i++)
+        same = index_as_base(m, type, type->indexes[i].name);
     for (uint32_t i = 0; same && i < m->sides->base_count; i++) {
         const st_type_def *base = base_type(m, i, type->table);
         same = !base || base->property_count == type->property_count;
@@ -506,6 +551,8 @@ static sluice_status begin_type(merging *m, const st_schema *schema, const st_ty
     into->def.properties = NULL;
     into->def.key = NULL;
     into->def.uniques = NULL;
+    into->def.indexes = NULL;
+    into->def.index_count = 0;
     into->def.other_labels = (st_labels){0};
     if (type->edge) {
         into->ends[0] = schema->types[type->from].table;
@@ -600,6 +647,7 @@ static sluice_status merge_type(merging *m, st_type_def *ours, st_type_def *thei
     PF_TRY(merge_edge(m, ours, theirs, into));
     PF_TRY(merge_uniques(m, ours, theirs, into));
     PF_TRY(merge_properties(m, ours, theirs, &into->def));
+    PF_TRY(merge_indexes(m, ours, theirs, &into->def));
     return merge_labels(m, ours, theirs, &into->def);
 }
 
@@ -617,6 +665,7 @@ static sluice_status take_type(merging *m, const st_schema *schema, st_type_def 
     none.table = type->table;
     PF_TRY(merge_uniques(m, type, &none, into));
     PF_TRY(merge_properties(m, type, &none, &into->def));
+    PF_TRY(merge_indexes(m, type, &none, &into->def));
     return st_type_inherit_labels(&into->def, type, m->err);
 }
 
@@ -718,6 +767,7 @@ static void free_types(merging *m)
             free(type->uniques[k].items);
         }
         free(type->def.uniques);
+        free(type->def.indexes);
         free(type->uniques);
         free(type->def.properties);
         free(type->def.key);

@@ -6,6 +6,7 @@
  */
 #include "store/schema/parse.h"
 #include "platform/check.h"
+#include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include "store/schema/scalar.h"
@@ -417,10 +418,10 @@ static sluice_status check_type_name(const st_schema_parser *parser, const st_no
 
 static sluice_status parse_type_def(const st_schema_parser *parser, const st_node *node, st_schema *schema, bool edge)
 {
-    static const char *const node_members[] = {"key",          "properties", "unique",       "checks",
-                                               "renamed_from", "labels",     "other_labels", NULL};
-    static const char *const edge_members[] = {"from",   "to",     "key",          "properties", "cardinality",
-                                               "unique", "checks", "renamed_from", "label",      NULL};
+    static const char *const node_members[] = {"key",    "properties",   "unique",  "checks", "renamed_from",
+                                               "labels", "other_labels", "indexes", NULL};
+    static const char *const edge_members[] = {"from",   "to",           "key",   "properties", "cardinality", "unique",
+                                               "checks", "renamed_from", "label", "indexes",    NULL};
     st_type_def *type = &schema->types[schema->type_count];
     type->edge = edge;
     PF_TRY(check_type_name(parser, node, schema, type));
@@ -435,6 +436,7 @@ static sluice_status parse_type_def(const st_schema_parser *parser, const st_nod
     PF_TRY(parse_properties(parser, node, type));
     PF_TRY(parse_key(parser, node, type));
     PF_TRY(parse_uniques(parser, node, type));
+    PF_TRY(st_indexes_parse(parser, node, type));
     if (edge)
         PF_TRY(parse_cardinality(parser, node, type));
     const st_node *checks = st_node_member(node, "checks");

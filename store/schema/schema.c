@@ -68,6 +68,7 @@ void st_schema_free(st_schema *schema)
         free(type->properties);
         free(type->key);
         free(type->uniques);
+        free(type->indexes);
         st_labels_free(&type->labels);
         st_labels_free(&type->other_labels);
     }

@@ -3,6 +3,7 @@
  */
 #include "store/format/json.h"
 #include "store/schema/constant.h"
+#include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
 #include <string.h>
 
@@ -165,6 +166,7 @@ void st_schema_show_type(st_json *json, const st_schema *schema, const st_type_d
         st_json_array_end(json);
     }
     show_checks(json, type, scratch);
+    st_indexes_write(json, type, false);
     if (type->edge && (type->max_out != ST_NO_LIMIT || type->max_in != ST_NO_LIMIT)) {
         st_json_name(json, "cardinality");
         st_json_object(json);
