@@ -2,6 +2,7 @@
  * A graph's volume on an object store (docs/internals/object-store.md). A path belongs to one of three zones:
  *
  *   tables/...    immutable objects. A new file is uploaded when it is synced; opening one fetches it into the cache
+ *   derived/...   the same for index files, which pf_list and pf_stat_path do not cover (store/index/directory.c)
  *   attempts/...  scratch files in the cache directory, which the processes of one machine share
  *   the rest      metadata: a private copy, in memory, of the files that the object ROOT describes
  *

@@ -32,7 +32,7 @@ static bool is_scratch(const char *path)
 
 static bool is_object(const char *path)
 {
-    return is_below(path, "tables");
+    return is_below(path, "tables") || is_below(path, "derived");
 }
 
 static bk_file *file_of(pf_file *file)

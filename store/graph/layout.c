@@ -38,7 +38,7 @@ bool st_layout_knows(const char *name, pf_kind kind)
     case PF_KIND_FILE:
         return is_among(name, files, COUNT(files));
     case PF_KIND_FOLDER:
-        return is_among(name, folders, COUNT(folders));
+        return is_among(name, folders, COUNT(folders)) || strcmp(name, "derived") == 0; /* made on first use */
     case PF_KIND_OTHER:
         break;
     }

@@ -56,6 +56,7 @@ typedef struct st_index_part {
     uint32_t rows;
     uint64_t length; /* in bytes */
     uint64_t offset; /* in the file */
+    uint64_t block;  /* the number of its first checksum */
     st_index_file *file;
 } st_index_part;
 

@@ -1,0 +1,188 @@
+/* See dictionary.h. */
+#include "store/index/dictionary.h"
+#include "platform/bytes.h"
+
+#define GROUP_TERMS 16u
+#define HEADER      8u
+#define GROUP_ENTRY 12u
+#define ENTRY_MAX   (4 * 5 + ST_TERM_MAX)
+
+static int compare_terms(const void *a, size_t a_length, const void *b, size_t b_length)
+{
+    const size_t shorter = a_length < b_length ? a_length : b_length;
+    const int order = shorter > 0 ? memcmp(a, b, shorter) : 0;
+    return order ? order : (a_length > b_length) - (a_length < b_length);
+}
+
+/* ---- writing ---- */
+
+static sluice_status add_group(st_dictionary_writer *writer, sluice_error *err)
+{
+    const uint32_t group[] = {(uint32_t)writer->entries.length, (uint32_t)writer->postings.length,
+                              (uint32_t)writer->rows};
+    if (writer->entries.length > UINT32_MAX || writer->postings.length > UINT32_MAX || writer->rows > UINT32_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a row has too many values for an index");
+    return pf_buffer_append(&writer->groups, group, sizeof group, err);
+}
+
+static inline sluice_status make_room(pf_buffer *buffer, size_t more, sluice_error *err)
+{
+    return buffer->capacity - buffer->length >= more ? SLUICE_OK : pf_buffer_reserve(buffer, more, err);
+}
+
+sluice_status st_dictionary_add(st_dictionary_writer *writer, const void *term, size_t length, uint32_t rows,
+                                const void *postings, size_t bytes, sluice_error *err)
+{
+    const uint8_t *text = term;
+    size_t shared = 0;
+
+    PF_ASSERT(length <= ST_TERM_MAX && rows > 0 && bytes >= rows);
+    while (shared < length && shared < writer->last_length && text[shared] == writer->last[shared])
+        shared++;
+    PF_ASSERT(writer->terms == 0 ||
+              (shared < length && (shared == writer->last_length || text[shared] > writer->last[shared])));
+    if (writer->terms % GROUP_TERMS == 0) {
+        PF_TRY(add_group(writer, err));
+        shared = 0;
+    }
+    PF_TRY(make_room(&writer->entries, ENTRY_MAX, err));
+    PF_TRY(make_room(&writer->postings, bytes, err));
+    uint8_t *to = writer->entries.data + writer->entries.length;
+    to = st_varint_put(to, (uint32_t)shared);
+    to = st_varint_put(to, (uint32_t)(length - shared));
+    to = st_varint_put(to, rows);
+    to = st_varint_put(to, (uint32_t)bytes);
+    for (size_t i = shared; i < length; i++)
+        *to++ = writer->last[i] = text[i];
+    writer->entries.length = (size_t)(to - writer->entries.data);
+    memcpy(writer->postings.data + writer->postings.length, postings, bytes);
+    writer->postings.length += bytes;
+    writer->last_length = length;
+    writer->terms++;
+    writer->rows += rows;
+    return SLUICE_OK;
+}
+
+sluice_status st_dictionary_finish(st_dictionary_writer *writer, pf_buffer *part, sluice_error *err)
+{
+    const uint32_t header[] = {(uint32_t)writer->terms, (uint32_t)writer->entries.length};
+    pf_buffer *const sections[] = {&writer->groups, &writer->entries, &writer->postings};
+
+    PF_TRY(add_group(writer, err));
+    PF_TRY(pf_buffer_reserve(part,
+                             HEADER + writer->groups.length + writer->entries.length + writer->postings.length +
+                                 ST_INDEX_PART_ALIGNMENT,
+                             err));
+    PF_TRY(pf_buffer_append(part, header, sizeof header, err));
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
+        if (sections[i]->length > 0)
+            PF_TRY(pf_buffer_append(part, sections[i]->data, sections[i]->length, err));
+        sections[i]->length = 0;
+    }
+    writer->terms = writer->rows = writer->last_length = 0;
+    return SLUICE_OK;
+}
+
+void st_dictionary_writer_free(st_dictionary_writer *writer)
+{
+    pf_buffer_free(&writer->groups);
+    pf_buffer_free(&writer->entries);
+    pf_buffer_free(&writer->postings);
+}
+
+/* ---- reading ---- */
+
+static uint32_t count_groups(const st_dictionary *dictionary)
+{
+    return (uint32_t)(((uint64_t)dictionary->terms + GROUP_TERMS - 1) / GROUP_TERMS);
+}
+
+sluice_status st_dictionary_open(const st_index_part *part, uint64_t offset, st_dictionary *ret_dictionary,
+                                 sluice_error *err)
+{
+    const uint8_t *header = NULL;
+    PF_TRY(st_index_read(part, offset, HEADER, &header, err));
+    *ret_dictionary = (st_dictionary){.part = part, .terms = pf_get_u32(header), .groups = offset + HEADER};
+    ret_dictionary->entries = ret_dictionary->groups + ((uint64_t)count_groups(ret_dictionary) + 1) * GROUP_ENTRY;
+    ret_dictionary->postings = ret_dictionary->entries + pf_get_u32(header + 4);
+    return ret_dictionary->postings <= part->length ? SLUICE_OK : st_index_fail(part, err);
+}
+
+static sluice_status read_entry(st_term *term, sluice_error *err)
+{
+    const st_index_part *part = term->dictionary->part;
+    const uint8_t *end = term->group_end;
+    uint32_t shared = 0, more = 0;
+
+    if (!st_varint_get(&term->next, end, &shared) || !st_varint_get(&term->next, end, &more) ||
+        !st_varint_get(&term->next, end, &term->rows) || !st_varint_get(&term->next, end, &term->postings_bytes) ||
+        shared > term->length || more > ST_TERM_MAX - shared || more > (size_t)(end - term->next) || term->rows == 0 ||
+        term->rows > part->rows)
+        return st_index_fail(part, err);
+    memcpy(term->text + shared, term->next, more);
+    term->next += more;
+    term->length = shared + more;
+    return SLUICE_OK;
+}
+
+/* Moves to the first term of a group, or after the last group to the end. */
+static sluice_status enter_group(st_term *term, uint32_t group, sluice_error *err)
+{
+    const st_dictionary *dictionary = term->dictionary;
+    const bool is_end = group == count_groups(dictionary);
+    const uint8_t *entry = NULL;
+
+    PF_TRY(st_index_read(dictionary->part, dictionary->groups + (uint64_t)group * GROUP_ENTRY,
+                         is_end ? GROUP_ENTRY : 2 * GROUP_ENTRY, &entry, err));
+    term->number = is_end ? dictionary->terms : group * GROUP_TERMS;
+    term->postings = dictionary->postings + pf_get_u32(entry + 4);
+    term->rows_before = pf_get_u32(entry + 8);
+    term->length = term->rows = term->postings_bytes = 0;
+    if (is_end)
+        return SLUICE_OK;
+    const uint64_t first = pf_get_u32(entry), length = pf_get_u32(entry + GROUP_ENTRY) - first;
+    PF_TRY(st_index_read(dictionary->part, dictionary->entries + first, length, &term->next, err));
+    term->group_end = term->next + length;
+    return read_entry(term, err);
+}
+
+sluice_status st_term_next(st_term *term, sluice_error *err)
+{
+    PF_ASSERT(term->number < term->dictionary->terms);
+    const uint32_t group = term->number++ / GROUP_TERMS;
+    if (term->number % GROUP_TERMS == 0 || term->number == term->dictionary->terms)
+        return enter_group(term, group + 1, err);
+    term->rows_before += term->rows;
+    term->postings += term->postings_bytes;
+    return read_entry(term, err);
+}
+
+sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *text, size_t length, st_term *ret_term,
+                                 bool *ret_equal, sluice_error *err)
+{
+    uint32_t low = 0, high = count_groups(dictionary); /* the last group that does not begin after `text` is in here */
+    int order = 1;
+
+    ret_term->dictionary = dictionary;
+    while (high - low > 1) {
+        const uint32_t middle = low + (high - low) / 2;
+        PF_TRY(enter_group(ret_term, middle, err));
+        *(compare_terms(ret_term->text, ret_term->length, text, length) <= 0 ? &low : &high) = middle;
+    }
+    PF_TRY(enter_group(ret_term, low, err));
+    while (ret_term->number < dictionary->terms &&
+           (order = compare_terms(ret_term->text, ret_term->length, text, length)) < 0)
+        PF_TRY(st_term_next(ret_term, err));
+    if (ret_equal)
+        *ret_equal = order == 0;
+    return SLUICE_OK;
+}
+
+sluice_status st_term_postings(const st_term *term, st_postings *ret_postings, sluice_error *err)
+{
+    const st_index_part *part = term->dictionary->part;
+    *ret_postings = (st_postings){.left = term->rows, .rows = part->rows};
+    PF_TRY(st_index_read(part, term->postings, term->postings_bytes, &ret_postings->at, err));
+    ret_postings->end = ret_postings->at + term->postings_bytes;
+    return SLUICE_OK;
+}

@@ -1,0 +1,233 @@
+/*
+ * Storing, listing and checking index files (files.h).
+ */
+#include "platform/failpoint.h"
+#include "store/bucket/bucket.h"
+#include "store/format/document.h"
+#include "store/fragment/sealed.h"
+#include "store/index/internal.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+void st_index_path(const st_index *index, const char *fragment, char ret_path[ST_INDEX_PATH])
+{
+    char digest[PF_XXH128_TEXT];
+    pf_xxh128_text(index->digest, digest);
+    (void)snprintf(ret_path, ST_INDEX_PATH, ST_INDEX_FOLDER "/%" PRIu64 "/%s/%.63s", index->type->table, digest,
+                   fragment ? fragment : "");
+}
+
+/* ---- storing ---- */
+
+typedef struct output {
+    pf_file *file;
+    uint64_t written;
+} output;
+
+static sluice_status write_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    output *out = context;
+    PF_TRY(pf_write(out->file, out->written, bytes, length, err));
+    pf_write_behind(out->file, out->written, length);
+    out->written += length;
+    return SLUICE_OK;
+}
+
+static sluice_status unless_exists(sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_ALREADY_EXISTS)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status make_folders(pf_volume *volume, const char *path, sluice_error *err)
+{
+    char folder[ST_INDEX_PATH];
+    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(folder, sizeof folder, "%.*s", (int)(slash - path), path);
+        PF_TRY(unless_exists(pf_make_folder(volume, folder, err), err));
+    }
+    return SLUICE_OK;
+}
+
+/* Syncing uploads the file to an object store. */
+static sluice_status write_file(const st_index *index, const st_fragment_info *fragment, output *out, sluice_error *err)
+{
+    PF_TRY(ix_build(index, fragment, write_bytes, out, err));
+    PF_TRY(PF_FAILPOINT(INDEX_BEFORE_PUBLISH, err));
+    return pf_sync(out->file, err);
+}
+
+static sluice_status store_by_rename(const st_index *index, const st_fragment_info *fragment, const char *path,
+                                     output *out, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(index->graph);
+    char temporary[ST_INDEX_PATH + PF_ID_TEXT + 8], unique[PF_ID_TEXT];
+    const pf_id id = pf_id_new();
+    sluice_status status;
+
+    pf_id_text(&id, unique);
+    (void)snprintf(temporary, sizeof temporary, "%s.%s.new", path, unique);
+    PF_TRY(make_folders(volume, path, err));
+    PF_TRY(pf_create(volume, temporary, &out->file, err));
+    PF_GOTO(status, done, pf_lock(out->file, 0, 1, PF_LOCK_SHARED, PF_AT_ONCE, err));
+    PF_GOTO(status, done, write_file(index, fragment, out, err));
+    PF_GOTO(status, done, pf_remove_if_there(volume, path, err));
+    status = pf_publish(volume, temporary, path, err);
+done:
+    if (status != SLUICE_OK)
+        (void)pf_remove(volume, temporary, NULL); /* else gc does */
+    return unless_exists(status, err);
+}
+
+sluice_status st_index_store(const st_index *index, const st_fragment_info *fragment, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(index->graph);
+    char path[ST_INDEX_PATH];
+    output out = {0};
+    sluice_status status;
+
+    PF_ASSERT(!fragment->attached);
+    st_index_path(index, fragment->name, path);
+    if (st_is_bucket(volume)) {
+        (void)st_bucket_evict(volume, path);
+        PF_GOTO(status, done, pf_create(volume, path, &out.file, err));
+        PF_GOTO(status, done, write_file(index, fragment, &out, err));
+    } else {
+        PF_GOTO(status, done, store_by_rename(index, fragment, path, &out, err));
+    }
+    status = PF_FAILPOINT(INDEX_AFTER_PUBLISH, err);
+done:
+    (void)pf_close(out.file, NULL); /* it is synced, or abandoned */
+    return status;
+}
+
+bool st_index_is_being_written(pf_volume *volume, const char *path)
+{
+    pf_file *file = NULL;
+    bool is_free = true;
+    if (st_document_is_temporary(path) && pf_open(volume, path, PF_READ, &file, NULL) == SLUICE_OK)
+        (void)pf_lock_is_free(file, 0, 1, &is_free, NULL); /* a wrong answer costs a rebuild */
+    (void)pf_close(file, NULL);
+    return !is_free;
+}
+
+/* ---- listing ---- */
+
+/* derived/<number>/<digest>/<name> */
+static bool is_ours(const char *path)
+{
+    const char *table = path + sizeof ST_INDEX_FOLDER, *digest = table + strspn(table, "0123456789");
+    const size_t digits = *digest == '/' ? strspn(++digest, "0123456789abcdef") : 0;
+    return strlen(path) < ST_INDEX_PATH && digits == PF_XXH128_TEXT - 1 && digest[digits] == '/' &&
+           strstr(digest, ".arrow") && !strchr(digest + digits + 1, '/');
+}
+
+static sluice_status add_entry(void *context, const pf_object_entry *object, sluice_error *err)
+{
+    st_index_entry entry = {.bytes = object->size};
+    if (!is_ours(object->key))
+        return SLUICE_OK;
+    memcpy(entry.path, object->key, strlen(object->key));
+    return PF_ARRAY_PUSH((st_index_listing *)context, err, entry);
+}
+
+typedef struct walk {
+    pf_volume *volume;
+    st_index_listing *listing;
+    const char *folder;
+} walk;
+
+static sluice_status visit(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    const walk *at = context;
+    char path[ST_INDEX_PATH];
+    pf_stat stat = {0};
+
+    if ((size_t)snprintf(path, sizeof path, "%s/%s", at->folder, name) >= sizeof path)
+        return SLUICE_OK;
+    if (kind == PF_KIND_FOLDER)
+        return pf_list_if_there(at->volume, path, visit, &(walk){at->volume, at->listing, path}, err);
+    if (kind != PF_KIND_FILE || pf_stat_path(at->volume, path, &stat, NULL) == SLUICE_NOT_FOUND)
+        return SLUICE_OK;
+    return add_entry(at->listing, &(pf_object_entry){.key = path, .size = stat.size}, err);
+}
+
+static int by_path(const void *a, const void *b)
+{
+    return strcmp(a, b); /* the path is an entry's first member */
+}
+
+sluice_status st_index_list(st_graph *graph, st_index_listing *listing, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(graph);
+    listing->count = 0;
+    const sluice_status status =
+        st_is_bucket(volume)
+            ? pf_objects_list(st_bucket_objects(volume), ST_INDEX_FOLDER "/", add_entry, listing, err)
+            : pf_list_if_there(volume, ST_INDEX_FOLDER, visit, &(walk){volume, listing, ST_INDEX_FOLDER}, err);
+    PF_ARRAY_SORT(listing, by_path);
+    return status;
+}
+
+const st_index_entry *st_index_listed(const st_index_listing *listing, const char *path)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(listing, path, by_path);
+    return at < listing->count && strcmp(listing->items[at].path, path) == 0 ? &listing->items[at] : NULL;
+}
+
+/* ---- checking ---- */
+
+typedef struct comparison {
+    const st_index_file *file;
+    uint64_t at;
+    bool differs;
+} comparison;
+
+static sluice_status compare_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    comparison *c = context;
+    (void)err;
+    c->differs = c->differs || length > c->file->length - c->at || memcmp(c->file->bytes + c->at, bytes, length) != 0;
+    c->at += length;
+    return SLUICE_OK;
+}
+
+static bool has_valid_checksums(const st_index_file *file)
+{
+    const uint8_t *bytes = NULL;
+    for (const st_index_part *part = file->parts; part < file->parts + file->part_count; part++)
+        if (st_index_read(part, 0, part->length, &bytes, NULL) != SLUICE_OK ||
+            !st_all_zero(bytes + part->length, -part->length % ST_INDEX_PART_ALIGNMENT))
+            return false;
+    return true;
+}
+
+sluice_status st_index_check(const st_index *index, const st_fragment_info *fragment, st_index_depth depth,
+                             const char **ret_problem, sluice_error *err)
+{
+    st_index_file *file = NULL;
+    char path[ST_INDEX_PATH];
+
+    *ret_problem = NULL;
+    st_index_path(index, fragment->name, path);
+    (void)st_bucket_evict(st_graph_volume(index->graph), path);
+    sluice_status status = ix_file_map(index, fragment, &file, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
+        *ret_problem = status == SLUICE_CORRUPT ? "the index file has an invalid footer" : NULL;
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    comparison c = {.file = file};
+    if (depth >= ST_INDEX_CHECKSUMS && !has_valid_checksums(file)) {
+        *ret_problem = "the index file fails its checksums";
+    } else if (depth == ST_INDEX_CONTENT && ix_kinds[index->def->kind]->reproducible) {
+        status = ix_build(index, fragment, compare_bytes, &c, err);
+        if (status == SLUICE_OK && (c.differs || c.at != file->length))
+            *ret_problem = "the index file does not match its fragment";
+    }
+    st_index_close(file);
+    return status;
+}
