@@ -32,6 +32,10 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
         PF_TRY(cli_render(run, branch, one, err));
         if (!op_member_bool(one, "damaged"))
             PF_TRY(cli_render_table(run, types, op_member_first(one, "types"), err));
+        PF_TRY(cli_render(run,
+                          "{types*{indexes?indexes of {type}:\n}{indexes*  {index} ({kind}): {built} of {wanted} "
+                          "files, {bytes:size}\n}}",
+                          one, err));
     }
     return cli_render(run, tail, status, err);
 }
@@ -46,7 +50,8 @@ const cli_command cli_status = {.name = "status",
 static const char maintain_text[] =
     "{tables*{@}: {before.fragments} -> {after.fragments} fragments, {before.bytes:size} -> {after.bytes:size}"
     "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"
-    "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|nothing to do}\n";
+    "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s\n|{index_files?|nothing to do\n}}"
+    "{index_files?built {index_files} index {index_files=1?file|files}\n}";
 
 const cli_command cli_optimize = {.name = "optimize",
                                   .operands = "GRAPH [TYPE...]",
@@ -57,7 +62,7 @@ const cli_command cli_optimize = {.name = "optimize",
 
 const cli_command cli_index = {.name = "index",
                                .operands = "GRAPH [TYPE...]",
-                               .summary = "Build the adjacency for traversals, and rebuild missing key runs.",
+                               .summary = "Build the adjacency for traversals, and missing key runs and index files.",
                                .least = 1,
                                .most = UINT32_MAX,
                                .forms = {{&op_index_def, .text = maintain_text}}};

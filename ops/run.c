@@ -2,7 +2,7 @@
  * Running a call: validation, the graph and snapshot that it opens, and what its errors have in common.
  */
 #include "adapters/registry.h"
-#include "ops/operation.h"
+#include "ops/indexes.h"
 #include "ops/remote/remote.h"
 #include "platform/check.h"
 #include "platform/process/interruption.h"
@@ -210,6 +210,8 @@ static sluice_status run_current(op_call *call, sluice_error *err)
         st_bucket_set_fresh(st_graph_volume(call->graph), true);
     }
     sluice_status status = call->op->run(call, err);
+    if (status == SLUICE_OK && !(call->op->traits & OP_SHORT) && op_field_index(call->op, "no-index") >= 0)
+        op_follow_commit(call);
     if (call->graph) {
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
         st_bucket_release_copies(st_graph_volume(call->graph));

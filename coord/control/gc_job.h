@@ -5,6 +5,7 @@
  *   gc_branch.c   folders of branches that nothing leads to
  *   gc_bucket.c   one run on an object store
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
+ *   gc_indexes.c  index files
  *   retention.c   the decision what is kept
  */
 #ifndef COORD_CONTROL_GC_JOB_H
@@ -58,6 +59,9 @@ sluice_status gc_branches(gc_job *gc, sluice_error *err);
 
 /* gc_bucket.c: all of a run but taking the claim. */
 sluice_status gc_bucket(gc_job *gc, sluice_error *err);
+
+/* gc_indexes.c: after the unneeded ones of gc->objects have been removed. */
+sluice_status gc_indexes(gc_job *gc, sluice_error *err);
 
 /* gc_history.c */
 

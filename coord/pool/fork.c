@@ -83,7 +83,8 @@ static sluice_status join(const void *spec, wk_executor *executor, void **ret_co
     co_runner *runner = &self->runner;
 
     *runner = (co_runner){.context = fork->tasks.context, .executor = executor, .scope = fork->scope};
-    PF_TRY(co_graph_open(self->graph_path, fork->write ? PF_WRITE : PF_READ, self->registry, &runner->graph, err));
+    PF_TRY(co_graph_open(self->graph_path, fork->write || fork->stores ? PF_WRITE : PF_READ, self->registry,
+                         &runner->graph, err));
     if (!pf_id_equal(st_graph_id(runner->graph), st_graph_id(fork->graph)))
         return pf_fail(err, SLUICE_NOT_FOUND, "the graph has moved since it was opened");
     if (fork->write) {

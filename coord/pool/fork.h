@@ -46,6 +46,7 @@ typedef struct co_fork {
     st_graph *graph;
     st_snapshot *base;      /* may be NULL */
     const co_write *write;  /* NULL: a read, which has no attempt, so the runner stores no results */
+    bool stores;            /* a read whose tasks store derived files, so workers open the graph for writing */
     co_pool_options pool;   /* `workers` and the progress callback */
     const int *descriptors; /* that the tasks use */
     uint32_t descriptor_count;

@@ -12,7 +12,7 @@
 #define SMALL_BYTES  (UINT64_C(256) << 10) /* of new files, for a replacement that frees space */
 #define RECORD_NODES 65536u
 
-static const char *const staged[] = {"tables/", "attempts/", NULL};
+static const char *const staged[] = {"tables/", "attempts/", "derived/", NULL};
 
 /* Small writes trust a recent count, unless it would refuse them. */
 static uint64_t measure(host_account *account, uint64_t quota, const op_call *call)

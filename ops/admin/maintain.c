@@ -2,7 +2,7 @@
  * optimize and index, by a pool of workers if the call owns its process.
  */
 #include "adapters/maintain/maintain.h"
-#include "ops/operation.h"
+#include "ops/indexes.h"
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
@@ -15,6 +15,7 @@ static const op_field index_fields[] = {COMMON_FIELDS, {0}};
 static const op_field optimize_fields[] = {
     COMMON_FIELDS,
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
+    OP_NO_INDEX_FIELD,
     {"fragment-size", 0, OP_SIZE, "SIZE", "the target size of a fragment (default: 64M)", OP_POSITIVE},
     {"if-fragments", 0, OP_NUMBER, "N", "only types with at least N small fragments", 0},
     {"if-edits", 0, OP_NUMBER, "N", "or with at least N uncompacted changes", 0},
@@ -36,6 +37,10 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
     call->receipt = result->receipt;
     PF_TRY(op_pin(call, err));
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    const bool builds = call->op->fields == index_fields && st_schema_has_indexes(schema);
+    uint64_t built = 0;
+    if (builds)
+        PF_TRY(op_build_indexes(call, true, &built, err));
     st_json *json = op_begin(call);
     op_put_commit(call);
     op_put_object(json, "tables");
@@ -51,6 +56,8 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
         st_json_object_end(json);
     }
     st_json_object_end(json);
+    if (builds)
+        op_put_number(json, "index_files", built);
     op_put_operation(call);
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);

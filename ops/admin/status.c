@@ -4,6 +4,7 @@
 #include "coord/recovery/recover.h"
 #include "locks/oslock.h"
 #include "ops/admin/readers.h"
+#include "ops/indexes.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
 #include "store/graph/format.h"
@@ -15,7 +16,8 @@ typedef struct type_status {
     char *name;
     bool edge;
     uint64_t rows, bytes, fragments;
-    uint64_t indexed; /* fragments that adjacency covers */
+    uint64_t indexed;   /* fragments that adjacency covers */
+    pf_buffer coverage; /* JSON; empty for a type without indexes */
 } type_status;
 
 typedef struct branch_status {
@@ -44,16 +46,25 @@ typedef struct graph_status {
     uint64_t unknown_entries; /* of the graph's folder: not ours, kept */
     co_recovered *intents;
     uint32_t intent_count;
+    st_index_listing index_files;
+    bool listed;
 } graph_status;
+
+static void free_branch(branch_status *branch)
+{
+    for (uint32_t k = 0; k < branch->type_count; k++) {
+        free(branch->types[k].name);
+        pf_buffer_free(&branch->types[k].coverage);
+    }
+    free(branch->types);
+    free(branch->name);
+}
 
 static void free_status(graph_status *status)
 {
-    for (uint32_t i = 0; i < status->branch_count; i++) {
-        for (uint32_t k = 0; k < status->branches[i].type_count; k++)
-            free(status->branches[i].types[k].name);
-        free(status->branches[i].types);
-        free(status->branches[i].name);
-    }
+    for (uint32_t i = 0; i < status->branch_count; i++)
+        free_branch(&status->branches[i]);
+    free(status->index_files.items);
     for (uint32_t i = 0; i < status->gate_count; i++)
         free(status->gates[i].gate);
     free(status->branches);
@@ -92,6 +103,20 @@ static sluice_status add_intent(void *context, const co_recovered *line, sluice_
     return SLUICE_OK;
 }
 
+static sluice_status gather_coverage(graph_status *status, const st_type_def *type, const st_table_list *list,
+                                     pf_buffer *coverage, sluice_error *err)
+{
+    st_json json;
+    if (!type || type->index_count == 0)
+        return SLUICE_OK;
+    if (!status->listed)
+        PF_TRY(st_index_list(status->graph, &status->index_files, err));
+    status->listed = true;
+    st_json_begin(&json, coverage);
+    op_put_coverage(&json, status->graph, type, list, &status->index_files);
+    return st_json_end(&json, false, err);
+}
+
 static sluice_status gather_types(graph_status *status, branch_status *branch, const st_view *view, sluice_error *err)
 {
     branch->types = calloc((size_t)view->table_count + 1, sizeof *branch->types);
@@ -111,7 +136,10 @@ static sluice_status gather_types(graph_status *status, branch_status *branch, c
                               .fragments = list.count};
         for (uint32_t k = 0; k < list.count; k++)
             type->indexed += list.fragments[k].index.present;
+        const sluice_status covered =
+            gather_coverage(status, st_schema_find_table(view->schema, entry->id), &list, &type->coverage, err);
         st_table_list_free(&list);
+        PF_TRY(covered);
         if (!type->name)
             return pf_fail_memory(err);
     }
@@ -221,10 +249,7 @@ static void drop_gone(graph_status *status)
             status->branches[kept++] = *branch;
             continue;
         }
-        for (uint32_t k = 0; k < branch->type_count; k++)
-            free(branch->types[k].name);
-        free(branch->types);
-        free(branch->name);
+        free_branch(branch);
     }
     status->branch_count = kept;
 }
@@ -255,6 +280,10 @@ static void put_types(st_json *json, const branch_status *branch)
         op_put_number(json, "bytes", type->bytes);
         op_put_number(json, "fragments", type->fragments);
         op_put_number(json, "indexed", type->indexed);
+        if (type->coverage.length > 0) {
+            st_json_name(json, "indexes");
+            st_json_raw(json, (const char *)type->coverage.data, type->coverage.length);
+        }
         st_json_object_end(json);
     }
     st_json_array_end(json);

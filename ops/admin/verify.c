@@ -4,6 +4,7 @@
 #include "store/read/verify.h"
 #include "coord/files/objects.h"
 #include "ops/admin/verify_pool.h"
+#include "ops/indexes.h"
 #include "platform/files/spill.h"
 #include <stdio.h>
 #include <string.h>
@@ -28,7 +29,7 @@ typedef struct verifying {
 /* What leads on from a damaged file: keys and indexes are made anew from the rows, rows are salvaged. */
 static void note_damaged(verifying *state, const char *object, const char *type)
 {
-    bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/");
+    bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/") || strstr(object, ST_INDEX_FOLDER "/");
     state->derived |= derived;
     if (!derived && !state->salvage[0])
         (void)snprintf(state->salvage, sizeof state->salvage, "%s", type);
@@ -111,6 +112,8 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
         status =
             st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);
     pf_spill_allow(false);
+    if (status == SLUICE_OK)
+        status = op_verify_indexes(call, graph, op_given(call, "quick"), note_problem, &state, &checked, err);
     st_graph_close(graph);
     PF_TRY(op_hint_at_memory(status, PF_SPILL_HINT, err));
     st_json *json = op_list_end(call);

@@ -5,7 +5,7 @@
 #define OPS_WRITE_INPUTS_H
 
 #include "adapters/load/load.h"
-#include "ops/operation.h"
+#include "ops/indexes.h"
 
 /* clang-format off */
 #define OP_INPUT_FIELDS \
@@ -41,6 +41,7 @@
     OP_DRY_RUN_FIELD, \
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0}, \
+    OP_NO_INDEX_FIELD, \
     OP_INPUT_FIELDS, \
     OP_COMMIT_FIELDS, \
     {"create-branch", 0, OP_FLAG, NULL, "create the branch of --branch, with this load in it", 0}, \

@@ -3,6 +3,7 @@
  */
 #include "ops/write/merge.h"
 #include "adapters/merge/merge.h"
+#include "ops/indexes.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
@@ -17,6 +18,7 @@ static const op_field fields[] = {
     OP_DRY_RUN_FIELD,
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
+    OP_NO_INDEX_FIELD,
     OP_COMMIT_FIELDS,
     {0},
 };

@@ -56,6 +56,7 @@ static const op_field commit_fields[] = {
     {"results", 0, OP_LIST, "RESULT", "one for each part", 0},
     {"mode", 0, OP_CHOICE, "insert|overwrite", "fail on existing keys (default), or replace all rows of the types", 0},
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit", 0},
+    OP_NO_INDEX_FIELD,
     {"if-head", 0, OP_ID, "COMMIT", "only if this is the head of the branch", 0},
     {"message", 0, OP_TEXT, "TEXT", "the commit message", 0},
     {0},

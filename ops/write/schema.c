@@ -2,7 +2,7 @@
  * schema_show, schema_plan and schema_apply.
  */
 #include "adapters/schema/schema_change.h"
-#include "ops/operation.h"
+#include "ops/indexes.h"
 
 /* clang-format off */
 #define BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to read or change (default: main)", OP_BRANCH}
@@ -21,6 +21,7 @@ static const op_field apply_fields[] = {
     CHANGE_FIELDS,
     {"allow-data-loss", 0, OP_FLAG, NULL, "apply: allow dropping types and properties that hold data", 0},
     {"dry-run", 0, OP_FLAG, NULL, "apply: print the plan and change nothing", 0},
+    OP_NO_INDEX_FIELD,
     OP_COMMIT_FIELDS,
     {0},
 };

@@ -18,6 +18,11 @@ uint64_t pf_allowance_quota(void)
     return allowance.quota;
 }
 
+void pf_allowance_hold_to_quota(void)
+{
+    allowance.limit = allowance.quota;
+}
+
 pf_charge pf_allowance_charge(const char *path)
 {
     if (!allowance.used)

@@ -17,6 +17,48 @@ void st_index_path(const st_index *index, const char *fragment, char ret_path[ST
                    fragment ? fragment : "");
 }
 
+/* Indexes that differ only in their names share their files. */
+static bool repeats_earlier(const st_type_def *type, const st_index_def *def)
+{
+    for (const st_index_def *earlier = type->indexes; earlier < def; earlier++)
+        if (st_index_same(type, earlier, type, def))
+            return true;
+    return false;
+}
+
+static sluice_status each_of_list(const st_index *index, const st_table_list *list, st_index_fn *each, void *context,
+                                  sluice_error *err)
+{
+    char path[ST_INDEX_PATH];
+    for (uint32_t i = 0; i < list->count; i++) {
+        const st_fragment_info *fragment = &list->fragments[i].fragment;
+        if (!st_index_is_wanted(fragment))
+            continue;
+        st_index_path(index, fragment->name, path);
+        PF_TRY(each(context, index, fragment, path, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_index_each_wanted(st_graph *graph, const st_view *view, st_index_fn *each, void *context,
+                                   sluice_error *err)
+{
+    for (uint32_t t = 0; t < view->schema->type_count; t++) {
+        const st_type_def *type = &view->schema->types[t];
+        st_table_list list = {0};
+        sluice_status status =
+            type->index_count > 0 ? st_table_materialise(graph, view, type->table, &list, err) : SLUICE_OK;
+        for (uint32_t i = 0; i < type->index_count && status == SLUICE_OK; i++) {
+            const st_index index = st_index_of(graph, type, &type->indexes[i]);
+            if (!repeats_earlier(type, index.def))
+                status = each_of_list(&index, &list, each, context, err);
+        }
+        st_table_list_free(&list);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
 /* ---- storing ---- */
 
 typedef struct output {
@@ -171,9 +213,14 @@ sluice_status st_index_list(st_graph *graph, st_index_listing *listing, sluice_e
     return status;
 }
 
+size_t st_index_seek(const st_index_listing *listing, const char *path)
+{
+    return PF_ARRAY_LOWER_BOUND(listing, path, by_path);
+}
+
 const st_index_entry *st_index_listed(const st_index_listing *listing, const char *path)
 {
-    const size_t at = PF_ARRAY_LOWER_BOUND(listing, path, by_path);
+    const size_t at = st_index_seek(listing, path);
     return at < listing->count && strcmp(listing->items[at].path, path) == 0 ? &listing->items[at] : NULL;
 }
 

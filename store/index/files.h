@@ -13,6 +13,7 @@
 
 #include "platform/array.h"
 #include "store/index/index.h"
+#include "store/state/state.h"
 
 #define ST_INDEX_FOLDER "derived"
 #define ST_INDEX_PATH   192u
@@ -21,6 +22,12 @@
 bool st_index_is_wanted(const st_fragment_info *fragment);
 /* `fragment` NULL: the directory of the definition's files, with a final slash. */
 void st_index_path(const st_index *index, const char *fragment, char ret_path[ST_INDEX_PATH]);
+
+/* Each file that a state should have. The arguments are valid during the call, and the index's members with the view. */
+typedef sluice_status st_index_fn(void *context, const st_index *index, const st_fragment_info *fragment,
+                                  const char *path, sluice_error *err);
+sluice_status st_index_each_wanted(st_graph *graph, const st_view *view, st_index_fn *each, void *context,
+                                   sluice_error *err);
 
 /* Builds and stores the file of a fragment, replacing one that exists. Concurrent builders write the same bytes. */
 sluice_status st_index_store(const st_index *index, const st_fragment_info *fragment, sluice_error *err);
@@ -41,6 +48,7 @@ typedef struct st_index_entry {
 typedef PF_ARRAY(st_index_entry) st_index_listing; /* by path */
 /* Replaces the listing by all files of the graph, temporary ones too, but not those of other programs. */
 sluice_status st_index_list(st_graph *graph, st_index_listing *listing, sluice_error *err);
+size_t st_index_seek(const st_index_listing *listing, const char *path); /* the first that is not less */
 const st_index_entry *st_index_listed(const st_index_listing *listing, const char *path); /* NULL when absent */
 /* Is this the temporary file of a builder that is still running? */
 bool st_index_is_being_written(pf_volume *volume, const char *path);

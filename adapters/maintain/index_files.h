@@ -1,0 +1,25 @@
+/*
+ * Building the index files (store/index/files.h) that a snapshot lacks: one task for each file.
+ *
+ * It is not a write: it has no attempt, takes no gate and makes no commit. A task that runs again, or in two jobs at
+ * once, writes the same bytes. The caller's snapshot keeps the fragments from gc until all tasks have ended.
+ */
+#ifndef ADAPTERS_MAINTAIN_INDEX_FILES_H
+#define ADAPTERS_MAINTAIN_INDEX_FILES_H
+
+#include "coord/pool/fork.h"
+
+typedef struct co_index_options {
+    const char *graph_path;   /* opened for writing if the snapshot's handle only reads */
+    co_caller caller;         /* what the front end allows */
+    const char *const *types; /* none: all */
+    uint32_t type_count;
+    bool repairs;   /* also reads the existing files, and replaces those that are damaged */
+    st_watch watch; /* for cancellation */
+} co_index_options;
+
+/* *ret_built counts the files, unless it fails; those that were complete by then stay. */
+sluice_status co_index_build(st_graph *graph, st_snapshot *snapshot, const co_index_options *options,
+                             uint64_t *ret_built, sluice_error *err);
+
+#endif

@@ -1,0 +1,151 @@
+/* See indexes.h. */
+#include "ops/indexes.h"
+#include "adapters/maintain/index_files.h"
+#include "store/bucket/bucket.h"
+
+/* ---- building ---- */
+
+static const op_value *optional(const op_call *call, const char *name)
+{
+    static const op_value absent;
+    return op_field_index(call->op, name) >= 0 ? op_arg(call, name) : &absent;
+}
+
+static sluice_status check_cancelled(void *context, uint64_t done, sluice_error *err)
+{
+    const wk_executor executor = op_executor(context);
+    (void)done;
+    return executor.cancelled && executor.cancelled(executor.context)
+               ? pf_fail(err, SLUICE_CANCELLED, "the operation was cancelled")
+               : SLUICE_OK;
+}
+
+sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built, sluice_error *err)
+{
+    const co_index_options options = {.graph_path = call->path,
+                                      .caller = {call->owns_process ? call->path : NULL,
+                                                 (unsigned)optional(call, "workers")->number,
+                                                 optional(call, "memory")->number, call->stopped_seconds},
+                                      .types = optional(call, "types")->items,
+                                      .type_count = (uint32_t)optional(call, "types")->number,
+                                      .repairs = repairs,
+                                      .watch = {check_cancelled, call}};
+    st_snapshot *head = NULL;
+
+    if (call->graph && call->owns_process && !call->snapshot) /* workers may have committed, through other handles */
+        st_bucket_set_fresh(st_graph_volume(call->graph), false);
+    PF_TRY(op_open(call, PF_READ, err));
+    PF_TRY(st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
+    const sluice_status status = co_index_build(call->graph, head, &options, ret_built, err);
+    st_snapshot_close(head);
+    return status;
+}
+
+void op_follow_commit(op_call *call)
+{
+    sluice_error error = {0};
+    uint64_t built = 0;
+    if (optional(call, "no-index")->given || optional(call, "dry-run")->given || optional(call, "plan-out")->given ||
+        op_build_indexes(call, false, &built, &error) == SLUICE_OK)
+        return;
+    op_note(call,
+            "warning: index files may be missing, which makes reads slower until `sluice index GRAPH` builds them: %s",
+            error.text);
+}
+
+/* ---- coverage ---- */
+
+void op_put_coverage(st_json *json, st_graph *graph, const st_type_def *type, const st_table_list *list,
+                     const st_index_listing *listing)
+{
+    char path[ST_INDEX_PATH];
+    st_json_array(json);
+    for (uint32_t i = 0; i < type->index_count; i++) {
+        const st_index index = st_index_of(graph, type, &type->indexes[i]);
+        uint64_t wanted = 0, built = 0, bytes = 0;
+        for (uint32_t k = 0; k < list->count; k++) {
+            const st_fragment_info *fragment = &list->fragments[k].fragment;
+            if (!st_index_is_wanted(fragment))
+                continue;
+            st_index_path(&index, fragment->name, path);
+            const st_index_entry *file = st_index_listed(listing, path);
+            wanted++;
+            built += file != NULL;
+            bytes += file ? file->bytes : 0;
+        }
+        st_json_object(json);
+        op_put_text(json, "index", index.def->name);
+        op_put_text(json, "kind", st_index_kind_name(index.def->kind));
+        op_put_number(json, "wanted", wanted);
+        op_put_number(json, "built", built);
+        op_put_number(json, "bytes", bytes);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+}
+
+/* ---- verifying ---- */
+
+typedef struct verifying {
+    op_call *call;
+    st_graph *graph;
+    st_index_depth depth;
+    st_problem_fn *each;
+    void *context;
+    st_index_listing listing;
+    bool *seen; /* per file of the listing */
+    uint64_t checked;
+} verifying;
+
+static sluice_status unless_unreadable(sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND && status != SLUICE_UNSUPPORTED_FORMAT)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status verify_file(void *context, const st_index *index, const st_fragment_info *fragment,
+                                 const char *path, sluice_error *err)
+{
+    verifying *state = context;
+    const st_index_entry *file = st_index_listed(&state->listing, path);
+    const char *problem = NULL;
+
+    if (!file || state->seen[file - state->listing.items])
+        return SLUICE_OK;
+    state->seen[file - state->listing.items] = true;
+    state->checked++;
+    PF_TRY(op_check_cancelled(state->call, err));
+    PF_TRY(unless_unreadable(st_index_check(index, fragment, state->depth, &problem, err), err));
+    return problem ? state->each(state->context, path, index->type->name, problem, err) : SLUICE_OK;
+}
+
+static sluice_status verify_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    verifying *state = context;
+    st_snapshot *head = NULL;
+    (void)incarnation;
+    sluice_status status = name ? st_snapshot_open(state->graph, name, NULL, &head, err) : SLUICE_OK;
+    if (head)
+        status = st_index_each_wanted(state->graph, st_snapshot_view(head), verify_file, state, err);
+    st_snapshot_close(head);
+    return unless_unreadable(status, err);
+}
+
+sluice_status op_verify_indexes(op_call *call, st_graph *graph, bool quick, st_problem_fn *each, void *context,
+                                uint64_t *checked, sluice_error *err)
+{
+    verifying state = {call, graph, quick ? ST_INDEX_FOOTER : ST_INDEX_CONTENT, each, context, {0}, NULL, 0};
+    sluice_status status;
+
+    PF_GOTO(status, done, st_index_list(graph, &state.listing, err));
+    PF_GOTO(status, done, PF_NEW(state.seen, state.listing.count, err));
+    if (state.listing.count > 0)
+        status = st_ref_list(graph, verify_branch, &state, err);
+done:
+    *checked += state.checked;
+    free(state.seen);
+    free(state.listing.items);
+    return status;
+}
