@@ -87,15 +87,26 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Such a plan loses to every writer of that table. */
+static bool reads_all_rows(const co_read_set *set)
+{
+    for (uint32_t i = 0; i < set->count; i++)
+        if (set->reads[i].kind == CO_READ_WHOLE_TABLE ||
+            (set->reads[i].set.whole &&
+             (set->reads[i].kind == CO_READ_ROW || set->reads[i].kind == CO_READ_KEY_ABSENT)))
+            return true;
+    return false;
+}
+
 static sluice_status restart(co_run *run, int64_t pass_ms, sluice_error *err)
 {
     bool conflict = run->restart == CO_RESTART_CONFLICT;
     if (run->armed)
         PF_TRY(co_run_give_up(run, err));
     co_run_resign(run);
-    run->starves =
-        run->restarts >= STARVING_RESTARTS &&
-        (run->adapter->reruns ? pass_ms < RERUN_PASS_MS : run->write.reads.reads_head && pass_ms < SHORT_PASS_MS);
+    run->starves = run->restarts >= STARVING_RESTARTS && (run->adapter->reruns || reads_all_rows(&run->write.reads)
+                                                              ? pass_ms < RERUN_PASS_MS
+                                                              : run->write.reads.reads_head && pass_ms < SHORT_PASS_MS);
     PF_TRY(keep_terminal_reads(run, err));
     co_run_drop_plan(run);
     co_run_note_litter(run);

@@ -1,6 +1,7 @@
 /*
  * The typed functions that commit: batches, loads, merges, schema changes and reverts.
  */
+#include "adapters/load/load.h"
 #include "lib/batch.h"
 #include "lib/call.h"
 #include "ops/write/merge.h"
@@ -95,12 +96,21 @@ sluice_status sluice_revert(sluice_graph *graph, const char *to, const sluice_wr
 /* Members that have no effect are ignored here, where a request would be refused. */
 static sluice_status set_load_options(op_call *call, const sluice_load_options *how, sluice_error *err)
 {
-    if ((unsigned)how->mode > SLUICE_LOAD_DELETE_DETACH)
+    static const struct {
+        co_load_mode mode;
+        bool detach;
+    } modes[] = {[SLUICE_LOAD_INSERT] = {CO_LOAD_INSERT},
+                 [SLUICE_LOAD_UPSERT] = {CO_LOAD_UPSERT},
+                 [SLUICE_LOAD_OVERWRITE] = {CO_LOAD_OVERWRITE},
+                 [SLUICE_LOAD_DELETE] = {CO_LOAD_DELETE},
+                 [SLUICE_LOAD_DELETE_DETACH] = {CO_LOAD_DELETE, true},
+                 [SLUICE_LOAD_SYNC] = {CO_LOAD_SYNC},
+                 [SLUICE_LOAD_SYNC_DETACH] = {CO_LOAD_SYNC, true}};
+    if ((unsigned)how->mode >= sizeof modes / sizeof *modes)
         return pf_fail(err, SLUICE_USAGE, "there is no such mode");
     call->reject = how->reject;
-    bool detach = how->mode == SLUICE_LOAD_DELETE_DETACH;
-    op_set_number(call, "mode", detach ? SLUICE_LOAD_DELETE : how->mode);
-    op_set_number(call, "detach", detach);
+    op_set_number(call, "mode", modes[how->mode].mode);
+    op_set_number(call, "detach", modes[how->mode].detach);
     op_set_number(call, "on-error", how->skip_bad_rows);
     op_set_number(call, "max-errors", how->skip_bad_rows ? how->max_errors : 0);
     op_set_number(call, "create-branch", how->create_branch);

@@ -162,7 +162,8 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec)
     request.once = mode->once;
     *ret_spec = (load_spec){.options = options,
                             .mode = mode,
-                            .mode_name = options->detach ? "detach" : modes[options->mode].name,
+                            .mode_name = options->detach && options->mode == CO_LOAD_DELETE ? "detach"
+                                                                                            : modes[options->mode].name,
                             .job = {.type = &load_job_type,
                                     .spec = ret_spec,
                                     .phases = ret_spec->phases,
@@ -198,6 +199,12 @@ sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sl
     load_spec_init(options, spec);
     if (options->input_count == 0)
         return pf_fail(err, SLUICE_USAGE, "there is no input to load");
+    if (spec->mode->strict && options->skip_bad_rows) {
+        (void)pf_fail(err, SLUICE_USAGE, "--mode %s takes no --on-error skip: it would delete the skipped rows",
+                      spec->mode_name);
+        pf_hint(err, "to list the bad rows, use --mode overwrite --dry-run --on-error skip");
+        return SLUICE_USAGE;
+    }
     PF_TRY(find_piece(&spec->piece, err));
     PF_TRY(PF_NEW(spec->inputs, options->input_count, err));
     PF_TRY(PF_NEW(spec->descriptors, options->input_count, err));
@@ -207,11 +214,6 @@ sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sl
         PF_TRY(open_input(spec, i, err));
     PF_TRY(fit_workers(spec, err));
     return check_flags(spec, err);
-}
-
-static bool has_key(const st_type_def *type)
-{
-    return type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
 }
 
 /* What is read before the load writes: its branch, or the place where a new one begins. */
@@ -251,7 +253,7 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
         spec->inputs[i].table = status == SLUICE_OK ? type->table : 0;
         if (status == SLUICE_OK && takes_blank_rows(type))
             spec->inputs[i].dialect.skip_blank_rows = false;
-        if (status == SLUICE_OK && spec->mode->refuse_keyless && !has_key(type))
+        if (status == SLUICE_OK && spec->mode->refuse_keyless && !wk_type_has_key(type))
             status = spec->mode->refuse_keyless(type, err);
     }
     st_snapshot_close(snapshot);

@@ -14,7 +14,8 @@
     X(INSERT, "insert", load_insert, load_insert)                                                                      \
     X(UPSERT, "upsert", load_upsert, load_upsert_skipping)                                                             \
     X(OVERWRITE, "overwrite", load_overwrite, load_overwrite)                                                          \
-    X(DELETE, "delete", load_delete, load_delete)
+    X(DELETE, "delete", load_delete, load_delete)                                                                      \
+    X(SYNC, "sync", load_sync, load_sync)
 
 #define CO_LOAD_ENUM(identifier, ...) CO_LOAD_##identifier,
 typedef enum co_load_mode { CO_LOAD_MODES(CO_LOAD_ENUM) } co_load_mode;
@@ -32,6 +33,13 @@ typedef struct co_load_input {
     wk_remap remap;
 } co_load_input;
 
+#define CO_LOAD_ALL UINT64_C(1000000) /* 100% */
+typedef struct co_load_limit {
+    const char *text; /* as given; NULL: no limit */
+    bool is_share;    /* `value` is in millionths of each type's covered rows, not in rows of all types */
+    uint64_t value;
+} co_load_limit;
+
 typedef struct co_load_options {
     const char *graph_path;
     const char *branch; /* NULL: main */
@@ -41,7 +49,9 @@ typedef struct co_load_options {
     uint32_t input_count;
     wk_dialect dialect;
     co_load_mode mode;
-    bool detach;              /* delete: also the edges of deleted nodes */
+    bool detach;               /* delete, sync: also the edges of deleted nodes */
+    const char *where;         /* sync: the filter of the rows that it covers; NULL: all */
+    co_load_limit max_deleted; /* sync */
     unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
     uint64_t memory;          /* anonymous memory of all processes of the job; 0: half of what there is */
     unsigned stopped_seconds; /* coord/pool/pool.h */

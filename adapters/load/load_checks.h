@@ -24,6 +24,9 @@ sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault
 /* The same where its record is at hand. */
 sluice_status load_fault_of_record(load_job *job, const wk_event *event, wk_record *record, wk_fault *ret_fault,
                                    sluice_error *err);
+/* Of an edge of the base, the event's `other`, that would lose the probe's endpoint. */
+sluice_status load_fault_of_stranded(load_job *job, const wk_probe *probe, const wk_event *event, wk_fault *ret_fault,
+                                     sluice_error *err);
 /* Finds the line of a fault in this staged item. */
 sluice_status load_fault_locate(load_job *job, const wk_staged *item, wk_fault *fault, sluice_error *err);
 sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error *err);

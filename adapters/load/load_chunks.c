@@ -125,6 +125,27 @@ wk_chunk_view load_chunk_view(const load_job *job, uint32_t input, uint32_t chun
                            .piece = job->spec->piece};
 }
 
+sluice_status load_first_record(load_job *job, uint32_t input, wk_record_fn *each, void *context, sluice_error *err)
+{
+    load_file *file = &job->files[input];
+    void *reader = NULL;
+    wk_record *record = NULL;
+    uint32_t chunk = 0;
+    sluice_status status;
+
+    while (chunk < file->chunks && file->places[chunk].records == 0)
+        chunk++;
+    if (chunk == file->chunks)
+        return SLUICE_OK;
+    wk_chunk_view view = load_chunk_view(job, input, chunk);
+    PF_TRY(file->input.format->open(&view, &reader, err));
+    status = file->input.format->next(reader, &record, err);
+    if (status == SLUICE_OK && record)
+        status = each(context, record, err);
+    file->input.format->close(reader);
+    return status == SLUICE_RESOURCE_LIMIT ? SLUICE_OK : status; /* the row tasks tell */
+}
+
 /* ---- boundaries ---- */
 
 static sluice_status scan_chunk(load_job *job, const load_file *file, uint32_t chunk, wk_boundaries *ret_boundaries,
@@ -240,6 +261,11 @@ static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sl
         st_json_text(&json, options->from ? options->from : ST_MAIN_BRANCH);
     else
         st_json_null(&json);
+    if (options->mode == CO_LOAD_SYNC) {
+        st_json_named_truth(&json, "detach", options->detach ? SLUICE_TRUE : SLUICE_FALSE);
+        st_json_named_text(&json, "where", options->where);
+        st_json_named_text(&json, "max_deleted", options->max_deleted.text);
+    }
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
 }

@@ -103,18 +103,31 @@ static sluice_status add_fragments(const load_job *job, const st_type_def *type,
     return dead ? pf_sync_dir(job->runner.spool.volume, name, err) : SLUICE_OK;
 }
 
-/* *ret_edited false: there is nothing to add or to replace. */
+/* *ret_edited false: there is nothing to add, delete or replace. */
 static sluice_status add_edit(const load_job *job, const st_type_def *type, bool replace, const st_row_set *deleted,
                               co_write *write, bool *ret_edited, sluice_error *err)
 {
     st_edit edit = {.table = type->table, .replace = replace};
     sluice_status status = add_fragments(job, type, &edit, write, err);
 
-    *ret_edited = status == SLUICE_OK && (edit.add_count > 0 || replace);
+    *ret_edited = status == SLUICE_OK && (edit.add_count > 0 || replace || st_row_set_count(deleted) > 0);
     if (*ret_edited)
         return commit_edit(job, type, &edit, deleted, write, err);
     st_edit_free(&edit);
     return status;
+}
+
+/* Declares all but the edit, which must delete `ids`. */
+static sluice_status remove_rows(const st_type_def *type, const st_row_set *places, st_row_set *ids, co_write *write,
+                                 sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+
+    if (st_row_set_count(places) == 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(write->base, type->table, &reader, err));
+    PF_TRY(ad_commit_delete(write, reader, places, ST_LISTED_HASHES_MAX, err));
+    return ad_row_ids(reader, places, ids, err);
 }
 
 /* ---- inserts and replacements ---- */
@@ -235,7 +248,10 @@ sluice_status load_declare_upsert(load_job *job, const st_type_def *type, const 
     bool edited = false;
     sluice_status status = SLUICE_OK;
 
+    PF_TRY(remove_rows(type, updates->removed, updates->ids, write, err));
     PF_TRY(add_edit(job, type, false, updates->ids, write, &edited, err));
+    if (!wk_type_has_key(type))
+        return edited ? claim(job, type, false, write, err) : SLUICE_OK;
     PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
     if (!co_read_set_has(&write->reads, CO_READ_ROW, type->table)) /* the input has no row of the type */
         return SLUICE_OK;
@@ -254,15 +270,12 @@ sluice_status load_declare_upsert(load_job *job, const st_type_def *type, const 
 sluice_status load_declare_delete(load_job *job, const st_type_def *type, const st_row_set *places, co_write *write,
                                   sluice_error *err)
 {
-    st_table_reader *reader = NULL;
     st_row_set *ids = NULL;
 
     if (st_row_set_count(places) == 0)
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(write->base, type->table, &reader, err));
-    PF_TRY(ad_commit_delete(write, reader, places, ST_LISTED_HASHES_MAX, err));
     PF_TRY(st_row_set_new(&ids, err));
-    sluice_status status = ad_row_ids(reader, places, ids, err);
+    sluice_status status = remove_rows(type, places, ids, write, err);
     if (status == SLUICE_OK)
         status = commit_edit(job, type, &(st_edit){.table = type->table}, ids, write, err);
     st_row_set_free(ids);
@@ -275,6 +288,8 @@ sluice_status load_declare_keys(load_job *job, const st_type_def *type, co_read_
     ad_keys keys;
 
     PF_TRY(choose(write, &job->catalogue, type, ALL_ROWS, &keys, err));
+    if (kind == CO_READ_COUNT)
+        keys.use = ST_RUN_FROM;
     if (ad_keys_count(&keys) == 0)
         return SLUICE_OK;
     PF_TRY(share_gate(write, type, err));

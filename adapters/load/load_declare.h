@@ -14,7 +14,9 @@ typedef struct load_hashes {
 
 typedef struct load_updates { /* what the updated rows of a type take out of the base */
     st_row_set *ids;
-    bool *changed;                                                        /* per property */
+    const st_row_set
+        *removed;  /* places of rows that the same edit deletes, whose ids are added to `ids`; may be NULL */
+    bool *changed; /* per property */
     load_hashes freed[ST_SCHEMA_UNIQUES_MAX], set[ST_SCHEMA_UNIQUES_MAX]; /* per unique constraint */
 } load_updates;
 
@@ -35,7 +37,7 @@ sluice_status load_declare_upsert(load_job *job, const st_type_def *type, const 
 /* `places`: in the base; may be NULL. */
 sluice_status load_declare_delete(load_job *job, const st_type_def *type, const st_row_set *places, co_write *write,
                                   sluice_error *err);
-/* A read of all staged keys of the type, if there are any. */
+/* A read of all staged keys of the type, if there are any. CO_READ_COUNT reads their `from` endpoints. */
 sluice_status load_declare_keys(load_job *job, const st_type_def *type, co_read_kind kind, co_write *write,
                                 sluice_error *err);
 

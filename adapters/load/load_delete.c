@@ -4,6 +4,8 @@
  * The keys are staged like the rows of an upsert, and never committed. Under each plan, the key rule refuses those that
  * the base lacks. Then the probes of WK_RULE_DELETE list the rows of the base that hold a staged key: as their own, or
  * as an endpoint. Without --detach, an edge that is found only by an endpoint fails the load.
+ *
+ * For a type without a key, the row id takes its place (load_row_ids.c), or else both endpoints of an edge.
  */
 #include "adapters/load/load_mode.h"
 #include "store/read/key_pass.h"
@@ -14,23 +16,38 @@ typedef struct deletes { /* the leader's */
     wk_event orphan; /* the first in input order */
 } deletes;
 
-static sluice_status refuse_keyless(const st_type_def *type, sluice_error *err)
-{
-    (void)pf_fail_private(err, SLUICE_USAGE, "delete requires a type with a key",
-                          "type %s has no key: --mode delete cannot identify its rows", type->name);
-    pf_hint(err, "`sluice mutate GRAPH FILE` deletes rows by _row_id");
-    return SLUICE_USAGE;
-}
-
 static sluice_status add_join(load_plan *plan, uint32_t key, const st_type_def *type, st_run_use use, sluice_error *err)
 {
     const wk_probe join = {.rule = WK_RULE_DELETE,
                            .type = plan->probes[key].type,
+                           .node = use == ST_RUN_KEY ? plan->probes[key].node : NULL,
                            .plan = plan->probes[key].plan,
                            .entries = plan->probes[key].entries,
                            .joined = type,
                            .joined_use = use};
     return PF_APPEND(plan->probes, plan->probe_count, err, join);
+}
+
+static sluice_status add_keyless(load_job *job, const st_type_def *type, sluice_error *err)
+{
+    wk_probe probe = {.rule = type->edge ? WK_RULE_IDENTITY : WK_RULE_KEY, .must_exist = true};
+
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        if (job->catalogue.items[i].table == type->table) {
+            probe.type = job->files[job->catalogue.items[i].argument].columns.type;
+            probe.entries += job->catalogue.items[i].add.fragment.rows;
+        }
+    if (probe.entries == 0)
+        return SLUICE_OK;
+    probe.node = probe.type == type ? NULL : type;
+    probe.plan = probe.node ? (wk_run_plan){.use = ST_RUN_KEY, .count = 1}
+                            : (wk_run_plan){.use = ST_RUN_FROM, .columns = {0, 1}, .count = 2};
+    return PF_APPEND(job->plan.probes, job->plan.probe_count, err, probe);
+}
+
+static const st_type_def *stored_type(const wk_probe *key)
+{
+    return key->node ? key->node : key->type;
 }
 
 static sluice_status make_probes(load_job *job, sluice_error *err)
@@ -45,13 +62,17 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
             plan->probes[keys++] = plan->probes[i];
         }
     plan->probe_count = keys;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (!wk_type_has_key(&schema->types[i]))
+            PF_TRY(add_keyless(job, &schema->types[i], err));
+    keys = plan->probe_count;
     for (uint32_t i = 0; i < keys; i++) /* first, so that edges named by key are known when their nodes come */
-        PF_TRY(add_join(plan, i, plan->probes[i].type, ST_RUN_KEY, err));
+        PF_TRY(add_join(plan, i, stored_type(&plan->probes[i]), ST_RUN_KEY, err));
     for (uint32_t i = 0; i < keys; i++)
         for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++) {
-            if (edge->edge && &schema->types[edge->from] == plan->probes[i].type)
+            if (edge->edge && &schema->types[edge->from] == stored_type(&plan->probes[i]))
                 PF_TRY(add_join(plan, i, edge, ST_RUN_FROM, err));
-            if (edge->edge && &schema->types[edge->to] == plan->probes[i].type)
+            if (edge->edge && &schema->types[edge->to] == stored_type(&plan->probes[i]))
                 PF_TRY(add_join(plan, i, edge, ST_RUN_TO, err));
         }
     return SLUICE_OK;
@@ -120,12 +141,14 @@ static uint64_t count(const load_job *job, const st_type_def *type)
     return st_row_set_count(places_of(job, type));
 }
 
-/* A delete reads every key, found or not, and that its nodes get no new edges. */
+/* A delete reads every key, found or not, and that its nodes, and its pairs of endpoints, get no new edges. */
 static sluice_status declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
     PF_TRY(load_declare_delete(job, type, places_of(job, type), write, err));
     PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
-    return type->edge ? SLUICE_OK : load_declare_keys(job, type, CO_READ_EDGES_EMPTY, write, err);
+    if (!type->edge)
+        return load_declare_keys(job, type, CO_READ_EDGES_EMPTY, write, err);
+    return wk_type_has_key(type) ? SLUICE_OK : load_declare_keys(job, type, CO_READ_COUNT, write, err);
 }
 
 static void drop(load_job *job)
@@ -133,7 +156,7 @@ static void drop(load_job *job)
     load_row_sets_free(((deletes *)job->plan.state)->places, job->payload.schema->type_count);
 }
 
-const load_mode load_delete = {.refuse_keyless = refuse_keyless,
+const load_mode load_delete = {.takes_row_ids = true,
                                .partial = true,
                                .counts_deleted = true,
                                .phases = (const co_task_phase *const[]){&join_phase, NULL},

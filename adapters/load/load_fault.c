@@ -2,7 +2,7 @@
  * A row that a probe refuses, as a fault with its place and its words: the record is read again, since a message shows
  * the key as it stands in the file.
  */
-#include "adapters/load/load_checks.h"
+#include "adapters/load/load_mode.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -128,17 +128,33 @@ static sluice_status other_place(load_job *job, const wk_event *event, char *ret
     return SLUICE_OK;
 }
 
+/* An upsert refuses a type without a key, and a skipping load would add its rows again. */
+static void hint_existing(const load_job *job, wk_fault *fault)
+{
+    for (uint32_t i = 0; !job->spec->parts && i < job->spec->input_count; i++) {
+        const st_type_def *type = job->files[i].columns.type;
+        if (wk_type_has_key(type))
+            continue;
+        wk_hint(fault, "--mode sync makes the types equal to the input; no key detects duplicates in %.200s",
+                type->name);
+        return;
+    }
+    wk_hint(fault, "--mode upsert updates existing rows, --on-error skip skips them");
+}
+
 static void say(const load_job *job, const wk_probe *probe, const wk_event *event, const key_words *words,
                 const char *other, wk_fault *fault)
 {
     const char *columns = words->fields > 1 ? "columns" : "column", *names = words->names;
     const char *values = words->fields ? words->values : "its default";
     char word[PF_WORD_BYTES];
-    (void)job;
     switch (probe->rule) {
     case WK_RULE_KEY:
     case WK_RULE_IDENTITY: {
-        const char *what = probe->of_names ? "the name" : probe->type->edge ? "the edge" : "the key";
+        const char *what = probe->of_names     ? "the name"
+                           : probe->node       ? "the row id"
+                           : probe->type->edge ? "the edge"
+                                               : "the key";
         if (probe->must_exist) {
             wk_fault_set(fault, SLUICE_NOT_FOUND, "%s %s: %s %s does not exist in type %s", columns, names, what,
                          values, probe->type->name);
@@ -146,10 +162,14 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
         } else if (probe->last_counts) {
             wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is superseded by %s, which is skipped", columns,
                          names, what, values, other);
+        } else if (event->other_in_base && job->spec->options->where) {
+            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s exists in type %s, in a row outside --where",
+                         columns, names, what, values, probe->type->name);
+            wk_hint(fault, "widen --where to cover that row, or first move it with --mode upsert");
         } else if (event->other_in_base) {
             wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s already exists in type %s", columns, names, what,
                          values, probe->type->name);
-            wk_hint(fault, "--mode upsert updates existing rows, --on-error skip skips them");
+            hint_existing(job, fault);
         } else
             wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is already on %s", columns, names, what, values,
                          other);
@@ -316,9 +336,9 @@ done:
 }
 
 /* As a fault of the first input of its node's type. */
-static sluice_status fault_of_stranded(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
+sluice_status load_fault_of_stranded(load_job *job, const wk_probe *probe, const wk_event *event, wk_fault *ret_fault,
+                                     sluice_error *err)
 {
-    const wk_probe *probe = &job->plan.probes[event->probe];
     char from[160], to[160];
     wk_side *side = NULL;
     sluice_status status;
@@ -347,7 +367,7 @@ sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault
 
     *ret_fault = (wk_fault){0};
     if (job->plan.probes[event->probe].rule == WK_RULE_STRANDED)
-        return fault_of_stranded(job, event, ret_fault, err);
+        return load_fault_of_stranded(job, &job->plan.probes[event->probe], event, ret_fault, err);
     if (job->spec->parts)
         return fault_of_part(job, event, ret_fault, err);
     return visit(job, load_probe_rows(job, &job->plan.probes[event->probe]), event->item, event->position, take_fault,
@@ -384,6 +404,8 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
     wk_fault hinted = *fault;
     const char *hint = hinted.hint[0] ? NULL : hint_of_rule(job, fault);
 
+    if (job->spec->mode->strict && strstr(hint ? hint : hinted.hint, "--on-error skip"))
+        hint = "correct the input; --mode overwrite --dry-run --on-error skip lists its bad rows";
     if (may_be_other_format(job, fault))
         (void)snprintf(hinted.hint, sizeof hinted.hint,
                        "a pipe is read as uncompressed CSV: name its format with --format, such as jsonl, arrows, "

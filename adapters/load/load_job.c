@@ -66,7 +66,7 @@ static sluice_status note_dry_rows(load_job *job, sluice_error *err)
     PF_TRY(PF_NEW(rows, count, err));
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
         uint32_t input = 0;
-        while (input < count && job->files[input].columns.type != type)
+        while (input < count && job->files[input].columns.type->table != type->table)
             input++;
         if (input < count)
             rows[input] = (mode->count ? mode->count : count_added)(job, type);
@@ -97,7 +97,7 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
         co_write_stands(receipt, err);
     answer->outcome = receipt->committed ? receipt->commit : job->outcome;
     answer->request = job->request;
-    for (uint32_t i = 0; i < job->catalogue.count; i++)
+    for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
 done:
     load_plan_drop(job);

@@ -34,9 +34,11 @@ typedef struct load_file { /* an input, once its chunks are known */
     void *state; /* of its format: see wk_input */
     wk_chunk *places;
     wk_shape shape;
-    wk_columns columns; /* under the payload's schema */
-    wk_fault fault;     /* of its header; then it has no mapping */
-    char *spaces[3];    /* of load-local names: of its rows, its ends; NULL: none is said */
+    wk_columns columns;  /* under the payload's schema */
+    wk_fault fault;      /* of its header; then it has no mapping */
+    char *spaces[3];     /* of load-local names: of its rows, its ends; NULL: none is said */
+    st_type_def id_type; /* columns.type, if the input lists row ids (load_row_ids.c) */
+    st_property id_property;
 } load_file;
 
 typedef struct load_payload {
@@ -143,6 +145,12 @@ wk_chunk_view load_chunk_view(const load_job *job, uint32_t input, uint32_t chun
 sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_error *err);
 sluice_status load_inputs_check(load_job *job, sluice_error *err); /* INPUT_CHANGED */
 
+/* Calls `each` for the first record of an input whose records have columns of their own, if it has one. */
+sluice_status load_first_record(load_job *job, uint32_t input, wk_record_fn *each, void *context, sluice_error *err);
+
+/* load_row_ids.c: before the columns are mapped */
+sluice_status load_row_ids_find(load_job *job, sluice_error *err);
+
 /* load_names.c: which columns hold load-local names of nodes without a key */
 sluice_status load_names_find(load_job *job, sluice_error *err); /* once the columns of all nodes are known */
 void load_names_name_ends(load_job *job, uint32_t input);        /* before those of an edge are */
@@ -152,6 +160,7 @@ sluice_status load_names_probes(load_job *job, sluice_error *err);
 
 /* load_payload.c: the columns of the inputs under a schema */
 extern const co_input load_payload_input;
+bool load_is_named(const load_job *job, const st_type_def *type); /* by an input */
 /* Opens the payload of this schema: an earlier leader's, or a new one. */
 sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err);
 

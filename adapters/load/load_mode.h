@@ -13,10 +13,15 @@
 #include "adapters/load/load_checks.h"
 #include "adapters/load/load_declare.h"
 
+struct wk_complete;
+
 typedef struct load_mode {
     /* The USAGE error for a type without a key. NULL: such types can be loaded. */
     sluice_status (*refuse_keyless)(const st_type_def *type, sluice_error *err);
     bool partial;        /* a record needs only its key */
+    bool needs_key;      /* no key is generated for a record that lacks one */
+    bool takes_row_ids;  /* a column _row_id identifies rows without a key (load_row_ids.c) */
+    bool strict;         /* no row may be skipped */
     bool lists_absent;   /* staging lists the values that each record lacks, in the side file "absent" */
     bool once;           /* a conflict ends the load (co_request.once) */
     bool counts_deleted; /* the result's rows per type include those that the commit deletes */
@@ -26,6 +31,9 @@ typedef struct load_mode {
     void (*drop)(load_job *job);        /* frees what the state holds */
 
     sluice_status (*before)(load_job *job, sluice_error *err);
+    /* Any process, while rows are completed (load_upsert.h): sets wk_complete.places. NULL: keys are looked up. */
+    sluice_status (*match)(load_job *job, const struct wk_complete *slice, uint32_t item, uint64_t *places,
+                           sluice_error *err);
     /* Any process: calls load_probes_of, and adjusts the probes. */
     sluice_status (*probes)(load_job *job, sluice_error *err);
     sluice_status (*after)(load_job *job, co_write *write, sluice_error *err);

@@ -22,26 +22,11 @@ static bool has_naming(const wk_mapping *mapping, wk_naming which)
     return false;
 }
 
-/* Where each record has columns of its own, the first one tells. */
-static sluice_status first_names_row(load_job *job, uint32_t input, bool *ret_names, sluice_error *err)
+static sluice_status names_row(void *ret_names, wk_record *record, sluice_error *err)
 {
-    load_file *file = &job->files[input];
-    void *reader = NULL;
-    wk_record *record = NULL;
-    uint32_t chunk = 0;
-    sluice_status status;
-
-    while (chunk < file->chunks && file->places[chunk].records == 0)
-        chunk++;
-    if (chunk == file->chunks)
-        return SLUICE_OK;
-    wk_chunk_view view = load_chunk_view(job, input, chunk);
-    PF_TRY(file->input.format->open(&view, &reader, err));
-    status = file->input.format->next(reader, &record, err);
-    if (status == SLUICE_OK && record && record->mapping)
-        *ret_names = has_naming(record->mapping, WK_NAMES_ROW);
-    file->input.format->close(reader);
-    return status == SLUICE_RESOURCE_LIMIT ? SLUICE_OK : status; /* the row tasks tell */
+    (void)err;
+    *(bool *)ret_names = record->mapping && has_naming(record->mapping, WK_NAMES_ROW);
+    return SLUICE_OK;
 }
 
 static sluice_status find_names_rows(load_job *job, uint32_t input, sluice_error *err)
@@ -54,7 +39,7 @@ static sluice_status find_names_rows(load_job *job, uint32_t input, sluice_error
     if (columns->mapping.targets)
         columns->names_rows = has_naming(&columns->mapping, WK_NAMES_ROW);
     else
-        PF_TRY(first_names_row(job, input, &columns->names_rows, err));
+        PF_TRY(load_first_record(job, input, names_row, &columns->names_rows, err));
     return SLUICE_OK;
 }
 

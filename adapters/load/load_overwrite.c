@@ -10,21 +10,13 @@
  */
 #include "adapters/load/load_mode.h"
 
-static bool is_replaced(const load_job *job, const st_type_def *type)
-{
-    for (uint32_t i = 0; i < job->spec->input_count; i++)
-        if (job->files[i].columns.type == type)
-            return true;
-    return false;
-}
-
 static sluice_status add_stranded(load_job *job, const st_type_def *edge, st_run_use use, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
     const st_type_def *node = &schema->types[use == ST_RUN_FROM ? edge->from : edge->to];
     wk_probe probe;
 
-    if (!is_replaced(job, node))
+    if (!load_is_named(job, node))
         return SLUICE_OK;
     PF_TRY(wk_probe_make_stranded(edge, node, use, job->plan.base, &probe, err));
     if (probe.entries == 0)
@@ -39,12 +31,12 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
     PF_TRY(load_probes_of(job, &job->catalogue, err));
     for (uint32_t i = 0; i < job->plan.probe_count; i++) {
         wk_probe *probe = &job->plan.probes[i];
-        probe->alone = is_replaced(job, probe->type);
-        probe->node_alone = probe->node && is_replaced(job, probe->node);
+        probe->alone = load_is_named(job, probe->type);
+        probe->node_alone = probe->node && load_is_named(job, probe->node);
     }
     for (uint32_t i = 0; i < schema->type_count; i++) {
         const st_type_def *type = &schema->types[i];
-        if (!type->edge || is_replaced(job, type))
+        if (!type->edge || load_is_named(job, type))
             continue;
         PF_TRY(add_stranded(job, type, ST_RUN_FROM, err));
         PF_TRY(add_stranded(job, type, ST_RUN_TO, err));
@@ -54,7 +46,7 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
 
 static sluice_status declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
-    return is_replaced(job, type) ? load_declare_replace(job, type, write, err) : SLUICE_OK;
+    return load_is_named(job, type) ? load_declare_replace(job, type, write, err) : SLUICE_OK;
 }
 
 const load_mode load_overwrite = {.once = true, .probes = make_probes, .declare = declare};

@@ -5,6 +5,14 @@
 
 #define PAYLOADS_MAX 32u
 
+bool load_is_named(const load_job *job, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < job->spec->input_count; i++)
+        if (job->files[i].columns.type->table == type->table)
+            return true;
+    return false;
+}
+
 /* The columns of an input. What is wrong with a header is kept as a fault. */
 static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *err)
 {
@@ -58,11 +66,14 @@ static sluice_status map_inputs(load_job *job, const pf_sha256 *schema, sluice_e
         job->files[i].columns = (wk_columns){.schema = job->payload.schema,
                                              .type = st_schema_find(job->payload.schema, name),
                                              .ignore_unknown = job->spec->options->ignore_unknown,
+                                             .needs_key = job->spec->mode->needs_key,
                                              .partial = job->spec->mode->partial};
         if (!job->files[i].columns.type)
             return pf_fail_private(err, SLUICE_USAGE, "an input names an unknown type", "there is no type \"%s\"",
                                    name);
     }
+    if (job->spec->mode->takes_row_ids)
+        PF_TRY(load_row_ids_find(job, err));
     return map_all(job, err);
 }
 

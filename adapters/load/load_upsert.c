@@ -21,7 +21,8 @@ sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *
 {
     (void)pf_fail_private(err, SLUICE_USAGE, "upsert requires a type with a key",
                           "type %s has no key: --mode upsert cannot identify existing rows", type->name);
-    pf_hint(err, "--mode insert adds the rows, --mode overwrite replaces them all");
+    pf_hint(err, "--mode sync makes the type equal to the input, --mode insert adds the rows, --mode overwrite "
+                 "replaces them all");
     return SLUICE_USAGE;
 }
 
@@ -129,6 +130,7 @@ static sluice_status complete_slice(load_job *job, co_task *task, uint32_t slice
 {
     wk_completed completed = {0};
     char stem[STEM_ROOM];
+    sluice_status status;
 
     stem_of(job, task->index, slice, stem);
     request.stem = stem;
@@ -137,11 +139,16 @@ static sluice_status complete_slice(load_job *job, co_task *task, uint32_t slice
         request.low = slice * load_slice_rows();
         request.high = request.high - request.low > load_slice_rows() ? request.low + load_slice_rows() : request.high;
     }
+    if (!request.all_new && job->spec->mode->match) {
+        PF_TRY(PF_RESIZE(request.places, request.high - request.low + 1, err));
+        PF_GOTO(status, done, job->spec->mode->match(job, &request, task->index, request.places, err));
+    }
     if (!request.all_new || slice == 0) /* the first slice stands for the whole chunk */
-        PF_TRY(wk_complete_slice(&request, &completed, err));
-    sluice_status status = co_put_staged(&task->result, &completed.added, err);
-    if (status == SLUICE_OK)
-        status = co_put_staged(&task->result, &completed.updated, err);
+        PF_GOTO(status, done, wk_complete_slice(&request, &completed, err));
+    PF_GOTO(status, done, co_put_staged(&task->result, &completed.added, err));
+    status = co_put_staged(&task->result, &completed.updated, err);
+done:
+    free(request.places);
     wk_completed_free(&completed);
     return status;
 }
@@ -152,9 +159,13 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
     char absent[WK_SPOOL_NAME], attempt[PF_ID_TEXT], prefix[48];
     const wk_staged *staged = &job->catalogue.items[task->index];
     const uint32_t slices = slices_of(staged);
+    const load_mode *mode = job->spec->mode;
+    uint64_t stored = 1;
     bool known = true;
 
-    PF_TRY(job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err));
+    if (!mode->match)
+        PF_TRY(job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err)
+                                                 : superseded_get(job, err));
     load_side_file(job, "absent", task->index, absent);
     pf_id_text(&job->runner.spool.attempt, attempt);
     (void)snprintf(prefix, sizeof prefix, "%s-p%u-", attempt, job->plan.number);
@@ -164,17 +175,19 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
                            .base = job->plan.base,
                            .plan = job->plan.number,
                            .staged = staged,
-                           .dead = job->catalogue.dead[task->index],
-                           .absent = absent,
+                           .dead = job->catalogue.dead ? job->catalogue.dead[task->index] : NULL,
+                           .absent = mode->lists_absent ? absent : NULL,
                            .prefix = prefix,
                            .number = (uint64_t)task->index * NAMES_PER_TASK,
                            .commit = job->plan.commit,
                            .high = staged->add.fragment.rows,
                            .compress = job->spec->options->compress};
     PF_ALWAYS((uint64_t)slices * 2 * WK_SINK_NAMES <= NAMES_PER_TASK);
-    if (slices > 1 && request.dead == NULL)
+    if (mode->match)
+        PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
+    else if (slices > 1 && request.dead == NULL)
         PF_TRY(wk_complete_any_known(&request, &known, err));
-    request.all_new = !known;
+    request.all_new = !known || stored == 0;
     for (uint32_t slice = 0; slice < slices; slice++)
         PF_TRY(complete_slice(job, task, slice, request, err));
     return SLUICE_OK;
@@ -279,7 +292,13 @@ static sluice_status add_updates(void *context, const st_type_def *type, const w
 
 sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
-    load_updates updates = {0};
+    return load_upsert_declare_with(job, type, NULL, write, err);
+}
+
+sluice_status load_upsert_declare_with(load_job *job, const st_type_def *type, const st_row_set *removed,
+                                       co_write *write, sluice_error *err)
+{
+    load_updates updates = {.removed = removed};
     sluice_status status;
 
     PF_GOTO(status, done, st_row_set_new(&updates.ids, err));

@@ -1,5 +1,5 @@
 /*
- * What the two modes of an upsert share: completing the staged rows from the base. The state of each begins with a
+ * What a sync and the two modes of an upsert share: completing the staged rows from the base. The state of each begins with a
  * load_upsert_state.
  */
 #ifndef ADAPTERS_LOAD_LOAD_UPSERT_H
@@ -24,6 +24,9 @@ sluice_status load_complete_run(load_job *job, sluice_error *err);
 sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *err);
 sluice_status load_upsert_added(load_job *job, sluice_error *err);
 sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
+/* The same for an edit that also deletes the rows at these places of the base. */
+sluice_status load_upsert_declare_with(load_job *job, const st_type_def *type, const st_row_set *removed,
+                                       co_write *write, sluice_error *err);
 
 static inline bool load_is_key_probe(const wk_probe *probe)
 {

@@ -269,11 +269,13 @@ typedef struct sluice_input {
     struct ArrowArrayStream *stream; /* columns by name; edges from, to; taken over, also on failure */
 } sluice_input;
 typedef enum sluice_load_mode {
-    SLUICE_LOAD_INSERT,       /* a key that is there is an error */
-    SLUICE_LOAD_UPSERT,       /* a column that is absent keeps what is there */
-    SLUICE_LOAD_OVERWRITE,    /* replaces the types */
-    SLUICE_LOAD_DELETE,       /* deletes the rows with these keys; a node that keeps an edge is an error */
-    SLUICE_LOAD_DELETE_DETACH /* also deletes the edges of those nodes */
+    SLUICE_LOAD_INSERT,        /* a key that is there is an error */
+    SLUICE_LOAD_UPSERT,        /* a column that is absent keeps what is there */
+    SLUICE_LOAD_OVERWRITE,     /* replaces the types */
+    SLUICE_LOAD_DELETE,        /* deletes the rows with these keys; a node that keeps an edge is an error */
+    SLUICE_LOAD_DELETE_DETACH, /* also deletes the edges of those nodes */
+    SLUICE_LOAD_SYNC,          /* makes the types equal to the input; sluice_call adds "where" and "max_deleted" */
+    SLUICE_LOAD_SYNC_DETACH    /* also deletes the other edges of the nodes that it deletes */
 } sluice_load_mode;
 /* Loads inputs as one commit, whole or not at all, in this thread. For many rows; a program that has the command beside
  * it loads large files faster by `sluice load`, with a process for each core. */

@@ -26,11 +26,14 @@
     {"no-header", 0, OP_FLAG, NULL, "files have no header row: the names come from --columns", 0}, \
     {"columns", 0, OP_TEXT, "A,B", "names of the columns for --no-header", 0}, \
     {"header", 0, OP_CHOICE, "each|first", "every file has a header row (default), or only a type's first file", 0}
-#define OP_LOAD_FIELDS OP_LOAD_FIELDS_WITH("insert|upsert|overwrite", \
-    "fail on existing keys (default), update them, or replace all rows of the types")
+#define OP_LOAD_FIELDS OP_LOAD_FIELDS_WITH("insert|upsert|overwrite|sync", \
+    "fail on existing keys (default), update them, replace all rows of the types, or make them equal to the input")
 #define OP_LOAD_FIELDS_WITH(modes, modes_help) \
     {"plan", 0, OP_TEXT, "FILE", "read the inputs as this plan says (see import --plan-out)", OP_INPUT}, \
     {"mode", 0, OP_CHOICE, modes, modes_help, 0}, \
+    {"where", 0, OP_TEXT, "EXPR", "with --mode sync: cover only the rows that match, such as day = 2026-03-01", 0}, \
+    {"max-deleted", 0, OP_TEXT, "N", "with --mode sync: fail if it would delete over N rows, or over N% of a type", 0}, \
+    {"detach", 0, OP_FLAG, NULL, "also delete the edges of deleted nodes", 0}, \
     OP_WRITE_BRANCH_FIELD, \
     OP_WORKERS_FIELD, \
     OP_MEMORY_FIELD, \

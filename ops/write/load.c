@@ -6,12 +6,60 @@
 #include "platform/process/watch.h"
 
 static const op_field fields[] = {
-    OP_LOAD_FIELDS_WITH(
-        CO_LOAD_CHOICES,
-        "fail on existing keys (default), update them, replace all rows of the types, or delete by key"),
-    {"detach", 0, OP_FLAG, NULL, "with --mode delete: also delete the edges of the deleted nodes", 0},
+    OP_LOAD_FIELDS_WITH(CO_LOAD_CHOICES, "fail on existing keys (default), update them, replace all rows of the types, "
+                                         "delete rows, or make the types equal to the input"),
     {0},
 };
+
+/* By name, since each operation lists the modes that it has. */
+static co_load_mode mode_of(const op_call *call)
+{
+    const char *chosen = call->op->fields[op_field_index(call->op, "mode")].value, *known = CO_LOAD_CHOICES;
+    unsigned mode = 0;
+
+    for (uint64_t i = op_number(call, "mode"); i > 0; i--)
+        chosen = strchr(chosen, '|') + 1;
+    for (; strncmp(known, chosen, strcspn(known, "|")) != 0; mode++)
+        known = strchr(known, '|') + 1;
+    return (co_load_mode)mode;
+}
+
+/* N, or a percentage with up to four decimals. */
+static sluice_status parse_limit(const char *text, co_load_limit *ret_limit, sluice_error *err)
+{
+    const size_t digits = strspn(text, "0123456789");
+    const size_t decimals = text[digits] == '.' ? strspn(text + digits + 1, "0123456789") : 0;
+    const char *rest = text + digits + (decimals ? decimals + 1 : 0);
+    const bool is_share = strcmp(rest, "%") == 0;
+    bool valid = digits > 0 && (is_share ? digits <= 3 && decimals <= 4 : digits <= 18 && text[digits] == '\0');
+    uint64_t value = 0;
+
+    for (const char *at = text; valid && at < rest; at++)
+        value = *at == '.' ? value : value * 10 + (uint64_t)(*at - '0');
+    for (size_t i = decimals; is_share && i < 4; i++)
+        value *= 10;
+    *ret_limit = (co_load_limit){text, is_share, value};
+    if (valid && (!is_share || value <= CO_LOAD_ALL))
+        return SLUICE_OK;
+    return pf_fail(err, SLUICE_USAGE, "--max-deleted must be a number of rows, or a percentage from 0%% to 100%%");
+}
+
+static sluice_status read_mode_options(const op_call *call, co_load_options *options, sluice_error *err)
+{
+    options->detach = op_given(call, "detach");
+    options->where = op_text(call, "where");
+    if (options->mode == CO_LOAD_SYNC)
+        return op_given(call, "max-deleted") ? parse_limit(op_text(call, "max-deleted"), &options->max_deleted, err)
+                                             : SLUICE_OK;
+    if (options->where || op_given(call, "max-deleted"))
+        return pf_fail(err, SLUICE_USAGE, "%s requires --mode sync", options->where ? "--where" : "--max-deleted");
+    if (options->mode != CO_LOAD_DELETE)
+        return options->detach ? pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete or --mode sync")
+                               : SLUICE_OK;
+    if (op_given(call, "plan") || options->index || options->compress)
+        return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --plan, --index or --compress");
+    return SLUICE_OK;
+}
 
 static sluice_status check_request(const op_call *call, sluice_error *err)
 {
@@ -66,7 +114,7 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result)
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);
     /* The receipt of a dry run counts the checked rows as inserted; the document has them in "rows". */
-    bool inserts = !result->receipt.committed && op_number(call, "mode") != CO_LOAD_DELETE;
+    bool inserts = !result->receipt.committed && mode_of(call) != CO_LOAD_DELETE && mode_of(call) != CO_LOAD_SYNC;
     for (uint32_t i = 0; inserts && i < result->type_count; i++)
         call->receipt.inserted += result->types[i].rows;
     return json;
@@ -87,7 +135,7 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .branch = op_text(call, "branch"),
                           .create_branch = op_given(call, "create-branch"),
                           .from = op_text(call, "from"),
-                          .mode = (co_load_mode)op_number(call, "mode"),
+                          .mode = mode_of(call),
                           .workers = (unsigned)op_number(call, "workers"),
                           .memory = op_number(call, "memory"),
                           .compress = op_given(call, "compress"),
@@ -99,7 +147,8 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .operation = op_arg(call, "op-id")->id,
                           .if_head = op_arg(call, "if-head")->id,
                           .message = op_text(call, "message")};
-    return check_request(call, err);
+    PF_TRY(check_request(call, err));
+    return read_mode_options(call, ret_options, err);
 }
 
 sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err)
@@ -121,23 +170,12 @@ static sluice_status read_inputs(imp_job *job, sluice_error *err)
     return imp_split(job, err);
 }
 
-static sluice_status read_delete_options(const op_call *call, co_load_options *options, sluice_error *err)
-{
-    options->detach = op_given(call, "detach");
-    if (options->mode != CO_LOAD_DELETE)
-        return options->detach ? pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete") : SLUICE_OK;
-    if (op_given(call, "plan") || options->index || options->compress)
-        return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --plan, --index or --compress");
-    return SLUICE_OK;
-}
-
 static sluice_status run_load(op_call *call, sluice_error *err)
 {
     imp_job job = {.call = call};
     co_load_result result = {0};
     sluice_status status;
     PF_TRY(op_load_options(call, &job.options, err));
-    PF_TRY(read_delete_options(call, &job.options, err));
     PF_GOTO(status, done, read_inputs(&job, err));
     PF_GOTO(status, done, op_load_run(call, &job.options, &result, err));
     status = op_load_report(call, &result, err);

@@ -328,26 +328,27 @@ class Graph:
              quote: str | None = None, escape: str | None = None, null: str | None = None, no_header: bool = False,
              columns: str | Sequence[str] | None = None, index: bool = False, compress: bool = False,
              workers: int | None = None, memory: int | str | None = None, detach: bool = False,
-             **flags: Any) -> Receipt:
+             where: str | None = None, max_deleted: int | str | None = None, **flags: Any) -> Receipt:
         """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
 
         `progress` receives rows and bytes. on_error="skip" skips at most `max_errors` bad rows and appends them to
         `rejects`. create_branch=True creates `branch` at `start`. `workers`, `memory` or a large input start worker
         processes; workers=0 never does. mode="delete" deletes the rows with the given keys, and with detach=True their
-        edges too. Other arguments are the flags of `sluice load`.
+        edges too. mode="sync" makes the types, or their rows that match `where`, equal to the input, and fails if that
+        would delete more than `max_deleted` rows (100, or "5%"). Other arguments are the flags of `sluice load`.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
             raise ValueError("max_errors is at least 1")
         dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
                            no_header=bool(no_header), ignore_unknown=bool(ignore_unknown))
-        mode = choice(mode, ("insert", "upsert", "overwrite", "delete"))
-        return self._run("load", mode=mode, detach=bool(detach), data=data, branch=branch,
-                         message=message, actor=actor, op_id=operation, if_head=if_head, dry_run=bool(dry_run),
-                         progress=progress, on_error=on_error, max_errors=max_errors if skips else None,
-                         rejects=rejects, create_branch=bool(create_branch), from_=start if create_branch else None,
-                         index=bool(index), compress=bool(compress), workers=workers, memory=memory, **dialect,
-                         **flags).receipt
+        mode = choice(mode, ("insert", "upsert", "overwrite", "delete", "sync"))
+        return self._run("load", mode=mode, detach=bool(detach), where=where, max_deleted=max_deleted, data=data,
+                         branch=branch, message=message, actor=actor, op_id=operation, if_head=if_head,
+                         dry_run=bool(dry_run), progress=progress, on_error=on_error,
+                         max_errors=max_errors if skips else None, rejects=rejects, create_branch=bool(create_branch),
+                         from_=start if create_branch else None, index=bool(index), compress=bool(compress),
+                         workers=workers, memory=memory, **dialect, **flags).receipt
 
     def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
                      message: str | None = None, operation: str | None = None, if_head: str | None = None) -> Receipt:

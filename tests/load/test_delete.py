@@ -75,7 +75,6 @@ class Delete(ProgramTest):
             error = self.run_program("load", "G", self.keys(*keys), *DELETE, "--json").error
             self.assertEqual((error["code"], error["details"]["line"]), (code, line))
         self.assertIn("--detach", self.run_program("load", "G", self.keys(1), *DELETE, "--on-error", "skip").err)
-        self.assertIn("has no key", self.refused(2, "load", "G", "E=E.csv", *DELETE).err)
         self.refused(2, "load", "G", self.keys(0), "--detach")
         self.refused(2, "load", "G", self.keys(0), *DELETE, "--index")
         self.refused(2, "import", "G", self.keys(0), *DELETE)

@@ -54,6 +54,7 @@ typedef struct wk_columns { /* of an input, under a schema */
     const st_type_def *type;
     bool ignore_unknown;
     bool partial;          /* columns may be missing: the rows are completed from the base (worker/load/complete.h) */
+    bool needs_key;        /* none is generated */
     bool names_rows;       /* its rows have load-local names, */
     bool named[2];         /* its ends are load-local names, */
     const char *spaces[3]; /* of the rows, of the ends: put before the names (NULL: nothing) */
@@ -64,7 +65,8 @@ typedef struct wk_columns { /* of an input, under a schema */
 static inline unsigned wk_columns_allow(const wk_columns *columns)
 {
     return (columns->ignore_unknown ? WK_MAP_UNKNOWN : 0) | (columns->partial ? WK_MAP_PARTIAL : 0) |
-           (columns->named[0] ? WK_MAP_NAMED_FROM : 0) | (columns->named[1] ? WK_MAP_NAMED_TO : 0);
+           (columns->needs_key ? WK_MAP_KEY : 0) | (columns->named[0] ? WK_MAP_NAMED_FROM : 0) |
+           (columns->named[1] ? WK_MAP_NAMED_TO : 0);
 }
 
 typedef struct wk_chunk_view { /* where the records of a chunk are */

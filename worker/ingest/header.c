@@ -469,8 +469,9 @@ static bool is_of_key(const st_type_def *type, uint32_t property)
     return false;
 }
 
-static void check_missing(resolver *r, bool partial)
+static void check_missing(resolver *r, unsigned allow)
 {
+    const bool partial = allow & WK_MAP_PARTIAL;
     uint32_t first = r->type->edge ? 2 : 0;
 
     if (r->type->edge)
@@ -481,7 +482,7 @@ static void check_missing(resolver *r, bool partial)
         if (i < first || r->mapping->present[i])
             continue;
         const st_property *property = &r->type->properties[i - first];
-        if (!partial && st_property_is_hidden(property)) /* _id is generated */
+        if (!(allow & (WK_MAP_PARTIAL | WK_MAP_KEY)) && st_property_is_hidden(property)) /* _id is generated */
             continue;
         if (!property->nullable && !property->default_value.present && (!partial || is_of_key(r->type, i - first)))
             missing(r, property->name, NULL);
@@ -537,7 +538,7 @@ sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, 
     check_repeated(&r, names, count);
     name_ends(&r, allow);
     if (!ret_fault->present)
-        check_missing(&r, (allow & WK_MAP_PARTIAL) != 0);
+        check_missing(&r, allow);
     ret_mapping->direct = is_direct(ret_mapping, r.column_count);
 done:
     free(r.filled_by);

@@ -12,7 +12,7 @@
 
 #define NEW     WK_MATCH_NONE    /* a row that the base does not have, */
 #define LACKING (UINT64_MAX - 1) /* one of these without a value that it must have, */
-#define PASSED  (UINT64_MAX - 2) /* and one that is passed over */
+#define PASSED  WK_COMPLETE_PASSED /* and one that is passed over */
 
 typedef struct match {
     uint64_t row; /* its id */
@@ -275,12 +275,13 @@ static sluice_status open_inputs(completing *c, sluice_error *err)
     PF_TRY(wk_upsert_select(&c->upsert, request->absent, request->low, request->high, err));
     if (request->all_new)
         return SLUICE_OK;
-    c->places = malloc((c->rows + 1) * sizeof *c->places);
+    c->places = request->places ? request->places : malloc((c->rows + 1) * sizeof *c->places);
     c->freed = calloc((size_t)request->type->unique_count + 1, sizeof *c->freed);
     c->set = calloc((size_t)request->type->unique_count + 1, sizeof *c->set);
     if (c->places == NULL || c->freed == NULL || c->set == NULL)
         return pf_fail_memory(err);
-    memset(c->places, 0xff, c->rows * sizeof *c->places);
+    if (!request->places)
+        memset(c->places, 0xff, c->rows * sizeof *c->places);
     return SLUICE_OK;
 }
 
@@ -298,7 +299,8 @@ static void close_all(completing *c)
     free(c->set);
     free(c->gone_places);
     free(c->matches);
-    free(c->places);
+    if (!c->request->places)
+        free(c->places);
     wk_upsert_close(&c->upsert);
 }
 
@@ -321,7 +323,11 @@ static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
 
     PF_TRY(wk_upsert_open(&c->upsert, &keys, err));
     PF_TRY(open_inputs(c, err));
-    if (!c->request->all_new)
+    for (uint64_t i = 0; c->request->places && i < c->rows; i++) {
+        c->match_count += c->places[i] < PASSED;
+        whole &= c->places[i] != PASSED;
+    }
+    if (!c->request->all_new && !c->request->places)
         PF_TRY(wk_match_rows(&keys, c->places, &c->match_count, err));
     mark_passed(c);
     bool lacking = find_lacking(c);

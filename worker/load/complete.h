@@ -12,8 +12,10 @@
 #define WORKER_LOAD_COMPLETE_H
 
 #include "worker/load/gone.h"
-#include "worker/load/side.h"
+#include "worker/load/match.h"
 #include "worker/sink/sink.h"
+
+#define WK_COMPLETE_PASSED (UINT64_MAX - 2) /* instead of a place: the row is passed over */
 
 typedef struct wk_complete {
     const wk_spool *spool;
@@ -23,7 +25,8 @@ typedef struct wk_complete {
     uint32_t plan;           /* whose base it is */
     const wk_staged *staged; /* of this chunk */
     st_row_set *dead;        /* positions of the chunk that are passed over; NULL: none */
-    const char *absent;      /* the file of what its records did not give */
+    const char *absent;      /* the file of what its records did not give; NULL: they are complete */
+    uint64_t *places; /* per row of the slice, as wk_match_rows sets them; may be changed. NULL: keys are looked up */
     const char *stem;        /* of the names of the files that it leaves in the attempt's folder */
     const char *prefix;      /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
     uint64_t number;

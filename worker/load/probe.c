@@ -398,7 +398,7 @@ static bool is_in_load(const checking *c, uint64_t id)
            !wk_side_is_dead(side, low - 1, id - add->first_row);
 }
 
-/* Ends that are row ids: of nodes of the base, or of those of the load alone. */
+/* Ends and keys that are row ids: of rows of the base, or of nodes of the load alone. */
 static sluice_status run_row_ids(checking *c, sluice_error *err)
 {
     st_table_reader *reader = NULL;
@@ -409,23 +409,24 @@ static sluice_status run_row_ids(checking *c, sluice_error *err)
     PF_TRY(st_table_reader_get(c->run->base, c->probe->node->table, &reader, err));
     while (wk_stream_peek(c->stream, &hash)) {
         bool found = false, first = true;
+        wk_place stored = {.side = c->base};
         while (wk_stream_peek(c->stream, &next) && next == hash) {
             wk_place place;
             PF_TRY(wk_stream_next(c->stream, &place, err));
             if ((c->probe->node_named || !c->probe->node_alone) && (first || !c->exact)) {
                 wk_key key;
-                uint32_t fragment;
-                uint64_t position;
                 PF_TRY(wk_side_key(place.side, &c->probe->plan, place.fragment, place.position, &key, err));
                 if (c->probe->node_named)
                     found = is_in_load(c, ((const uint64_t *)key.columns[0]->values)[key.row]);
                 else
-                    PF_TRY(
-                        st_table_find_key(reader, key.columns, key.count, key.row, &found, &fragment, &position, err));
+                    PF_TRY(st_table_find_key(reader, key.columns, key.count, key.row, &found, &stored.fragment,
+                                             &stored.position, err));
+                if (found && c->probe->removed)
+                    found = !st_row_set_contains(c->probe->removed, wk_row_code(stored.fragment, stored.position));
                 first = false;
             }
-            if (!found)
-                PF_TRY(report(c, &place, NULL, err));
+            if (c->probe->rule == WK_RULE_DELETE ? found : !found)
+                PF_TRY(report(c, &place, found ? &stored : NULL, err));
         }
     }
     return SLUICE_OK;
@@ -478,6 +479,7 @@ static sluice_status open_nodes(checking *c, uint64_t expected, sluice_error *er
     if (c->probe->node_alone)
         return SLUICE_OK;
     PF_TRY(side_of_base(c->run, node, &c->node_base, err));
+    wk_side_hide(c->node_base, c->probe->removed);
     return wk_lookup_open(c->node_base, ST_RUN_KEY, 0, c->run->range, expected, &c->lookup_base, err);
 }
 
@@ -518,7 +520,11 @@ static sluice_status check_delete(checking *c, uint64_t expected, sluice_error *
     wk_place place;
 
     joined.count = st_run_columns(c->probe->joined, joined.use, 0, joined.columns);
+    if (joined.use == ST_RUN_KEY)
+        joined = c->probe->plan;
     PF_TRY(side_of_base(c->run, c->probe->joined, &c->base, err));
+    if (c->probe->node)
+        return run_row_ids(c, err);
     PF_TRY(wk_lookup_open(c->base, joined.use, 0, c->run->range, expected, &c->lookup_base, err));
     while (wk_stream_peek(c->stream, &hash)) {
         c->places.count = 0;
@@ -557,7 +563,8 @@ static sluice_status check(checking *c, sluice_error *err)
         PF_TRY(wk_run_is_exact(st_snapshot_view(c->run->base)->schema, probe->type, &probe->plan, &c->exact, err));
     if (probe->rule == WK_RULE_STRANDED)
         return check_stranded(c, expected, err);
-    if (probe->rule == WK_RULE_ENDS || probe->rule == WK_RULE_COUNTS) /* edges never move */
+    if (probe->rule == WK_RULE_ENDS || probe->rule == WK_RULE_COUNTS || /* edges never move */
+        (probe->removed && probe->rule != WK_RULE_UNIQUE))
         PF_TRY(wk_side_of_added(c->run->volume, probe->type, c->run->catalogue, &c->load, err));
     else
         PF_TRY(wk_side_of_load(c->run->volume, probe->type, c->run->catalogue, &c->load, err));
@@ -571,12 +578,14 @@ static sluice_status check(checking *c, sluice_error *err)
     }
     if (probe->rule == WK_RULE_DELETE)
         return check_delete(c, expected, err);
-    if (probe->rule == WK_RULE_ENDS)
-        return probe->node->key_count == 0 ? run_row_ids(c, err) : check_ends(c, expected, err);
+    if (probe->rule == WK_RULE_ENDS || (probe->must_exist && probe->node))
+        return wk_type_has_key(probe->node) ? check_ends(c, expected, err) : run_row_ids(c, err);
     if (!probe->alone) {
         PF_TRY(side_of_base(c->run, probe->type, &c->base, err));
         if (probe->rule == WK_RULE_UNIQUE)
             wk_side_hide(c->base, c->run->hidden ? c->run->hidden : find_hidden(c->run->catalogue, probe->type));
+        else
+            wk_side_hide(c->base, probe->removed);
         PF_TRY(wk_lookup_open(c->base, probe->plan.use, probe->plan.unique, c->run->range, expected, &c->lookup_base,
                               err));
     }

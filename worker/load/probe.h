@@ -34,7 +34,7 @@ typedef enum wk_rule { /* in the order of the phases of a skipping load; also wk
 typedef struct wk_probe {
     wk_rule rule;
     const st_type_def *type; /* whose rows are checked */
-    const st_type_def *node; /* ends and counts: the type of that end */
+    const st_type_def *node; /* ends and counts: the type of that end; keys that are row ids: that of their rows */
     wk_run_plan plan;        /* the run that drives it */
     uint64_t limit;          /* counts */
     uint64_t entries;        /* in the runs that drive it: the load's, for `stranded` the base's */
@@ -44,6 +44,9 @@ typedef struct wk_probe {
     bool of_names;           /* checked on load-local names (worker/load/names.h) */
     bool last_counts;        /* keys, alone: of equal rows the last one counts, and the earlier ones are reported */
     bool must_exist;         /* keys: those that the base lacks are refused instead */
+    /* Rows of the base that the load deletes, by wk_row_code: for `ends` nodes, else rows of the type. With it, keys are
+     * checked only of added rows. NULL: none. Unique tuples have the catalogue's hidden rows instead. */
+    const st_row_set *removed;
     const st_type_def *joined; /* delete: the type in the base, */
     st_run_use joined_use;     /* and where its rows hold the key */
 } wk_probe;

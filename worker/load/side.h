@@ -28,6 +28,11 @@ typedef struct wk_catalogue {
     uint32_t hidden_count;
 } wk_catalogue;
 
+static inline bool wk_type_has_key(const st_type_def *type)
+{
+    return type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
+}
+
 /* The record in which a row of an item began. */
 sluice_status wk_catalogue_record(const wk_catalogue *catalogue, uint32_t item, uint64_t position, uint64_t *ret_record,
                                   sluice_error *err);

@@ -116,6 +116,8 @@ sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t l
 {
     upsert->slice.low = low;
     upsert->slice.high = high;
+    if (!absent)
+        return SLUICE_OK;
     return wk_spool_get_range(upsert->slice.spool, absent, low * upsert->stride, (high - low) * upsert->stride,
                               &upsert->absent, err);
 }
@@ -124,7 +126,7 @@ sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t l
 
 static bool is_absent(const wk_upsert *upsert, uint64_t position, uint32_t column)
 {
-    return st_bit(upsert->absent.data + (position - upsert->slice.low) * upsert->stride, column);
+    return upsert->absent.data && st_bit(upsert->absent.data + (position - upsert->slice.low) * upsert->stride, column);
 }
 
 uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position)

@@ -53,7 +53,7 @@ sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_er
 /* Opens the staged fragment and the base table, which only copying and completing need. */
 sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err);
 void wk_upsert_close(wk_upsert *upsert);
-/* Selects the positions [low, high). `absent` names the chunk's spool file of omitted columns. */
+/* Selects the positions [low, high). `absent` names the chunk's spool file of omitted columns, or is NULL. */
 sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t low, uint64_t high, sluice_error *err);
 
 /* The first property that a new row requires and its record omits, or WK_UPSERT_NONE. */

@@ -1,0 +1,41 @@
+/*
+ * The state of a sync under one plan: load_sync.c finds the differences, and load_sync_commit.c guards and declares them.
+ */
+#ifndef ADAPTERS_LOAD_LOAD_SYNC_H
+#define ADAPTERS_LOAD_LOAD_SYNC_H
+
+#include "adapters/load/load_upsert.h"
+#include "worker/load/diff.h"
+
+typedef struct load_sync_type {
+    wk_diff diff; /* zeroed if no input names the type */
+    st_filter *filter;
+    uint32_t first_slice, first_join; /* the numbers of its first tasks */
+    /* Places in the base: */
+    st_row_set *vanished; /* of the rows that the input lacks */
+    st_row_set *removed;  /* of those, and of the edges of vanished nodes */
+} load_sync_type;
+
+typedef struct load_sync_state {
+    load_upsert_state upsert;
+    load_sync_type *types; /* per type of the schema */
+    unsigned known;        /* how many of the steps in load_sync.c this process has taken */
+    uint32_t slices, joins;
+    struct load_orphan {         /* an edge that would lose an endpoint, and that the request does not delete */
+        const st_type_def *type; /* NULL: there is none */
+        st_run_use use;
+        uint64_t place;
+        bool in_input;
+    } orphan;
+} load_sync_state;
+
+static inline load_sync_type *load_sync_of(const load_job *job, const st_type_def *type)
+{
+    return &((load_sync_state *)job->plan.state)->types[type - job->payload.schema->types];
+}
+
+/* Members of load_mode: */
+sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err);
+sluice_status load_sync_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
+
+#endif

@@ -1,0 +1,175 @@
+/*
+ * The guards of a sync, and what it declares (see load_sync.c).
+ *
+ * The covered rows must equal the input at the commit, not only at the base. So the plan restarts after every concurrent
+ * commit that may have changed them:
+ *
+ *   | type    | --where | is read                                                                           |
+ *   | keyed   | no      | every row                                                                         |
+ *   | keyed   | yes     | the keys of the input and of removed rows; of all others, the filter's properties |
+ *   | keyless |         | the table, since its inserts are in no change set                                 |
+ *
+ * What it changes is declared by key, so it disturbs only writers of the rows that differ.
+ */
+#include "adapters/common/commit.h"
+#include "adapters/load/load_sync.h"
+#include "platform/join.h"
+#include "store/read/reader.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+/* ---- guards ---- */
+
+static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_error *err)
+{
+    const st_type_def *type = job->files[input].columns.type;
+    const uint64_t vanished = st_row_set_count(load_sync_of(job, type)->vanished);
+    uint64_t rows = 0;
+
+    for (uint32_t i = 0; i < job->files[input].chunks; i++)
+        rows += job->catalogue.items[job->files[input].first_task + i].add.fragment.rows;
+    if (rows > 0 || vanished == 0)
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "an input of a sync has no rows",
+                          "%s has no rows, and the sync would delete %" PRIu64 " rows of %s",
+                          job->spec->inputs[input].path, vanished, type->name);
+    pf_hint(err, "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%%");
+    return SLUICE_CONSTRAINT_CHECK;
+}
+
+static sluice_status hint_limit(sluice_error *err)
+{
+    pf_hint(err, "check that the input is complete; if it is, raise --max-deleted");
+    return SLUICE_CONSTRAINT_CHECK;
+}
+
+static sluice_status check_share(const load_job *job, const load_sync_type *sync, sluice_error *err)
+{
+    const co_load_limit *limit = &job->spec->options->max_deleted;
+    const uint64_t vanished = st_row_set_count(sync->vanished),
+                   rows = wk_diff_selected(&sync->diff, &sync->diff.stored);
+
+    /* rows * limit->value / CO_LOAD_ALL, without overflow */
+    if (vanished <= rows / CO_LOAD_ALL * limit->value + rows % CO_LOAD_ALL * limit->value / CO_LOAD_ALL)
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "a sync would delete more rows than allowed",
+                          "the sync would delete %" PRIu64 " of %" PRIu64 " rows of %s, but --max-deleted allows %s",
+                          vanished, rows, sync->diff.type->name, limit->text);
+    return hint_limit(err);
+}
+
+static sluice_status check_limit(const load_job *job, uint64_t deleted, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+    const co_load_limit *limit = &job->spec->options->max_deleted;
+
+    for (uint32_t i = 0; !limit->text && i < job->spec->input_count; i++)
+        PF_TRY(refuse_empty(job, i, err));
+    for (uint32_t i = 0; limit->is_share && i < job->payload.schema->type_count; i++)
+        PF_TRY(check_share(job, &state->types[i], err));
+    if (!limit->text || limit->is_share || deleted <= limit->value)
+        return SLUICE_OK;
+    (void)pf_fail(err, SLUICE_CONSTRAINT_CHECK,
+                  "the sync would delete %" PRIu64 " rows, but --max-deleted allows %" PRIu64, deleted, limit->value);
+    return hint_limit(err);
+}
+
+static sluice_status refuse_orphan(load_job *job, const struct load_orphan *orphan, sluice_error *err)
+{
+    const st_type_def *edge = orphan->type;
+    const wk_probe probe = {.rule = WK_RULE_STRANDED,
+                            .type = edge,
+                            .node = &job->payload.schema->types[orphan->use == ST_RUN_TO ? edge->to : edge->from],
+                            .plan.use = orphan->use};
+    const wk_event event = {.other_item = (uint32_t)(orphan->place >> 32), .other_position = (uint32_t)orphan->place};
+    wk_fault fault = {0};
+
+    PF_TRY(load_fault_of_stranded(job, &probe, &event, &fault, err));
+    (void)snprintf(fault.hint, sizeof fault.hint, "%s",
+                   orphan->in_input ? "the input has this edge: add its node, or remove the edge"
+                                    : "--detach deletes such edges with their nodes");
+    return load_fail(job, &fault, err);
+}
+
+/* The limits come first: a truncated input also orphans edges, and --detach would be the wrong remedy. */
+sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+    const wk_catalogue *written = job->plan.added;
+    st_commit *commit = &write->delta.commit;
+
+    (void)PF_JOIN(commit->kind, sizeof commit->kind, "sync"); /* merges must tell it from a load that only adds rows */
+    for (uint32_t i = 0; i < job->payload.schema->type_count; i++)
+        commit->deleted += st_row_set_count(state->types[i].removed);
+    PF_TRY(check_limit(job, commit->deleted, err));
+    if (state->orphan.type)
+        return refuse_orphan(job, &state->orphan, err);
+    for (uint32_t i = 0; job->spec->options->dry_run && i < written->count; i++) /* else declaring counts them */
+        *(written->items[i].updates ? &commit->updated : &commit->inserted) += written->items[i].add.fragment.rows;
+    return SLUICE_OK;
+}
+
+/* ---- the commit ---- */
+
+/* Meets every insert and delete, and every update of the property; 0: of any. */
+static sluice_status read_all_rows(const st_type_def *type, uint64_t property, co_write *write, sluice_error *err)
+{
+    const co_read read = {CO_READ_ROW, {.table = type->table, .property = property, .whole = true}};
+    return co_read_set_add(&write->reads, &read, err);
+}
+
+static sluice_status read_filtered(const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    const st_type_def *type = sync->diff.type;
+    const uint32_t endpoints = type->edge ? 2 : 0;
+    bool *needed = NULL;
+
+    PF_TRY(PF_NEW(needed, endpoints + type->property_count, err));
+    st_filter_mark(sync->filter, needed);
+    sluice_status status =
+        co_read_set_add(&write->reads, &(co_read){CO_READ_KEY_ABSENT, {.table = type->table, .whole = true}}, err);
+    for (uint32_t i = 0; i < type->property_count && status == SLUICE_OK; i++)
+        if (needed[endpoints + i])
+            status = read_all_rows(type, type->properties[i].id, write, err);
+    free(needed);
+    return status;
+}
+
+static sluice_status read_covered(const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    const st_type_def *type = sync->diff.type;
+
+    PF_TRY(ad_gate_table(write, type->table, false, err));
+    if (!wk_type_has_key(type))
+        return ad_commit_read_table(write, CO_READ_WHOLE_TABLE, type->table, err);
+    return sync->filter ? read_filtered(sync, write, err) : read_all_rows(type, 0, write, err);
+}
+
+/* A deleted node must get no edge meanwhile. */
+static sluice_status read_no_edges(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    const st_schema *schema = job->payload.schema;
+    const ad_keys nodes = {.type = sync->diff.reader->type,
+                           .use = ST_RUN_KEY,
+                           .listed_max = ST_LISTED_HASHES_MAX,
+                           .reader = sync->diff.reader,
+                           .places = sync->removed};
+
+    for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++)
+        if (edge->edge &&
+            (&schema->types[edge->from] == sync->diff.type || &schema->types[edge->to] == sync->diff.type))
+            PF_TRY(ad_gate_table(write, edge->table, false, err));
+    return ad_commit_read(write, CO_READ_EDGES_EMPTY, &nodes, err);
+}
+
+sluice_status load_sync_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+{
+    const load_sync_type *sync = load_sync_of(job, type);
+
+    if (!sync->diff.type)
+        return load_declare_delete(job, type, sync->removed, write, err);
+    PF_TRY(load_upsert_declare_with(job, type, sync->removed, write, err));
+    if (!type->edge && st_row_set_count(sync->removed) > 0)
+        PF_TRY(read_no_edges(job, sync, write, err));
+    return read_covered(sync, write, err);
+}
