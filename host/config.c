@@ -403,9 +403,9 @@ static sluice_status read_maintenance(const config_parser *parser, const st_node
 }
 
 static const char *const graph_members[] = {
-    "path", "name", "weight",  "max_jobs",         "queue",       "memory", "quota",
-    "mode", "uids", "readers", "deadline_seconds", "maintenance", "tokens", NULL};
-#define SETTINGS (graph_members + 2)
+    "path", "name", "aws_profile", "weight",           "max_jobs",    "queue",  "memory", "quota",
+    "mode", "uids", "readers",     "deadline_seconds", "maintenance", "tokens", NULL};
+#define SETTINGS (graph_members + 3)
 static const host_graph_config graph_defaults = {.weight = 1, .max_jobs = 4, .queue = 64};
 
 static sluice_status read_settings(const config_parser *parser, const st_node *object, host_graph_config *graph)
@@ -436,6 +436,13 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     PF_TRY(in_bucket ? copy(parser, path->text, &graph->path) : read_path(parser, path, &graph->path));
     PF_TRY(read_name(parser, object, graph));
     PF_TRY(read_settings(parser, object, graph));
+    const st_node *profile = st_node_member(object, "aws_profile");
+    if (profile) {
+        PF_TRY(expect(parser, profile, ST_NODE_STRING));
+        if (!in_bucket || profile->length == 0 || strlen(profile->text) != profile->length)
+            return fault(parser, profile, "the name of a profile was expected, for a graph with an s3:// path");
+        PF_TRY(copy(parser, profile->text, &graph->aws_profile));
+    }
     if (in_bucket && graph->quota)
         return fault(parser, object,
                      "\"quota\" needs a local directory, because other machines write to a bucket unseen: set the "
@@ -615,6 +622,7 @@ void host_graph_config_free(host_graph_config *config)
         free(config->maintenance.branches[i]);
     free(config->path);
     free(config->name);
+    free(config->aws_profile);
     free(config->tokens.items);
     *config = (host_graph_config){0};
 }

@@ -99,6 +99,7 @@ bool host_token_name_is_valid(const char *name, size_t length);
 typedef struct host_graph_config {
     char *path; /* absolute */
     char *name;
+    char *aws_profile; /* of a graph on an object store; NULL: the host's own credentials */
     uint32_t weight, max_jobs, queue;
     uint64_t memory, quota; /* 0: none given */
     uint64_t deadline_seconds;

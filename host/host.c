@@ -6,6 +6,7 @@
  */
 #include "host/api/gateway.h"
 #include "host/api/server.h"
+#include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
 #include "host/monitor/audit.h"
 #include "host/monitor/monitor.h"
@@ -366,6 +367,8 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
         status = api_check_tls(&config.api, err);
     if (status == SLUICE_OK)
         status = host_catalog_check(config.directory, err);
+    for (uint32_t i = 0; i < config.graph_count && status == SLUICE_OK; i++)
+        status = host_bucket_check(config.graphs[i].path, config.graphs[i].aws_profile, err);
     host_config_free(&config);
     return status;
 }

@@ -46,3 +46,11 @@ done:
     free(top);
     return status;
 }
+
+sluice_status host_bucket_check(const char *path, const char *aws_profile, sluice_error *err)
+{
+    if (!pf_is_s3_url(path))
+        return SLUICE_OK;
+    PF_TRY(pf_s3_check(path, aws_profile, err));
+    return pf_cache_directory_check(err);
+}

@@ -10,5 +10,7 @@
 /* The directory for the host's own files: `path` itself, or for an s3:// address its home, which is created. The caller
  * frees it. */
 sluice_status host_home_of(const char *path, char **ret_home, sluice_error *err);
+/* For such a graph: are its settings valid, and could its home be made? Sends and creates nothing. */
+sluice_status host_bucket_check(const char *path, const char *aws_profile, sluice_error *err);
 
 #endif

@@ -300,10 +300,22 @@ void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving)
     host_log("info", "graph-leaves", "graph=%u", graph->number);
 }
 
+/* A runner keeps the credentials that it began with, so none may take another job. */
+static void retire_runners(host_server *host, const host_graph *graph)
+{
+    for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++)
+        if (host->runners[i].graph == graph)
+            host->runners[i].jobs = HOST_RUNNER_JOBS;
+    host_runners_dismiss(host, graph);
+}
+
 host_graph *host_graph_list(host_server *host, host_graph_config *config)
 {
     host_graph *graph = host_graph_at(host, config->path);
     if (graph) {
+        const char *old = graph->config.aws_profile, *new = config->aws_profile;
+        if (strcmp(old ? old : "", new ? new : "") != 0)
+            retire_runners(host, graph);
         host_graph_set_leaving(host, graph, false);
         host->weights = host->weights - graph->config.weight + config->weight;
         host_graph_config_free(&graph->config);

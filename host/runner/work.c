@@ -18,6 +18,7 @@
 #include "platform/process/memory.h"
 #include "platform/process/terminal.h"
 #include "platform/s3/cache_directory.h"
+#include "platform/s3/credential_agent.h"
 #include "platform/s3/s3.h"
 #include "shm/gate_table.h"
 #include <stdio.h>
@@ -42,7 +43,6 @@ typedef struct work_state {
     char *line;        /* and after it the orders of its companions */
     host_files files;
     bool confined;
-    int64_t renew_us; /* once confined with a home: when its credentials are due for renewal */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
 } work_state;
@@ -218,8 +218,6 @@ static bool confine(work_state *worker, const st_node *params)
     st_graph *graph = NULL;
     if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && is_true(params, "folder"))
         return true;
-    if (worker->home)
-        worker->renew_us = pf_s3_retain_credentials();
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
         st_graph_close(graph);
@@ -296,10 +294,10 @@ static void change_catalog(work_state *worker)
     (void)answer(worker, host_exit_status(status));
 }
 
-/* A confined process can neither create a deleted cache again nor run a credential_process. */
+/* A confined process can neither create a deleted cache again nor read new S3 settings. */
 static bool needs_successor(const work_state *worker, pf_volume *home)
 {
-    return pf_volume_check_identity(home, NULL) != SLUICE_OK || (worker->confined && pf_wall_us() >= worker->renew_us);
+    return pf_volume_check_identity(home, NULL) != SLUICE_OK || (worker->confined && pf_s3_agent_is_stale());
 }
 
 int host_work(const host_place *place)
@@ -313,7 +311,8 @@ int host_work(const host_place *place)
     pf_standard_prepare();
     if (pf_watch_open(&worker.watch, NULL) != SLUICE_OK)
         return 1;
-    if (pf_is_s3_url(place->graph_path) && (host_home_of(place->graph_path, &worker.home, NULL) != SLUICE_OK ||
+    if (pf_is_s3_url(place->graph_path) && (pf_s3_agent_start(place->graph->config.aws_profile, NULL) != SLUICE_OK ||
+                                            host_home_of(place->graph_path, &worker.home, NULL) != SLUICE_OK ||
                                             pf_cache_directory_move(worker.home, NULL) != SLUICE_OK ||
                                             pf_volume_open(worker.home, PF_READ, &home, NULL) != SLUICE_OK))
         return 1;
@@ -357,5 +356,6 @@ int host_work(const host_place *place)
     pf_volume_close(home);
     st_graph_close(worker.graph);
     pf_watch_close(worker.watch);
+    pf_s3_agent_stop();
     return 0;
 }

@@ -96,10 +96,7 @@ static int allow_client_files(int ruleset)
                                         "/etc/gai.conf",
                                         "/etc/nsswitch.conf",
                                         "/etc/resolv.conf"};
-    static const char *const variables[] = {"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_CA_BUNDLE",
-                                            "SSL_CERT_FILE"};
-    const char *home = getenv("HOME");
-    char profiles[PATH_MAX];
+    static const char *const variables[] = {"AWS_CA_BUNDLE", "SSL_CERT_FILE"};
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         if (allow_reading(ruleset, paths[i]) != 0)
@@ -107,9 +104,7 @@ static int allow_client_files(int ruleset)
     for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)
         if (allow_reading(ruleset, getenv(variables[i])) != 0)
             return -1;
-    return home && (size_t)snprintf(profiles, sizeof profiles, "%s/.aws", home) < sizeof profiles
-               ? allow_reading(ruleset, profiles)
-               : 0;
+    return 0;
 }
 
 static sluice_status confine_files(const char *folder, bool networked, bool *ret_done, sluice_error *err)

@@ -20,7 +20,7 @@ typedef struct pf_confinement { /* what came to be held back */
  * listed. It becomes no other program, makes no socket, and traces nobody. IO when the kernel fails half-way. */
 sluice_status pf_confine(const char *folder, pf_confinement *ret_confinement, sluice_error *err);
 /* The same for a client of an object store. It may also make IP connections, and read the system's libraries,
- * certificates and resolver settings, and the AWS configuration. */
+ * certificates and resolver settings. It gets credentials from an agent (platform/s3/credential_agent.h). */
 sluice_status pf_confine_networked(const char *folder, pf_confinement *ret_confinement, sluice_error *err);
 
 #endif

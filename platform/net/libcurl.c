@@ -17,7 +17,7 @@ sluice_status pf_curl_load(pf_curl *ret_curl, sluice_error *err)
     return SLUICE_OK;
 }
 
-static bool is_loopback(const char *url)
+bool pf_url_is_loopback(const char *url)
 {
     const char *host = strstr(url, "://") + 3;
     size_t length = host[0] == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":/");
@@ -38,7 +38,7 @@ bool pf_curl_prepare(const pf_curl *curl, CURL *easy, const char *url, const cha
 #define SET(option, value) (curl->easy_setopt(easy, CURLOPT_##option, value) == CURLE_OK)
     return SET(URL, url) && SET(NOSIGNAL, 1L) && SET(TCP_KEEPALIVE, 1L) && SET(OPENSOCKETFUNCTION, open_socket) &&
            SET(BUFFERSIZE, BUFFER_BYTES) && SET(UPLOAD_BUFFERSIZE, BUFFER_BYTES) &&
-           (!is_loopback(url) || SET(PROXY, "")) && (!authorities || !*authorities || SET(CAINFO, authorities));
+           (!pf_url_is_loopback(url) || SET(PROXY, "")) && (!authorities || !*authorities || SET(CAINFO, authorities));
 #undef SET
 }
 

@@ -43,6 +43,7 @@ sluice_status pf_curl_load(pf_curl *ret_curl, sluice_error *err);
 /* Sets the URL and what all our requests share: no signals, no redirects, no proxy for loopback addresses, and
  * certificates verified against the file `authorities`, else SSL_CERT_FILE, else the system's. False if refused. */
 bool pf_curl_prepare(const pf_curl *curl, CURL *easy, const char *url, const char *authorities);
+bool pf_url_is_loopback(const char *url); /* which has a scheme and no password */
 sluice_status pf_curl_append(const pf_curl *curl, struct curl_slist **list, const char *line, sluice_error *err);
 
 #endif

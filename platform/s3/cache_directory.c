@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define LAYOUT "sluice-cache-1"
 
@@ -40,18 +41,41 @@ static sluice_status make_folders(char *path, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
+/* The path ends with a slash. */
+static sluice_status find(char path[PATH_MAX], sluice_error *err)
 {
     const char *own = setting("SLUICE_CACHE_DIR"), *shared = setting("XDG_CACHE_HOME"), *home = setting("HOME");
-    char path[PATH_MAX];
 
     if (!own && !shared && !home)
         return unusable("~/.cache/sluice", ENOENT, err);
-    int length = own      ? snprintf(path, sizeof path, "%s/" LAYOUT "/", own)
-                 : shared ? snprintf(path, sizeof path, "%s/sluice/" LAYOUT "/", shared)
-                          : snprintf(path, sizeof path, "%s/.cache/sluice/" LAYOUT "/", home);
-    if (length < 0 || (size_t)length >= sizeof path)
-        return unusable(path, ENAMETOOLONG, err);
+    int length = own      ? snprintf(path, PATH_MAX, "%s/" LAYOUT "/", own)
+                 : shared ? snprintf(path, PATH_MAX, "%s/sluice/" LAYOUT "/", shared)
+                          : snprintf(path, PATH_MAX, "%s/.cache/sluice/" LAYOUT "/", home);
+    return length < 0 || length >= PATH_MAX ? unusable(path, ENAMETOOLONG, err) : SLUICE_OK;
+}
+
+sluice_status pf_cache_directory_check(sluice_error *err)
+{
+    char path[PATH_MAX], existing[PATH_MAX];
+
+    PF_TRY(find(path, err));
+    memcpy(existing, path, strlen(path) + 1);
+    while (access(existing[0] ? existing : ".", W_OK | X_OK) != 0) {
+        size_t length = strlen(existing);
+        if (errno != ENOENT || length == 0)
+            return unusable(path, errno, err);
+        do
+            existing[--length] = '\0';
+        while (length > 0 && existing[length - 1] != '/');
+    }
+    return SLUICE_OK;
+}
+
+sluice_status pf_cache_directory(char **ret_path, sluice_error *err)
+{
+    char path[PATH_MAX];
+
+    PF_TRY(find(path, err));
     if ((*ret_path = pf_adopt_text(realpath(path, NULL))))
         return SLUICE_OK;
     PF_TRY(make_folders(path, err));

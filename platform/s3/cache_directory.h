@@ -8,7 +8,9 @@
 
 /* Creates it if need be, for this user only, and returns its absolute path without links. The caller frees it. */
 sluice_status pf_cache_directory(char **ret_path, sluice_error *err);
-/* The same, opened for writing. */
+/* USAGE if this user could not create or write it. Creates nothing, because root may be checking for another user. */
+sluice_status pf_cache_directory_check(sluice_error *err);
+/* pf_cache_directory, opened for writing. */
 sluice_status pf_cache_directory_open(pf_volume **ret_volume, sluice_error *err);
 /* From here on this process and its children keep their cache below `folder`. */
 sluice_status pf_cache_directory_move(const char *folder, sluice_error *err);

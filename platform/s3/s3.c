@@ -19,31 +19,12 @@ typedef struct upload {
     char **queries;
 } upload;
 
-/* Repeats the calls until each has its final reply. A round in which some call succeeds resets the back-off. */
-static sluice_status perform_all(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err)
-{
-    size_t left = count;
-    for (unsigned failures = 0;;) {
-        size_t before = left;
-        PF_TRY(pf_s3_perform(s3, calls, count, err));
-        left = 0;
-        for (size_t i = 0; i < count; i++)
-            left += calls[i].reply == PF_REPLY_NONE || pf_reply_is_transient(calls[i].reply);
-        if (left == 0)
-            return SLUICE_OK;
-        failures = left < before ? 1 : failures + 1;
-        if (!pf_objects_may_retry(&s3->port, failures))
-            return SLUICE_TIMEOUT; /* described by the last round */
-        PF_TRY(pf_objects_pause(&s3->port, failures, err));
-    }
-}
-
 static sluice_status begin_upload(upload *own, sluice_error *err)
 {
     pf_object_request request = {.verb = PF_OBJECT_PUT, .key = own->request->key};
     pf_s3_call call = {.method = "POST", .query = "uploads=", .request = &request};
     char id[2048];
-    sluice_status status = perform_all(own->s3, &call, 1, err);
+    sluice_status status = pf_s3_perform_all(own->s3, &call, 1, err);
     if (status == SLUICE_OK && !pf_s3_xml_find(&call.response, "InitiateMultipartUploadResult/UploadId", id, sizeof id))
         status = pf_fail(err, SLUICE_IO, "the object store did not begin a multipart upload");
     pf_buffer_free(&call.response);
@@ -71,7 +52,7 @@ static sluice_status send_parts(upload *own, sluice_error *err)
         own->calls[i] =
             (pf_s3_call){.method = "PUT", .query = own->queries[i], .request = &own->parts[i], .body_offset = i * size};
     }
-    return perform_all(own->s3, own->calls, count, err);
+    return pf_s3_perform_all(own->s3, own->calls, count, err);
 }
 
 /* If the server no longer knows the upload, as after a lost reply to its completion, the port starts over. */
@@ -89,7 +70,7 @@ static sluice_status complete_upload(upload *own, pf_object_reply *ret_reply, sl
     PF_GOTO(status, done, pf_buffer_append_text(&list, "</CompleteMultipartUpload>", err));
     request.bytes = list.data;
     request.length = list.length;
-    PF_GOTO(status, done, perform_all(own->s3, &call, 1, err));
+    PF_GOTO(status, done, pf_s3_perform_all(own->s3, &call, 1, err));
     char etag[PF_ETAG_BYTES];
     if (pf_s3_xml_find(&call.response, "CompleteMultipartUploadResult/ETag", etag, sizeof etag)) {
         const char *bare = etag + (etag[0] == '"');
@@ -182,7 +163,7 @@ typedef struct listing {
     char key[3 * 1024 + 1], etag[PF_ETAG_BYTES];
 } listing;
 
-static void decode_key(char *key)
+void pf_s3_decode_key(char *key)
 {
     char *to = key;
     for (const char *from = key; *from; from++) {
@@ -212,7 +193,7 @@ static sluice_status take_element(void *context, const char *path, const char *t
     } else if (strcmp(path, "ListBucketResult/Contents") == 0) {
         size_t prefix = strlen(own->s3->prefix);
         if (own->encoded)
-            decode_key(own->key);
+            pf_s3_decode_key(own->key);
         valid = own->key[0] && strncmp(own->key, own->s3->prefix, prefix) == 0;
         own->entry.key = own->key + prefix;
         own->entry.etag = own->etag;
@@ -272,13 +253,12 @@ static void close_handle(pf_objects *objects)
 {
     pf_s3 *s3 = (pf_s3 *)objects;
     pf_s3_disconnect(s3);
-    pf_s3_credentials_free(&s3->credentials);
     free(s3->bucket_url);
     free(s3->bucket);
     free(s3->prefix);
     free(s3->location);
-    free(s3->region);
     free(s3->authorities);
+    free(s3->profile);
     free(s3);
 }
 
@@ -312,23 +292,52 @@ static sluice_status parse_url(pf_s3 *s3, const char *url, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status pf_s3_open(const char *url, pf_objects **ret_objects, sluice_error *err)
+static const pf_objects_methods s3_methods = {.exchange = exchange, .list = list, .close = close_handle};
+
+bool pf_objects_is_s3(const pf_objects *objects)
 {
-    static const pf_objects_methods methods = {.exchange = exchange, .list = list, .close = close_handle};
-    pf_s3 *s3 = calloc(1, sizeof *s3);
-    sluice_status status;
+    return objects->methods == &s3_methods;
+}
+
+/* The caller closes *ret_s3, also after an error. */
+static sluice_status make_handle(const char *url, const char *profile, pf_s3 **ret_s3, sluice_error *err)
+{
+    pf_s3 *s3 = *ret_s3 = calloc(1, sizeof *s3);
     if (!s3)
         return pf_fail_memory(err);
-    s3->port.methods = &methods;
-    PF_GOTO(status, fail, parse_url(s3, url, err));
-    PF_GOTO(status, fail, pf_s3_configure(s3, err));
-    PF_GOTO(status, fail, pf_s3_credentials_renew(&s3->credentials, err));
-    if (asprintf(&s3->location, "%s/%s", s3->bucket_url, s3->prefix) < 0)
-        PF_GOTO(status, fail, pf_fail_memory(err));
-    *ret_objects = &s3->port;
-    return SLUICE_OK;
-fail:
-    close_handle(&s3->port);
+    s3->port.methods = &s3_methods;
+    PF_TRY(parse_url(s3, url, err));
+    if (profile && !(s3->profile = strdup(profile)))
+        return pf_fail_memory(err);
+    PF_TRY(pf_s3_configure(s3, err));
+    return asprintf(&s3->location, "%s/%s", s3->bucket_url, s3->prefix) < 0 ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+sluice_status pf_s3_check(const char *url, const char *profile, sluice_error *err)
+{
+    pf_s3 *s3 = NULL;
+    sluice_status status = make_handle(url, profile, &s3, err);
+    pf_objects_close((pf_objects *)s3);
+    return status;
+}
+
+static const char *used_profile;
+
+void pf_s3_use_profile(const char *profile)
+{
+    used_profile = profile;
+}
+
+sluice_status pf_s3_open(const char *url, pf_objects **ret_objects, sluice_error *err)
+{
+    pf_s3 *s3 = NULL;
+    sluice_status status = make_handle(url, used_profile, &s3, err);
+    if (status == SLUICE_OK)
+        status = pf_s3_credentials_renew(&s3->credentials, s3->profile, false, err);
+    if (status == SLUICE_OK)
+        *ret_objects = &s3->port;
+    else
+        pf_objects_close((pf_objects *)s3);
     return status;
 }
 

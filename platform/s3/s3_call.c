@@ -6,6 +6,7 @@
  * One that refuses it, or does not confirm it, gets this body again and all later ones with MD5.
  * If-Match has the quoted ETag that HTTP defines and R2 demands. Ceph compares with the bare one, so until the server has
  * accepted one form, a refused request is sent again with the other. A refusal has no effect, so that is safe.
+ * So is sending a call again with the region that its refusal names, or with new keys after a denial.
  * Of an error reply only the code is reported: its text can echo the key id and the session token.
  */
 #define OPENSSL_SUPPRESS_DEPRECATED /* see digest.c */
@@ -24,14 +25,15 @@
 
 #define PARALLEL           16
 #define CONNECT_SECONDS    10L
-#define SILENT_SECONDS     60L
+#define SILENT_MS          60000
+#define ROUNDS             3u /* of one batch: a new region, new keys, and the last */
 #define POLL_MS            200
 #define ADDRESSES_MS       60000
 #define MAX_RESPONSE_BYTES (32 << 20)
 #define BLOCK_BYTES        ((size_t)2 << 20)
 #define CRC_FROM_BYTES     (1u << 20)
 #define CRC_HEADER         "x-amz-checksum-crc32c"
-#define CODE_BYTES         64
+#define VERSION_HEADER     "x-amz-version-id:"
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 typedef struct transfer {
@@ -42,6 +44,10 @@ typedef struct transfer {
     bool connected, bare_etag;
     long quoted_status; /* with which the quoted ETag was refused, if this is the second form */
     uint64_t sent, received;
+    curl_off_t moved; /* bytes in both directions, when `silent_at` was set */
+    pf_deadline silent_at;
+    uint64_t signed_keys; /* their fingerprint */
+    char signed_region[64];
     pf_buffer block;                      /* the end of what was received, not yet written */
     char region[64];                      /* where the server says that the bucket is */
     char crc_sent[12], crc_confirmed[12]; /* in Base64, or empty */
@@ -151,6 +157,17 @@ static int note_sending(void *context, char *server, char *local, int server_por
     return CURL_PREREQFUNC_OK;
 }
 
+/* libcurl's own limit is a speed, which the occasional blanks of a server that completes an upload do not reach. */
+static int note_progress(void *context, curl_off_t to_receive, curl_off_t received, curl_off_t to_send, curl_off_t sent)
+{
+    transfer *own = context;
+    (void)to_receive, (void)to_send;
+    if (received + sent != own->moved)
+        own->silent_at = pf_deadline_in_ms(SILENT_MS);
+    own->moved = received + sent;
+    return pf_deadline_passed(own->silent_at);
+}
+
 static int rewind_body(void *context, curl_off_t offset, int origin)
 {
     transfer *own = context;
@@ -214,6 +231,8 @@ static size_t receive_header(char *line, size_t size, size_t count, void *contex
     transfer *own = context;
     if (http_status(own) == 412) /* MinIO closes the connection without saying so, and a resend would be in doubt */
         (void)own->s3->curl.easy_setopt(own->easy, CURLOPT_FORBID_REUSE, 1L);
+    own->s3->has_versions |=
+        size * count > strlen(VERSION_HEADER) && strncasecmp(line, VERSION_HEADER, strlen(VERSION_HEADER)) == 0;
     copy_header(line, size * count, "server:", own->s3->server, sizeof own->s3->server);
     copy_header(line, size * count, CRC_HEADER ":", own->crc_confirmed, sizeof own->crc_confirmed);
     copy_header(line, size * count, "etag:", own->call->request->etag, PF_ETAG_BYTES);
@@ -312,10 +331,11 @@ static bool set_options(transfer *own, const char *url)
     /* A body is sent as libcurl sends a POST's, which waits for "100 Continue" only before a large one. */
     return pf_curl_prepare(&s3->curl, own->easy, url, s3->authorities) && SET(CUSTOMREQUEST, own->call->method) &&
            SET(HTTPHEADER, own->headers) && SET(PATH_AS_IS, 1L) && SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
-           SET(RESOLVE, s3->addresses) && SET(CONNECTTIMEOUT, CONNECT_SECONDS) && SET(LOW_SPEED_LIMIT, 1L) &&
-           SET(LOW_SPEED_TIME, SILENT_SECONDS) && SET(WRITEFUNCTION, receive_body) && SET(WRITEDATA, own) &&
-           SET(HEADERFUNCTION, receive_header) && SET(HEADERDATA, own) && SET(PREREQFUNCTION, note_sending) &&
-           SET(PREREQDATA, own) && (request->verb != PF_OBJECT_HEAD || SET(NOBODY, 1L)) &&
+           SET(RESOLVE, s3->addresses) && SET(CONNECTTIMEOUT, CONNECT_SECONDS) && SET(NOPROGRESS, 0L) &&
+           SET(XFERINFOFUNCTION, note_progress) && SET(XFERINFODATA, own) && SET(WRITEFUNCTION, receive_body) &&
+           SET(WRITEDATA, own) && SET(HEADERFUNCTION, receive_header) && SET(HEADERDATA, own) &&
+           SET(PREREQFUNCTION, note_sending) && SET(PREREQDATA, own) &&
+           (request->verb != PF_OBJECT_HEAD || SET(NOBODY, 1L)) &&
            (request->verb != PF_OBJECT_PUT ||
             (SET(POST, 1L) && SET(POSTFIELDSIZE_LARGE, (curl_off_t)request->length) && SET(READFUNCTION, send_body) &&
              SET(READDATA, own) && SET(SEEKFUNCTION, rewind_body) && SET(SEEKDATA, own)));
@@ -328,7 +348,10 @@ static sluice_status start(transfer *own, sluice_error *err)
     pf_buffer url = {0};
     sluice_status status;
     own->call->response.length = 0;
-    PF_GOTO(status, done, pf_s3_credentials_renew(&s3->credentials, err));
+    PF_GOTO(status, done, pf_s3_credentials_renew(&s3->credentials, s3->profile, false, err));
+    own->signed_keys = s3->credentials.fingerprint;
+    memcpy(own->signed_region, s3->region, sizeof own->signed_region);
+    own->moved = -1;
     PF_GOTO(status, done, make_url(s3, own->call, &url, err));
     PF_GOTO(status, done, make_headers(own, (const char *)url.data, err));
     own->easy = s3->curl.easy_init();
@@ -366,7 +389,7 @@ static sluice_status judge_broken(const transfer *own, CURLcode result, sluice_e
     bool untrusted = result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
     bool lasting = untrusted || result == CURLE_URL_MALFORMAT;
     pf_fail_private(err, lasting ? SLUICE_IO : SLUICE_TIMEOUT, problem, "%s at %s: %s", problem, s3->bucket_url,
-                    s3->curl.easy_strerror(result));
+                    s3->curl.easy_strerror(result == CURLE_ABORTED_BY_CALLBACK ? CURLE_OPERATION_TIMEDOUT : result));
     pf_hint(err, untrusted ? "its certificate could not be verified; name a private authority's file in AWS_CA_BUNDLE"
                            : "check AWS_ENDPOINT_URL, the network and the server");
     return lasting ? SLUICE_IO : SLUICE_OK;
@@ -374,7 +397,7 @@ static sluice_status judge_broken(const transfer *own, CURLcode result, sluice_e
 
 static bool is_among(const char *code, const char *words)
 {
-    char word[CODE_BYTES + 2];
+    char word[PF_S3_CODE_BYTES + 2];
     (void)snprintf(word, sizeof word, " %s ", code);
     return strstr(words, word) != NULL;
 }
@@ -387,9 +410,16 @@ static sluice_status fail_reply(const transfer *own, sluice_status status, const
                            own->s3->bucket, own->s3->prefix, key ? key : "", http_status(own), *code ? " " : "", code);
 }
 
+/* The reply to a HEAD has no body, and so no code for an expired token. */
+static bool denies_access(const transfer *own, long status, const char *code)
+{
+    return status == 401 || status == 403 || is_among(code, " ExpiredToken InvalidToken TokenRefreshRequired ") ||
+           (status == 400 && own->call->request->verb == PF_OBJECT_HEAD);
+}
+
 static sluice_status judge_denial(const transfer *own, long status, const char *code, sluice_error *err)
 {
-    pf_s3 *s3 = own->s3;
+    const pf_s3 *s3 = own->s3;
     sluice_status result;
     if (strcmp(code, "NoSuchBucket") == 0) {
         result = fail_reply(own, SLUICE_NOT_FOUND, "the bucket does not exist", code, err);
@@ -399,11 +429,12 @@ static sluice_status judge_denial(const transfer *own, long status, const char *
         pf_hint(err, "set AWS_REGION to %s", own->region[0] ? own->region : "the bucket's region");
     } else if (strcmp(code, "RequestTimeTooSkewed") == 0) {
         result = fail_reply(own, SLUICE_PERMISSION, "this machine's clock differs from the object store's", code, err);
-    } else if (status == 401 || status == 403 || is_among(code, " ExpiredToken InvalidToken ")) {
+    } else if (denies_access(own, status, code)) {
         result = fail_reply(own, SLUICE_PERMISSION, "the object store denied access", code, err);
-        pf_hint(err, "check the keys and token (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, or "
-                     "AWS_PROFILE) and their rights to the bucket");
-        s3->credentials.renew_us = 0;
+        pf_hint(err, "%s; without s3:ListBucket, even a missing object is denied",
+                s3->credentials.key_id[0] ? "check the keys and token (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, "
+                                            "AWS_SESSION_TOKEN, or AWS_PROFILE) and their rights to the bucket"
+                                          : "SLUICE_S3_CREDENTIALS is anonymous: check the bucket's policy");
     } else if (status == 507 || is_among(code, " QuotaExceeded XMinioAdminBucketQuotaExceeded ")) {
         result = fail_reply(own, SLUICE_NO_SPACE, "the object store is full", code, err);
     } else {
@@ -419,7 +450,7 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
     pf_s3_call *call = own->call;
     pf_object_request *request = call->request;
     long status = http_status(own);
-    char code[CODE_BYTES];
+    char code[PF_S3_CODE_BYTES];
     if (result != CURLE_OK && status != 412) /* some servers close the connection as they refuse */
         return judge_broken(own, result, err);
     if (request->if_match && !own->bare_etag && own->s3->etag_form != PF_S3_ETAG_QUOTED &&
@@ -427,8 +458,7 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
         call->reply = PF_REPLY_NONE;
         return SLUICE_OK;
     }
-    if (!pf_s3_xml_find(&call->response, "Error/Code", code, sizeof code) || code[strspn(code, LETTERS_AND_DIGITS ".")])
-        code[0] = '\0';
+    pf_s3_xml_code(&call->response, "Error/Code", code);
 
     if (own->crc_sent[0] && (status == 400 || status == 501 ||
                              (status == 200 && !code[0] && strcmp(own->crc_sent, own->crc_confirmed) != 0))) {
@@ -451,7 +481,7 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
                (own->quoted_status == 412 && strcmp(code, "InvalidArgument") == 0)) {
         call->reply = PF_REPLY_REFUSED;
     } else if (status == 404 && request->key &&
-               (request->verb == PF_OBJECT_HEAD || strcmp(code, "NoSuchUpload") == 0 ||
+               (request->verb == PF_OBJECT_HEAD || is_among(code, " NoSuchUpload NoSuchVersion ") ||
                 (strcmp(code, "NoSuchKey") == 0 && (request->verb != PF_OBJECT_PUT || request->if_match)))) {
         call->reply = PF_REPLY_MISSING; /* a 404 from something else on the way proves nothing */
     } else if (status == 408 || status == 409 || status == 429 ||
@@ -473,8 +503,39 @@ typedef struct batch {
     pf_s3 *s3;
     transfer slots[PARALLEL];
     unsigned running;
+    unsigned round;
     bool failing; /* a call failed transiently: start no more before a pause */
+    bool adapted; /* a call waits for the next round, which may go to another address: start no more */
+    bool renewed; /* the keys, after a denial */
 } batch;
+
+/* Leaves the reply PF_REPLY_NONE if the call was refused for a region or keys that have been replaced since. */
+static sluice_status adapt(batch *all, transfer *own, sluice_error *err)
+{
+    pf_s3 *s3 = own->s3;
+    long status = http_status(own);
+    char code[PF_S3_CODE_BYTES];
+
+    if (all->round == ROUNDS || status < 300 || status > 403)
+        return SLUICE_OK;
+    own->call->reply = PF_REPLY_BUSY;
+    pf_s3_xml_code(&own->call->response, "Error/Code", code);
+    if (!own->region[0])
+        (void)pf_s3_xml_find(&own->call->response, "Error/Region", own->region, sizeof own->region);
+    bool again = status <= 400 && pf_s3_is_region(own->region) && strcmp(own->region, own->signed_region) != 0;
+    if (again) {
+        PF_TRY(pf_s3_set_region(s3, own->region, err));
+    } else if (denies_access(own, status, code)) {
+        if (!all->renewed && own->signed_keys == s3->credentials.fingerprint) {
+            all->renewed = true;
+            PF_TRY(pf_s3_credentials_renew(&s3->credentials, s3->profile, true, err));
+        }
+        again = own->signed_keys != s3->credentials.fingerprint;
+    }
+    own->call->reply = again ? PF_REPLY_NONE : PF_REPLY_LOST;
+    all->adapted |= again;
+    return SLUICE_OK;
+}
 
 /* Moves bytes, and ends the transfers that are complete or else waits for the network. */
 static sluice_status advance(batch *own, sluice_error *err)
@@ -490,8 +551,12 @@ static sluice_status advance(batch *own, sluice_error *err)
             slot++;
         for (unsigned i = 0; i < PARALLEL; i++) /* `err` holds a callback's error, which must not be overwritten */
             PF_TRY(own->slots[i].status);
-        PF_TRY(judge(slot, message->data.result, err));
-        if (slot->call->reply == PF_REPLY_NONE) {
+        const CURLcode result = message->data.result;
+        PF_TRY(adapt(own, slot, err));
+        const bool waits = slot->call->reply == PF_REPLY_NONE;
+        if (!waits)
+            PF_TRY(judge(slot, result, err));
+        if (!waits && slot->call->reply == PF_REPLY_NONE) {
             transfer again = {
                 .s3 = s3, .call = slot->call, .err = err, .bare_etag = true, .quoted_status = http_status(slot)};
             release(slot);
@@ -508,35 +573,66 @@ static sluice_status advance(batch *own, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status pf_s3_perform(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err)
+static sluice_status run_round(batch *own, pf_s3_call *calls, size_t count, sluice_error *err)
 {
-    batch own = {.s3 = s3};
+    pf_s3 *s3 = own->s3;
     pf_deadline next_poll = pf_deadline_in_ms(POLL_MS);
-    sluice_status status = SLUICE_OK;
-    PF_TRY(connect_once(s3, err));
+    own->adapted = false;
+    own->round++;
     PF_TRY(resolve(s3, err));
-    for (size_t next = 0; own.running > 0 || (next < count && !own.failing);) {
-        if (next < count && !own.failing && own.running < PARALLEL) {
+    for (size_t next = 0;;) {
+        bool starts = next < count && !own->failing && !own->adapted;
+        if (!starts && own->running == 0)
+            return SLUICE_OK;
+        if (starts && own->running < PARALLEL) {
             pf_s3_call *call = &calls[next++];
             if (call->reply != PF_REPLY_NONE && !pf_reply_is_transient(call->reply))
                 continue;
-            transfer *slot = own.slots;
+            transfer *slot = own->slots;
             while (slot->call)
                 slot++;
             *slot = (transfer){.s3 = s3, .call = call, .err = err, .bare_etag = s3->etag_form == PF_S3_ETAG_BARE};
-            own.running++;
-            PF_GOTO(status, done, start(slot, err));
+            own->running++;
+            PF_TRY(start(slot, err));
         } else {
-            PF_GOTO(status, done, advance(&own, err));
+            PF_TRY(advance(own, err));
         }
         if (s3->port.proceed && pf_deadline_passed(next_poll)) {
-            PF_GOTO(status, done, s3->port.proceed(s3->port.proceed_context, err));
+            PF_TRY(s3->port.proceed(s3->port.proceed_context, err));
             next_poll = pf_deadline_in_ms(POLL_MS);
         }
     }
-done:
+}
+
+sluice_status pf_s3_perform(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err)
+{
+    batch own = {.s3 = s3};
+    sluice_status status;
+    PF_TRY(connect_once(s3, err));
+    do
+        status = run_round(&own, calls, count, err);
+    while (status == SLUICE_OK && own.adapted && !own.failing);
     for (unsigned i = 0; i < PARALLEL; i++)
         if (own.slots[i].call)
             release(&own.slots[i]);
     return status;
+}
+
+/* A round in which some call succeeds resets the back-off. */
+sluice_status pf_s3_perform_all(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err)
+{
+    size_t left = count;
+    for (unsigned failures = 0;;) {
+        size_t before = left;
+        PF_TRY(pf_s3_perform(s3, calls, count, err));
+        left = 0;
+        for (size_t i = 0; i < count; i++)
+            left += calls[i].reply == PF_REPLY_NONE || pf_reply_is_transient(calls[i].reply);
+        if (left == 0)
+            return SLUICE_OK;
+        failures = left < before ? 1 : failures + 1;
+        if (!pf_objects_may_retry(&s3->port, failures))
+            return SLUICE_TIMEOUT; /* described by the last round */
+        PF_TRY(pf_objects_pause(&s3->port, failures, err));
+    }
 }

@@ -79,13 +79,15 @@ sluice_status pf_s3_sign(const pf_s3 *s3, const char *method, const char *url, p
     const char *path, *lines = "", *names = "";
     char now[sizeof "20260131T120000Z"], hex[PF_SHA256_TEXT];
     struct tm parts;
+    if (!s3->credentials.key_id[0])
+        return SLUICE_OK;
     if (!gmtime_r(&(time_t){pf_wall_us() / 1000000}, &parts) || !strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", &parts))
         return pf_fail(err, SLUICE_IO, "this machine's clock is out of range");
 
     PF_TRY(pf_s3_header_add(headers, "host", host_of(arena, url, &path), err));
     PF_TRY(pf_s3_header_add(headers, "x-amz-content-sha256", PAYLOAD, err));
     PF_TRY(pf_s3_header_add(headers, "x-amz-date", now, err));
-    if (s3->credentials.token)
+    if (s3->credentials.token[0])
         PF_TRY(pf_s3_header_add(headers, "x-amz-security-token", s3->credentials.token, err));
     PF_ARRAY_SORT(headers, by_name);
     for (size_t i = 0; i < headers->count; i++) {

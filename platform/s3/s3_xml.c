@@ -94,3 +94,10 @@ bool pf_s3_xml_find(const pf_buffer *document, const char *path, char *ret_text,
     ret_text[0] = '\0';
     return document->length > 0 && pf_s3_xml_walk(document, keep_match, &own, NULL) == SLUICE_OK && own.found;
 }
+
+void pf_s3_xml_code(const pf_buffer *document, const char *path, char ret_code[PF_S3_CODE_BYTES])
+{
+    if (!pf_s3_xml_find(document, path, ret_code, PF_S3_CODE_BYTES) ||
+        ret_code[strspn(ret_code, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.")])
+        ret_code[0] = '\0';
+}

@@ -15,7 +15,9 @@ bool pf_is_store_failure(sluice_status code, const char *message)
                     {SLUICE_NO_SPACE, "the object store"},
                     {SLUICE_NOT_FOUND, "the bucket"},
                     {SLUICE_USAGE, "the bucket"},
-                    {SLUICE_USAGE, "AWS"}};
+                    {SLUICE_USAGE, "AWS"},
+                    {SLUICE_USAGE, "SLUICE_S3_"},
+                    {SLUICE_USAGE, "the cache directory"}};
 
     for (size_t i = 0; i < sizeof failures / sizeof *failures; i++)
         if (failures[i].code == code && strstr(message, failures[i].phrase))

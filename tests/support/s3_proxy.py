@@ -10,7 +10,7 @@
     "repeat"             forward it twice, and return the second reply
     "ignore-conditions"  forward it without If-Match and If-None-Match
     "ignore-token"       forward it without its session token
-    (status, code)       answer with this S3 error; the server sees nothing
+    (status, code)       answer with this S3 error; the server sees nothing. A third item is a dict of headers
 """
 
 import http.client
@@ -66,7 +66,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             proxy.late.append(request)
         if fault in ("late", "drop-request"):
             return
-        if fault in IGNORED:
+        if isinstance(fault, str) and fault in IGNORED:
             request.headers = sign(
                 self.command, self.path, {k: v for k, v in headers.items() if k not in IGNORED[fault]}
             )
@@ -74,9 +74,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
             proxy.forward(request)
         if isinstance(fault, tuple):  # like Amazon's, the message echoes the request
             body = f"<Error><Code>{fault[1]}</Code><Message>{headers}</Message></Error>".encode()
-            status, reply_headers = fault[0], [("Content-Length", str(len(body)))]
+            status, reply_headers = fault[0], [("Content-Length", str(len(body))), *dict(*fault[2:]).items()]
         else:
             status, reply_headers, body = proxy.forward(request)
+        proxy.reply_sizes.append(len(body))
         if fault != "drop-reply":
             self.reply(status, reply_headers, body, cut=fault == "cut-reply")
 
@@ -106,6 +107,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
     def __init__(self, server, rule=None, certificate=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.upstream, self.rule, self.requests, self.late = server.port, rule, [], []
+        self.reply_sizes = []  # of the bodies
         self.endpoint = f"{'https://localhost' if certificate else 'http://127.0.0.1'}:{self.server_address[1]}"
         self.environment = environment(self.endpoint)
         if certificate:
