@@ -104,12 +104,17 @@ const cli_command cli_upgrade = {
     .most = 1,
     .forms = {{&op_upgrade_def, .text = "{upgraded?upgraded from format {from} to {to}|the graph has format {to}}\n"}}};
 
-#define EXPIRED "{dry_run?would expire|expired} {generations} generations and {segments} log segments\n"
+#define EXPIRED      "{dry_run?would expire|expired} {generations} generations and {segments} log segments\n"
+#define STILL_STORED ", which use space and can hold deleted rows: allow "
+#define OR_EXPIRE    ", or let a lifecycle rule expire noncurrent versions\n"
 static const char gc_text[] =
     "{path?{path} ({bytes:size})|"
     "{dry_run?would free|freed} {files} files, {bytes:size}, of {attempts} dead attempts}\n"
     "{generations?" EXPIRED "|{segments?" EXPIRED
-    "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}" READERS;
+    "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}"
+    "{versions?{dry_run?would delete|deleted} {versions} old versions of objects\n}"
+    "{versions_kept?the bucket keeps {versions_kept} old versions" STILL_STORED "s3:DeleteObjectVersion" OR_EXPIRE "}"
+    "{versions_unlisted?the bucket keeps old versions" STILL_STORED "s3:ListBucketVersions" OR_EXPIRE "}" READERS;
 
 const cli_command cli_gc = {.name = "gc",
                             .operands = "GRAPH",

@@ -13,6 +13,9 @@ typedef struct co_gc_report {
     uint64_t generations; /* let go of by this run */
     uint64_t segments;    /* of logs */
     uint64_t damaged;     /* segments that stay, since they cannot be read */
+    /* In a versioned bucket: old versions that were deleted, those that stay, and whether any may stay uncounted. */
+    uint64_t versions, versions_kept;
+    bool versions_unlisted;
 } co_gc_report;
 sluice_status co_gc(st_graph *graph, bool dry_run, co_gc_report *ret_report, sluice_error *err);
 /* The same with limits of retention (coord/control/retention.h). */

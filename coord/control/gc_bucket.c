@@ -7,6 +7,7 @@
  *   4 delete the listed objects that are unmarked
  *   5 one transaction replaces unneeded log segments by their lineage
  *   6 delete the listed images that ROOT does not name
+ *   7 in a versioned bucket, delete the old versions that swaps and deletions have left
  *
  * A commit names only what the ROOT it replaces retains, or uploads under a lease in it. So garbage stays garbage, and
  * a collector may stall or die anywhere, or a DELETE arrive late. An error in marking stops it before any deletion.
@@ -14,6 +15,7 @@
 #include "coord/control/gc_job.h"
 #include "coord/files/lease.h"
 #include "platform/failpoint.h"
+#include "platform/s3/versions.h"
 #include "platform/sabotage.h"
 #include "store/format/json.h"
 #include <stdio.h>
@@ -224,6 +226,31 @@ static sluice_status transact(collection *all, st_transaction_fn *run, sluice_er
     return status;
 }
 
+/* ---- 7 ---- */
+
+static pf_key_kind kind_of_key(const char *key)
+{
+    pf_id attempt;
+    if (strcmp(key, ST_BUCKET_ROOT) == 0)
+        return PF_KEY_MUTABLE;
+    return strncmp(key, ST_BUCKET_IMAGES, strlen(ST_BUCKET_IMAGES)) == 0 || co_attempt_of_path(key, &attempt)
+               ? PF_KEY_IMMUTABLE
+               : PF_KEY_FOREIGN;
+}
+
+static sluice_status delete_versions(const collection *all, sluice_error *err)
+{
+    gc_job *gc = all->gc;
+    pf_versions_report versions;
+
+    PF_TRY(
+        pf_objects_delete_versions(st_bucket_objects(gc->volume), kind_of_key, all->options->dry_run, &versions, err));
+    gc->report.versions = versions.deleted;
+    gc->report.versions_kept = versions.kept;
+    gc->report.versions_unlisted = versions.unlisted;
+    return SLUICE_OK;
+}
+
 sluice_status gc_bucket(gc_job *gc, sluice_error *err)
 {
     const char *setting = getenv("SLUICE_LEASE_SECONDS");
@@ -246,7 +273,8 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, transact(&all, mark, err));
     PF_GOTO(status, done, delete_garbage(&all, false, err));
     PF_GOTO(status, done, transact(&all, retire_segments, err));
-    status = delete_garbage(&all, true, err);
+    PF_GOTO(status, done, delete_garbage(&all, true, err));
+    status = delete_versions(&all, err);
 done:
     gc->options = all.options;
     free(all.listed);

@@ -107,6 +107,11 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     op_put_number(json, "generations", report.generations);
     op_put_number(json, "segments", report.segments);
     op_put_number(json, "damaged", report.damaged);
+    if (report.versions || report.versions_kept || report.versions_unlisted) {
+        op_put_number(json, "versions", report.versions);
+        op_put_number(json, "versions_kept", report.versions_kept);
+        op_put_bool(json, "versions_unlisted", report.versions_unlisted);
+    }
     op_put_bool(json, "dry_run", dry);
     PF_TRY(op_put_readers(call, err));
     return op_end(call, err);

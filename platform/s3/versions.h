@@ -1,0 +1,27 @@
+/*
+ * Old versions in a versioned bucket, where a PUT keeps the previous content and a DELETE only adds a marker.
+ */
+#ifndef PLATFORM_S3_VERSIONS_H
+#define PLATFORM_S3_VERSIONS_H
+
+#include "platform/s3/objects.h"
+
+typedef enum pf_key_kind {
+    PF_KEY_FOREIGN, /* its versions are left alone */
+    PF_KEY_IMMUTABLE,
+    PF_KEY_MUTABLE /* it may be replaced at any time */
+} pf_key_kind;
+
+typedef struct pf_versions_report {
+    uint64_t deleted; /* old versions, without delete markers */
+    uint64_t kept;    /* those that could not be deleted */
+    bool unlisted;    /* the bucket has versions, but refuses to list them */
+} pf_versions_report;
+
+/* Deletes the noncurrent versions and the delete markers below the handle's prefix. No current object changes, wherever
+ * this stops and however late a request arrives. A refusal is reported, not an error. A dry run counts as if nothing
+ * were refused. Costs one request in a bucket that never had versions. */
+sluice_status pf_objects_delete_versions(pf_objects *objects, pf_key_kind (*kind_of)(const char *key), bool dry_run,
+                                         pf_versions_report *ret_report, sluice_error *err);
+
+#endif
