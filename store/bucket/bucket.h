@@ -44,7 +44,7 @@ void st_bucket_release_copies(pf_volume *volume);
 bool st_bucket_repair_copy(pf_volume *volume, const char *path);
 /* Before a file is copied unchecked: replaces a cached copy that this call has not downloaded. */
 void st_bucket_renew_copy(pf_volume *volume, const char *path);
-/* Removes the cached copy of a file. True if there was one. */
+/* Removes the cached copies of a file, complete or partial. True if there was one. */
 bool st_bucket_evict(pf_volume *volume, const char *path);
 
 typedef struct st_transaction {
@@ -84,6 +84,7 @@ typedef struct st_wanted_file {
  * cache, and at least one. `count` is at most ST_PREFETCH_MAX. A missing object is left for its reader to report. */
 sluice_status st_bucket_prefetch(pf_volume *volume, const st_wanted_file *files, size_t count, size_t *ret_taken,
                                  sluice_error *err);
+size_t st_bucket_prefetch_count(const pf_volume *volume, const st_wanted_file *files, size_t count); /* that number */
 
 /* Adds an owner; each calls pf_volume_close once. */
 void st_bucket_share(pf_volume *volume);

@@ -1,7 +1,8 @@
 /*
  * The cache: local copies of immutable objects, shared by all graphs and processes that use the directory.
  *
- *   objects/<hash>  a complete copy. It is not synced: readers verify it, and replace one that a power loss has torn
+ *   objects/<hash>  a complete copy. It is not synced: readers verify it, and replace one that a power loss has torn.
+ *                   Or, under another hash, a partial copy (partial.c), which counts with the disk space that it takes
  *   incoming/<id>   a file being written, whose writer locks its first byte. Opening and evicting remove unlocked ones
  *   incoming/<id>.<hash>  a copy that one call keeps for itself, for as long as incoming/<id> is locked
  *   attempts/<id>/  a job's scratch files
@@ -32,8 +33,7 @@
 #define CREATES_MAX   8u /* of an incoming file that other processes take for an orphan */
 #define FETCHES_MAX   3u /* of one object in one call; the last is kept */
 
-/* A failure of the cache must not pass for a missing or damaged file of the graph. */
-static sluice_status cache_failure(sluice_status status, sluice_error *err)
+sluice_status bk_cache_failure(sluice_status status, sluice_error *err)
 {
     if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || status == SLUICE_FENCED) {
         pf_error_clear(err);
@@ -79,11 +79,11 @@ sluice_status bk_cache_prepare(bk_volume *bucket, sluice_error *err)
     pf_volume *local = bucket->base.local;
 
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
-        PF_TRY(cache_failure(unless_exists(pf_make_folder(local, folders[i], err), err), err));
-    PF_TRY(cache_failure(pf_list(local, "incoming", remove_orphan, local, err), err));
-    PF_TRY(cache_failure(unless_exists(pf_create(local, INDEX, &bucket->cache_index, err), err), err));
+        PF_TRY(bk_cache_failure(unless_exists(pf_make_folder(local, folders[i], err), err), err));
+    PF_TRY(bk_cache_failure(pf_list(local, "incoming", remove_orphan, local, err), err));
+    PF_TRY(bk_cache_failure(unless_exists(pf_create(local, INDEX, &bucket->cache_index, err), err), err));
     return bucket->cache_index ? SLUICE_OK
-                               : cache_failure(pf_open(local, INDEX, PF_WRITE, &bucket->cache_index, err), err);
+                               : bk_cache_failure(pf_open(local, INDEX, PF_WRITE, &bucket->cache_index, err), err);
 }
 
 sluice_status bk_cache_restore(bk_volume *bucket, sluice_error *err)
@@ -94,7 +94,7 @@ sluice_status bk_cache_restore(bk_volume *bucket, sluice_error *err)
     if (local->simulated || local->left || pf_file_check_identity(deleted, NULL) == SLUICE_OK)
         return SLUICE_OK;
     st_bucket_release_copies(&bucket->base);
-    PF_TRY(cache_failure(pf_cache_directory_renew(local, err), err));
+    PF_TRY(bk_cache_failure(pf_cache_directory_renew(local, err), err));
     bucket->cache_index = NULL;
     sluice_status status = bk_cache_prepare(bucket, err);
     if (status == SLUICE_OK)
@@ -112,6 +112,20 @@ void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key,
 
     pf_xxh128_text(pf_xxh128_of(parts, sizeof parts), hash);
     (void)snprintf(ret_path, 2 * (size_t)BK_NAME_BYTES, "%s/%s", folder, hash);
+}
+
+void bk_cache_partial_path(const bk_volume *bucket, const char *key, char ret_path[2 * BK_NAME_BYTES])
+{
+    char name[PF_PATH_MAX + 1];
+    (void)snprintf(name, sizeof name, "/%s", key); /* no key begins with a slash */
+    bk_cache_path(bucket, "objects", name, ret_path);
+}
+
+static bool remove_partial(bk_volume *bucket, const char *key)
+{
+    char path[2 * BK_NAME_BYTES];
+    bk_cache_partial_path(bucket, key, path);
+    return pf_remove(bucket->base.local, path, NULL) == SLUICE_OK;
 }
 
 /* ---- the index ---- */
@@ -160,7 +174,7 @@ static sluice_status count_copy(void *context, const char *name, pf_kind kind, s
     (void)snprintf(one.path, sizeof one.path, "objects/%s", name);
     if (pf_stat_path(all->bucket->base.local, one.path, &stat, NULL) != SLUICE_OK) /* removed meanwhile */
         return SLUICE_OK;
-    one.size = stat.size;
+    one.size = stat.allocated < stat.size ? stat.allocated : stat.size;
     one.used = read_number(all->bucket, use_slot(one.path));
     all->total += one.size;
     return pf_buffer_append(&all->copies, &one, sizeof one, err);
@@ -243,7 +257,7 @@ static sluice_status keep(bk_volume *bucket, bk_incoming *incoming, fetched *obj
         PF_TRY(bk_cache_begin(bucket, &bucket->keeper, err));
     (void)snprintf(object->kept, sizeof object->kept, "%s.%.*s", bucket->keeper.path, (int)HASH_DIGITS,
                    object->path + strlen("objects/"));
-    return cache_failure(unless_exists(pf_publish(object->local, incoming->path, object->kept, err), err), err);
+    return bk_cache_failure(unless_exists(pf_publish(object->local, incoming->path, object->kept, err), err), err);
 }
 
 static bool remove_kept(const fetched *object)
@@ -275,7 +289,8 @@ bool st_bucket_evict(pf_volume *volume, const char *path)
         return false;
     bk_cache_path(bk_of(volume), "objects", path, cached);
     bool was_kept = remove_kept(find_fetched(bk_of(volume), cached));
-    return pf_remove(volume->local, cached, NULL) == SLUICE_OK || was_kept;
+    bool was_partial = remove_partial(bk_of(volume), path);
+    return pf_remove(volume->local, cached, NULL) == SLUICE_OK || was_kept || was_partial;
 }
 
 /* Other readers of the copy lose nothing: the bytes that they have verified are written again as they are. */
@@ -348,7 +363,7 @@ sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluic
         sluice_status status = create_incoming(bucket, ret_incoming, err);
         bool was_taken = status == SLUICE_LIVE_WRITER_CONTENTION || status == SLUICE_FENCED || status == SLUICE_CORRUPT;
         if (!was_taken || tries == CREATES_MAX)
-            return cache_failure(status, err);
+            return bk_cache_failure(status, err);
         pf_error_clear(err);
     }
 }
@@ -362,14 +377,36 @@ void bk_cache_end(bk_volume *bucket, bk_incoming *incoming)
 }
 
 /* Under the lock. The total rises first, so that a crash leaves it too high. */
-static sluice_status enter(bk_volume *bucket, bk_incoming *incoming, const char *path, uint64_t size, sluice_error *err)
+static sluice_status make_room(bk_volume *bucket, uint64_t size, sluice_error *err)
 {
     uint64_t total = read_number(bucket, 0);
 
     if (total == 0 || total > bucket->cache_bytes - size)
         PF_TRY(evict(bucket, size, &total, err));
     total += size;
-    PF_TRY(pf_write(bucket->cache_index, 0, &total, sizeof total, err));
+    return pf_write(bucket->cache_index, 0, &total, sizeof total, err);
+}
+
+/* False for more than the cache can hold, and behind a stopped process. The file is then simply not kept. */
+static bool begin_admission(bk_volume *bucket, uint64_t size)
+{
+    return size <= bucket->cache_bytes &&
+           pf_lock(bucket->cache_index, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_WAIT_MS), NULL) == SLUICE_OK;
+}
+
+sluice_status bk_cache_reserve(bk_volume *bucket, uint64_t size, bool *ret_reserved, sluice_error *err)
+{
+    *ret_reserved = begin_admission(bucket, size);
+    if (!*ret_reserved)
+        return SLUICE_OK;
+    sluice_status status = make_room(bucket, size, err);
+    (void)pf_unlock(bucket->cache_index, 0, 1, NULL);
+    return bk_cache_failure(status, err);
+}
+
+static sluice_status enter(bk_volume *bucket, bk_incoming *incoming, const char *path, uint64_t size, sluice_error *err)
+{
+    PF_TRY(make_room(bucket, size, err));
     note_use(bucket, path);
     PF_TRY(PF_FAILPOINT(CACHE_BEFORE_ADMIT, err));
     sluice_status status = pf_publish(bucket->base.local, incoming->path, path, err);
@@ -383,16 +420,13 @@ sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const cha
     char path[2 * BK_NAME_BYTES];
     pf_stat stat;
 
-    PF_TRY(cache_failure(pf_file_stat(incoming->file, &stat, err), err));
-    if (stat.size > bucket->cache_bytes)
-        return SLUICE_OK;
-    /* Behind a stopped process the file is simply not kept. */
-    if (pf_lock(bucket->cache_index, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_WAIT_MS), NULL) != SLUICE_OK)
+    PF_TRY(bk_cache_failure(pf_file_stat(incoming->file, &stat, err), err));
+    if (!begin_admission(bucket, stat.size))
         return SLUICE_OK;
     bk_cache_path(bucket, "objects", key, path);
     sluice_status status = enter(bucket, incoming, path, stat.size, err);
     (void)pf_unlock(bucket->cache_index, 0, 1, NULL);
-    return cache_failure(status, err);
+    return bk_cache_failure(status, err);
 }
 
 /* ---- downloads ---- */
@@ -404,17 +438,27 @@ typedef struct download {
     bool locked, found;
 } download;
 
-static uint64_t fetch_lock(const download *one)
+static uint64_t fetch_lock(const char *path)
 {
-    return 1 + (pf_xxh64_of(one->path, strlen(one->path)) >> 2);
+    return 1 + (pf_xxh64_of(path, strlen(path)) >> 2);
 }
 
-/* The workers of a job want the same files at the same time, so one fetches and the others wait, but not for ever. */
-static download begin_download(bk_volume *bucket, const char *key, pf_deadline deadline)
+bool bk_cache_lock(bk_volume *bucket, const char *path, bool waits)
+{
+    return pf_lock(bucket->cache_index, fetch_lock(path), 1, PF_LOCK_EXCLUSIVE,
+                   waits ? pf_deadline_in_ms(FETCH_WAIT_MS) : PF_AT_ONCE, NULL) == SLUICE_OK;
+}
+
+void bk_cache_unlock(bk_volume *bucket, const char *path)
+{
+    (void)pf_unlock(bucket->cache_index, fetch_lock(path), 1, NULL);
+}
+
+static download begin_download(bk_volume *bucket, const char *key, bool waits)
 {
     download one = {.key = key};
     bk_cache_path(bucket, "objects", key, one.path);
-    one.locked = pf_lock(bucket->cache_index, fetch_lock(&one), 1, PF_LOCK_EXCLUSIVE, deadline, NULL) == SLUICE_OK;
+    one.locked = bk_cache_lock(bucket, one.path, waits);
     return one;
 }
 
@@ -422,7 +466,13 @@ static void end_download(bk_volume *bucket, download *one)
 {
     bk_cache_end(bucket, &one->incoming);
     if (one->locked)
-        (void)pf_unlock(bucket->cache_index, fetch_lock(one), 1, NULL);
+        bk_cache_unlock(bucket, one->path);
+}
+
+sluice_status bk_cache_download(bk_volume *bucket, pf_object_request *gets, size_t count, sluice_error *err)
+{
+    sluice_status status = pf_objects_run(bucket->objects, gets, count, err);
+    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_IO, "the bucket no longer exists") : status;
 }
 
 /* The files of the objects that were found stay open. */
@@ -434,15 +484,13 @@ static sluice_status fetch(bk_volume *bucket, download *all, size_t count, sluic
         PF_TRY(bk_cache_begin(bucket, &all[i].incoming, err));
         gets[i] = (pf_object_request){.verb = PF_OBJECT_GET, .key = all[i].key, .file = all[i].incoming.file};
     }
-    sluice_status status = pf_objects_run(bucket->objects, gets, count, err);
-    if (status == SLUICE_NOT_FOUND) /* the bucket, not the file */
-        return pf_fail(err, SLUICE_IO, "the bucket no longer exists");
-    PF_TRY(status);
+    PF_TRY(bk_cache_download(bucket, gets, count, err));
     for (size_t i = 0; i < count; i++) {
         fetched *object;
         all[i].found = gets[i].outcome == PF_OBJECT_DONE;
         if (!all[i].found)
             continue;
+        (void)remove_partial(bucket, all[i].key);
         PF_TRY(count_fetch(bucket, all[i].path, &object, err));
         PF_TRY(object->times < FETCHES_MAX ? bk_cache_admit(bucket, &all[i].incoming, all[i].key, err)
                                            : keep(bucket, &all[i].incoming, object, err));
@@ -452,7 +500,7 @@ static sluice_status fetch(bk_volume *bucket, download *all, size_t count, sluic
 
 static sluice_status fetch_one(bk_volume *bucket, const char *key, pf_file **ret_file, sluice_error *err)
 {
-    download one = begin_download(bucket, key, pf_deadline_in_ms(FETCH_WAIT_MS));
+    download one = begin_download(bucket, key, true);
     sluice_status status = pf_open(bucket->base.local, one.path, PF_READ, ret_file, NULL);
 
     if (status != SLUICE_OK && (status = fetch(bucket, &one, 1, err)) == SLUICE_OK && one.found) {
@@ -475,22 +523,29 @@ static bool is_worth_prefetching(bk_volume *bucket, const download *one)
     return false;
 }
 
+size_t st_bucket_prefetch_count(const pf_volume *volume, const st_wanted_file *files, size_t count)
+{
+    size_t fitting = 0;
+    for (uint64_t room = ((const bk_volume *)volume)->cache_bytes / 4; fitting < count && files[fitting].bytes <= room;
+         fitting++)
+        room -= files[fitting].bytes;
+    return fitting == 0 && count > 0 ? 1 : fitting;
+}
+
 sluice_status st_bucket_prefetch(pf_volume *volume, const st_wanted_file *files, size_t count, size_t *ret_taken,
                                  sluice_error *err)
 {
     bk_volume *bucket = bk_of(volume);
     download all[ST_PREFETCH_MAX];
-    size_t fitting = 0, wanted = 0;
+    size_t fitting = st_bucket_prefetch_count(volume, files, count), wanted = 0;
 
     PF_ASSERT(count <= ST_PREFETCH_MAX);
-    for (uint64_t room = bucket->cache_bytes / 4; fitting < count && files[fitting].bytes <= room; fitting++)
-        room -= files[fitting].bytes;
-    *ret_taken = fitting == 0 && count > 0 ? 1 : fitting;
+    *ret_taken = fitting;
     if (fitting < 2 || bucket->distrusts_cache) /* opening the file will fetch it */
         return SLUICE_OK;
     PF_TRY(bk_cache_restore(bucket, err));
     for (size_t i = 0; i < fitting; i++) {
-        all[wanted] = begin_download(bucket, files[i].path, PF_AT_ONCE);
+        all[wanted] = begin_download(bucket, files[i].path, false);
         if (is_worth_prefetching(bucket, &all[wanted]))
             wanted++;
         else
@@ -519,4 +574,28 @@ sluice_status bk_cache_open(bk_volume *bucket, const char *key, pf_file **ret_fi
     }
     note_use(bucket, path);
     return SLUICE_OK;
+}
+
+bool bk_cache_has(bk_volume *bucket, const char *key)
+{
+    char path[2 * BK_NAME_BYTES];
+    pf_stat stat;
+
+    bk_cache_path(bucket, "objects", key, path);
+    const fetched *object = find_fetched(bucket, path);
+    return (object && object->kept[0]) || pf_stat_path(bucket->base.local, path, &stat, NULL) == SLUICE_OK;
+}
+
+sluice_status bk_cache_open_partial(bk_volume *bucket, const char *path, pf_file **ret_file, sluice_error *err)
+{
+    fetched *object;
+
+    *ret_file = NULL;
+    note_use(bucket, path);
+    if (pf_open(bucket->base.local, path, PF_WRITE, ret_file, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    PF_TRY(count_fetch(bucket, path, &object, err));
+    if (object->times >= FETCHES_MAX)
+        return SLUICE_OK;
+    return bk_cache_failure(unless_exists(pf_create(bucket->base.local, path, ret_file, err), err), err);
 }

@@ -7,6 +7,7 @@
  * swap.c     refreshing and transactions
  * tables.c   the objects below tables/
  * cache.c    local copies of objects
+ * partial.c  local copies of parts of objects
  * prepare.c  checking a prefix and a server before a graph is created
  */
 #ifndef STORE_BUCKET_INTERNAL_H
@@ -190,5 +191,19 @@ sluice_status bk_cache_begin(bk_volume *bucket, bk_incoming *ret_incoming, sluic
 sluice_status bk_cache_admit(bk_volume *bucket, bk_incoming *incoming, const char *key, sluice_error *err);
 /* Closes the file, and removes it unless it was admitted. Safe on a zeroed one. */
 void bk_cache_end(bk_volume *bucket, bk_incoming *incoming);
+/* A failure of the cache must not pass for a missing or damaged file of the graph. */
+sluice_status bk_cache_failure(sluice_status status, sluice_error *err);
+/* pf_objects_run, where a missing bucket does not pass for a missing file. */
+sluice_status bk_cache_download(bk_volume *bucket, pf_object_request *gets, size_t count, sluice_error *err);
+/* The workers of a job want the same files at the same time, so one fetches and the others wait, but not for ever. */
+bool bk_cache_lock(bk_volume *bucket, const char *path, bool waits);
+void bk_cache_unlock(bk_volume *bucket, const char *path);
+
+bool bk_cache_has(bk_volume *bucket, const char *key); /* a complete copy */
+void bk_cache_partial_path(const bk_volume *bucket, const char *key, char ret_path[2 * BK_NAME_BYTES]);
+/* Opens or creates it. *ret_file is NULL if this call keeps losing it to eviction, or another process is creating it. */
+sluice_status bk_cache_open_partial(bk_volume *bucket, const char *path, pf_file **ret_file, sluice_error *err);
+/* Counts `size` more bytes against the bound, evicting copies for them. */
+sluice_status bk_cache_reserve(bk_volume *bucket, uint64_t size, bool *ret_reserved, sluice_error *err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "platform/bytes.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
+#include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
 #include "store/fragment/sealed.h"
@@ -38,7 +39,9 @@ struct st_fragment {
     unsigned holds;    /* besides the first */
     pf_volume *volume; /* to replace a damaged cached copy; NULL: that is not tried */
     pf_map map;
-    uint8_t *copy; /* of one that is attached: what `map` shows, aligned */
+    pf_map partial;  /* the copy that it was opened from, if any; columns may lie in it until the end */
+    bool is_partial; /* `map` shows that copy */
+    uint8_t *copy;   /* of one that is attached: what `map` shows, aligned */
     uint64_t footer_at, rows;
     st_fragment *like; /* not NULL: held, and owns `specs`, `nodes` and `buffers` */
     st_column_spec *specs;
@@ -340,6 +343,57 @@ static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table
     return status;
 }
 
+sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t table, const st_fragment_info *info,
+                                       st_fragment **ret_fragment, sluice_error *err)
+{
+    st_fragment *fragment = calloc(1, sizeof *fragment);
+
+    *ret_fragment = NULL;
+    if (!fragment) {
+        pf_unmap(map);
+        return pf_fail_memory(err);
+    }
+    memcpy(fragment->path, path, strnlen(path, sizeof fragment->path - 1));
+    fragment->partial = *map;
+    fragment->is_partial = true;
+    fragment->map = (pf_map){.data = map->data, .length = (size_t)info->bytes};
+    *map = (pf_map){0};
+    sluice_status status = open_mapped(fragment, table, info, NULL, err);
+    if (status == SLUICE_OK)
+        status = finish_opening(fragment, info, err);
+    if (status == SLUICE_OK)
+        *ret_fragment = fragment;
+    else
+        st_fragment_close(fragment);
+    return status;
+}
+
+bool st_fragment_is_partial(const st_fragment *fragment)
+{
+    return fragment->is_partial;
+}
+
+/* Does this status call for the whole file? A partial copy fails a check wherever it was not fetched. */
+static bool needs_whole_file(const st_fragment *fragment, sluice_status status)
+{
+    return status == SLUICE_CORRUPT && fragment->is_partial && fragment->volume;
+}
+
+static sluice_status map_whole_file(st_fragment *fragment, sluice_error *err)
+{
+    sluice_status status;
+    pf_map whole;
+
+    pf_error_clear(err);
+    do
+        status = st_sealed_map(fragment->volume, fragment->path, fragment->map.length, &whole, err);
+    while (st_sealed_retry(fragment->volume, fragment->path, status, err));
+    PF_TRY(status);
+    fragment->map = whole;
+    fragment->is_partial = false;
+    return SLUICE_OK;
+}
+
 void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume)
 {
     fragment->volume = fragment->copy ? NULL : volume;
@@ -435,8 +489,9 @@ void st_fragment_close(st_fragment *fragment)
     st_ipc_owned_free(&fragment->spilled);
     if (fragment->copy)
         free(fragment->copy);
-    else
+    else if (!fragment->is_partial)
         pf_unmap(&fragment->map);
+    pf_unmap(&fragment->partial);
     free(fragment);
 }
 
@@ -505,7 +560,7 @@ void st_fragment_locate(const st_fragment *fragment, uint64_t position, uint32_t
 static bool has_checksum(const st_fragment *fragment, const uint8_t *bytes, uint64_t length, pf_xxh128 expected)
 {
     while (!pf_xxh128_equal(pf_xxh128_of(bytes, length), expected))
-        if (!st_sealed_retry(fragment->volume, fragment->path, SLUICE_CORRUPT, NULL))
+        if (fragment->is_partial || !st_sealed_retry(fragment->volume, fragment->path, SLUICE_CORRUPT, NULL))
             return false;
     return true;
 }
@@ -560,8 +615,11 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
 
     if (in->decoded)
         return SLUICE_OK;
-    PF_TRY(check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err));
-    sluice_status status = decode_layout(fragment, in, &message, &inner);
+    sluice_status status = check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err);
+    if (needs_whole_file(fragment, status) && (status = map_whole_file(fragment, err)) == SLUICE_OK)
+        status = check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err);
+    PF_TRY(status);
+    status = decode_layout(fragment, in, &message, &inner);
     if (status == SLUICE_OK) {
         in->layout = message.batch;
         in->decoded = true;
@@ -569,6 +627,30 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
     }
     st_arrow_message_free(&message);
     return blame(fragment, status, &inner, err);
+}
+
+st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch)
+{
+    PF_ASSERT(batch < fragment->batch_count);
+    return (st_byte_range){fragment->batches[batch].block.offset, fragment->batches[batch].block.metadata_length};
+}
+
+sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,
+                                       sluice_error *err)
+{
+    PF_ASSERT(batch < fragment->batch_count && column < fragment->columns);
+    PF_TRY(decode_batch(fragment, batch, err));
+    const stored_batch *in = &fragment->batches[batch];
+    uint32_t first = fragment->buffers[column];
+    uint32_t end = column + 1 < fragment->columns ? fragment->buffers[column + 1] : fragment->buffers_per_batch;
+
+    *ret_range = (st_byte_range){0};
+    if (first == end)
+        return SLUICE_OK;
+    const st_arrow_buffer *buffers = in->layout.buffers;
+    ret_range->offset = in->block.offset + in->block.metadata_length + buffers[first].offset;
+    ret_range->length = buffers[end - 1].offset + buffers[end - 1].length - buffers[first].offset;
+    return SLUICE_OK;
 }
 
 sluice_status st_fragment_is_compressed(st_fragment *fragment, bool *ret_compressed, sluice_error *err)
@@ -622,6 +704,12 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
     PF_ERROR(inner);
     sluice_status status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column],
                                          fragment->buffers[column], owned, ret_column, &inner);
+    if (needs_whole_file(fragment, status)) {
+        PF_TRY(map_whole_file(fragment, err));
+        body.bytes = fragment->map.data + from->block.offset + from->block.metadata_length;
+        status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column], fragment->buffers[column],
+                               owned, ret_column, &inner);
+    }
     return blame(fragment, status, &inner, err);
 }
 
@@ -687,6 +775,7 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
 
 sluice_status st_fragment_verify(st_fragment *fragment, sluice_error *err)
 {
+    PF_ASSERT(!fragment->is_partial);
     if (!is_row_block(fragment))
         PF_TRY(verify_start(fragment, err));
     for (uint32_t i = 0; i < fragment->batch_count; i++)

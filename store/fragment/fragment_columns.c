@@ -1,0 +1,137 @@
+/*
+ * Fetching columns (fragment_columns.h) in rounds, each for all fragments at once: the footer locates the batches'
+ * messages, and these locate the columns' buffers.
+ */
+#include "store/fragment/fragment_columns.h"
+#include "platform/bytes.h"
+#include "platform/check.h"
+#include "store/arrow/ipc.h"
+#include "store/bucket/bucket.h"
+#include "store/bucket/partial.h"
+#include "store/fragment/fragment_format.h"
+#include "store/fragment/sealed.h"
+
+#define TAIL         (4u + ST_IPC_MAGIC_LENGTH) /* after the footer: its length and the magic */
+#define FOOTER_GUESS (8u << 10)
+
+typedef struct fetch {
+    uint64_t table;
+    const st_column_choice *choice;
+    const st_fragment_info *info;
+    char path[ST_PATH_MAX];
+    st_partial *partial; /* NULL: the file is to be opened whole */
+    pf_map map;          /* until the fragment has it */
+    st_fragment *fragment;
+} fetch;
+
+static sluice_status want_tail(fetch *one, sluice_error *err)
+{
+    st_partial_want(one->partial, one->info->bytes - FOOTER_GUESS, FOOTER_GUESS);
+    return st_partial_map(one->partial, &one->map, err);
+}
+
+/* With the marker before it. A wrong length is found out when the fragment is opened. */
+static sluice_status want_footer(fetch *one, sluice_error *err)
+{
+    const uint64_t bytes = one->info->bytes;
+    const uint64_t length = (uint64_t)pf_get_u32(one->map.data + bytes - TAIL) + TAIL + ST_IPC_PREFIX;
+
+    (void)err;
+    if (length <= bytes)
+        st_partial_want(one->partial, bytes - length, length);
+    return SLUICE_OK;
+}
+
+static sluice_status want_messages(fetch *one, sluice_error *err)
+{
+    bool wants_any = false;
+
+    PF_TRY(st_fragment_open_partial(&one->map, one->path, one->table, one->info, &one->fragment, err));
+    for (uint32_t column = 0; column < st_fragment_columns(one->fragment); column++)
+        wants_any |= one->choice->wants(one->choice->context, one->fragment, column);
+    for (uint32_t batch = 0; wants_any && batch < st_fragment_batches(one->fragment); batch++) {
+        st_byte_range message = st_fragment_message_range(one->fragment, batch);
+        st_partial_want(one->partial, message.offset, message.length);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status want_buffers(fetch *one, sluice_error *err)
+{
+    for (uint32_t column = 0; column < st_fragment_columns(one->fragment); column++) {
+        bool wanted = one->choice->wants(one->choice->context, one->fragment, column);
+        for (uint32_t batch = 0; wanted && batch < st_fragment_batches(one->fragment); batch++) {
+            st_byte_range buffers;
+            PF_TRY(st_fragment_column_range(one->fragment, batch, column, &buffers, err));
+            st_partial_want(one->partial, buffers.offset, buffers.length);
+        }
+    }
+    return SLUICE_OK;
+}
+
+static void end_fetch(fetch *one)
+{
+    st_partial_close(one->partial);
+    pf_unmap(&one->map);
+    st_fragment_close(one->fragment);
+    one->partial = NULL;
+    one->fragment = NULL;
+}
+
+/* The caller ends each fetch, also after an error. */
+static sluice_status run_rounds(pf_volume *volume, fetch *all, size_t count, bool waits, sluice_error *err)
+{
+    static sluice_status (*const rounds[])(fetch *, sluice_error *) = {want_tail, want_footer, want_messages,
+                                                                       want_buffers};
+    st_partial *partials[ST_PREFETCH_MAX];
+
+    for (fetch *one = all; one < all + count; one++) {
+        if (one->info->attached || one->info->bytes < ST_PARTIAL_FROM_BYTES)
+            continue;
+        PF_TRY(st_sealed_path(one->table, ST_FRAGMENT_FOLDER, one->info->name, one->path, err));
+        PF_TRY(st_partial_open(volume, one->path, one->info->bytes, waits, &one->partial, err));
+    }
+    for (size_t round = 0; round < sizeof rounds / sizeof *rounds; round++) {
+        for (size_t i = 0; i < count; i++) {
+            sluice_status status = all[i].partial ? rounds[round](&all[i], err) : SLUICE_OK;
+            if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT) { /* the whole file will decide */
+                pf_error_clear(err);
+                end_fetch(&all[i]);
+            } else {
+                PF_TRY(status);
+            }
+            partials[i] = all[i].partial;
+        }
+        PF_TRY(st_partials_fetch(partials, count, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const st_fragment_info *info,
+                                       const st_column_choice *choice, st_fragment **ret_fragment, sluice_error *err)
+{
+    fetch one = {.table = table, .choice = choice, .info = info};
+    sluice_status status = st_is_bucket(volume) ? run_rounds(volume, &one, 1, true, err) : SLUICE_OK;
+
+    *ret_fragment = status == SLUICE_OK ? one.fragment : NULL;
+    if (*ret_fragment) {
+        st_fragment_set_volume(one.fragment, volume);
+        one.fragment = NULL;
+    }
+    end_fetch(&one);
+    return status != SLUICE_OK || *ret_fragment ? status : st_fragment_open(volume, table, info, ret_fragment, err);
+}
+
+sluice_status st_fragments_prefetch(pf_volume *volume, uint64_t table, const st_fragment_info *const *infos,
+                                    size_t count, const st_column_choice *choice, sluice_error *err)
+{
+    fetch all[ST_PREFETCH_MAX];
+
+    PF_ASSERT(count <= ST_PREFETCH_MAX);
+    for (size_t i = 0; i < count; i++)
+        all[i] = (fetch){.table = table, .choice = choice, .info = infos[i]};
+    sluice_status status = run_rounds(volume, all, count, false, err);
+    for (size_t i = 0; i < count; i++)
+        end_fetch(&all[i]);
+    return status;
+}
