@@ -21,6 +21,7 @@
 #include "platform/s3/credential_agent.h"
 #include "platform/s3/s3.h"
 #include "shm/gate_table.h"
+#include "store/index/analyzer.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -224,6 +225,7 @@ static bool confine(work_state *worker, const st_node *params)
     /* A confined process cannot load a library. If this fails, the job that needs it reports why. */
     if (!worker->place->stays && may_need_duckdb(worker))
         (void)pf_duck_load(NULL);
+    (void)st_analyzer_load(NULL);
     if (worker->home)
         return pf_confine_networked(worker->home, &confinement, NULL) == SLUICE_OK;
     return pf_confine(worker->place->graph_path, &confinement, NULL) == SLUICE_OK;

@@ -12,6 +12,8 @@
 
 const st_index_methods *const ix_kinds[ST_INDEX_KINDS] = {
     [ST_INDEX_SORTED] = &st_sorted_methods,
+    [ST_INDEX_TEXT] = &st_text_methods,
+    [ST_INDEX_VECTOR] = &st_vector_methods,
 };
 
 /* 0: not set. */

@@ -1,0 +1,45 @@
+/*
+ * Vector indexes: two approximations of each vector, from which a search bounds its distance without reading it.
+ *
+ * A row's residual r is its vector (for cosine: at unit length) minus the part's mean, padded with zeros to P, a multiple
+ * of 64, and rotated by fixed Hadamard transforms. Its sign bits give a coarse estimate with a known standard error
+ * (RaBitQ), and 8-bit codes a close one. A part begins at a multiple of 64 rows, and is
+ *
+ *   mean      P floats
+ *   blocks    per 64 rows: 8 * P bytes of signs (vector_kernels.h), then 64 floats each of |r|^2, |r|^2 / sum |r_i|, and
+ *             the standard error of that estimate for a query of unit length
+ *   present   per 64 rows a u64: the rows whose vector can be a hit
+ *   codes     per row: floats |r|^2 and step, then P bytes, where r_i is about (byte - 127.5) * step
+ *
+ * A residual too large or too small for float arithmetic has an infinite error and step 0: it is always a candidate.
+ * Null, a vector with NaN or infinity, and for cosine the zero vector, are never hits.
+ */
+#ifndef STORE_INDEX_VECTOR_H
+#define STORE_INDEX_VECTOR_H
+
+#include "store/index/index.h"
+
+/* A query vector with a metric. Distances are smaller for nearer rows: 2 - 2 * cosine, the square of l2, or -dot. */
+typedef struct st_vector_query st_vector_query;
+
+/* `vector` holds floats, and is copied. USAGE unless it has the property's length and could be a hit itself. */
+sluice_status st_vector_query_open(const st_type_def *type, const st_index_def *def, st_datum vector,
+                                   st_vector_query **ret_query, sluice_error *err);
+void st_vector_query_close(st_vector_query *query); /* NULL allowed */
+/* The exact distance of a row; NaN if it is never a hit. CORRUPT if its length is wrong. */
+sluice_status st_vector_distance(const st_vector_query *query, const st_column *column, uint64_t row,
+                                 double *ret_distance, sluice_error *err);
+/* What users see, and larger for nearer rows: the cosine, the negated distance, or the dot product. */
+double st_vector_score(const st_vector_query *query, double distance);
+
+typedef struct st_vector_sink {
+    double limit; /* rows that are farther are not wanted; `offer` may lower it */
+    /* The row's distance is in [low, high], all but certainly. */
+    sluice_status (*offer)(struct st_vector_sink *sink, uint64_t position, double low, double high, sluice_error *err);
+} st_vector_sink;
+/* Offers, in order, the rows of a part that may be within the limit. `allowed`: a bit per position of the fragment;
+ * NULL: all. */
+sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part, const uint64_t *allowed,
+                              st_vector_sink *sink, sluice_error *err);
+
+#endif
