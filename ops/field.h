@@ -33,7 +33,7 @@ enum op_field_trait {
     OP_BRANCH = 1 << 3,     /* names an existing branch: NOT_FOUND suggests the nearest one */
     OP_INPUT = 1 << 4,      /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
     OP_OUTPUT = 1 << 5,     /* a file to write; for other users, a host receives it as a descriptor */
-    OP_OBJECT = 1 << 6,     /* the text of a JSON object, which a JSON request may also hold as an object */
+    OP_OBJECT = 1 << 6,     /* the text of a JSON object or array, which a JSON request may also hold as such */
     OP_DERIVED = 1 << 7,    /* an id for which any text may stand: op_id_of_text */
     OP_ONE_OR_MORE = 1 << 8 /* a list that is a string in JSON when it has one item */
 };

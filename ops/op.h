@@ -105,6 +105,7 @@ const char *op_branch(const op_call *call);
 /* ---- requests (request.c) ---- */
 
 int op_field_index(const op_def *op, const char *name); /* -1: the operation has no such field */
+bool op_takes_content(const op_def *op);                /* has it a field "text" that replaces a file? */
 /* These abort on a field that the operation does not declare. */
 const op_value *op_arg(const op_call *call, const char *name);
 op_value *op_set(op_call *call, const char *name); /* marks it as given */

@@ -16,6 +16,12 @@ int op_field_index(const op_def *op, const char *name)
     return -1;
 }
 
+bool op_takes_content(const op_def *op)
+{
+    int index = op_field_index(op, "text");
+    return index >= 0 && op->fields[index].kind == OP_CONTENT;
+}
+
 const op_value *op_arg(const op_call *call, const char *name)
 {
     int index = op_field_index(call->op, name);
@@ -89,7 +95,7 @@ static sluice_status decode_object(const st_node *node, op_value *value, sluice_
 
 static sluice_status decode_value(const op_field *field, const st_node *node, op_value *value, sluice_error *err)
 {
-    if (field->traits & OP_OBJECT && node->kind == ST_NODE_OBJECT)
+    if (field->traits & OP_OBJECT && (node->kind == ST_NODE_OBJECT || node->kind == ST_NODE_ARRAY))
         return decode_object(node, value, err);
     if (field->kind == OP_FLAG) {
         value->given = node->boolean;
@@ -213,7 +219,7 @@ bool op_is_untyped(const char *input)
 
 sluice_status op_each_input(const op_call *call, op_path_fn *each, void *context, sluice_error *err)
 {
-    bool has_content = op_field_index(call->op, "text") >= 0 && op_given(call, "text");
+    bool has_content = op_takes_content(call->op) && op_given(call, "text");
     for (uint32_t i = 0; call->op->fields[i].name; i++) {
         const op_field *field = &call->op->fields[i];
         const op_value *value = &call->values[i];

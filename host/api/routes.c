@@ -35,7 +35,7 @@ static api_body_kind body_of(const op_def *op)
 {
     if (op_field_index(op, "inputs") >= 0)
         return API_BODY_INPUTS;
-    return op_field_index(op, "text") >= 0 ? API_BODY_CONTENT : API_BODY_REQUEST;
+    return op_takes_content(op) ? API_BODY_CONTENT : API_BODY_REQUEST;
 }
 
 /* An operation that cannot do without a path has no route. */

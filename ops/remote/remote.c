@@ -78,13 +78,15 @@ static sluice_status put_query(void *context, const st_node *request, sluice_err
 
 static sluice_status encode_fields(const op_call *call, pf_buffer *text, sluice_error *err)
 {
-    static const char *const in_body[] = {"inputs", "plan", "file", "text"};
+    static const char *const in_body[] = {"inputs", "plan", "file"};
     op_call fields = {.op = call->op};
     st_json json;
     memcpy(fields.values, call->values, sizeof fields.values);
     for (size_t i = 0; i < sizeof in_body / sizeof *in_body; i++)
         if (has_field(call, in_body[i]))
             op_set(&fields, in_body[i])->given = false;
+    if (op_takes_content(call->op))
+        op_set(&fields, "text")->given = false;
     st_json_begin(&json, text);
     op_request_encode(&fields, &json);
     return st_json_end(&json, false, err);
@@ -133,13 +135,13 @@ static sluice_status put_request(remote_call *remote, sluice_error *err)
     PF_TRY(encode_fields(call, &remote->body, err));
     remote->post.body = remote->body.data;
     remote->post.length = remote->body.length;
-    if (has_field(call, "inputs") || has_field(call, "text")) {
+    if (has_field(call, "inputs") || op_takes_content(call->op)) {
         PF_TRY(op_with_document(remote->body.data, remote->body.length, put_query, &remote->url, err));
         remote->body.length = 0;
     }
     if (has_field(call, "inputs")) {
         PF_TRY(open_inputs(remote, err));
-    } else if (has_field(call, "text")) {
+    } else if (op_takes_content(call->op)) {
         PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, &remote->body, err));
         remote->post.body = op_text(call, "text");
         remote->post.length = op_number(call, "text");
@@ -219,7 +221,7 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
     (void)snprintf(accept, sizeof accept, "Accept: " OP_EVENTS_TYPE "%s%s", call->detail ? "; detail=true" : "",
                    call->progress ? "; progress=true" : "");
     const char *type =
-        has_field(call, "text") ? "Content-Type: application/octet-stream" : "Content-Type: application/json";
+        op_takes_content(call->op) ? "Content-Type: application/octet-stream" : "Content-Type: application/json";
     const char *const headers[] = {(const char *)remote->authorization.data, accept,
                                    remote->post.part_count > 0 ? NULL : type, NULL};
     remote->post.url = (const char *)remote->url.data;

@@ -27,7 +27,7 @@ _Body = list[Union[bytes, IO[bytes]]]
 def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document, str, _Body]:
     """The query, the Content-Type and the body."""
     fields = operation.fields
-    if "text" in fields:
+    if "text" in fields and operation.name != "search":
         return fields, "application/octet-stream", [fields.pop("text").encode()]
     if operation.name != "load":
         return {}, "application/json", [to_json(fields).encode()]

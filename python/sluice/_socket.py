@@ -33,7 +33,7 @@ def _inputs_of_plan(path: str) -> list[Input]:
 def _attach(operation: Operation, params: Document, files: contextlib.ExitStack) -> dict[str, IO[bytes]]:
     """Completes `params`, and returns the files to send by their labels."""
     request, sent = params["request"], {}
-    if len(request.get("text", "")) > _INLINE_CHARACTERS:
+    if operation.name != "search" and len(request.get("text", "")) > _INLINE_CHARACTERS:
         request["file"] = "batch"
         sent["batch"] = scratch_file(files)
         sent["batch"].write(request.pop("text").encode())
