@@ -37,6 +37,13 @@ const cli_command cli_scan = {.name = "scan",
                               .most = 2,
                               .forms = {{.op = &op_scan_def}}};
 
+const cli_command cli_search = {.name = "search",
+                                .operands = "GRAPH TYPE",
+                                .summary = "Print the rows that best match words, a vector or both.",
+                                .least = 2,
+                                .most = 2,
+                                .forms = {{.op = &op_search_def}}};
+
 static void complete_nothing(void *context, const char *line, size_t *ret_length, pf_buffer *words)
 {
     (void)context, (void)line, (void)words;

@@ -16,12 +16,13 @@
 #include <string.h>
 
 const cli_command *const cli_commands[] = {
-    &cli_import,   &cli_init,    &cli_load,   &cli_mutate,  &cli_get,        &cli_scan,   &cli_count,
-    &cli_describe, &cli_query,   &cli_sql,    &cli_shell,   &cli_neighbors,  &cli_path,   &cli_export,
-    &cli_log,      &cli_show,    &cli_diff,   &cli_changes, &cli_checkpoint, &cli_revert, &cli_schema,
-    &cli_optimize, &cli_index,   &cli_status, &cli_verify,  &cli_recover,    &cli_gc,     &cli_backup,
-    &cli_salvage,  &cli_upgrade, &cli_branch, &cli_merge,   &cli_serve,      &cli_jobs,   &cli_cancel,
-    &cli_top,      &cli_reload,  &cli_token,  &cli_version, &cli_completion, &cli_help,   NULL};
+    &cli_import,   &cli_init,     &cli_load,    &cli_mutate, &cli_get,     &cli_scan,       &cli_count,
+    &cli_describe, &cli_query,    &cli_sql,     &cli_shell,  &cli_search,  &cli_neighbors,  &cli_path,
+    &cli_export,   &cli_log,      &cli_show,    &cli_diff,   &cli_changes, &cli_checkpoint, &cli_revert,
+    &cli_schema,   &cli_optimize, &cli_index,   &cli_status, &cli_verify,  &cli_recover,    &cli_gc,
+    &cli_backup,   &cli_salvage,  &cli_upgrade, &cli_branch, &cli_merge,   &cli_serve,      &cli_jobs,
+    &cli_cancel,   &cli_top,      &cli_reload,  &cli_token,  &cli_version, &cli_completion, &cli_help,
+    NULL};
 
 const cli_command *cli_find_command(const char *name)
 {
@@ -36,8 +37,8 @@ const cli_command *cli_find_command(const char *name)
 static const struct {
     const char *words, *hint;
 } elsewhere[] = {
-    {" select match find search cypher ", "`query` runs openCypher, `sql` runs a query in SQL, `scan` reads the rows "
-                                          "of a type, `get` finds nodes by key, `neighbors` follows edges"},
+    {" select match find cypher ", "`query` runs openCypher, `sql` runs a query in SQL, `scan` reads the rows "
+                                   "of a type, `get` finds nodes by key, `neighbors` follows edges"},
     {" insert add create update upsert set put delete remove ",
      "`mutate` changes individual rows, `load` reads files, `init` creates a graph"},
     {" copy bulk ", "`load` reads files into a graph; `backup` copies one"},

@@ -42,6 +42,7 @@
     X(schema_apply)                                                                                                    \
     X(schema_plan)                                                                                                     \
     X(schema_show)                                                                                                     \
+    X(search)                                                                                                          \
     X(show)                                                                                                            \
     X(snapshot)                                                                                                        \
     X(snapshot_diff)                                                                                                   \

@@ -1,4 +1,5 @@
 #include "query/procedures.h"
+#include "query/procedure_search.h"
 
 /* One row for each name. */
 static sluice_status list_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *rows, sluice_error *err)
@@ -46,7 +47,8 @@ static const qy_procedure procedures[] = {
 
 const qy_procedure *qy_procedure_at(size_t index)
 {
-    return index < sizeof procedures / sizeof *procedures ? &procedures[index] : NULL;
+    const size_t count = sizeof procedures / sizeof *procedures;
+    return index < count ? &procedures[index] : qy_search_procedure_at(index - count);
 }
 
 qy_kinds qy_field_kinds(const qy_procedure_field *field)

@@ -10,6 +10,7 @@
 #include "ops/output/table.h"
 #include "ops/query/parameters.h"
 #include "ops/query/parquet_names.h"
+#include "ops/query/search_function.h"
 #include "ops/query/session.h"
 #include "ops/query/sql_text.h"
 #include "ops/read/extra_warning.h"
@@ -80,6 +81,7 @@ static sluice_status open_database(void *context, sluice_error *err)
     PF_TRY(pf_duck_open(threads ? threads : 1, memory, spill, &q->session.db, err));
     PF_TRY(sql_add_tables(&q->session, err));
     PF_TRY(sql_add_traversals(&q->session, err));
+    PF_TRY(sql_add_search(&q->session, err));
     if (q->parquet)
         (void)snprintf(q->parquet_path, sizeof q->parquet_path, "'" PF_DESCRIPTOR_PATH "'",
                        pf_scratch_descriptor(q->parquet));

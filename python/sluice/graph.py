@@ -6,7 +6,7 @@ import contextlib
 import os
 from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
-from . import _command, copies
+from . import _command, copies, search
 from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
@@ -238,6 +238,11 @@ class Graph:
         """A path with the fewest edges, or an empty list; takes the arguments of Snapshot.shortest_path."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.shortest_path(type, key, to_type, to_key, **options)
+
+    def search(self, type: str, text: str | None = None, *, branch: str | None = None, at: Place | None = None,
+               **options: Any) -> pyarrow.Table:
+        """The rows that best match `text`, `vector` or both, with _score; takes the arguments of Snapshot.search."""
+        return search.hits(self._run("search", branch=branch, at=place(at), **search.request(type, text, **options)))
 
     def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, branch: str | None = None,
             at: Place | None = None, memory: int | str | None = None, timeout: float | None = None) -> pyarrow.Table:

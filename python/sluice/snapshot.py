@@ -11,6 +11,7 @@ import tempfile
 import weakref
 from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
 
+from . import search
 from ._call import Call, Handle, c_text, collect
 from ._command import scratch_directory
 from ._library import ffi, lib, string
@@ -194,6 +195,14 @@ class Snapshot:
                 return []
             raise
         return [Hop._make(map(line.get, Hop._fields)) for line in done.lines]
+
+    def search(self, type: str, text: str | None = None, **options: Any) -> pyarrow.Table:
+        """The `limit` (default: 10) rows that best match `text`, `vector` or both, best first, with a column _score.
+
+        `where`, with its `parameters`, and `keys` choose the rows before they are ranked. `columns`, `using`, `on`,
+        `language`, `metric`, `literal` and `exact` are the flags of `sluice search`.
+        """
+        return search.hits(self._run("search", **search.request(type, text, **options)))
 
     def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, memory: int | str | None = None,
             timeout: float | None = None) -> pyarrow.Table:

@@ -1,0 +1,184 @@
+/*
+ * search: the rows of a type that best match words, a vector or both, with their scores.
+ */
+#include "ops/read/search.h"
+#include "ops/output/rows.h"
+#include "ops/query/statement.h"
+#include "ops/read/extra_warning.h"
+#include "store/schema/nearest.h"
+#include "store/search/search.h"
+#include "store/state/layout.h"
+#include <stdio.h>
+
+static const op_field fields[] = {
+    OP_TYPE_FIELD(OP_REQUIRED),
+    {"text", 0, OP_TEXT, "WORDS", "rank by these words; a \"quoted phrase\" must occur", 0},
+    {"vector", 0, OP_TEXT, "JSON", "rank by nearness to this array of numbers; with --text, fuse both rankings",
+     OP_OBJECT},
+    {"where", 0, OP_TEXT, "EXPR", "rank only matching rows, for example: year > 1960", 0},
+    OP_PARAMETER_FIELDS,
+    {"keys", 0, OP_TEXT, "JSON", "rank only the nodes with these keys, as an array", OP_OBJECT},
+    {"limit", 0, OP_NUMBER, "N", "print the best N rows (default: 10)", 0},
+    {"columns", 0, OP_TEXT, "A,B", "print these columns, then _score (default: all; in a table, no vectors)", 0},
+    {"using", 0, OP_TEXT, "A,B", "the indexes to use, if the type has several of one kind", 0},
+    {"on", 0, OP_TEXT, "A,B", "search these properties, with or without an index", 0},
+    {"language", 0, OP_TEXT, "NAME", "the stemmer for --on, or none (default: english)", 0},
+    {"metric", 0, OP_TEXT, "NAME", "cosine, l2 or dot, for --on (default: cosine)", 0},
+    {"literal", 0, OP_FLAG, NULL, "treat quotation marks in the text as punctuation", 0},
+    {"exact", 0, OP_FLAG, NULL, "compare the vector with every row, so that none is missed", 0},
+    {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
+     "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
+    OP_SPREADSHEET_FIELD,
+    OP_SNAPSHOT_FIELDS,
+    {0},
+};
+
+static char score_name[] = "_score";
+static const st_column_spec score_spec = {.name = score_name, .type = ST_FLOAT64};
+
+static op_format format_of(const op_call *call)
+{
+    return call->detail || op_given(call, "format") ? (op_format)op_number(call, "format") : OP_FORMAT_JSONL;
+}
+
+static sluice_status choose_column(op_found *found, const char *name, sluice_error *err)
+{
+    st_nearest nearest;
+    found->row_id |= strcmp(name, "_row_id") == 0;
+    if (strcmp(name, "_row_id") == 0 || strcmp(name, score_name) == 0)
+        return SLUICE_OK;
+    for (size_t i = 0; i < found->specs.count; i++)
+        if (strcmp(found->specs.items[i]->name, name) == 0)
+            return pf_fail(err, SLUICE_USAGE, "--columns names a column twice");
+    for (uint32_t i = 0; i < found->layout_count; i++)
+        if (strcmp(found->layout[i].name, name) == 0)
+            return PF_ARRAY_PUSH(&found->specs, err, &found->layout[i]);
+    pf_fail_private(err, SLUICE_USAGE, "--columns names an unknown column", "%s has no column \"%s\"",
+                    found->type->name, name);
+    st_nearest_begin(&nearest, name);
+    for (uint32_t i = 0; i < found->layout_count; i++)
+        st_nearest_offer(&nearest, found->layout[i].name);
+    if (nearest.best)
+        pf_hint(err, "did you mean %s?", nearest.best);
+    return SLUICE_USAGE;
+}
+
+sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
+{
+    const char *names = op_text(call, "columns");
+    PF_TRY(op_pin_type(call, &found->type, err));
+    PF_TRY(st_type_columns(st_snapshot_view(call->snapshot)->schema, found->type, &found->layout, &found->layout_count,
+                           err));
+    found->row_id = !names && op_has_row_id(found->type);
+    for (uint32_t i = 0; !names && i < found->layout_count; i++)
+        if (format_of(call) != OP_FORMAT_TABLE || st_vector_length(found->layout[i].type) == 0)
+            PF_TRY(PF_ARRAY_PUSH(&found->specs, err, &found->layout[i]));
+    for (const char *at = names; at; at = at[0] ? at + 1 : NULL) {
+        const size_t length = strcspn(at, ",");
+        char name[300]; /* longer than any */
+        (void)snprintf(name, sizeof name, "%.*s", (int)(length < sizeof name ? length : sizeof name), at);
+        PF_TRY(choose_column(found, name, err));
+        at += length;
+    }
+    return PF_ARRAY_PUSH(&found->specs, err, &score_spec);
+}
+
+static sluice_status read_hits(op_call *call, const st_hits *hits, op_found *found, sluice_error *err)
+{
+    const size_t score = found->specs.count - 1;
+    st_table_reader *reader = NULL;
+    PF_TRY(st_table_reader_get(call->snapshot, found->type->table, &reader, err));
+    PF_TRY(PF_NEW(found->builders, score + 1, err));
+    PF_TRY(PF_NEW(found->columns, score + 1, err));
+    PF_TRY(PF_NEW(found->row_ids, hits->count, err));
+    for (size_t i = 0; i <= score; i++)
+        PF_TRY(st_column_builder_new(found->specs.items[i], &found->builders[i], err));
+    for (; found->rows < hits->count; found->rows++) {
+        const st_hit *hit = &hits->items[found->rows];
+        st_fragment *fragment = NULL;
+        PF_TRY(st_table_reader_fragment(reader, hit->fragment, &fragment, err));
+        for (size_t i = 0; i < score; i++) {
+            const uint32_t column = (uint32_t)(found->specs.items[i] - found->layout);
+            PF_TRY(st_layout_append(found->type, column, fragment, st_layout_find(found->type, fragment, column),
+                                    hit->position, found->builders[i], err));
+        }
+        PF_TRY(st_append_f64(found->builders[score], hit->score, err));
+        found->row_ids[found->rows] = hit->row_id;
+    }
+    for (size_t i = 0; i <= score; i++)
+        st_builder_view(found->builders[i], &found->columns[i]);
+    return SLUICE_OK;
+}
+
+static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error *err)
+{
+    (void)rows;
+    return op_check_cancelled(context, err);
+}
+
+sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
+{
+    st_search_request request = {.text = op_text(call, "text"),
+                                 .literal = op_given(call, "literal"),
+                                 .vector = op_text(call, "vector"),
+                                 .exact = op_given(call, "exact"),
+                                 .using = op_text(call, "using"),
+                                 .on = op_text(call, "on"),
+                                 .language = op_text(call, "language"),
+                                 .metric = op_text(call, "metric"),
+                                 .where = op_text(call, "where"),
+                                 .keys = op_text(call, "keys"),
+                                 .limit = op_given(call, "limit") ? op_number(call, "limit") : ST_SEARCH_LIMIT,
+                                 .watch = {check_cancelled, call}};
+    pf_buffer parameters = {0};
+    st_hits hits = {0};
+    sluice_status status;
+    PF_GOTO(status, done, op_query_parameters(call, &parameters, &request.parameters, err));
+    PF_GOTO(status, done, st_search(call->snapshot, found->type, &request, &hits, err));
+    status = read_hits(call, &hits, found, err);
+done:
+    pf_buffer_free(&parameters);
+    free(hits.items);
+    return status;
+}
+
+void op_found_free(op_found *found)
+{
+    for (size_t i = 0; found->builders && i < found->specs.count; i++)
+        st_column_builder_free(found->builders[i]);
+    st_type_columns_free(found->layout, found->layout_count);
+    free((void *)found->specs.items);
+    free((void *)found->builders);
+    free(found->columns);
+    free(found->row_ids);
+}
+
+static sluice_status run_search(op_call *call, sluice_error *err)
+{
+    op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
+    const st_column **columns = NULL;
+    op_found found = {0};
+    op_rows rows = {0};
+    sluice_status status;
+    PF_GOTO(status, done, op_search_plan(call, &found, err));
+    PF_GOTO(status, done, op_search_read(call, &found, err));
+    PF_GOTO(status, done, op_warn_of_extra(call, found.type, err));
+    PF_GOTO(status, done, PF_NEW(columns, found.specs.count, err));
+    for (size_t i = 0; i < found.specs.count; i++)
+        columns[i] = &found.columns[i];
+    PF_GOTO(status, done,
+            op_rows_begin(&rows, format_of(call), call->out, found.specs.items, (uint32_t)found.specs.count,
+                          found.row_id, &csv, err));
+    PF_GOTO(status, done,
+            op_rows_add_batch(&rows, columns, &(st_batch){.rows = found.rows, .row_ids = found.row_ids}, err));
+    status = op_rows_end(&rows, err);
+    if (csv.has_formula)
+        op_note(call, OP_FORMULA_WARNING);
+done:
+    op_rows_free(&rows);
+    free((void *)columns);
+    op_found_free(&found);
+    return status;
+}
+
+const op_def op_search_def = {.name = "search", .traits = OP_SHORT, .fields = fields, .run = run_search};

@@ -1,0 +1,259 @@
+/*
+ * sluice.search, and Neo4j's procedures for full-text and vector indexes on top of the same search.
+ *
+ * A search ranks stored rows only. It records a read of the whole table, and is refused if pending writes could change
+ * its answer, so the graph's invariants hold.
+ */
+#include "query/procedure_search.h"
+#include "query/error.h"
+#include "query/graph_impl.h"
+#include "store/search/search.h"
+
+#define BAD_ARGUMENT(err, ...) qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", __VA_ARGS__)
+
+typedef struct found_row {
+    st_hit hit; /* first, for st_compare_hits */
+    const qy_table *table;
+} found_row;
+
+typedef struct call_state {
+    qy_context cx;
+    st_search_request request;
+    st_row_set *places;
+    pf_buffer json;
+    PF_ARRAY(found_row) found;
+} call_state;
+
+/* ---- searching ---- */
+
+/* Without a filter, only text, lists and vectors can have a part in the answer. */
+static bool changes_answer(const qy_table *table, const qy_pending *row, bool filtered)
+{
+    if (row->deleted || row->ref.id & QY_NEW_ROW)
+        return true;
+    for (uint32_t i = 0; i < row->width; i++) {
+        const st_type type = table->type->properties[i].type;
+        if (row->cells[i].kind != QY_KINDS && (filtered || type == ST_STRING || st_type_has_items(type)))
+            return true;
+    }
+    return false;
+}
+
+static sluice_status search_table(call_state *call, qy_table *table)
+{
+    sluice_error *err = call->cx.err;
+    bool pending = !table->stored;
+    st_hits hits = {0};
+    for (size_t i = 0; i < table->pending.count && !pending; i++)
+        pending = changes_answer(table, table->pending.items[i], call->request.where != NULL);
+    if (pending) {
+        sluice_status status = qy_fail(err, QY_UNSUPPORTED, "UncommittedWrites",
+                                       "a search cannot see the uncommitted changes to %s", table->type->name);
+        pf_hint(err, "search before writing, or commit first");
+        return status;
+    }
+    PF_TRY(qy_note_scan(call->cx.graph, table, err));
+    call->request.watch = call->cx.graph->watch;
+    sluice_status status = st_search(call->cx.graph->snapshot, table->stored, &call->request, &hits, err);
+    if (status == SLUICE_OK && hits.count > 0)
+        status = qy_table_open(call->cx.graph, table, err);
+    for (size_t i = 0; i < hits.count && status == SLUICE_OK; i++)
+        status = PF_ARRAY_PUSH(&call->found, err, (found_row){hits.items[i], table});
+    free(hits.items);
+    return status;
+}
+
+/* Rows of the element and its score. With three outputs, the element is the first or the second. */
+static sluice_status make_rows(call_state *call, size_t outputs, qy_value *ret_rows)
+{
+    const size_t count = call->found.count < call->request.limit ? call->found.count : call->request.limit;
+    qy_value *rows, *cells;
+    PF_TRY(PF_ARENA_NEW(call->cx.arena, rows, count, call->cx.err));
+    PF_TRY(PF_ARENA_NEW(call->cx.arena, cells, count * outputs, call->cx.err));
+    for (size_t i = 0; i < count; i++, cells += outputs) {
+        const found_row *found = &call->found.items[i];
+        const qy_ref row = qy_row(found->table, (uint64_t)found->hit.fragment << 32 | found->hit.position);
+        cells[0] = cells[1] = qy_null();
+        if (found->table->type->edge)
+            cells[outputs - 2] = qy_relationship(row);
+        else
+            cells[0] = qy_node(row);
+        cells[outputs - 1] = qy_float(found->hit.score);
+        PF_TRY(qy_list(&call->cx, cells, outputs, &rows[i]));
+    }
+    return qy_list(&call->cx, rows, count, ret_rows);
+}
+
+/* ---- arguments ---- */
+
+static sluice_status take_string(call_state *call, const char *name, qy_value value, const char **ret_text)
+{
+    if (value.kind != QY_STRING)
+        return BAD_ARGUMENT(call->cx.err, "%s must be a String, not %s", name, qy_kind_name(value.kind));
+    if (memchr(value.text, '\0', value.length))
+        return BAD_ARGUMENT(call->cx.err, "%s contains U+0000", name);
+    *ret_text = pf_arena_copy(call->cx.arena, value.text, value.length);
+    return *ret_text ? SLUICE_OK : pf_fail_memory(call->cx.err);
+}
+
+static sluice_status take_json(call_state *call, const char *name, qy_value value, qy_kind kind, const char **ret_text)
+{
+    if (value.kind != kind)
+        return BAD_ARGUMENT(call->cx.err, "%s must be a %s, not %s", name, qy_kind_name(kind),
+                            qy_kind_name(value.kind));
+    call->json.length = 0;
+    PF_TRY(qy_to_json(&call->cx, value, QY_JSON_PLAIN, &call->json));
+    *ret_text = pf_arena_copy(call->cx.arena, call->json.data, call->json.length);
+    return *ret_text ? SLUICE_OK : pf_fail_memory(call->cx.err);
+}
+
+static sluice_status take_limit(call_state *call, qy_value value)
+{
+    if (value.kind != QY_INTEGER || value.integer < 0)
+        return BAD_ARGUMENT(call->cx.err, "the number of rows to find must be an Integer of at least 0");
+    call->request.limit = (uint64_t)value.integer;
+    return SLUICE_OK;
+}
+
+/* A list of keys, or of nodes or relationships, of which those of other types are skipped. */
+static sluice_status take_keys(call_state *call, const qy_table *table, qy_value keys)
+{
+    const qy_kinds elements = QY_IS(QY_NODE) | QY_IS(QY_RELATIONSHIP);
+    if (keys.kind != QY_LIST || (keys.length > 0 && !qy_has_kind(keys.items[0], elements)))
+        return take_json(call, "keys", keys, QY_LIST, &call->request.keys);
+    PF_TRY(st_row_set_new(&call->places, call->cx.err));
+    call->request.places = call->places;
+    for (const qy_value *item = keys.items; item < keys.items + keys.length; item++) {
+        if (!qy_has_kind(*item, elements))
+            return BAD_ARGUMENT(call->cx.err, "keys mixes nodes or relationships with other values");
+        if (item->table == table->index && !(item->id & QY_NEW_ROW))
+            PF_TRY(st_row_set_add(call->places, item->id, call->cx.err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status take_option(call_state *call, const qy_table *table, const char *name, qy_value value)
+{
+    st_search_request *request = &call->request;
+    const struct {
+        const char *name;
+        qy_kind kind;
+        const char **text;
+        bool *flag;
+    } options[] = {{"text", QY_STRING, .text = &request->text},     {"vector", QY_LIST, .text = &request->vector},
+                   {"where", QY_STRING, .text = &request->where},   {"params", QY_MAP, .text = &request->parameters},
+                   {"using", QY_STRING, .text = &request->using},   {"on", QY_STRING, .text = &request->on},
+                   {"metric", QY_STRING, .text = &request->metric}, {"language", QY_STRING, .text = &request->language},
+                   {"exact", QY_BOOLEAN, .flag = &request->exact},  {"literal", QY_BOOLEAN, .flag = &request->literal}};
+    if (strcmp(name, "keys") == 0)
+        return take_keys(call, table, value);
+    if (strcmp(name, "limit") == 0)
+        return value.kind == QY_NULL ? SLUICE_OK : take_limit(call, value);
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        if (strcmp(options[i].name, name) != 0)
+            continue;
+        if (value.kind == QY_NULL)
+            return SLUICE_OK;
+        if (options[i].kind == QY_STRING)
+            return take_string(call, name, value, options[i].text);
+        if (options[i].text)
+            return take_json(call, name, value, options[i].kind, options[i].text);
+        *options[i].flag = qy_is_true(value);
+        return value.kind == QY_BOOLEAN ? SLUICE_OK : BAD_ARGUMENT(call->cx.err, "%s must be true or false", name);
+    }
+    sluice_status status = BAD_ARGUMENT(call->cx.err, "sluice.search has no option \"%s\"", name);
+    pf_hint(call->cx.err, "the options are text, vector, where, params, keys, limit, using, on, language, metric, "
+                          "literal and exact");
+    return status;
+}
+
+/* ---- the procedures ---- */
+
+static sluice_status search_type(call_state *call, const qy_value *arguments)
+{
+    qy_graph *graph = call->cx.graph;
+    const st_type_def *type = NULL;
+    const char *name = NULL;
+    PF_TRY(take_string(call, "the type", arguments[0], &name));
+    PF_TRY(st_snapshot_type(graph->snapshot, name, &type, call->cx.err));
+    qy_table *table = graph->tables.items[type - st_snapshot_view(graph->snapshot)->schema->types];
+    call->request.limit = ST_SEARCH_LIMIT;
+    for (uint32_t i = 0; arguments[1].kind == QY_MAP && i < arguments[1].length; i++) {
+        PF_TRY(take_string(call, "an option's name", arguments[1].entries[i].key, &name));
+        PF_TRY(take_option(call, table, name, arguments[1].entries[i].value));
+    }
+    return search_table(call, table);
+}
+
+/* Searches each type that has an index of this name. Vectors get Neo4j's scores, which lie between 0 and 1. */
+static sluice_status search_index(call_state *call, qy_value index, st_index_kind kind, bool edges)
+{
+    const char *name = NULL;
+    PF_TRY(take_string(call, "the index name", index, &name));
+    for (size_t i = 0; i < call->cx.graph->tables.count; i++) {
+        qy_table *table = call->cx.graph->tables.items[i];
+        const st_index_def *def = table->stored ? st_type_find_index(table->stored, name) : NULL;
+        size_t first = call->found.count;
+        if (!def || def->kind != kind || table->type->edge != edges)
+            continue;
+        call->request.def = def;
+        PF_TRY(search_table(call, table));
+        for (; kind == ST_INDEX_VECTOR && first < call->found.count; first++) {
+            double *score = &call->found.items[first].hit.score;
+            *score = strcmp(def->option, "l2") == 0 ? 1 / (1 + *score * *score) : (1 + *score) / 2;
+        }
+    }
+    PF_ARRAY_SORT(&call->found, st_compare_hits);
+    return call->request.def ? SLUICE_OK
+                             : BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
+                                            st_index_kind_name(kind), name);
+}
+
+static const qy_procedure_field type_inputs[] = {{"type", "STRING"}, {"options", "MAP"}};
+static const qy_procedure_field text_inputs[] = {{"indexName", "STRING"}, {"queryString", "STRING"}};
+static const qy_procedure_field vector_inputs[] = {
+    {"indexName", "STRING"}, {"numberOfNearestNeighbours", "INTEGER"}, {"query", "LIST"}};
+static const qy_procedure_field node_outputs[] = {{"node", "ANY"}, {"score", "FLOAT"}};
+static const qy_procedure_field outputs[] = {{"node", "ANY"}, {"relationship", "ANY"}, {"score", "FLOAT"}};
+
+static sluice_status search(const qy_procedure *self, call_state *call, const qy_value *arguments)
+{
+    const bool edges = self->outputs != node_outputs;
+    if (self->inputs == type_inputs)
+        return search_type(call, arguments);
+    if (self->inputs == text_inputs) {
+        call->request.limit = UINT64_MAX;
+        PF_TRY(take_string(call, "the search text", arguments[1], &call->request.text));
+        return search_index(call, arguments[0], ST_INDEX_TEXT, edges);
+    }
+    PF_TRY(take_limit(call, arguments[1]));
+    PF_TRY(take_json(call, "the query vector", arguments[2], QY_LIST, &call->request.vector));
+    return search_index(call, arguments[0], ST_INDEX_VECTOR, edges);
+}
+
+static sluice_status call_search(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                 qy_value *rows, sluice_error *err)
+{
+    call_state call = {.cx = {.arena = arena, .graph = graph, .err = err}};
+    sluice_status status = search(self, &call, arguments);
+    if (status == SLUICE_OK)
+        status = make_rows(&call, self->output_count, rows);
+    qy_context_free(&call.cx);
+    st_row_set_free(call.places);
+    pf_buffer_free(&call.json);
+    free(call.found.items);
+    return status;
+}
+
+static const qy_procedure procedures[] = {
+    {"sluice.search", type_inputs, outputs, 2, 3, .call = call_search},
+    {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 2, 2, .call = call_search},
+    {"db.index.fulltext.queryRelationships", text_inputs, outputs + 1, 2, 2, .call = call_search},
+    {"db.index.vector.queryNodes", vector_inputs, node_outputs, 3, 2, .call = call_search},
+    {"db.index.vector.queryRelationships", vector_inputs, outputs + 1, 3, 2, .call = call_search},
+};
+
+const qy_procedure *qy_search_procedure_at(size_t index)
+{
+    return index < sizeof procedures / sizeof *procedures ? &procedures[index] : NULL;
+}

@@ -1,0 +1,394 @@
+/*
+ * Text search: BM25 with Lucene's formula, and phrases.
+ *
+ * A first pass counts documents, words and each term's documents over the live rows of all fragments. A second pass adds
+ * up the scores, one term at a time within a window of rows. Terms are always added in the query's order, so a score does
+ * not depend on where fragments and parts end. A row that has all terms of the phrases, and would enter the ranking, is
+ * checked against its stored text.
+ */
+#include "store/format/utf8.h"
+#include "store/index/analyzer.h"
+#include "store/index/text.h"
+#include "store/search/ranking.h"
+
+#define K1          1.2
+#define B           0.75
+#define WINDOW_ROWS 2048u
+#define NO_TERM     UINT32_MAX
+
+typedef struct query_term {
+    uint32_t text, length; /* in the query's `texts` */
+    uint32_t uses;         /* in the query, not counting those as a stop word */
+    bool required;         /* by a phrase */
+    uint64_t documents;
+    double weight;
+    st_postings postings;
+    bool active; /* `postings` is at a row that is not scored yet */
+} query_term;
+
+typedef struct phrase_word {
+    uint32_t term;
+    bool last; /* of its phrase */
+} phrase_word;
+
+typedef struct text_search {
+    st_searcher *searcher;
+    const st_index *index;
+    st_ranking *ranking;
+    st_analyzer *analyzer;
+    pf_buffer texts;
+    PF_ARRAY(query_term) terms;
+    PF_ARRAY(phrase_word) phrases;
+    bool in_phrase, keeps_stop_words; /* while parsing */
+    uint32_t required;
+    uint64_t documents, words;
+    PF_ARRAY(uint32_t) row_terms; /* of the row whose phrases are checked */
+    uint32_t fragment;
+    const uint64_t *allowed;
+    /* The window; all zero between two of them. */
+    uint64_t touched[WINDOW_ROWS / 64];
+    double scores[WINDOW_ROWS];
+    uint16_t matched[WINDOW_ROWS]; /* required terms */
+} text_search;
+
+/* ---- the query ---- */
+
+static uint32_t find_term(const text_search *search, st_datum text)
+{
+    for (uint32_t i = 0; i < search->terms.count; i++) {
+        const query_term *term = &search->terms.items[i];
+        if (term->length == text.length && memcmp(search->texts.data + term->text, text.bytes, text.length) == 0)
+            return i;
+    }
+    return NO_TERM;
+}
+
+static sluice_status add_word(void *context, st_datum word, sluice_error *err)
+{
+    text_search *search = context;
+    const bool scores = search->keeps_stop_words || !st_analyzer_is_stop_word(search->analyzer, word);
+    if (!scores && !search->in_phrase)
+        return SLUICE_OK;
+    PF_TRY(st_analyzer_stem(search->analyzer, word, &word, err));
+    uint32_t number = find_term(search, word);
+    if (number == NO_TERM) {
+        number = (uint32_t)search->terms.count;
+        PF_TRY(PF_ARRAY_PUSH(&search->terms, err,
+                             (query_term){.text = (uint32_t)search->texts.length, .length = (uint32_t)word.length}));
+        PF_TRY(pf_buffer_append(&search->texts, word.bytes, word.length, err));
+    }
+    query_term *term = &search->terms.items[number];
+    term->uses += scores;
+    if (search->in_phrase) {
+        search->required += !term->required;
+        term->required = true;
+        PF_TRY(PF_ARRAY_PUSH(&search->phrases, err, (phrase_word){.term = number}));
+    }
+    if (search->terms.count > ST_SEARCH_TERMS_MAX || search->phrases.count > ST_SEARCH_TERMS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the search text has more than %u %s: shorten it",
+                       ST_SEARCH_TERMS_MAX,
+                       search->terms.count > ST_SEARCH_TERMS_MAX ? "distinct words" : "words in phrases");
+    return SLUICE_OK;
+}
+
+static bool is_space(char byte)
+{
+    return byte == ' ' || (byte >= '\t' && byte <= '\r');
+}
+
+/* The closing mark, if `at` opens a phrase. Marks must enclose words and stand between spaces, unlike those in 5" or
+ * a="b". */
+static const char *phrase_end(const char *text, const char *at)
+{
+    if (*at != '"' || (at > text && !is_space(at[-1])) || is_space(at[1]))
+        return NULL;
+    const char *end = strchr(at + 1, '"');
+    return end && !is_space(end[-1]) && (end[1] == '\0' || is_space(end[1])) ? end : NULL;
+}
+
+static sluice_status add_text(text_search *search, const char *from, const char *to, bool phrase, sluice_error *err)
+{
+    search->in_phrase = phrase;
+    PF_TRY(st_analyzer_split(search->analyzer, (st_datum){from, (size_t)(to - from)}, add_word, search, err));
+    if (search->phrases.count > 0)
+        search->phrases.items[search->phrases.count - 1].last = true;
+    return SLUICE_OK;
+}
+
+static sluice_status split_query(text_search *search, const char *text, bool *ret_scores, sluice_error *err)
+{
+    const char *rest = text, *at = text;
+    search->terms.count = search->phrases.count = search->texts.length = search->required = 0;
+    for (; *at; at++) {
+        const char *end = search->searcher->request->literal ? NULL : phrase_end(text, at);
+        if (!end)
+            continue;
+        PF_TRY(add_text(search, rest, at, false, err));
+        PF_TRY(add_text(search, at, end, true, err));
+        rest = at = end;
+    }
+    PF_TRY(add_text(search, rest, at, false, err));
+    for (size_t i = 0; i < search->terms.count; i++)
+        *ret_scores |= search->terms.items[i].uses > 0;
+    return SLUICE_OK;
+}
+
+static sluice_status parse_query(text_search *search, const char *text, sluice_error *err)
+{
+    const size_t length = strnlen(text, ST_SEARCH_TEXT_MAX + 1);
+    bool scores = false;
+    if (length > ST_SEARCH_TEXT_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the search text is longer than %u bytes: shorten it",
+                       ST_SEARCH_TEXT_MAX);
+    if (!st_utf8_is_valid(text, length))
+        return pf_fail(err, SLUICE_USAGE, "the search text is not UTF-8");
+    PF_TRY(split_query(search, text, &scores, err));
+    search->keeps_stop_words = !scores; /* "to be or not to be" */
+    if (!scores)
+        PF_TRY(split_query(search, text, &scores, err));
+    if (scores)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the search text has no words");
+    pf_hint(err, "a word consists of letters or digits; punctuation and symbols are not indexed");
+    return SLUICE_USAGE;
+}
+
+/* ---- statistics ---- */
+
+/* ret_found->rows is 0 if the part lacks the term. */
+static sluice_status seek_term(const text_search *search, const st_text_part *text, const query_term *term,
+                               st_term *ret_found, sluice_error *err)
+{
+    bool equal = false;
+    PF_TRY(
+        st_dictionary_seek(&text->dictionary, search->texts.data + term->text, term->length, ret_found, &equal, err));
+    ret_found->rows = equal ? ret_found->rows : 0;
+    return SLUICE_OK;
+}
+
+/* Makes a bitmap of the part's deleted rows, NULL if there are none, and takes them out of the totals. The caller frees
+ * it. */
+static sluice_status subtract_dead(text_search *search, const st_index_part *part, const st_text_part *text,
+                                   uint64_t **ret_dead, sluice_error *err)
+{
+    const st_row_set *dead = search->searcher->list->dead[search->fragment];
+    uint64_t positions[256];
+    for (uint64_t next = part->first; dead;) {
+        const uint32_t count = st_row_set_read(dead, next, positions, sizeof positions / sizeof *positions);
+        for (uint32_t i = 0; i < count; i++) {
+            const uint64_t row = positions[i] - part->first;
+            if (row >= part->rows)
+                return SLUICE_OK;
+            if (!*ret_dead)
+                PF_TRY(PF_NEW(*ret_dead, part->rows / 64 + 1, err));
+            (*ret_dead)[row / 64] |= UINT64_C(1) << row % 64;
+            search->words -= st_text_length(text, (uint32_t)row);
+            search->documents -= st_text_length(text, (uint32_t)row) > 0;
+        }
+        if (count == 0)
+            break;
+        next = positions[count - 1] + 1;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status count_term(const text_search *search, const st_text_part *text, const uint64_t *dead,
+                                query_term *term, sluice_error *err)
+{
+    st_term found;
+    st_postings postings;
+    PF_TRY(seek_term(search, text, term, &found, err));
+    term->documents += found.rows;
+    if (!dead || found.rows == 0)
+        return SLUICE_OK;
+    PF_TRY(st_term_postings(&found, &postings, err));
+    while (st_postings_next(&postings))
+        term->documents -= dead[postings.row / 64] >> postings.row % 64 & 1;
+    return st_postings_end(&found, &postings, err);
+}
+
+static sluice_status count_part(text_search *search, const st_index_part *part, const st_text_part *text,
+                                sluice_error *err)
+{
+    uint64_t *dead = NULL;
+    search->words += text->words;
+    search->documents += text->documents;
+    sluice_status status = subtract_dead(search, part, text, &dead, err);
+    for (size_t i = 0; i < search->terms.count && status == SLUICE_OK; i++)
+        if (search->terms.items[i].uses > 0)
+            status = count_term(search, text, dead, &search->terms.items[i], err);
+    free(dead);
+    return status;
+}
+
+/* ---- phrases ---- */
+
+static sluice_status add_row_term(void *context, st_datum word, sluice_error *err)
+{
+    text_search *search = context;
+    if (word.length > 0)
+        PF_TRY(st_analyzer_stem(search->analyzer, word, &word, err));
+    return PF_ARRAY_PUSH(&search->row_terms, err, find_term(search, word));
+}
+
+/* Each string's terms end with NO_TERM, so a comparison stops there. */
+static bool has_phrase(const text_search *search, const phrase_word *phrase)
+{
+    for (size_t first = 0; first < search->row_terms.count; first++)
+        for (size_t i = 0; search->row_terms.items[first + i] == phrase[i].term; i++)
+            if (phrase[i].last)
+                return true;
+    return false;
+}
+
+static sluice_status check_phrases(text_search *search, uint64_t position, bool *ret_has, sluice_error *err)
+{
+    const phrase_word *words = search->phrases.items;
+    search->row_terms.count = 0;
+    for (uint32_t i = 0; i < search->index->def->count; i++) {
+        st_stored stored;
+        PF_TRY(st_searcher_read(search->searcher, search->fragment, position, search->index->def->properties[i],
+                                &stored, err));
+        PF_TRY(st_analyzer_split_row(search->analyzer, &stored.column, position - stored.first, add_row_term, search,
+                                     err));
+    }
+    *ret_has = true;
+    for (size_t i = 0; i < search->phrases.count && *ret_has; i++)
+        if (i == 0 || words[i - 1].last)
+            *ret_has = has_phrase(search, &words[i]);
+    return SLUICE_OK;
+}
+
+/* ---- scores ---- */
+
+static void score_term(text_search *search, const st_text_part *text, query_term *term, uint32_t first)
+{
+    const double per_word = K1 * B * (double)search->documents / (double)search->words;
+    st_postings postings = term->postings;
+    bool active = term->active;
+    for (; active && postings.row - first < WINDOW_ROWS; active = st_postings_next(&postings)) {
+        const uint32_t slot = postings.row - first;
+        const double frequency = postings.frequency, length = per_word * st_text_length(text, postings.row);
+        const double score = term->weight * frequency / (frequency + K1 * (1 - B) + length);
+        search->scores[slot] += score;
+        search->matched[slot] = (uint16_t)(search->matched[slot] + term->required);
+        search->touched[slot / 64] |= UINT64_C(1) << slot % 64;
+    }
+    term->postings = postings;
+    term->active = active;
+}
+
+static sluice_status rank_window(text_search *search, uint64_t first, sluice_error *err)
+{
+    double threshold = st_ranking_threshold(search->ranking);
+    for (uint32_t word = 0; word < WINDOW_ROWS / 64; word++) {
+        for (uint64_t bits = search->touched[word]; bits; bits &= bits - 1) {
+            const uint32_t slot = 64 * word + (uint32_t)__builtin_ctzll(bits);
+            const double score = search->scores[slot];
+            bool hit = score >= threshold && search->matched[slot] == search->required &&
+                       st_is_allowed(search->allowed, first + slot);
+            search->scores[slot] = search->matched[slot] = 0;
+            if (hit && search->phrases.count > 1)
+                PF_TRY(check_phrases(search, first + slot, &hit, err));
+            if (!hit)
+                continue;
+            PF_TRY(st_searcher_rank(search->searcher, search->ranking, search->fragment, first + slot, score, err));
+            threshold = st_ranking_threshold(search->ranking);
+        }
+        search->touched[word] = 0;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status score_part(text_search *search, const st_index_part *part, const st_text_part *text,
+                                sluice_error *err)
+{
+    query_term *const terms = search->terms.items, *const end = terms + search->terms.count;
+    for (query_term *term = terms; term < end; term++) {
+        st_term found;
+        term->postings = (st_postings){0};
+        PF_TRY(seek_term(search, text, term, &found, err));
+        if (found.rows > 0)
+            PF_TRY(st_term_postings(&found, &term->postings, err));
+        else if (term->required)
+            return SLUICE_OK;
+        term->active = st_postings_next(&term->postings);
+    }
+    for (;;) {
+        uint32_t first = UINT32_MAX;
+        for (const query_term *term = terms; term < end; term++) {
+            if (!term->active && term->postings.left > 0)
+                return st_index_fail(part, err);
+            if (term->active && term->postings.row < first)
+                first = term->postings.row;
+        }
+        if (first == UINT32_MAX)
+            return SLUICE_OK;
+        for (query_term *term = terms; term < end; term++)
+            score_term(search, text, term, first);
+        PF_TRY(rank_window(search, part->first + first, err));
+    }
+}
+
+/* ---- the two passes ---- */
+
+typedef sluice_status part_fn(text_search *search, const st_index_part *part, const st_text_part *text,
+                              sluice_error *err);
+
+static sluice_status each_part(text_search *search, part_fn *each, sluice_error *err)
+{
+    st_index_file *file = NULL;
+    sluice_status status = SLUICE_OK;
+    uint32_t count = 0;
+    PF_TRY(st_index_open_or_build(search->index, &search->searcher->list->fragments[search->fragment].fragment, &file,
+                                  err));
+    const st_index_part *parts = st_index_parts(file, &count);
+    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
+        st_text_part text;
+        status = st_text_part_open(&parts[i], &text, err);
+        if (status == SLUICE_OK)
+            status = each(search, &parts[i], &text, err);
+    }
+    return st_searcher_close(search->searcher, file, status);
+}
+
+static sluice_status rank(text_search *search, sluice_error *err)
+{
+    const st_table_list *list = search->searcher->list;
+    PF_TRY(st_analyzer_open(search->index->def->option, &search->analyzer, err));
+    PF_TRY(parse_query(search, search->searcher->request->text, err));
+    for (search->fragment = 0; search->fragment < list->count; search->fragment++) {
+        PF_TRY(st_watch_step(search->searcher->request->watch, 0, err));
+        if (list->dead_count[search->fragment] < list->fragments[search->fragment].fragment.rows)
+            PF_TRY(each_part(search, count_part, err));
+    }
+    for (size_t i = 0; i < search->terms.count; i++) {
+        query_term *term = &search->terms.items[i];
+        const double with = (double)term->documents, without = (double)search->documents - with;
+        term->weight = term->uses * log(1 + (without + 0.5) / (with + 0.5));
+    }
+    for (search->fragment = 0; search->words > 0 && search->fragment < list->count; search->fragment++) {
+        bool any = false;
+        PF_TRY(st_searcher_select(search->searcher, search->fragment, &search->allowed, &any, err));
+        if (any)
+            PF_TRY(each_part(search, score_part, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_rank_text(st_searcher *searcher, const st_index *index, st_ranking *ranking, sluice_error *err)
+{
+    text_search *search = NULL;
+    PF_TRY(PF_NEW(search, 1, err));
+    search->searcher = searcher;
+    search->index = index;
+    search->ranking = ranking;
+    sluice_status status = rank(search, err);
+    st_analyzer_close(search->analyzer);
+    pf_buffer_free(&search->texts);
+    free(search->terms.items);
+    free(search->phrases.items);
+    free(search->row_terms.items);
+    free(search);
+    return status;
+}
