@@ -107,6 +107,12 @@ def all_bars(sizes, depth, commits, fragments):
              Bar("one writer, small synced commits, library", "sqlite", one, ("commits", "1 writer", "sqlite", "commits"), 1, least=True)]
     for writers in (4, 16, 64):
         bars += of_writers("%d writers" % writers, "postgresql", "rocksdb")
+    for case in ("16 writers", "64 writers"):
+        bars.append(Bar(case + ", library: p99", "postgresql", ("commits", case, "sluice", "p99"), ("commits", case, "postgresql", "p99"), 1.5))
+    bars.append(Bar("500 writers, library", "64 writers", ("commits", "500 writers", "sluice", "commits"),
+                    ("commits", "64 writers", "sluice", "commits"), 0.7, least=True))
+    bars.append(Bar("16 writers of one key, library", "postgresql", ("commits", "16 writers, one key", "sluice", "commits"),
+                    ("commits", "16 writers, one key", "postgresql", "commits"), 1, least=True))
     mixed = ("commits", "16 writers, mixed", "sluice")
     bars += of_writers(mixed[1], "postgresql")
     bars.append(Bar("16 writers, mixed: memory of the largest at the end", "at half time",

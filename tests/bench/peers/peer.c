@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define WRITERS_MAX 64u
+#define WRITERS_MAX 500u
 #define SAMPLES     400000u
 #define LOOKUPS     10000u
 #define DEEP        1000u
@@ -113,20 +113,22 @@ typedef struct writer_place {
     pid_t pid;
 } writer_place;
 
+static void (*commit)(void *writer, int64_t number); /* of the peer */
+
 static void *write_commits(void *context)
 {
     const writer_place *me = context;
     void *writer = the_peer.open(me->database);
     __atomic_fetch_add(&me->shared->ready, 1, __ATOMIC_SEQ_CST);
     while (!__atomic_load_n(&me->shared->go, __ATOMIC_SEQ_CST))
-        (void)usleep(100);
+        (void)usleep(100 + me->writers * me->writers / 10);
     uint32_t count = 0;
     while (!__atomic_load_n(&me->shared->stop, __ATOMIC_RELAXED) && count < me->commits) {
         double start = peer_now();
         if (me->nodes)
             the_peer.mixed(writer, count % 4, me->nodes + (int64_t)(count / 4) * me->writers + me->seat, me->nodes);
         else
-            the_peer.commit(writer, (int64_t)count * me->writers + me->seat);
+            commit(writer, (int64_t)count * me->writers + me->seat);
         me->shared->us[me->seat][count++] = (float)((peer_now() - start) * 1e6);
     }
     me->shared->counts[me->seat] = count;
@@ -358,9 +360,10 @@ static void run_snapshots(char **words)
 int main(int argc, char **argv)
 {
     const char *what = argc > 2 ? argv[1] : "";
+    commit = strcmp(what, "one-key") == 0 ? the_peer.upsert : the_peer.commit;
     if (strcmp(what, "load") == 0 && argc == 5 && the_peer.load)
         run_load(argv + 2);
-    else if (strcmp(what, "commits") == 0 && argc == 5 && the_peer.commit)
+    else if ((strcmp(what, "commits") == 0 || strcmp(what, "one-key") == 0) && argc == 5 && commit)
         run_commits(argv + 2, strtod(argv[4], NULL), SAMPLES, 0);
     else if (strcmp(what, "fill") == 0 && argc == 5 && the_peer.commit)
         run_commits(argv + 2, 0, strtoul(argv[4], NULL, 10), 0);

@@ -3,6 +3,7 @@
  *
  *   PEER load NODES.csv EDGES.csv DATABASE    the graph of graph_files, all of it durable at the end
  *   PEER commits DATABASE WRITERS SECONDS     commits of one small row each, from an empty database
+ *   PEER one-key DATABASE WRITERS SECONDS     the same, but all upsert one row
  *   PEER fill DATABASE WRITERS COMMITS        the same, so many by each writer
  *   PEER first-reads DATABASE ROWS            open, gets and a scan of what fill left, without warming up
  *   PEER mixed DATABASE WRITERS SECONDS NODES inserts, updates, edges and deletes on what load left
@@ -51,6 +52,7 @@ typedef struct peer {
     void (*make)(const char *database);                      /* before the writers: an empty table of nodes */
     void *(*open)(const char *database);                     /* a writer; in its own process or thread */
     void (*commit)(void *writer, int64_t id);                /* inserts one node, durably */
+    void (*upsert)(void *writer, int64_t value);             /* of the node 0, durably */
     void *(*open_reader)(const char *database);              /* for reading only */
     double (*scan)(void *reader);                            /* the sum of all edges' weights */
     int64_t (*point)(void *reader, int64_t id);              /* a node by its key: its age */

@@ -1,6 +1,6 @@
 """PostgreSQL: a cluster of its own below DATABASE, at a socket only; commits by pgbench, prepared statements.
 
-  postgresql_peer.py BINARIES commits DATABASE WRITERS SECONDS
+  postgresql_peer.py BINARIES commits|one-key DATABASE WRITERS SECONDS
   postgresql_peer.py BINARIES mixed DATABASE WRITERS SECONDS NODES NODES.csv EDGES.csv
 """
 
@@ -36,7 +36,7 @@ def words_as_server(words):
 
 def main():
     binaries, what, database, writers, seconds, *graph = sys.argv[1:]
-    if (what, len(graph)) not in (("commits", 0), ("mixed", 3)):
+    if (what, len(graph)) not in (("commits", 0), ("one-key", 0), ("mixed", 3)):
         sys.exit(__doc__)
     run = os.path.abspath(database)
     os.makedirs(run)
@@ -60,6 +60,8 @@ def main():
     try:
         call("psql", "-q", "-h", sockets, "postgres", "-c", "CREATE SEQUENCE s CACHE 100; CREATE TABLE nodes(id bigint PRIMARY KEY, name text)")
         statements = "INSERT INTO nodes VALUES (nextval('s'), '%s');\n" % NAME
+        if what == "one-key":
+            statements = "INSERT INTO nodes VALUES (0, nextval('s')) ON CONFLICT (id) DO UPDATE SET name = excluded.name;\n"
         if graph:
             statements = MIXED.format(nodes=graph[0], name=NAME)
             psql = ("psql", "-q", "-h", sockets, "postgres", "-c")

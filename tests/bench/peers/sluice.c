@@ -2,6 +2,7 @@
  * Sluice through its library. Loads are the command's (`sluice load`), so there is none here.
  */
 #include "peer.h"
+#include <stdio.h>
 
 #include <sluice/sluice.h>
 #include <stdio.h>
@@ -48,6 +49,20 @@ static void commit(void *context, int64_t id)
     sluice_batch_begin(me->batch, SLUICE_INSERT, SLUICE_NODE, "P");
     sluice_batch_int64(me->batch, SLUICE_SET, "id", id);
     sluice_batch_text(me->batch, SLUICE_SET, "name", PEER_NAME, sizeof PEER_NAME - 1);
+    check(sluice_batch_end(me->batch, &err), &err);
+    check(sluice_commit(me->graph, me->batch, NULL, NULL, &err), &err);
+}
+
+static void upsert(void *context, int64_t value)
+{
+    writer *me = context;
+    sluice_error err = {0};
+    char name[32];
+    sluice_batch_clear(me->batch);
+    sluice_batch_begin(me->batch, SLUICE_UPSERT, SLUICE_NODE, "P");
+    sluice_batch_int64(me->batch, SLUICE_SET, "id", 0);
+    sluice_batch_text(me->batch, SLUICE_SET, "name", name,
+                      (size_t)snprintf(name, sizeof name, "%lld", (long long)value));
     check(sluice_batch_end(me->batch, &err), &err);
     check(sluice_commit(me->graph, me->batch, NULL, NULL, &err), &err);
 }
@@ -244,6 +259,7 @@ const peer the_peer = {.mixed = mixed,
                        .make = make,
                        .open = open_writer,
                        .commit = commit,
+                       .upsert = upsert,
                        .open_reader = open_reader,
                        .scan = scan,
                        .point = point,

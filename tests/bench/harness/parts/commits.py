@@ -1,4 +1,4 @@
-"""Small durable commits: a program's own handle, and 1 to 64 writers at once."""
+"""Small durable commits: a program's own handle, and 1 to 500 writers at once."""
 
 import functools
 import os
@@ -9,6 +9,7 @@ from harness.bench import SOURCES
 
 KINDS = "by kind"
 MIXED = "16 writers, mixed"
+ONE_KEY = "16 writers, one key"
 TRANSPORTS = {"sluice serve": "socket", "sluice serve, HTTP": "http"}
 
 
@@ -27,6 +28,10 @@ def run(bench):
         bench.remove("commits", "flushes")
     bench.in_turns("commits", KINDS, {"sluice": lambda number: kinds(bench, number)})
     names = ["sluice"] + [peer.name for peer in bench.of("commits") if peer.name == "postgresql"]
+    most = max(bench.sizes.writers)
+    bench.in_turns("commits", ONE_KEY, {name: functools.partial(one_key, bench, name, min(16, most)) for name in names})
+    if most > 1:
+        bench.in_turns("commits", "500 writers", {"sluice": functools.partial(library, bench, "500 writers", 500)})
     bench.in_turns("commits", MIXED, {name: lambda number, name=name: mixed(bench, name, number) for name in names},
                    runs=1)
 
@@ -43,6 +48,13 @@ def of_peer(bench, case, writers, peer, number):
     bench.remove("commits")
     ran = bench.run(*peer.words, "commits", bench.path("commits"), writers, bench.sizes.seconds, env=peer.env)
     bench.results.add_printed("commits", case, peer.name, number, ran)
+
+
+def one_key(bench, name, writers, number):
+    bench.remove("commits")
+    program, env = ([bench.built("peer_sluice")], None) if name == "sluice" else (bench.peers[name].words, bench.peers[name].env)
+    ran = bench.run(*program, "one-key", bench.path("commits"), writers, bench.sizes.seconds, env=env)
+    bench.results.add_printed("commits", ONE_KEY, name, number, ran)
 
 
 def hosted(bench, case, writers, name, number):
