@@ -16,8 +16,8 @@
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 #define STARVING_RESTARTS 2u
 /* The longest pass for which a starving write may stop all other writers, who wait for CO_WAIT_MS. */
-#define SHORT_PASS_MS 1000
-#define RERUN_PASS_MS (CO_WAIT_MS / 4)
+#define EXCLUSIVE_PASS_MS (CO_WAIT_MS * 2 / 3)
+#define COSTLY_PASS_MS    1000 /* such a pass is not lost a third time */
 
 static const struct {
     sluice_phase phase;
@@ -59,9 +59,10 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
     if (run->restarts == 0)
-        run->rerun_until = co_run_deadline(run);
-    if (adapter->reruns ? pf_deadline_passed(run->rerun_until) : run->restarts >= adapter->retry_budget) {
+        run->retry_until = co_run_deadline(run);
+    if (run->restarts >= adapter->retry_budget && pf_deadline_passed(run->retry_until)) {
         pf_fail(err, SLUICE_REBASE_EXHAUSTED, "gave up after %u restarts", run->restarts);
+        pf_hint(err, "other writers keep changing what this write reads: retry, or write on a branch and merge it");
         pf_details(err, "{\"attempts\":%u,\"table\":\"%llu\",\"read\":\"%s\"}", run->restarts + 1,
                    (unsigned long long)(met ? run->found.table : 0),
                    met ? co_read_kind_name(run->found.kind) : "schema");
@@ -87,26 +88,13 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Such a plan loses to every writer of that table. */
-static bool reads_all_rows(const co_read_set *set)
-{
-    for (uint32_t i = 0; i < set->count; i++)
-        if (set->reads[i].kind == CO_READ_WHOLE_TABLE ||
-            (set->reads[i].set.whole &&
-             (set->reads[i].kind == CO_READ_ROW || set->reads[i].kind == CO_READ_KEY_ABSENT)))
-            return true;
-    return false;
-}
-
 static sluice_status restart(co_run *run, int64_t pass_ms, sluice_error *err)
 {
     bool conflict = run->restart == CO_RESTART_CONFLICT;
     if (run->armed)
         PF_TRY(co_run_give_up(run, err));
     co_run_resign(run);
-    run->starves = run->restarts >= STARVING_RESTARTS && (run->adapter->reruns || reads_all_rows(&run->write.reads)
-                                                              ? pass_ms < RERUN_PASS_MS
-                                                              : run->write.reads.reads_head && pass_ms < SHORT_PASS_MS);
+    run->starves = run->restarts + (pass_ms >= COSTLY_PASS_MS) >= STARVING_RESTARTS && pass_ms < EXCLUSIVE_PASS_MS;
     PF_TRY(keep_terminal_reads(run, err));
     co_run_drop_plan(run);
     co_run_note_litter(run);

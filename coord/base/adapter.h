@@ -49,9 +49,9 @@ typedef struct co_adapter {
     uint32_t version; /* of the recovery strategy; a newer one in an intent is refused */
     bool arms;        /* writes an intent before G */
     bool replays;     /* may restart its plan after a conflict */
+    /* It gives up once it has restarted so often, and co_request.wait_ms have passed since its first conflict. */
     unsigned retry_budget;
-    /* With `replays`: the plan evaluates the entire request, so no conflict is terminal. Restarts are bounded by
-     * co_request.wait_ms instead of `retry_budget`, and take turns, so that each succeeds. */
+    /* With `replays`: the plan evaluates the entire request, so no conflict is terminal. */
     bool reruns;
     co_step_fn *payload;          /* stages files; runs again only after a schema change; may be NULL */
     co_step_fn *plan;             /* read set, delta, gates and effects; runs again, on a new base, after a conflict */

@@ -15,6 +15,8 @@
  *      leaders die and however many receipts expire.
  *   4. An offer is planned on a base no older than `since`, so it sees all that was acknowledged before it began.
  *   5. Stage G checks each offer's epoch as it does the leader's. An owner token is checked when its member posts.
+ *   6. An offer that loses a conflict stays in the queue, *deferred*, and is planned again on a later base. Deferred offers
+ *      are taken oldest first, and before a younger write of the leader, so writers of one row take turns.
  *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
@@ -32,7 +34,7 @@ typedef struct co_guest {    /* a member's write, in the leader */
     co_run run;              /* first */
     co_companion *companion; /* NULL: it is an offer, with a slot and a token */
     uint32_t slot;
-    uint64_t token;
+    uint64_t token, since;
     bool voidable; /* its epoch */
 } co_guest;
 
@@ -45,8 +47,13 @@ typedef struct co_combiner { /* kept with the graph handle */
     int64_t returned_ns;
     bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;
-    uint32_t expected;    /* offers in the last round that it led, whose owners may be about to post again */
-    uint32_t impatient;   /* rounds in which it does not wait for them, since that was in vain */
+    uint32_t expected;  /* offers in the last round that it led, whose owners may be about to post again */
+    uint32_t impatient; /* rounds in which it does not wait for them, since that was in vain */
+    struct {
+        uint64_t token, since;
+    } deferred[CO_QUEUE_SLOTS];
+    uint32_t retried;     /* the first so many guests are deferred offers, */
+    uint32_t window;      /* of which it plans one more than this in a round: most would lose again */
     co_queue_offer offer; /* scratch */
     co_companion *companions;
     uint32_t companion_count;

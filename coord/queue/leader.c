@@ -42,6 +42,7 @@ void co_guests_drop(co_combiner *combiner)
 {
     lk_gates_release(combiner->gates);
     combiner->gates = NULL;
+    combiner->retried = 0;
     while (combiner->group.guest_count > 0)
         free_guest(guest_at(combiner, --combiner->group.guest_count));
 }
@@ -100,6 +101,7 @@ static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *o
         return false;
     guest->slot = slot;
     guest->token = offer->token;
+    guest->since = offer->since;
     guest->voidable = offer->voidable != 0;
     return true;
 }
@@ -121,27 +123,59 @@ static void plan_companions(const co_run *run)
     combiner->companion_count = 0;
 }
 
+static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
+{
+    co_queue *queue = &co_combiner_of(run)->queue;
+    co_queue_offer *offer = &co_combiner_of(run)->offer;
+    bool intact = co_queue_fetch(queue, slot, offer);
+    if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
+        return;
+    if (intact && plan_offer(run, slot, offer))
+        *bytes += offer->length;
+    else
+        decline(queue, slot, queue->board.tokens[slot]);
+}
+
+static bool has_room(const co_combiner *combiner, size_t bytes)
+{
+    return bytes < GROUP_TEXT_MAX && combiner->group.guest_count + 1 < CO_QUEUE_SLOTS;
+}
+
+/* Plans the oldest deferred offers, and marks all as visited. Returns their number. */
+static uint32_t plan_deferred(const co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
+{
+    co_combiner *combiner = co_combiner_of(run);
+    uint32_t slots[CO_QUEUE_SLOTS], count = 0;
+    for (uint32_t slot = 0; slot < CO_QUEUE_SLOTS; slot++) {
+        if (combiner->deferred[slot].token != combiner->queue.board.tokens[slot] ||
+            !co_queue_is_waiting(&combiner->queue, slot))
+            continue;
+        uint32_t at = count++;
+        for (; at > 0 && combiner->deferred[slots[at - 1]].since > combiner->deferred[slot].since; at--)
+            slots[at] = slots[at - 1];
+        slots[at] = slot;
+        visited[slot] = true;
+    }
+    for (uint32_t i = 0; i < count && i <= combiner->window && has_room(combiner, *bytes); i++)
+        plan_slot(run, slots[i], bytes);
+    combiner->retried = combiner->group.guest_count;
+    return count;
+}
+
 /* Plans the offers that are waiting and not yet visited. Returns their number. */
 static uint32_t plan_waiting(co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
 {
     co_queue *queue = &co_combiner_of(run)->queue;
-    co_queue_offer *offer = &co_combiner_of(run)->offer;
     uint32_t found = 0;
     if (co_queue_read_tokens(queue, NULL) != SLUICE_OK)
         return 0;
-    for (uint32_t i = 0; i < CO_QUEUE_SLOTS && *bytes < GROUP_TEXT_MAX; i++) {
+    for (uint32_t i = 0; i < CO_QUEUE_SLOTS && has_room(co_combiner_of(run), *bytes); i++) {
         uint32_t slot = (queue->board.round * 37 + i) % CO_QUEUE_SLOTS; /* so that a full group starves nobody */
         if (visited[slot] || !co_queue_is_waiting(queue, slot))
             continue;
         visited[slot] = true;
         found++;
-        bool intact = co_queue_fetch(queue, slot, offer);
-        if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
-            continue;
-        if (intact && plan_offer(run, slot, offer))
-            *bytes += offer->length;
-        else
-            decline(queue, slot, queue->board.tokens[slot]);
+        plan_slot(run, slot, bytes);
     }
     return found;
 }
@@ -153,7 +187,8 @@ static void plan_guests(co_run *run)
     co_combiner *combiner = co_combiner_of(run);
     bool visited[CO_QUEUE_SLOTS] = {false};
     size_t bytes = 0;
-    uint32_t offers = 0, found = 0, expected = combiner->impatient > 0 ? 0 : combiner->expected;
+    bool contended = plan_deferred(run, visited, &bytes) > 0;
+    uint32_t offers = 0, found = 0, expected = combiner->impatient > 0 || contended ? 0 : combiner->expected;
     const pf_deadline until = {pf_monotonic_ns() + GATHER_NS};
     do {
         found = plan_waiting(run, visited, &bytes);
@@ -171,8 +206,11 @@ sluice_status co_combine_plan(co_run *run, sluice_error *err)
     (void)err;
     if (run->write.arms)
         co_run_resign(run);
-    if (run->group)
-        plan_guests(run);
+    if (!run->group)
+        return SLUICE_OK;
+    if (!run->queued_since)
+        run->queued_since = st_snapshot_view(run->write.base)->generation;
+    plan_guests(run);
     return SLUICE_OK;
 }
 
@@ -269,29 +307,63 @@ static bool has_valid_epoch(const co_guest *guest, pf_id *checked)
     return true;
 }
 
-/* members[0] is the leader's own write. */
-static sluice_status publish_offered(co_run *run, co_member *members, bool *ret_block, sluice_error *err)
+/* The number of guests that go before the leader's own write. One that carries a compaction goes first, or that is lost. */
+static uint32_t count_elders(const co_run *run)
+{
+    const co_combiner *combiner = co_combiner_of(run);
+    uint32_t count = 0;
+    while (run->write.delta.fold_count == 0 && count < combiner->retried &&
+           guest_at(combiner, count)->since < run->queued_since)
+        count++;
+    return count;
+}
+
+static void defer(co_combiner *combiner, const co_guest *guest)
+{
+    combiner->deferred[guest->slot].token = guest->token;
+    combiner->deferred[guest->slot].since = guest->since;
+    co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0});
+}
+
+static void answer_guests(co_combiner *combiner, const co_member *members, uint32_t elders)
+{
+    uint32_t winners = 0;
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
+        const co_guest *guest = guest_at(combiner, i);
+        const co_answer *answer = &members[i + (i >= elders)].answer;
+        winners += i < combiner->retried && answer->tried;
+        if (guest->companion)
+            answer_companion(guest, answer);
+        else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
+            acknowledge(&combiner->queue, guest, answer);
+        else if (!answer->tried && answer->status == SLUICE_OK && answer->finding == CO_MET)
+            defer(combiner, guest); /* queue invariant 6 */
+    }
+    combiner->window = winners == combiner->retried ? 2 * winners : winners - (winners > 0);
+}
+
+/* `members` has room for the guests and `own`. */
+static sluice_status publish_offered(co_run *run, co_member *own, co_member *members, bool *ret_block,
+                                     sluice_error *err)
 {
     co_combiner *combiner = co_combiner_of(run);
+    const uint32_t elders = count_elders(run);
     pf_id checked = {0};
     PF_ASSERT(lk_holds(run->locks, LK_BYTE_PUBLISH) && lk_holds(run->locks, LK_BYTE_GUESTS)); /* queue invariant 2 */
+    members[elders] = *own;
     for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
-        members[i + 1] = (co_member){.run = &guest_at(combiner, i)->run};
-        if (guest_at(combiner, i)->companion)
-            continue;
-        if (!co_queue_is_offered(&combiner->queue, guest_at(combiner, i)->token) ||
-            !has_valid_epoch(guest_at(combiner, i), &checked))
-            members[i + 1].answer.status = SLUICE_CANCELLED;
+        co_guest *guest = guest_at(combiner, i);
+        bool offered = guest->companion ||
+                       (co_queue_is_offered(&combiner->queue, guest->token) && has_valid_epoch(guest, &checked));
+        members[i + (i >= elders)] =
+            (co_member){.run = &guest->run, .answer.status = offered ? SLUICE_OK : SLUICE_CANCELLED};
     }
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_TAKE, err));
     PF_TRY(co_publish_members(run, members, combiner->group.guest_count + 1, ret_block, err));
-    for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
-        const co_answer *answer = &members[i + 1].answer;
-        if (guest_at(combiner, i)->companion)
-            answer_companion(guest_at(combiner, i), answer);
-        else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
-            acknowledge(&combiner->queue, guest_at(combiner, i), answer);
-    }
+    answer_guests(combiner, members, elders);
+    *own = members[elders];
+    run->yields = elders > 0 && !own->answer.tried && own->answer.status == SLUICE_OK &&
+                  own->answer.finding != CO_FAR && !(*ret_block && own->again);
     return SLUICE_OK;
 }
 
@@ -303,9 +375,7 @@ sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sl
     sluice_status status;
     decline_all(combiner); /* unless acknowledged below */
     if (members && lk_take(run->locks, LK_BYTE_GUESTS, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) == SLUICE_OK) {
-        members[0] = *own;
-        status = publish_offered(run, members, ret_block, err);
-        *own = members[0];
+        status = publish_offered(run, own, members, ret_block, err);
         lk_release(run->locks, LK_BYTE_GUESTS);
     } else {
         status = co_publish_members(run, own, 1, ret_block, err);

@@ -21,6 +21,7 @@
 #define CROWD            2u   /* members in a round that make a lease worthwhile for a host's runner */
 #define LONE_ROUNDS_MAX  64u  /* then a handle leaves the queue */
 #define POLL_MS          10   /* a leader that dies wakes nobody */
+#define SLOT_POLL_MS     500  /* nor does a member that dies in its slot */
 #define PATIENCE_MS      2000 /* with a stopped leader; long, since members that leave slow a live one further */
 
 static void release_combiner(void *data)
@@ -64,14 +65,14 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     (void)PF_JOIN(offer->message, sizeof offer->message, request->message ? request->message : "");
     memcpy(offer->text, request->text, request->text_length);
     PF_TRY(co_queue_post(&combiner->queue, offer, err));
-    return PF_FAILPOINT(PUBLISH_AFTER_LINE, err);
+    return combiner->queue.token ? PF_FAILPOINT(PUBLISH_AFTER_LINE, err) : SLUICE_OK;
 }
 
 /* A lease too far ahead is damage, or from another boot or time namespace. */
 static bool is_leased(const co_queue *queue)
 {
     int64_t now = pf_monotonic_ns();
-    return queue->board.lease_slot != queue->slot && queue->board.lease_ns > now &&
+    return queue->board.lease_holder != queue->id && queue->board.lease_ns > now &&
            queue->board.lease_ns <= now + LEASE_NS;
 }
 
@@ -86,11 +87,20 @@ static sluice_status try_lead(co_queue *queue, bool *ret_leads, sluice_error *er
     return co_queue_unlead(queue, err);
 }
 
+/* Sleeps for longer the longer it has waited, or on a busy machine the members' checks would starve their leader. */
+static void await_reply(co_queue *queue, int64_t waited_ns)
+{
+    pf_deadline until = is_leased(queue) ? (pf_deadline){queue->board.lease_ns} : pf_deadline_in_ms(POLL_MS);
+    until.monotonic_ns += queue->slot * STAGGER_NS + waited_ns / 2;
+    co_queue_await_round(queue, until);
+}
+
 /* Returns when the handle leads, has a reply, or has waited long enough. */
 static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret_leads, sluice_error *err)
 {
     co_queue *queue = &combiner->queue;
-    pf_deadline patience = pf_deadline_in_ms(PATIENCE_MS);
+    pf_deadline patience = co_run_deadline(run); /* for a slot; then for a reply */
+    int64_t posted_ns = 0;
     if (!queue->file)
         PF_TRY(co_queue_open(run->volume, run->incarnation, queue, err));
     for (;;) {
@@ -103,13 +113,15 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
         combiner->stalled_round = queue->board.round;
         if (combiner->stalled)
             return SLUICE_OK;
-        if (!queue->token)
+        if (!queue->token) {
             PF_TRY(post(run, combiner, err));
-        pf_deadline until = pf_deadline_in_ms(POLL_MS);
-        if (is_leased(queue))
-            until.monotonic_ns = queue->board.lease_ns;
-        until.monotonic_ns += queue->slot * STAGGER_NS;
-        pf_file_futex_wait(&queue->futex, queue->board.round, co_queue_wake_bit(queue->slot), until);
+            posted_ns = pf_monotonic_ns();
+            patience = queue->token ? pf_deadline_in_ms(PATIENCE_MS) : patience;
+        }
+        if (queue->token)
+            await_reply(queue, pf_monotonic_ns() - posted_ns);
+        else
+            co_queue_await_slot(queue, pf_deadline_in_ms(SLOT_POLL_MS));
     }
 }
 
@@ -187,7 +199,7 @@ static void resign(co_run *run)
     combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
     if (run->write.executor->gates)
         note_prospect(combiner, combiner->group.guest_count >= CROWD);
-    bool returns = combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX;
+    bool returns = run->yields || (combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX);
     if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||
         combiner->lone_rounds > LONE_ROUNDS_MAX)
         detach(combiner);
@@ -212,7 +224,7 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;
     PF_TRY(co_run_check(run, err));
-    if (!run->write.executor->gates)
+    if (!run->write.executor->gates && !run->queued_since)
         note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
     bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
     bool posted = combiner->queue.token != 0;
@@ -221,6 +233,8 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
         accept_reply(run, &combiner->queue, reply);
     if (posted)
         combiner->lone_rounds = 0;
+    if (posted && !run->queued_since)
+        run->queued_since = combiner->offer.since;
     co_queue_withdraw(&combiner->queue);
     if (!usable || !combiner->queue.file)
         detach(combiner);

@@ -30,15 +30,28 @@ static sluice_status try_byte(co_queue *queue, uint64_t byte, bool *ret_taken, s
     return SLUICE_OK;
 }
 
-static sluice_status take_slot(co_queue *queue, sluice_error *err)
+static uint32_t wake_bit(uint32_t slot)
 {
-    for (queue->slot = 0; queue->slot < CO_QUEUE_SLOTS; queue->slot++) {
-        bool taken = false;
-        PF_TRY(try_byte(queue, BYTE_SLOTS + queue->slot, &taken, err));
-        if (taken)
-            return SLUICE_OK;
+    return UINT32_C(1) << slot % 32;
+}
+
+static size_t token_at(uint32_t slot)
+{
+    return offsetof(co_queue_board, tokens) + slot * sizeof(uint64_t);
+}
+
+/* Low slots are preferred, since a member reads the board up to its own reply. */
+static sluice_status take_slot(co_queue *queue, bool *ret_taken, sluice_error *err)
+{
+    PF_TRY(try_byte(queue, BYTE_SLOTS + queue->slot, ret_taken, err));
+    for (uint32_t slot = 0; slot < CO_QUEUE_SLOTS && !*ret_taken && !queue->crowded; slot++) {
+        queue->slot = slot;
+        PF_TRY(try_byte(queue, BYTE_SLOTS + slot, ret_taken, err));
     }
-    return pf_fail(err, SLUICE_QUEUE_FULL, "the commit queue has no free slot");
+    if (!*ret_taken && !queue->crowded)
+        queue->slot = queue->id % CO_QUEUE_SLOTS;
+    queue->crowded |= !*ret_taken;
+    return SLUICE_OK;
 }
 
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
@@ -49,9 +62,10 @@ sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *q
     if (pf_create(volume, path, &queue->file, NULL) != SLUICE_OK)
         PF_TRY(pf_open(volume, path, PF_WRITE, &queue->file, err));
     queue->next_token = pf_random_u64();
+    queue->id = (uint32_t)(queue->next_token >> 32) | UINT32_C(1) << 31;
+    queue->slot = 0;
+    queue->crowded = false;
     sluice_status status = pf_file_futex_open(volume, path, &queue->futex, err);
-    if (status == SLUICE_OK)
-        status = take_slot(queue, err);
     if (status != SLUICE_OK)
         co_queue_close(queue);
     return status;
@@ -101,15 +115,30 @@ static size_t offer_size(const co_queue_offer *offer)
 
 sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err)
 {
+    bool taken = false;
+    PF_TRY(take_slot(queue, &taken, err));
+    if (!taken)
+        return SLUICE_OK;
     offer->token = TOKEN_FIRST + queue->next_token++ % TOKEN_FIRST;
     offer->version = VERSION;
     offer->check = checksum(offer, offer_size(offer));
     /* Shared, which spares the check of the file's identity: only a leader has to notice a replaced queue. */
     PF_TRY(pf_lock(queue->file, offer->token, 1, PF_LOCK_SHARED, PF_AT_ONCE, err));
-    queue->token = offer->token;
+    queue->token = queue->last_token = offer->token;
     PF_TRY(pf_write(queue->file, BLOCK * (queue->slot + 1), offer, offer_size(offer), err));
-    return pf_write(queue->file, offsetof(co_queue_board, tokens) + queue->slot * sizeof(uint64_t), &queue->token,
-                    sizeof queue->token, err);
+    return pf_write(queue->file, token_at(queue->slot), &queue->token, sizeof queue->token, err);
+}
+
+void co_queue_await_slot(co_queue *queue, pf_deadline deadline)
+{
+    uint32_t word;
+    memcpy(&word, &queue->board.tokens[queue->slot], sizeof word);
+    pf_file_futex_wait(&queue->futex, token_at(queue->slot), word, UINT32_MAX, deadline);
+}
+
+void co_queue_await_round(co_queue *queue, pf_deadline deadline)
+{
+    pf_file_futex_wait(&queue->futex, 0, queue->board.round, wake_bit(queue->slot), deadline);
 }
 
 const co_queue_reply *co_queue_own_reply(const co_queue *queue)
@@ -130,9 +159,16 @@ co_note co_queue_own_note(co_queue *queue)
 
 void co_queue_withdraw(co_queue *queue)
 {
-    if (queue->token && pf_unlock(queue->file, queue->token, 1, NULL) != SLUICE_OK)
-        co_queue_close(queue);
+    if (!queue->token)
+        return;
     queue->token = 0;
+    if (pf_unlock(queue->file, BYTE_SLOTS, 2 * TOKEN_FIRST - BYTE_SLOTS, NULL) != SLUICE_OK) {
+        co_queue_close(queue);
+        return;
+    }
+    queue->crowded = pf_file_futex_wake(&queue->futex, token_at(queue->slot), UINT32_MAX, 1);
+    if (queue->crowded) /* the slot is the woken member's, and a random choice keeps the lines alike */
+        queue->slot = (uint32_t)((queue->next_token * UINT64_C(0x9e3779b97f4a7c15)) >> 32) % CO_QUEUE_SLOTS;
 }
 
 /* ---- leaders ---- */
@@ -155,7 +191,8 @@ sluice_status co_queue_read_tokens(co_queue *queue, sluice_error *err)
 
 bool co_queue_is_waiting(const co_queue *queue, uint32_t slot)
 {
-    return slot != queue->slot && queue->board.tokens[slot] != queue->board.replies[slot].token;
+    uint64_t token = queue->board.tokens[slot];
+    return token != queue->board.replies[slot].token && token != queue->last_token;
 }
 
 bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer)
@@ -191,7 +228,7 @@ void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply)
 {
     reply.check = checksum(&reply, sizeof reply);
     queue->board.replies[slot] = reply;
-    queue->replied |= co_queue_wake_bit(slot);
+    queue->replied |= wake_bit(slot);
     if (queue->reply_count <= slot)
         queue->reply_count = slot + 1;
 }
@@ -205,12 +242,12 @@ sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *e
                         queue->reply_count * sizeof(co_queue_reply), err));
     queue->reply_count = 0;
     board->round++;
-    board->lease_slot = queue->slot;
+    board->lease_holder = queue->id;
     board->lease_ns = lease_ns;
     PF_TRY(pf_write(queue->file, 0, board, offsetof(co_queue_board, tokens), err));
     PF_TRY(co_queue_unlead(queue, err));
     /* A leader that comes back serves the others without waking them first. */
-    pf_file_futex_wake(&queue->futex, lease_ns > 0 ? queue->replied : UINT32_MAX);
+    (void)pf_file_futex_wake(&queue->futex, 0, lease_ns > 0 ? queue->replied : UINT32_MAX, INT32_MAX);
     queue->replied = 0;
     return SLUICE_OK;
 }

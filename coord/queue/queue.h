@@ -5,11 +5,12 @@
  * The content is never synced, initialized or repaired. Offers and replies are checksummed and bound to a random token,
  * so any other bytes mean "no offer" and "no reply". Everything that safety depends on is a kernel lock:
  *
- *   slot byte        held by a handle while it has the queue open
- *   token byte       held by a member while its offer may be published
+ *   slot byte        held by a member while its offer may be published, and until it has read the reply
+ *   token byte       likewise; a leader tests this one
  *   leader byte      held by the process that reads offers and writes replies
  *
- * These are only ever tried, so they have no place in the lock order.
+ * These are only ever tried, so they have no place in the lock order. An idle handle holds none. When every slot is taken,
+ * further members sleep in one line per slot, and each member that leaves a slot wakes the first of its line.
  */
 #ifndef COORD_QUEUE_QUEUE_H
 #define COORD_QUEUE_QUEUE_H
@@ -46,7 +47,7 @@ typedef struct co_queue_reply {
 
 typedef struct co_queue_board { /* the start of the file */
     uint32_t round;             /* the futex word; changes when a leader resigns */
-    uint32_t lease_slot;        /* the last leader, */
+    uint32_t lease_holder;      /* the last leader, */
     int64_t lease_ns;           /* which expects to lead again before this monotonic time */
     uint64_t tokens[CO_QUEUE_SLOTS];
     co_queue_reply replies[CO_QUEUE_SLOTS];
@@ -55,28 +56,31 @@ typedef struct co_queue_board { /* the start of the file */
 typedef struct co_queue {
     pf_file *file; /* NULL: closed */
     pf_file_futex futex;
-    uint32_t slot;
+    uint32_t id;          /* random, and no slot's number, which earlier releases use in a lease */
+    uint32_t slot;        /* of its offer; without one, the slot that it tries next */
+    bool crowded;         /* all slots were taken lately, so it does not search for a free one */
     uint64_t token;       /* of this handle's offer; 0: none */
+    uint64_t last_token;  /* which stays on the board after its withdrawal */
     uint64_t next_token;  /* counts on from a random start */
     uint32_t reply_count; /* replies up to this slot are yet to be written */
     uint32_t replied;     /* the wake bits of their slots */
     co_queue_board board; /* as last read */
 } co_queue;
 
-static inline uint32_t co_queue_wake_bit(uint32_t slot)
-{
-    return UINT32_C(1) << slot % 32;
-}
-
-/* Creates the file if necessary and takes a slot. QUEUE_FULL if there is none. */
+/* Creates the file if necessary. */
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err);
 void co_queue_close(co_queue *queue); /* releases all its locks; safe on a closed one */
 sluice_status co_queue_read(co_queue *queue, sluice_error *err);
 
 /* ---- members ---- */
 
-/* Fills in token, version and checksum. Even after a failure the offer may be published, until it is withdrawn. */
+/* Takes a slot, and fills in token, version and checksum. If it finds no slot, queue->token stays 0. Even after a failure
+ * the offer may be published, until it is withdrawn. */
 sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err);
+/* Sleeps until the slot that it tries next may be free, according to the board as last read. */
+void co_queue_await_slot(co_queue *queue, pf_deadline deadline);
+/* Sleeps until that board's round may have ended with a reply, or without a lease. */
+void co_queue_await_round(co_queue *queue, pf_deadline deadline);
 /* The reply to this handle's offer in the board as last read, or NULL. */
 const co_queue_reply *co_queue_own_reply(const co_queue *queue);
 /* The note that goes with that reply; empty if it has none, or the file was damaged since. */

@@ -129,7 +129,7 @@ sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count
     candidates group;
     group.count = 0;
     *ret_block = false;
-    PF_ASSERT(lk_holds(run->locks, LK_BYTE_PUBLISH) && count <= CO_GROUP_MAX && members[0].run == run);
+    PF_ASSERT(lk_holds(run->locks, LK_BYTE_PUBLISH) && count <= CO_GROUP_MAX);
     PF_TRY(pf_volume_check_identity(run->volume, err));
     PF_TRY(co_run_check_branch(run, err));
     PF_TRY(co_make_reliable(run->write.graph, run->log, err));
@@ -265,7 +265,7 @@ sluice_status co_run_append(co_run *run, sluice_error *err)
         PF_TRY(publish(run, err));
         if (run->done)
             return SLUICE_OK;
-        if (run->speculative) {
+        if (run->speculative || run->yields) {
             run->restart = CO_RESTART_FREE;
             return SLUICE_OK;
         }

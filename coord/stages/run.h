@@ -99,16 +99,18 @@ struct co_run {
     bool looked_up;      /* the operation was searched for up to claim.seen */
     bool has_payload;
     pf_sha256 payload_schema;
-    co_attempt own;     /* made for a plan that needed one */
-    co_read_set left;   /* the terminal reads of the last plan, still to be checked up to the next base */
-    uint64_t left_from; /* the generation of that plan's base */
-    bool speculated;    /* an earlier pass was speculative */
+    co_attempt own;        /* made for a plan that needed one */
+    co_read_set left;      /* the terminal reads of the last plan, still to be checked up to the next base */
+    uint64_t left_from;    /* the generation of that plan's base */
+    bool speculated;       /* an earlier pass was speculative */
+    uint64_t queued_since; /* the generation at which it joined a commit queue; 0: it has not */
     unsigned free_restarts, restarts;
-    pf_deadline rerun_until; /* set at the first conflict */
+    pf_deadline retry_until; /* set at the first conflict */
 
     /* One pass. */
     bool recovered;   /* stage A has completed */
     bool speculative; /* the base is not pinned and may be stale (coord/stages/speculate.h) */
+    bool yields;      /* it leads, and has lost to an older offer; it starts over like a stale speculation */
     uint64_t *tables; /* that the plan writes or reads, each once; in write.arena */
     uint32_t table_count;
     pf_sha256 digest; /* of the delta, from the end of stage B */

@@ -27,15 +27,15 @@ bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err
     bool doubtful = status == SLUICE_OK ? run->restart == CO_RESTART_FREE
                                         : run->phase == SLUICE_PHASE_PREPARE && status != SLUICE_CANCELLED &&
                                               !PF_SABOTAGE(speculation_believed);
-    if (!run->speculative || !doubtful)
+    if (!(run->speculative || run->yields) || !doubtful)
         return false;
     PF_ASSERT(!run->armed);
     pf_error_clear(err);
     co_run_resign(run);
     co_run_drop_plan(run);
     co_run_note_litter(run);
-    run->speculative = run->pinned = run->looked_up = run->has_payload = false;
-    run->speculated = true;
+    run->speculated |= !run->yields;
+    run->speculative = run->yields = run->pinned = run->looked_up = run->has_payload = false;
     run->restart = CO_NO_RESTART;
     run->committed = run->acknowledged = SLUICE_FALSE;
     return true;

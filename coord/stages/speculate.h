@@ -18,7 +18,8 @@
 void co_speculation_begin(co_run *run);
 /* In stage G, with the log refreshed. False for a run that does not speculate. */
 bool co_speculation_is_stale(const co_run *run);
-/* After a pass that ended with `status`. True if the write has been reset and must start over. */
+/* After a pass that ended with `status`. True if the write has been reset and must start over, as must a leader that
+ * yields. */
 bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err);
 
 #endif

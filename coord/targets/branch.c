@@ -4,8 +4,8 @@
  * Progress. Some system-wide progress is certain, since a write restarts only because another one has committed. Two
  * locks also keep a single write from starving. Neither affects any result, so both are waited for only briefly:
  *
- *   the turn    A write of an adapter that `reruns` holds it from its first conflict on. New writes of such adapters
- *               wait until it is free, so that those which have lost go first, one at a time.
+ *   the turn    A write holds it from its second conflict on, and one that `reruns` from its first. New writes wait until
+ *               it is free, so that those which have lost go first, one at a time.
  *   admission   A write that still loses takes it exclusively, which stops all other writers for one pass.
  */
 #include "coord/base/kept_files.h"
@@ -91,11 +91,13 @@ static void leave_admission(co_run *run)
 static void await_turn(co_run *run)
 {
     bool vacant = true;
-    if (run->restarts > 0 && !run->has_turn) {
+    if (run->has_turn)
+        return;
+    if (run->restarts > (run->adapter->reruns || run->starves ? 0 : 1)) {
         leave_admission(run);
         run->has_turn = take_briefly(run, BYTE_TURN, PF_LOCK_EXCLUSIVE, TURN_MS);
-    } else if (!run->admitted && !run->has_turn && lk_is_free(run->locks, BYTE_TURN, 1, &vacant, NULL) == SLUICE_OK &&
-               !vacant && take_briefly(run, BYTE_TURN, PF_LOCK_SHARED, TURN_MS)) {
+    } else if (!run->admitted && lk_is_free(run->locks, BYTE_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
+               take_briefly(run, BYTE_TURN, PF_LOCK_SHARED, TURN_MS)) {
         lk_release(run->locks, BYTE_TURN);
     }
 }
@@ -103,10 +105,7 @@ static void await_turn(co_run *run)
 static sluice_status open_target(co_run *run, sluice_error *err)
 {
     run->base_branch = run->request.branch;
-    PF_TRY(find_branch(run, err));
-    if (run->adapter->reruns && st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC)
-        await_turn(run);
-    return SLUICE_OK;
+    return find_branch(run, err);
 }
 
 static sluice_status check_run(void *context, sluice_error *err)
@@ -119,6 +118,8 @@ static sluice_status admit(co_run *run, sluice_error *err)
 {
     st_write_mode mode = st_graph_mode(run->write.graph);
     PF_ERROR(busy);
+    if (mode == ST_MODE_OPTIMISTIC)
+        await_turn(run);
     if (run->starves && mode == ST_MODE_OPTIMISTIC) {
         leave_admission(run);
         run->admitted = take_briefly(run, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE, ADMISSION_MS);

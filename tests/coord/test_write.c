@@ -5,6 +5,7 @@
  */
 #include "adapters/registry.h"
 #include "coord/branch/branch.h"
+#include "coord/branch/branch_impl.h"
 #include "coord/control/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/recover.h"
@@ -297,10 +298,16 @@ static void a_rival_at_each_restart_exhausts_the_budget(void **state)
     race_scene *scene = *state;
     sluice_error err = {0};
     toy_writer toy = racing(scene, 1, 1);
+    lk_lockfile *locks = NULL; /* admission is held as by a long load, so the write is never admitted alone */
+    st_graph *load = toy_open(scene->disk);
+    ASSERT_OK(co_branch_locks(load, ST_MAIN_INCARNATION, &locks, &err));
+    ASSERT_OK(lk_take(locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, PF_AT_ONCE, &err));
     toy.reads_table = true;
     scene->rival = toy_of("A", 1000, 1);
     ASSERT_FAILS(SLUICE_REBASE_EXHAUSTED, toy_write(scene->graph, &toy, NULL, NULL, &err));
     assert_int_equal(err.committed, SLUICE_FALSE);
+    lk_lockfile_close(locks);
+    st_graph_close(load);
     assert_int_equal(toy.plans, ad_load.retry_budget + 1);
     assert_int_equal(toy.payloads, 1);
     assert_non_null(strstr(err.details, "\"attempts\":17"));

@@ -37,7 +37,7 @@ proctype leader()
         durable = written;
         may_die();
         reply = true
-    :: else
+    :: true /* declined; or deferred, and so left to the next leader */
     fi;
 release:
     guests_byte = false;

@@ -6,6 +6,7 @@
  * to plan again, and what stands afterwards.
  */
 #include "adapters/registry.h"
+#include "coord/branch/branch_impl.h"
 #include "coord/read_set/read_set.h"
 #include "mutate_fixture.h"
 #include "platform/event.h"
@@ -299,8 +300,15 @@ static void a_rival_of_another_property_at_every_plan_exhausts_the_budget(void *
     (void)state;
     scene made = begin();
     mutate_try try_ = {.text = N("update", "1", SET(A("6"))), .after_plan = commit_another, .context = made.theirs};
+    sluice_error err = {0};
+    lk_lockfile *locks = NULL; /* admission is held as by a long load, so the write is never admitted alone */
+    st_graph *load = mutate_open(made.disk);
+    ASSERT_OK(co_branch_locks(load, ST_MAIN_INCARNATION, &locks, &err));
+    ASSERT_OK(lk_take(locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, PF_AT_ONCE, &err));
     rounds = 0;
     mutate_run(made.mine, &try_);
+    lk_lockfile_close(locks);
+    st_graph_close(load);
     assert_int_equal(try_.status, SLUICE_REBASE_EXHAUSTED);
     assert_int_equal(try_.plans, ad_mutate.retry_budget + 1);
     assert_non_null(strstr(try_.error.details, "\"attempts\":17"));

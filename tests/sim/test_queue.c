@@ -195,6 +195,9 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
     if (write->key >= 0)
         (void)snprintf(text, sizeof text, "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":%u,\"u\":%d}}\n", number,
                        write->key);
+    else if (run->seed / FAULTS % 3 == 2) /* all on one row, so that offers are deferred and leaders yield */
+        (void)snprintf(text + strlen(text), sizeof text - strlen(text),
+                       "{\"op\":\"upsert\",\"node\":\"H\",\"key\":1,\"set\":{\"n\":%u}}\n", number);
     bool gated = run->gate_held;
     int64_t began = pf_sim_world_now();
     sluice_status status = co_mutate_text(*graph, &options, &executor, text, strlen(text), &result, &err);
@@ -271,7 +274,8 @@ static void check_generation(history *run, const st_generation *generation)
         if (write->committed == SLUICE_TRUE)
             REQUIRE(pf_id_equal(&receipt->commit, &commit->id) &&
                     pf_id_equal(&receipt->operation, &commit->operation) && receipt->generation == generation->number &&
-                    receipt->index == i && receipt->time_us == commit->time_us && receipt->inserted == 1);
+                    receipt->index == i && receipt->time_us == commit->time_us &&
+                    receipt->inserted == commit->inserted);
     }
 }
 
@@ -305,7 +309,8 @@ static void check_log(history *run)
 static pf_sim_disk *make_disk(void)
 {
     static const char text[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"u\":\"int64\"},"
-                               "\"unique\":[[\"u\"]]},\"Q\":{\"properties\":{\"n\":\"int64\"}}}}";
+                               "\"unique\":[[\"u\"]]},\"Q\":{\"properties\":{\"n\":\"int64\"}},"
+                               "\"H\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"n\":\"int64\"}}}}";
     sluice_error err = {0};
     pf_sim_disk *disk = NULL;
     pf_volume *volume = NULL;
@@ -375,7 +380,7 @@ static void every_answer_is_true(void **state)
     for (uint64_t seed = first; seed < first + count; seed++)
         grouped += run_history(empty, seed);
     pf_sim_disk_free(empty);
-    assert_true(count < FAULTS || grouped > 4 * count);
+    assert_true(count < FAULTS || grouped > 2 * count); /* a third of the histories cannot group */
 }
 
 int main(void)

@@ -1,0 +1,232 @@
+/*
+ * Contention ends in progress: more writers than the commit queue has slots, many writers of one row, and a write that
+ * would lose every race.
+ */
+#include "adapters/mutate/mutate.h"
+#include "adapters/registry.h"
+#include "coord/queue/queue.h"
+#include "store/state/init.h"
+#include "tests/support/adapter.h"
+#include "tests/support/child.h"
+#include "tests/support/folder.h"
+#include "tests/support/test.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define UPSERT "{\"op\":\"upsert\",\"node\":\"P\",\"key\":%u,\"set\":{\"v\":%u}}\n"
+
+typedef struct scene {
+    char *folder, *path;
+    st_graph *graph;
+    volatile unsigned *go;
+    unsigned number, keys, writes; /* of a child */
+} scene;
+
+static st_graph *open_graph(const scene *s)
+{
+    sluice_error err = {0};
+    st_graph *graph = NULL;
+    ASSERT_OK(co_graph_open(s->path, PF_WRITE, &ad_registry, &graph, &err));
+    return graph;
+}
+
+static sluice_status upsert(st_graph *graph, unsigned key, unsigned value, co_receipt *ret_receipt, sluice_error *err)
+{
+    char text[128];
+    co_mutate_result result = {0};
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    int length = snprintf(text, sizeof text, UPSERT, key, value);
+    sluice_status status =
+        co_mutate_text(graph, &(co_mutate_options){0}, &executor, text, (size_t)length, &result, err);
+    *ret_receipt = result.receipt;
+    return status;
+}
+
+static int make_scene(void **state)
+{
+    static const char text[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"v\":\"int64\"}}}}";
+    static scene s;
+    sluice_error err = {0};
+    st_schema *schema = NULL;
+    co_receipt receipt;
+    pf_id id;
+    s = (scene){.folder = test_folder_make(), .go = test_shared(sizeof *s.go)};
+    s.path = test_path(s.folder, "g");
+    ASSERT_OK(st_schema_parse(text, strlen(text), "schema", &schema, &err));
+    ASSERT_OK(st_graph_init(s.path, schema, ST_MODE_OPTIMISTIC, &id, &err));
+    st_schema_free(schema);
+    s.graph = open_graph(&s);
+    ASSERT_OK(upsert(s.graph, 0, 0, &receipt, &err));
+    *state = &s;
+    return 0;
+}
+
+static int free_scene(void **state)
+{
+    scene *s = *state;
+    st_graph_close(s->graph);
+    free(s->path);
+    test_folder_remove(s->folder);
+    return 0;
+}
+
+static void post(const scene *s, co_queue *queue, unsigned value, uint64_t since)
+{
+    static co_queue_offer offer = {.kind = "mutate", .actor = "cli"};
+    sluice_error err = {0};
+    offer.operation = pf_id_new();
+    offer.since = since;
+    offer.length = (uint32_t)snprintf(offer.text, sizeof offer.text, UPSERT, 0u, value);
+    if (!queue->file)
+        ASSERT_OK(co_queue_open(st_graph_volume(s->graph), ST_MAIN_INCARNATION, queue, &err));
+    ASSERT_OK(co_queue_post(queue, &offer, &err));
+}
+
+static void only_a_waiting_member_holds_a_slot(void **state)
+{
+    enum { HANDLES = CO_QUEUE_SLOTS + 1 };
+    co_queue *queues = calloc(HANDLES, sizeof *queues);
+    assert_non_null(queues);
+    for (unsigned i = 0; i < HANDLES; i++) {
+        post(*state, &queues[i], i, 1);
+        assert_int_equal(queues[i].token != 0, i < CO_QUEUE_SLOTS);
+    }
+    for (unsigned i = 0; i < CO_QUEUE_SLOTS; i++)
+        co_queue_withdraw(&queues[i]);
+    post(*state, &queues[CO_QUEUE_SLOTS], 0, 1);
+    assert_true(queues[CO_QUEUE_SLOTS].token != 0);
+    for (unsigned i = 0; i < HANDLES; i++)
+        co_queue_close(&queues[i]);
+    free(queues);
+}
+
+static void offers_for_one_row_are_committed_oldest_first(void **state)
+{
+    static const uint64_t ages[] = {3, 1, 2};
+    static co_queue members[3];
+    scene *s = *state;
+    sluice_error err = {0};
+    co_receipt first, second;
+    lk_lockfile *locks = NULL; /* holds admission, so that a new handle joins the queue */
+    ASSERT_OK(upsert(s->graph, 0, 1, &first, &err));
+    ASSERT_OK(upsert(s->graph, 0, 2, &first, &err));
+    ASSERT_OK(co_branch_locks(s->graph, ST_MAIN_INCARNATION, &locks, &err));
+    ASSERT_OK(lk_take(locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, PF_AT_ONCE, &err));
+    for (unsigned i = 0; i < 3; i++)
+        post(s, &members[i], 10 + i, ages[i]);
+    st_graph *leader = open_graph(s);
+    ASSERT_OK(upsert(leader, 0, 20, &first, &err));
+    ASSERT_OK(upsert(leader, 0, 21, &second, &err));
+    for (unsigned i = 0; i < 3; i++) {
+        ASSERT_OK(co_queue_read(&members[i], &err));
+        const co_queue_reply *reply = co_queue_own_reply(&members[i]);
+        assert_non_null(reply);
+        assert_int_equal(reply->generation, first.generation + ages[i]);
+        assert_int_equal(reply->updated, 1);
+        co_queue_close(&members[i]);
+    }
+    assert_int_equal(second.generation, first.generation + 4);
+    assert_int_equal(second.restarts, 0);
+    st_graph_close(leader);
+    lk_lockfile_close(locks);
+}
+
+static int compete(void *context)
+{
+    scene *s = context;
+    st_graph *graph = open_graph(s);
+    int failures = 0;
+    test_wait_for(s->go, 1);
+    for (unsigned i = 1; i <= s->writes; i++) {
+        sluice_error err = {0};
+        co_receipt receipt;
+        if (upsert(graph, s->number % s->keys, s->number * s->writes + i, &receipt, &err) != SLUICE_OK ||
+            !receipt.committed)
+            failures += fprintf(stderr, "%s\n", err.text) > 0;
+    }
+    st_graph_close(graph);
+    return failures;
+}
+
+static void run_processes(scene *s, unsigned count, unsigned keys, unsigned writes)
+{
+    sluice_error err = {0};
+    st_log *log = NULL;
+    pid_t *children = calloc(count, sizeof *children);
+    uint64_t commits = 0;
+    assert_non_null(children);
+    s->keys = keys;
+    s->writes = writes;
+    for (s->number = 0; s->number < count; s->number++)
+        children[s->number] = test_child(compete, s);
+    *s->go = 1;
+    for (unsigned i = 0; i < count; i++)
+        test_child_expect_exit(children[i], 0);
+    free(children);
+    ASSERT_OK(st_graph_log(s->graph, ST_MAIN_INCARNATION, &log, &err));
+    ASSERT_OK(st_log_refresh(log, &err));
+    for (uint64_t number = 3; number <= st_log_end(log).number; number++) {
+        st_record record = {0};
+        st_generation generation = {0};
+        ASSERT_OK(st_generation_read(log, number, &record, &generation, &err));
+        commits += generation.commit_count;
+        st_generation_free(&generation);
+        st_record_free(&record);
+    }
+    assert_int_equal(commits, (uint64_t)count * writes);
+}
+
+static void sixteen_processes_upsert_one_key(void **state)
+{
+    run_processes(*state, 16, 1, getenv("SLUICE_LONG") ? 1000 : 20);
+}
+
+static void many_processes_all_commit(void **state)
+{
+    const unsigned count = getenv("SLUICE_LONG") ? 500 : 32; /* the long form has more than slots */
+    run_processes(*state, count, count, 10);
+}
+
+static sluice_status plan_and_be_overtaken(void *context, co_write *write, sluice_error *err)
+{
+    scene *s = context;
+    char text[128];
+    co_receipt receipt;
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    PF_TRY(ad_mutate.plan_text(write, err));
+    if (!s)
+        return SLUICE_OK;
+    size_t length = (size_t)snprintf(text, sizeof text, UPSERT, 0u, 100 + s->number++);
+    const co_request rival = {
+        .operation = pf_id_new(), .text = text, .text_length = length, .unqueued = true, .wait_ms = 1};
+    const co_adapter adapter = test_adapter(&ad_mutate, NULL, plan_and_be_overtaken);
+    sluice_status status = test_write_run(s->graph, &rival, NULL, &executor, &adapter, NULL, &receipt, NULL);
+    assert_true(status == SLUICE_OK || status == SLUICE_LIVE_WRITER_CONTENTION);
+    return SLUICE_OK;
+}
+
+static void a_mutation_that_loses_every_race_gets_the_branch_to_itself(void **state)
+{
+    char text[128];
+    sluice_error err = {0};
+    co_receipt receipt;
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    size_t length = (size_t)snprintf(text, sizeof text, UPSERT, 0u, 1u);
+    const co_request request = {.operation = pf_id_new(), .text = text, .text_length = length, .unqueued = true};
+    const co_adapter adapter = test_adapter(&ad_mutate, NULL, plan_and_be_overtaken);
+    st_graph *graph = open_graph(*state);
+    ASSERT_OK(test_write_run(graph, &request, NULL, &executor, &adapter, *state, &receipt, &err));
+    assert_in_range(receipt.restarts, 2, 3); /* 2 if a pass took a second */
+    st_graph_close(graph);
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, make_scene, free_scene)
+    const struct CMUnitTest tests[] = {CASE(only_a_waiting_member_holds_a_slot),
+                                       CASE(offers_for_one_row_are_committed_oldest_first),
+                                       CASE(sixteen_processes_upsert_one_key), CASE(many_processes_all_commit),
+                                       CASE(a_mutation_that_loses_every_race_gets_the_branch_to_itself)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
