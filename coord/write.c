@@ -94,6 +94,7 @@ static sluice_status restart(co_run *run, int64_t pass_ms, sluice_error *err)
     if (run->armed)
         PF_TRY(co_run_give_up(run, err));
     co_run_resign(run);
+    run->lost_ms = pass_ms;
     run->starves = run->restarts + (pass_ms >= COSTLY_PASS_MS) >= STARVING_RESTARTS && pass_ms < EXCLUSIVE_PASS_MS;
     PF_TRY(keep_terminal_reads(run, err));
     co_run_drop_plan(run);

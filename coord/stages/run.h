@@ -88,6 +88,7 @@ struct co_run {
     bool admitted;
     bool has_turn;       /* coord/targets/branch.c */
     bool starves;        /* keeps losing to other writers, and asks to be admitted alone */
+    int64_t lost_ms;     /* the duration of its last lost pass */
     co_source source;    /* of a new branch */
     uint64_t made;       /* its incarnation */
     uint64_t lock_count; /* on an object store: st_bucket_lock_count when the run began; later pins are its own */

@@ -14,9 +14,11 @@
 #include "locks/line.h"
 #include "platform/join.h"
 
-#define BYTE_TURN    LK_FOLDER /* the compaction lock of no table: first in the lock order */
-#define TURN_MS      2000
-#define ADMISSION_MS 500
+#define BYTE_TURN LK_FOLDER /* the compaction lock of no table: first in the lock order */
+#define TURN_MS   2000
+/* Everybody waits meanwhile, and in vain if a long load holds admission. So the wait follows what a lost pass costs. */
+#define ADMISSION_LEAST_MS 20
+#define ADMISSION_MOST_MS  500
 
 /* ---- A ---- */
 
@@ -122,7 +124,9 @@ static sluice_status admit(co_run *run, sluice_error *err)
         await_turn(run);
     if (run->starves && mode == ST_MODE_OPTIMISTIC) {
         leave_admission(run);
-        run->admitted = take_briefly(run, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE, ADMISSION_MS);
+        int64_t wait_ms = ADMISSION_LEAST_MS + run->lost_ms;
+        run->admitted = take_briefly(run, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE,
+                                     wait_ms < ADMISSION_MOST_MS ? wait_ms : ADMISSION_MOST_MS);
     }
     run->starves = false;
     if (run->admitted)
