@@ -3,13 +3,9 @@
  */
 #include "cli/command.h"
 #include "cli/output.h"
-#include "host/config.h"
+#include "host/socket/access.h"
 #include "ops/document.h"
-#include "platform/clock.h"
-#include <stdio.h>
 #include <string.h>
-
-#define PREFIX "sluice_" /* for secret scanners */
 
 enum { TOKEN_ROLE, TOKEN_OPTIONS };
 static const op_field token_options[TOKEN_OPTIONS] = {
@@ -19,16 +15,12 @@ static const op_field token_options[TOKEN_OPTIONS] = {
 static sluice_status run_token(cli_run *run, sluice_error *err)
 {
     const char *name = run->arguments.operands[0], *role = host_role_names[cli_option_value(run, TOKEN_ROLE)->number];
-    char secret[sizeof PREFIX - 1 + PF_SHA256_TEXT] = PREFIX, hex[PF_SHA256_TEXT];
-    pf_sha256 bits;
+    char secret[HOST_SECRET_BYTES], hex[PF_SHA256_TEXT];
     cli_json document;
     if (!host_token_name_is_valid(name, strlen(name)))
         return pf_fail(err, SLUICE_INVALID_NAME, "a token's name has 1 to %u letters, digits, spaces and - _ . @",
                        HOST_ACTOR_BYTES - 1);
-    pf_random_bytes(bits.bytes, sizeof bits.bytes);
-    pf_sha256_text(&bits, secret + strlen(PREFIX));
-    pf_sha256 digest = pf_sha256_of(secret, strlen(secret));
-    pf_sha256_text(&digest, hex);
+    host_token_make(secret, hex);
     if (!run->arguments.json)
         return cli_print(run, err,
                          "token: %s\nentry: {\"name\": \"%s\", \"role\": \"%s\", \"sha256\": \"%s\"}\n"

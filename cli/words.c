@@ -16,13 +16,13 @@
 #include <string.h>
 
 const cli_command *const cli_commands[] = {
-    &cli_import,   &cli_init,     &cli_load,    &cli_mutate, &cli_get,     &cli_scan,       &cli_count,
-    &cli_describe, &cli_query,    &cli_sql,     &cli_shell,  &cli_search,  &cli_neighbors,  &cli_path,
-    &cli_export,   &cli_log,      &cli_show,    &cli_diff,   &cli_changes, &cli_checkpoint, &cli_revert,
-    &cli_schema,   &cli_optimize, &cli_index,   &cli_status, &cli_verify,  &cli_recover,    &cli_gc,
-    &cli_backup,   &cli_salvage,  &cli_upgrade, &cli_branch, &cli_merge,   &cli_serve,      &cli_jobs,
-    &cli_cancel,   &cli_top,      &cli_reload,  &cli_token,  &cli_version, &cli_completion, &cli_help,
-    NULL};
+    &cli_import,     &cli_init,     &cli_load,    &cli_mutate, &cli_get,     &cli_scan,       &cli_count,
+    &cli_describe,   &cli_query,    &cli_sql,     &cli_shell,  &cli_search,  &cli_neighbors,  &cli_path,
+    &cli_export,     &cli_log,      &cli_show,    &cli_diff,   &cli_changes, &cli_checkpoint, &cli_revert,
+    &cli_schema,     &cli_optimize, &cli_index,   &cli_status, &cli_verify,  &cli_recover,    &cli_gc,
+    &cli_backup,     &cli_salvage,  &cli_upgrade, &cli_branch, &cli_merge,   &cli_serve,      &cli_jobs,
+    &cli_cancel,     &cli_top,      &cli_reload,  &cli_token,  &cli_tenant,  &cli_host,       &cli_version,
+    &cli_completion, &cli_help,     NULL};
 
 const cli_command *cli_find_command(const char *name)
 {
@@ -46,7 +46,7 @@ static const struct {
     {" ls list tables types info ",
      "`describe` lists the types of a graph, `count` their rows, `status` branches and sizes"},
     {" dump unload ", "`export` writes one file per type; `backup` copies a graph"},
-    {" restore ", "a backup is a graph: copy its directory back"},
+    {" restore ", "a backup is a graph: copy its directory back; `host restore` restores the graphs of a host"},
     {" compact vacuum repack ", "`optimize` compacts small fragments; `gc` removes unused files"},
     {" history commits reflog ", "`log` lists the commits of a branch; --graph draws their parents"},
     {" checkout switch ", "commands take --branch; reads also take --at for an earlier commit"},

@@ -120,6 +120,28 @@ static sluice_status read_size(const config_parser *parser, const st_node *objec
     return SLUICE_OK;
 }
 
+bool host_parse_duration(const char *text, uint64_t *ret_seconds)
+{
+    static const char units[] = "smhdw";
+    static const uint64_t seconds[] = {1, 60, 3600, 86400, 604800}, century = UINT64_C(36525) * 86400;
+    size_t digits = strspn(text, "0123456789");
+    if (digits == 0 || digits > 9 || strlen(text) != digits + 1 || !strchr(units, text[digits]))
+        return false;
+    *ret_seconds = strtoull(text, NULL, 10) * seconds[strchr(units, text[digits]) - units];
+    *ret_seconds = *ret_seconds < century ? *ret_seconds : century;
+    return true;
+}
+
+static sluice_status read_duration(const config_parser *parser, const st_node *node, uint64_t *seconds)
+{
+    if (!node)
+        return SLUICE_OK;
+    PF_TRY(expect(parser, node, ST_NODE_STRING));
+    if (strlen(node->text) != node->length || !host_parse_duration(node->text, seconds))
+        return fault(parser, node, "\"%s\" is not a duration: a number and s, m, h, d or w, like 30d", node->text);
+    return SLUICE_OK;
+}
+
 static sluice_status copy(const config_parser *parser, const char *text, char **ret_copy)
 {
     *ret_copy = strdup(text);
@@ -242,9 +264,51 @@ static sluice_status require_text(const config_parser *parser, const st_node *ob
     return *ret_node ? expect(parser, *ret_node, ST_NODE_STRING) : fault(parser, object, "\"%s\" is missing", name);
 }
 
+static sluice_status read_patterns(const config_parser *parser, const st_node *list, char **ret_patterns)
+{
+    size_t length = 0;
+    if (!list)
+        return SLUICE_OK;
+    PF_TRY(expect(parser, list, ST_NODE_ARRAY));
+    if (list->count == 0 || list->count > HOST_PATTERNS_MAX)
+        return fault(parser, list, "1 to %u patterns were expected", HOST_PATTERNS_MAX);
+    for (const st_node *item = list->first; item; item = item->next) {
+        PF_TRY(expect(parser, item, ST_NODE_STRING));
+        bool valid = item->length > 0 && item->length <= NAME_MAX_BYTES;
+        for (size_t i = 0; valid && i < item->length; i++)
+            valid = (unsigned char)item->text[i] >= ' ';
+        if (!valid)
+            return fault(parser, item, "a pattern has 1 to %u bytes and no control characters", NAME_MAX_BYTES);
+        length += item->length + 1;
+    }
+    char *at = *ret_patterns = malloc(length + 1);
+    if (!at)
+        return pf_fail_memory(parser->err);
+    for (const st_node *item = list->first; item; item = item->next)
+        at = stpcpy(stpcpy(at, item->text), "\n");
+    return SLUICE_OK;
+}
+
+static sluice_status read_limits(const config_parser *parser, const st_node *object, bool of_operator,
+                                 host_token *token)
+{
+    const st_node *expires = st_node_member(object, "expires");
+    token->expires_us = INT64_MAX;
+    if (expires) {
+        PF_TRY(expect(parser, expires, ST_NODE_STRING));
+        if (st_parse_timestamp(expires->text, expires->length, &token->expires_us) != ST_PARSE_OK)
+            return fault(parser, expires, "\"%s\" is not a time such as 2027-01-31T12:00:00Z", expires->text);
+    }
+    PF_TRY(read_patterns(parser, st_node_member(object, "branches"), &token->branches));
+    PF_TRY(read_patterns(parser, st_node_member(object, "write_branches"), &token->write_branches));
+    if (of_operator && (token->branches || token->write_branches))
+        return fault(parser, object, "an operator's token cannot be limited to branches");
+    return SLUICE_OK;
+}
+
 static sluice_status read_token(const config_parser *parser, const st_node *object, bool of_operator, host_token *token)
 {
-    static const char *const names[] = {"name", "role", "sha256", NULL};
+    static const char *const names[] = {"name", "role", "sha256", "expires", "branches", "write_branches", NULL};
     const st_node *name, *role, *digest;
     PF_TRY(expect_members(parser, object, names));
     PF_TRY(require_text(parser, object, "name", &name));
@@ -255,6 +319,7 @@ static sluice_status read_token(const config_parser *parser, const st_node *obje
     memcpy(token->name, name->text, name->length + 1);
     if (!pf_sha256_parse(digest->text, &token->digest))
         return fault(parser, digest, "64 lower-case hex digits were expected; see `sluice help token`");
+    PF_TRY(read_limits(parser, object, of_operator, token));
     for (token->role = HOST_READER; token->role <= HOST_OPERATOR; token->role++)
         if (strcmp(role->text, host_role_names[token->role]) == 0 && (token->role == HOST_OPERATOR) == of_operator)
             return SLUICE_OK;
@@ -274,10 +339,10 @@ static sluice_status read_tokens(const config_parser *parser, const st_node *obj
     tokens->items = calloc((size_t)list->count + 1, sizeof *tokens->items);
     if (!tokens->items)
         return pf_fail_memory(parser->err);
-    for (const st_node *item = list->first; item; item = item->next, tokens->count++) {
-        host_token *token = &tokens->items[tokens->count];
+    for (const st_node *item = list->first; item; item = item->next) {
+        host_token *token = &tokens->items[tokens->count++];
         PF_TRY(read_token(parser, item, of_operators, token));
-        for (uint32_t i = 0; i < tokens->count; i++)
+        for (uint32_t i = 0; i + 1 < tokens->count; i++)
             if (pf_sha256_equal(&tokens->items[i].digest, &token->digest))
                 return fault(parser, item, "this token is already listed as tokens[%u]", i);
     }
@@ -380,11 +445,8 @@ static sluice_status read_gc(const config_parser *parser, const st_node *object,
     const st_node *older = st_node_member(object, "older_than");
     if (!older)
         return SLUICE_OK;
-    PF_TRY(expect(parser, older, ST_NODE_STRING));
-    size_t digits = strspn(older->text, "0123456789");
-    if (digits == 0 || digits > 9 || older->length != digits + 1 || !strchr("smhdw", older->text[digits]))
-        return fault(parser, older, "\"%s\" is not a duration: a number and s, m, h, d or w, like 30d", older->text);
-    memcpy(into->older_than, older->text, digits + 2);
+    PF_TRY(read_duration(parser, older, &(uint64_t){0}));
+    memcpy(into->older_than, older->text, older->length + 1);
     return SLUICE_OK;
 }
 
@@ -534,13 +596,28 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
     return copy(parser, node->text, &parser->config->http);
 }
 
+static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
+{
+    static const char *const names[] = {"destination", "every_seconds", "keep_removed", NULL};
+    const st_node *destination;
+    backup->keep_removed = UINT64_C(7) * 86400;
+    if (!object)
+        return SLUICE_OK;
+    PF_TRY(expect_members(parser, object, names));
+    PF_TRY(require_text(parser, object, "destination", &destination));
+    PF_TRY(read_number(parser, object, "every_seconds", 1, 31536000, &backup->every_seconds));
+    PF_TRY(read_duration(parser, st_node_member(object, "keep_removed"), &backup->keep_removed));
+    return pf_is_s3_url(destination->text) ? copy(parser, destination->text, &backup->destination)
+                                           : read_path(parser, destination, &backup->destination);
+}
+
 static sluice_status read_root(const config_parser *parser, const st_node *root)
 {
     static const char *const names[] = {
-        "socket",          "socket_mode", "directory", "open_graphs", "stuck_seconds",
-        "http_graph_ids",  "http",        "workers",   "connections", "requests_per_second",
-        "stopped_seconds", "http_names",  "graphs",    "log",         "api",
-        "http_public",     NULL};
+        "socket",          "socket_mode",  "directory", "open_graphs", "stuck_seconds",
+        "http_graph_ids",  "http",         "workers",   "connections", "requests_per_second",
+        "stopped_seconds", "http_names",   "graphs",    "log",         "api",
+        "http_public",     "keep_removed", "backup",    NULL};
     host_config *config = parser->config;
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
@@ -558,6 +635,8 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     const st_node *directory = st_node_member(root, "directory");
     if (directory)
         PF_TRY(read_path(parser, directory, &config->directory));
+    PF_TRY(read_duration(parser, st_node_member(root, "keep_removed"), &config->keep_removed));
+    PF_TRY(read_backup(parser, st_node_member(root, "backup"), &config->backup));
     const st_node *log = st_node_member(root, "log");
     if (log)
         PF_TRY(expect(parser, log, ST_NODE_STRING));
@@ -616,6 +695,15 @@ done:
     return status;
 }
 
+static void free_tokens(host_tokens *tokens)
+{
+    for (uint32_t i = 0; i < tokens->count; i++) {
+        free(tokens->items[i].branches);
+        free(tokens->items[i].write_branches);
+    }
+    free(tokens->items);
+}
+
 void host_graph_config_free(host_graph_config *config)
 {
     for (uint32_t i = 0; i < config->maintenance.branch_count; i++)
@@ -623,7 +711,7 @@ void host_graph_config_free(host_graph_config *config)
     free(config->path);
     free(config->name);
     free(config->aws_profile);
-    free(config->tokens.items);
+    free_tokens(&config->tokens);
     *config = (host_graph_config){0};
 }
 
@@ -632,7 +720,7 @@ void host_api_config_free(host_api_config *config)
     free(config->listen);
     free(config->certificate);
     free(config->key);
-    free(config->operators.items);
+    free_tokens(&config->operators);
     *config = (host_api_config){0};
 }
 
@@ -644,6 +732,7 @@ void host_config_free(host_config *config)
     free(config->socket);
     free(config->http);
     free(config->directory);
+    free(config->backup.destination);
     host_api_config_free(&config->api);
     *config = (host_config){0};
 }

@@ -66,10 +66,11 @@ typedef struct host_users {
     uint32_t count;
 } host_users;
 
-#define HOST_TOKENS_MAX  256u /* of one graph; of operators */
-#define HOST_ACTOR_BYTES 64u  /* of a token's name, terminated */
+#define HOST_TOKENS_MAX   256u /* of one graph; of operators */
+#define HOST_PATTERNS_MAX 16u  /* in one list of a token */
+#define HOST_ACTOR_BYTES  64u  /* of a token's name, terminated */
 
-/* Each of the first three includes those before it. An operator creates and removes graphs, and reads none. */
+/* Each of the first three includes those before it. An operator manages graphs and their tokens, and reads none. */
 typedef enum host_role { HOST_READER, HOST_WRITER, HOST_ADMIN, HOST_OPERATOR } host_role;
 extern const char *const host_role_names[HOST_OPERATOR + 1];
 
@@ -77,6 +78,9 @@ typedef struct host_token {
     char name[HOST_ACTOR_BYTES];
     host_role role;
     pf_sha256 digest;
+    int64_t expires_us; /* by the wall clock; INT64_MAX: never */
+    /* Patterns, each ending with a newline; NULL: no limit. A write needs a match in both. */
+    char *branches, *write_branches;
     int64_t spent_ns; /* state of its rate limit (access.c) */
 } host_token;
 
@@ -111,6 +115,12 @@ typedef struct host_graph_config {
 } host_graph_config;
 void host_graph_config_free(host_graph_config *config); /* safe on a zeroed one */
 
+typedef struct host_backup_config {
+    char *destination;      /* absolute, or s3://; NULL: none */
+    uint64_t every_seconds; /* 0: only on request */
+    uint64_t keep_removed;  /* seconds for which the copy of a removed graph stays */
+} host_backup_config;
+
 typedef struct host_config {
     char *socket; /* absolute */
     uint32_t socket_mode;
@@ -125,6 +135,8 @@ typedef struct host_config {
     uint32_t connections;
     uint32_t requests_per_second;
     uint32_t stopped_seconds;
+    uint64_t keep_removed; /* seconds for which a removed graph can be restored */
+    host_backup_config backup;
     host_api_config api;
     host_graph_config *graphs;
     uint32_t graph_count;
@@ -140,6 +152,8 @@ sluice_status host_config_parse(const char *file, const char *folder, const char
 sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,
                                  host_graph_config *ret_graph, sluice_error *err);
 void host_config_free(host_config *config); /* safe on a zeroed one */
+/* Up to nine digits and s, m, h, d or w; at most a century is returned. */
+bool host_parse_duration(const char *text, uint64_t *ret_seconds);
 const char *host_mode_name(host_mode mode);
 
 #endif

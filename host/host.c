@@ -6,6 +6,7 @@
  */
 #include "host/api/gateway.h"
 #include "host/api/server.h"
+#include "host/backup/backup.h"
 #include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
 #include "host/monitor/audit.h"
@@ -179,6 +180,9 @@ static void tick(host_server *host)
     host->changes++;
     host->next_tick_ns = now + HOST_TICK_MS * INT64_C(1000000);
     host_jobs_tick(host, now);
+    host_access_tick(host);
+    host_catalog_tick(host);
+    host_backups_tick(host, now);
     host_maintenance_tick(host, now);
     host_runners_tick(host, now);
     host_regions_tick(host, now);
@@ -366,7 +370,7 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
     if (status == SLUICE_OK && config.api.key)
         status = api_check_tls(&config.api, err);
     if (status == SLUICE_OK)
-        status = host_catalog_check(config.directory, err);
+        status = host_catalog_check(&config, missing, ret_graphs, err);
     for (uint32_t i = 0; i < config.graph_count && status == SLUICE_OK; i++)
         status = host_bucket_check(config.graphs[i].path, config.graphs[i].aws_profile, err);
     host_config_free(&config);

@@ -144,6 +144,7 @@ struct host_job {
     int64_t start_by_ns, end_by_ns; /* INT64_MAX: none */
     bool extra;                     /* it runs beyond its lane's places */
     bool cancelled;
+    uint64_t keep_until; /* of a removal: until when the graph can be restored, in seconds since 1970 */
     bool repeated;       /* an earlier request did its work */
     bool late;           /* it ran past its deadline */
     unsigned fates;      /* runners that looked for what became of it: it has failed, and only that is not known yet */
@@ -338,6 +339,23 @@ typedef struct host_gateway {
     int64_t started_ns;
 } host_gateway;
 
+typedef struct host_backup_report { /* of a backup or a restore of a host */
+    int64_t time_us;                /* when the newest complete backup began; 0: there is none */
+    uint64_t graphs, failed;        /* that were copied; that could not be */
+    uint64_t skipped, deleted;      /* graphs that a restore found in place; copies that a backup deleted */
+    uint64_t files, bytes, reused_files, reused_bytes;
+} host_backup_report;
+
+typedef struct host_backups { /* host/backup/schedule.c */
+    pf_child child;           /* pid 0: none runs */
+    int result;               /* the socket on which it reports */
+    bool requested;
+    unsigned failures; /* in a row */
+    int64_t due_ns;
+    host_backup_report last;
+    sluice_error error; /* of the last one */
+} host_backups;
+
 struct host_server {
     const char *config_file;
     uint32_t graphs_ever;
@@ -358,6 +376,8 @@ struct host_server {
     uint64_t descriptor_limit;
     pf_volume *catalog; /* NULL: none */
     pf_file *catalog_lock;
+    uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
+    host_backups backups;
     uint32_t stale_entries; /* graphs that kept their settings because their entry is invalid */
     pf_usage_walk *walk;    /* NULL: no graph is being measured */
     host_graph *walked;

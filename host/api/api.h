@@ -3,6 +3,7 @@
  *
  *   server.c   connections, their limits, and the stages of a request
  *   routes.c   the route table; openapi.c describes it
+ *   manage.c   the requests and results of an operator's routes
  *   request.c  the query and headers
  *   body.c     the body, in memory or in temporary files; multipart.c splits one
  *   relay.c    the call to the supervisor, and its output
@@ -14,6 +15,7 @@
 #define HOST_API_API_H
 
 #include "host/api/multipart.h"
+#include "host/catalog/manage.h"
 #include "host/mhd.h"
 #include "host/runner/files.h"
 #include "host/socket/access.h"
@@ -44,13 +46,16 @@ typedef struct api_route {
     const char *verb;   /* of HTTP; a GET may also be a POST */
     host_role role;
     api_body_kind body;
-    bool one_document; /* else a sequence */
+    bool one_document;                 /* else a sequence */
+    const host_management *management; /* of an operator's route */
 } api_route;
 
 bool api_route_at(uint32_t position, api_route *ret_route); /* false beyond the last */
-bool api_is_parameter(const op_field *field);               /* may a request set it? */
-const char *api_default_type(const api_route *route);       /* of its result */
-const op_field *api_format_field(const op_def *op);         /* that chooses the format of its output; or NULL */
+/* Absolute for a route of the whole host; else what follows the graph's name and a slash. May return `name`. */
+const char *api_route_path(const api_route *route, char name[OP_NAME_BYTES]);
+bool api_is_parameter(const op_field *field);         /* may a request set it? */
+const char *api_default_type(const api_route *route); /* of its result */
+const op_field *api_format_field(const op_def *op);   /* that chooses the format of its output; or NULL */
 
 typedef struct api_format {
     const char *name, *type; /* the first of several rows with one name is used in responses */
@@ -102,6 +107,9 @@ typedef struct api_request {
     bool has_plan;    /* among the parts */
     char charset[48]; /* of the text inputs so far; "": there is none */
 
+    /* manage.c */
+    char secret[HOST_SECRET_BYTES], digest[PF_SHA256_TEXT]; /* of a token that this request creates */
+
     /* relay.c */
     bool running, explained;
     pf_scratch *file; /* that the job writes as its output file; or NULL */
@@ -136,6 +144,11 @@ sluice_status api_body_begin(api_request *request);
 sluice_status api_body_add(api_request *request, const char *bytes, size_t length);
 sluice_status api_body_end(api_request *request);
 void api_body_free(api_request *request);
+
+/* ---- manage.c ---- */
+
+sluice_status api_put_management(api_request *request, st_json *params);
+sluice_status api_take_management(api_request *request, const st_node *result, sluice_error *err); /* into `held` */
 
 /* ---- relay.c ---- */
 

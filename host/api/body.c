@@ -278,7 +278,9 @@ static sluice_status end_request(api_request *request)
         return pf_fail(&request->error, status, "the body is not JSON: line %llu: %s", (unsigned long long)line,
                        problem);
     PF_TRY(status);
-    return request->route.role == HOST_OPERATOR ? SLUICE_OK : api_read_fields(request, st_tree_root(request->tree));
+    if (request->route.management && request->route.management->settings)
+        return SLUICE_OK;
+    return api_read_fields(request, st_tree_root(request->tree));
 }
 
 sluice_status api_body_end(api_request *request)

@@ -36,7 +36,13 @@ static const char new_graph[] =
     "'properties':{'schema':{'type':'object'},'quota':{'type':['string','integer']},"
     "'tokens':{'type':'array','items':{'type':'object','required':['name','role','sha256'],"
     "'properties':{'name':{'type':'string'},'role':{'enum':['read','write','admin']},"
+    "'expires':{'type':'string','format':'date-time'},"
+    "'branches':{'type':'array','items':{'type':'string'}},'write_branches':{'type':'array','items':{'type':'string'}},"
     "'sha256':{'type':'string','pattern':'^[0-9a-f]{64}$'}}}}}}}}}";
+
+static const char settings_patch[] =
+    "{'required':true,'content':{'application/merge-patch+json':{'schema':{'type':'object',"
+    "'description':'Members of graphs[] in the configuration but path and name; null restores a default'}}}}";
 
 static void put_schema(st_json *json, const op_field *field)
 {
@@ -70,8 +76,9 @@ static void put_parameters(st_json *json, const api_route *route)
 {
     char name[OP_NAME_BYTES];
     op_put_array(json, "parameters");
-    put_constant(json, NULL,
-                 "{'name':'graph_name','in':'path','required':true,'schema':{'type':'string','minLength':1}}");
+    if (api_route_path(route, name)[0] != '/')
+        put_constant(json, NULL,
+                     "{'name':'graph_name','in':'path','required':true,'schema':{'type':'string','minLength':1}}");
     if (route->body == API_BODY_INPUTS)
         put_constant(json, NULL,
                      "{'name':'type','in':'query','description':'the type of the rows, unless the body is multipart',"
@@ -97,8 +104,8 @@ static void put_parameters(st_json *json, const api_route *route)
 static void put_body(st_json *json, const api_route *route)
 {
     static const char bytes[] = "{'schema':{'type':'string','format':'binary'}}";
-    if (strcmp(route->verb, "PUT") == 0)
-        put_constant(json, "requestBody", new_graph);
+    if (route->management && route->management->settings)
+        put_constant(json, "requestBody", strcmp(route->verb, "PUT") == 0 ? new_graph : settings_patch);
     if (route->body == API_BODY_REQUEST)
         return;
     op_put_object(json, "requestBody");
@@ -160,7 +167,7 @@ static void put_route(st_json *json, const api_route *route)
 
 sluice_status api_put_openapi(pf_buffer *out, sluice_error *err)
 {
-    char path[64 + OP_NAME_BYTES], name[OP_NAME_BYTES];
+    char path[64 + OP_NAME_BYTES] = "", open[sizeof path] = "", name[OP_NAME_BYTES];
     api_route route;
     st_json json;
     st_json_begin(&json, out);
@@ -171,18 +178,18 @@ sluice_status api_put_openapi(pf_buffer *out, sluice_error *err)
                  "may also be a POST with its parameters as a JSON object.'}");
     put_constant(&json, "security", "[{'token':[]}]");
     op_put_object(&json, "paths");
-    for (uint32_t i = 0; api_route_at(i, &route); i++) {
-        if (route.role == HOST_OPERATOR)
-            continue;
-        (void)snprintf(path, sizeof path, API_GRAPHS "{graph_name}/%s", op_name(route.op, name));
-        op_put_object(&json, path);
+    for (uint32_t i = 0; api_route_at(i, &route); i++) { /* routes with one path follow each other */
+        const char *own = api_route_path(&route, name);
+        (void)snprintf(path, sizeof path, "%s%s%s", *own == '/' ? "" : API_GRAPHS "{graph_name}",
+                       *own && *own != '/' ? "/" : "", own);
+        if (strcmp(path, open) != 0) {
+            if (i > 0)
+                st_json_object_end(&json);
+            op_put_object(&json, path);
+            memcpy(open, path, sizeof open);
+        }
         put_route(&json, &route);
-        st_json_object_end(&json);
     }
-    op_put_object(&json, API_GRAPHS "{graph_name}");
-    for (uint32_t i = 0; api_route_at(i, &route); i++)
-        if (route.role == HOST_OPERATOR)
-            put_route(&json, &route);
     st_json_object_end(&json);
     st_json_object_end(&json);
     put_constant(&json, "components", components);

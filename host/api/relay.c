@@ -57,32 +57,6 @@ sluice_status api_authorize(api_request *request, host_role *ret_role)
 
 /* ---- submitting ---- */
 
-static sluice_status put_new_graph(api_request *request, st_json *json)
-{
-    const st_node *body = request->tree ? st_tree_root(request->tree) : NULL, *schema = op_member(body, "schema");
-    if (!body || !schema || schema->kind != ST_NODE_OBJECT)
-        return pf_fail(&request->error, SLUICE_USAGE, "the body must be a JSON object with a \"schema\" object");
-    if (op_member(body, "path") || op_member(body, "name"))
-        return pf_fail(&request->error, SLUICE_USAGE, "the host chooses a graph's path, and the route gives its name");
-    if (op_given(&request->call, "op-id"))
-        op_put_id(json, "operation_id", &op_arg(&request->call, "op-id")->id);
-    st_json_name(json, "schema");
-    op_put_node(json, schema);
-    op_put_object(json, "settings");
-    for (const st_node *member = body->first; member; member = member->next) {
-        if (member == schema)
-            continue;
-        if (strlen(member->name) != member->name_length)
-            return pf_fail(&request->error, SLUICE_USAGE, "the name of a setting contains U+0000");
-        st_json_name(json, member->name);
-        op_put_node(json, member);
-    }
-    st_json_object_end(json);
-    if (json->status == SLUICE_CONSTRAINT_TYPE)
-        return pf_fail(&request->error, SLUICE_USAGE, "the body is nested too deeply");
-    return SLUICE_OK;
-}
-
 static bool is_read(const api_request *request)
 {
     return request->call.op->run && !(request->call.op->traits & OP_WRITES);
@@ -120,8 +94,8 @@ sluice_status api_submit(api_request *request)
         put_job(request, &json);
     else if (request->call.op == &op_cancel_def)
         op_put_id(&json, "job", &op_arg(&request->call, "job")->id);
-    else if (strcmp(request->route.verb, "PUT") == 0)
-        PF_GOTO(status, done, put_new_graph(request, &json));
+    else if (request->route.management)
+        PF_GOTO(status, done, api_put_management(request, &json));
     PF_GOTO(status, done, end_params(&json, &request->error));
     if (request->bundle)
         descriptors[count++] = pf_scratch_descriptor(request->bundle);
@@ -231,15 +205,8 @@ static sluice_status take_notification(api_request *request, const st_node *para
 
 static sluice_status take_result(api_request *request, const st_node *result, sluice_error *err)
 {
-    if (request->route.role == HOST_OPERATOR) {
-        st_json json;
-        st_json_begin(&json, &request->held);
-        st_json_object(&json);
-        op_put_text(&json, "graph", request->graph);
-        if (op_member_bool(result, "repeated"))
-            op_put_bool(&json, "repeated", true);
-        st_json_object_end(&json);
-        PF_TRY(st_json_end(&json, true, err));
+    if (request->route.management) {
+        PF_TRY(api_take_management(request, result, err));
     } else if (!request->call.op->run) {
         PF_TRY(st_node_write(result, ST_JSON_DEPTH, &request->held, err));
         PF_TRY(pf_buffer_append(&request->held, "\n", 1, err));

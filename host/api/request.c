@@ -31,16 +31,20 @@ sluice_status api_find_route(api_request *request, const char *verb, const char 
 {
     char own[OP_NAME_BYTES];
     api_route route;
-    if (strncmp(path, API_GRAPHS, strlen(API_GRAPHS)) != 0)
+    const char *name = path;
+    request->graph[0] = '/'; /* the whole host; no graph has this name */
+    if (strncmp(path, API_GRAPHS, strlen(API_GRAPHS)) == 0) {
+        const char *graph = path + strlen(API_GRAPHS);
+        size_t length = strcspn(graph, "/");
+        name = graph + length + (graph[length] == '/');
+        if (length == 0 || length >= API_NAME_BYTES || !st_utf8_is_valid(graph, length) || *name == '/')
+            return refuse_path(request);
+        memcpy(request->graph, graph, length);
+    } else if (*path != '/') {
         return refuse_path(request);
-    const char *graph = path + strlen(API_GRAPHS);
-    size_t length = strcspn(graph, "/");
-    if (length == 0 || length >= API_NAME_BYTES || !st_utf8_is_valid(graph, length))
-        return refuse_path(request);
-    memcpy(request->graph, graph, length);
-    const char *name = graph + length + (graph[length] == '/');
+    }
     for (uint32_t i = 0; api_route_at(i, &route); i++) {
-        if (strcmp(name, route.role == HOST_OPERATOR ? "" : op_name(route.op, own)) != 0)
+        if (strcmp(name, api_route_path(&route, own)) != 0)
             continue;
         bool reads = strcmp(route.verb, "GET") == 0;
         if (strcmp(verb, route.verb) == 0 || (reads && strcmp(verb, "POST") == 0)) {
@@ -49,7 +53,7 @@ sluice_status api_find_route(api_request *request, const char *verb, const char 
             request->posted = strcmp(verb, "POST") == 0;
             return SLUICE_OK;
         }
-        request->allow = route.role == HOST_OPERATOR ? "PUT, DELETE" : reads ? "GET, POST" : "POST";
+        request->allow = !*name ? "GET, POST, PUT, PATCH, DELETE" : reads ? "GET, POST" : "POST";
     }
     if (!request->allow)
         return refuse_path(request);

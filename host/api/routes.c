@@ -8,17 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
-static const op_field create_fields[] = {
-    {"op-id", 0, OP_ID, "ID", "the operation id, which makes a retry safe", OP_DERIVED}, {0}};
-static const op_def create_def = {.name = "create_graph", .fields = create_fields};
-static const op_def remove_def = {.name = "remove_graph", .fields = op_no_fields};
-
 static const api_route of_host[] = {
-    {&host_copy_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false},
-    {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true},
-    {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true},
-    {&create_def, "create_graph", "PUT", HOST_OPERATOR, API_BODY_REQUEST, true},
-    {&remove_def, "remove_graph", "DELETE", HOST_OPERATOR, API_BODY_REQUEST, true},
+    {&host_copy_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
+    {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true, NULL},
+    {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true, NULL},
 };
 
 static bool has_one_document(const op_def *op)
@@ -51,7 +44,7 @@ static bool has_route(const op_def *op)
 bool api_route_at(uint32_t position, api_route *ret_route)
 {
 #define ONE(name) +1 /* NOLINT(bugprone-macro-parentheses) */
-    static api_route routes[sizeof of_host / sizeof *of_host OP_EACH_OPERATION(ONE)];
+    static api_route routes[HOST_MANAGEMENTS + sizeof of_host / sizeof *of_host OP_EACH_OPERATION(ONE)];
 #undef ONE
     static uint32_t count;
     if (count == 0) {
@@ -59,14 +52,24 @@ bool api_route_at(uint32_t position, api_route *ret_route)
             bool posts = (*op)->traits & OP_WRITES || body_of(*op) != API_BODY_REQUEST;
             if (has_route(*op))
                 routes[count++] = (api_route){
-                    *op, "submit", posts ? "POST" : "GET", host_role_of(*op), body_of(*op), has_one_document(*op)};
+                    *op, "submit", posts ? "POST" : "GET", host_role_of(*op), body_of(*op), has_one_document(*op),
+                    NULL};
         }
         memcpy(routes + count, of_host, sizeof of_host);
         count += sizeof of_host / sizeof *of_host;
+        for (const host_management *each = host_managements; each < host_managements + HOST_MANAGEMENTS; each++)
+            if (each->verb)
+                routes[count++] =
+                    (api_route){&each->op, each->op.name, each->verb, HOST_OPERATOR, API_BODY_REQUEST, true, each};
     }
     if (position < count)
         *ret_route = routes[position];
     return position < count;
+}
+
+const char *api_route_path(const api_route *route, char name[OP_NAME_BYTES])
+{
+    return route->management ? route->management->path : op_name(route->op, name);
 }
 
 bool api_is_parameter(const op_field *field)

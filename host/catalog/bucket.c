@@ -3,11 +3,13 @@
 #include "platform/digest.h"
 #include "platform/s3/cache_directory.h"
 #include "platform/s3/s3.h"
+#include "store/format/document.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define NAME_BYTES 80
+#define ID_FILE    "cache/id"
 
 static sluice_status make(pf_volume *cache, const char *name, const char *suffix, pf_kind kind, sluice_error *err)
 {
@@ -53,4 +55,24 @@ sluice_status host_bucket_check(const char *path, const char *aws_profile, sluic
         return SLUICE_OK;
     PF_TRY(pf_s3_check(path, aws_profile, err));
     return pf_cache_directory_check(err);
+}
+
+void host_home_read_id(pf_volume *home, pf_id *id)
+{
+    pf_buffer bytes = {0};
+    if (st_document_read(home, ID_FILE, sizeof *id, &bytes, NULL) == SLUICE_OK && bytes.length == sizeof *id)
+        memcpy(id, bytes.data, sizeof *id);
+    pf_buffer_free(&bytes);
+}
+
+void host_home_keep_id(const char *home, const pf_id *id)
+{
+    pf_volume *volume = NULL;
+    pf_id kept = {0};
+    if (pf_volume_open(home, PF_WRITE, &volume, NULL) != SLUICE_OK)
+        return;
+    host_home_read_id(volume, &kept);
+    if (!pf_id_equal(&kept, id) && pf_remove_if_there(volume, ID_FILE, NULL) == SLUICE_OK)
+        (void)st_document_create(volume, "cache", "id", id, sizeof *id, NULL);
+    pf_volume_close(volume);
 }

@@ -5,48 +5,54 @@
  *
  *   lock       held by the supervisor
  *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
+ *   backup.*   the lock and the identity for backups of the host (host/backup/backup.h)
  *
  * Creating and removing are jobs, because they wait for the disk.
  */
 #include "host/catalog/catalog.h"
+#include "host/backup/backup.h"
+#include "host/catalog/document.h"
 #include "host/catalog/entry.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
-#include "store/format/document.h"
 #include "store/graph/internal.h"
 #include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define ENTRY_FORMAT "sluice-hosted-graph/1"
-#define ENTRY_MAX    (UINT32_C(2) << 20)
-#define LOCK_FILE    "lock"
+#define LOCK_FILE "lock"
 
 struct host_change {
     st_schema *schema; /* NULL: a removal */
     pf_buffer entry;
+    uint64_t keep_until; /* of a removal; 0: the files are deleted */
 };
 
 static const op_def create_def = {.name = "create_graph", .traits = OP_WRITES};
 static const op_def remove_def = {.name = "remove_graph", .traits = OP_WRITES};
 
-typedef char catalog_name[PF_ID_TEXT + 16];
-
-static const char *name_of(const host_graph *graph, const char *suffix, catalog_name name)
+const char *host_catalog_id(const host_graph *graph)
 {
-    (void)snprintf(name, sizeof(catalog_name), "%s%s", strrchr(graph->config.path, '/') + 1, suffix);
-    return name;
+    return strrchr(graph->config.path, '/') + 1;
 }
 
-static char *path_of(const host_server *host, const pf_id *id)
+static const char *name_of(const host_graph *graph, const char *suffix, host_entry_name name)
 {
-    char text[PF_ID_TEXT];
-    pf_buffer path = {0};
-    pf_id_text(id, text);
-    (void)pf_buffer_append_format(&path, NULL, "%s/%s%c", host->config.directory, text, '\0'); /* else it is NULL */
-    return (char *)path.data;
+    return host_entry_file(host_catalog_id(graph), suffix, name);
+}
+
+static char *path_of(const char *directory, const char *id, const char *suffix)
+{
+    char *path = NULL;
+    return asprintf(&path, "%s/%s%s", directory, id, suffix) < 0 ? NULL : path;
+}
+
+static void note_purge(host_server *host, uint64_t until)
+{
+    if (until != 0 && (host->next_purge == 0 || until < host->next_purge))
+        host->next_purge = until;
 }
 
 void host_change_free(host_change *change)
@@ -69,12 +75,15 @@ static sluice_status init_graph(const void *context, sluice_error *err)
 sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err)
 {
     pf_volume *catalog = NULL;
-    catalog_name id;
+    const host_change *change = graph->change;
+    const char *id = host_catalog_id(graph);
+    host_entry_name removed;
     PF_TRY(pf_failpoints_init(err));
     PF_TRY(pf_volume_open(directory, PF_WRITE, &catalog, err));
-    sluice_status status = graph->change->schema ? host_entry_create(catalog, name_of(graph, "", id),
-                                                                     &graph->change->entry, init_graph, graph, err)
-                                                 : host_entry_remove(catalog, name_of(graph, "", id), err);
+    sluice_status status = change->schema       ? host_entry_create(catalog, id, &change->entry, init_graph, graph, err)
+                           : change->keep_until ? host_entry_move(catalog, id, HOST_LIVE,
+                                                                  host_removed_suffix(change->keep_until, removed), err)
+                                                : host_entry_remove(catalog, id, err);
     pf_volume_close(catalog);
     return status;
 }
@@ -98,6 +107,7 @@ static sluice_status begin_change(host_server *host, host_graph *graph, host_cha
         return pf_fail_memory(err);
     }
     graph->change = change;
+    job->keep_until = change->keep_until;
     *ret_job = job;
     host_job_add(host, job);
     return SLUICE_OK;
@@ -107,14 +117,15 @@ void host_change_ended(host_server *host, host_job *job)
 {
     host_graph *graph = job->graph;
     bool creates = graph->change->schema != NULL, exists = false;
-    catalog_name entry;
-    bool known = pf_is_there(host->catalog, name_of(graph, ".json", entry), &exists, NULL) == SLUICE_OK;
+    host_entry_name entry;
+    bool known = pf_is_there(host->catalog, name_of(graph, HOST_LIVE, entry), &exists, NULL) == SLUICE_OK;
     if (job->failed.code == SLUICE_OK && job->exit != 0)
         pf_fail(&job->failed, job->code, "%s", job->reason);
     if (job->failed.code != SLUICE_OK) {
         job->failed.committed = !known ? SLUICE_UNKNOWN : exists == creates ? SLUICE_TRUE : SLUICE_FALSE;
         job->failed.acknowledged = SLUICE_FALSE;
     }
+    note_purge(host, graph->change->keep_until);
     host_change_free(graph->change);
     graph->change = NULL;
     host_graph_set_leaving(host, graph, !exists);
@@ -124,52 +135,6 @@ void host_change_ended(host_server *host, host_job *job)
 }
 
 /* ---- entries ---- */
-
-static sluice_status encode_entry(const char *name, const st_node *settings, pf_buffer *entry, sluice_error *err)
-{
-    st_json json;
-    st_json_begin(&json, entry);
-    st_json_object(&json);
-    op_put_text(&json, "format", ENTRY_FORMAT);
-    op_put_text(&json, "name", name);
-    if (settings) {
-        st_json_name(&json, "settings");
-        op_put_node(&json, settings);
-    }
-    st_json_object_end(&json);
-    return st_json_end(&json, true, err);
-}
-
-static sluice_status read_entry(pf_volume *catalog, const char *file, host_graph_config *config, sluice_error *err)
-{
-    pf_buffer text = {0};
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t line = 0;
-    sluice_status status;
-    PF_GOTO(status, done, st_document_read(catalog, file, ENTRY_MAX, &text, err));
-    status = st_tree_parse(text.data ? (const char *)text.data : "", text.length, HOST_NODES_MAX, &tree, &problem,
-                           &line, err);
-    if (status == SLUICE_INPUT_SYNTAX)
-        pf_fail_private(err, status, "the graph's entry is not JSON", "%s:%llu: %s", file, (unsigned long long)line,
-                        problem);
-    if (status != SLUICE_OK)
-        goto done;
-    const st_node *root = st_tree_root(tree);
-    const char *format = op_member_text(root, "format");
-    if (!format || strcmp(format, ENTRY_FORMAT) != 0 || !op_member(root, "name"))
-        status = pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format",
-                                 "%s: unknown \"format\", or no \"name\"", file);
-    else if (root->count > (op_member(root, "settings") ? 3u : 2u))
-        status = pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the graph's entry has an unknown member",
-                                 "%s: an entry has only \"format\", \"name\" and \"settings\"", file);
-    else
-        status = host_settings_read(file, op_member(root, "name"), op_member(root, "settings"), config, err);
-done:
-    st_tree_free(tree);
-    pf_buffer_free(&text);
-    return status;
-}
 
 /* Listed under its id: a graph whose entry cannot be used keeps a name by which it can be removed. */
 static host_graph *add_unusable(host_server *host, const char *path, const sluice_error *problem)
@@ -188,24 +153,24 @@ static host_graph *add_unusable(host_server *host, const char *path, const sluic
 static bool name_is_taken(const host_server *host, const char *name)
 {
     const host_graph *graph = host->graphs;
-    while (graph && (!graph->listed || strcmp(graph->config.name, name) != 0))
+    while (graph && (!graph->listed || graph->leaving || strcmp(graph->config.name, name) != 0))
         graph = graph->next;
     return graph != NULL;
 }
 
 /* Like the configuration file, an entry that has become invalid leaves its graph as it was. */
-static void list_entry(host_server *host, const char *file, const char *path, host_graph *graph)
+static void list_entry(host_server *host, const char *id, const char *path, host_graph *graph)
 {
-    host_graph_config config = {0};
+    host_document entry;
     sluice_error error = {0};
-    sluice_status status = read_entry(host->catalog, file, &config, &error);
-    bool taken = status == SLUICE_OK && name_is_taken(host, config.name);
+    sluice_status status = host_document_read(host->catalog, id, NULL, &entry, &error);
+    bool taken = status == SLUICE_OK && name_is_taken(host, entry.config.name);
     if (taken)
         status = pf_fail(&error, SLUICE_ALREADY_EXISTS, "another graph has the same name");
-    if (status == SLUICE_OK && !(config.path = strdup(path)))
+    if (status == SLUICE_OK && !(entry.config.path = strdup(path)))
         status = pf_fail_memory(&error);
     if (status == SLUICE_OK) {
-        graph = host_graph_list(host, &config);
+        graph = host_graph_list(host, &entry.config);
     } else {
         if (taken && graph && graph->ready) { /* it drains, and is listed as failed from the next reload on */
             host_graph_set_leaving(host, graph, true);
@@ -215,7 +180,7 @@ static void list_entry(host_server *host, const char *file, const char *path, ho
         host->stale_entries += graph && graph->ready;
         host_log("error", "entry-not-read", "graph=%u code=%s", graph ? graph->number : 0, sluice_status_name(status));
     }
-    host_graph_config_free(&config);
+    host_document_free(&entry);
     if (!graph)
         return;
     graph->listed = graph->created = true;
@@ -235,58 +200,109 @@ static void remove_garbage(host_server *host, const char *path)
     (void)begin_change(host, graph, calloc(1, sizeof(host_change)), &job, NULL); /* else at the next reload */
 }
 
-static sluice_status take_entry(void *context, const char *file, pf_kind kind, sluice_error *err)
+static sluice_status take_entry(void *context, const host_entry *entry, sluice_error *err)
 {
     host_server *host = context;
-    char text[PF_ID_TEXT];
+    char *path = path_of(host->config.directory, entry->id, "");
     pf_id id;
-    (void)snprintf(text, sizeof text, "%.36s", file);
-    if (kind != PF_KIND_FILE || !pf_id_parse(text, &id))
-        return SLUICE_OK;
-    const char *suffix = file + strlen(text);
-    char *path = path_of(host, &id);
     if (!path)
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
-    if (strcmp(suffix, ".json") == 0 && !(graph && graph->listed))
-        list_entry(host, file, path, graph);
-    else if (!graph && (strcmp(suffix, ".new") == 0 || strcmp(suffix, ".gone") == 0)) {
-        char entry[sizeof text + 8];
-        bool exists = true;
-        (void)snprintf(entry, sizeof entry, "%s.json", text);
-        if (pf_is_there(host->catalog, entry, &exists, NULL) == SLUICE_OK &&
-            !exists) /* an editor's copy is no garbage */
-            remove_garbage(host, path);
+    if (entry->unsettled)
+        (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
+    if (entry->live) {                                           /* beside it, an editor's copy is no garbage */
+        if (!graph || !graph->listed)
+            list_entry(host, entry->id, path, graph);
+    } else if (entry->removed_until) {
+        note_purge(host, entry->removed_until);
+    } else if (entry->garbage && !graph) {
+        remove_garbage(host, path);
+    } else if (!entry->garbage && (!graph || !graph->listed)) {
+        host_log("warn", "directory-not-listed", "id=%s", pf_id_parse(entry->id, &id) ? entry->id : "-");
     }
     free(path);
     return SLUICE_OK;
 }
 
-static sluice_status check_entry(void *context, const char *file, pf_kind kind, sluice_error *err)
+static sluice_status purge_if_due(void *context, const host_entry *entry, sluice_error *err)
 {
-    host_graph_config config = {0};
-    if (kind != PF_KIND_FILE || strlen(file) < PF_ID_TEXT || strcmp(file + PF_ID_TEXT - 1, ".json") != 0)
+    host_server *host = context;
+    host_entry_name suffix;
+    if (entry->live || entry->removed_until == 0)
         return SLUICE_OK;
-    sluice_status status = read_entry(context, file, &config, err);
-    host_graph_config_free(&config);
+    char *path = path_of(host->config.directory, entry->id, "");
+    sluice_status status = path ? SLUICE_OK : pf_fail_memory(err);
+    if (!path || entry->removed_until > (uint64_t)(pf_wall_us() / 1000000) || host_graph_at(host, path) ||
+        host->active_count > host_open_limit(host))
+        note_purge(host, entry->removed_until);
+    else if ((status = host_entry_move(host->catalog, entry->id, host_removed_suffix(entry->removed_until, suffix),
+                                       HOST_GONE, err)) == SLUICE_OK)
+        remove_garbage(host, path);
+    free(path);
     return status;
 }
 
-sluice_status host_catalog_check(const char *directory, sluice_error *err)
+void host_catalog_tick(host_server *host)
 {
-    pf_volume *catalog = NULL;
-    if (!directory || pf_folder_is_missing(directory))
+    enum { RETRY_SECONDS = 60 };
+    uint64_t now = (uint64_t)(pf_wall_us() / 1000000);
+    if (host->next_purge == 0 || host->next_purge > now || host->draining)
+        return;
+    host->next_purge = 0;
+    sluice_status status = host_entries_each(host->catalog, purge_if_due, host, NULL);
+    if (status == SLUICE_OK)
+        return;
+    host_log("error", "graph-not-purged", "code=%s", sluice_status_name(status));
+    host->next_purge = now + RETRY_SECONDS;
+}
+
+typedef struct catalog_check {
+    const host_config *config;
+    pf_volume *catalog;
+    co_missing_fn *missing;
+    uint32_t graphs;
+} catalog_check;
+
+static sluice_status check_entry(void *context, const host_entry *entry, sluice_error *err)
+{
+    catalog_check *check = context;
+    if (entry->live) {
+        host_document document;
+        sluice_status status = host_document_read(check->catalog, entry->id, NULL, &document, err);
+        host_document_free(&document);
+        check->graphs++;
+        return status;
+    }
+    char *path = path_of(check->config->directory, entry->id, HOST_LIVE);
+    if (!path)
+        return pf_fail_memory(err);
+    size_t length = strlen(path) - strlen(HOST_LIVE);
+    bool listed = !host_entry_is_missing(entry);
+    for (uint32_t i = 0; i < check->config->graph_count; i++)
+        listed |= strlen(check->config->graphs[i].path) == length &&
+                  strncmp(check->config->graphs[i].path, path, length) == 0;
+    if (!listed)
+        check->missing("a directory is neither hosted nor backed up, because its entry", path);
+    free(path);
+    return SLUICE_OK;
+}
+
+sluice_status host_catalog_check(const host_config *config, co_missing_fn *missing, uint32_t *graphs, sluice_error *err)
+{
+    catalog_check check = {.config = config, .missing = missing};
+    if (!config->directory || pf_folder_is_missing(config->directory))
         return SLUICE_OK;
-    PF_TRY(pf_volume_open(directory, PF_READ, &catalog, err));
-    sluice_status status = pf_list(catalog, "", check_entry, catalog, err);
-    pf_volume_close(catalog);
+    PF_TRY(pf_volume_open(config->directory, PF_READ, &check.catalog, err));
+    sluice_status status = host_entries_each(check.catalog, check_entry, &check, err);
+    pf_volume_close(check.catalog);
+    *graphs += check.graphs;
     return status;
 }
 
 void host_catalog_read(host_server *host)
 {
     host->stale_entries = 0;
-    sluice_status status = host->catalog ? pf_list(host->catalog, "", take_entry, host, NULL) : SLUICE_OK;
+    sluice_status status = host->catalog ? host_entries_each(host->catalog, take_entry, host, NULL) : SLUICE_OK;
     if (status == SLUICE_OK)
         return;
     host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
@@ -316,6 +332,7 @@ sluice_status host_catalog_open(host_server *host, sluice_error *err)
 
 void host_catalog_close(host_server *host)
 {
+    host_backups_stop(host);
     (void)pf_close(host->catalog_lock, NULL); /* only locked */
     pf_volume_close(host->catalog);
 }
@@ -324,7 +341,7 @@ void host_catalog_close(host_server *host)
 
 void host_reserve_lend(const host_server *host, const host_graph *graph)
 {
-    catalog_name own;
+    host_entry_name own;
     if (graph->created) /* another graph may have it */
         (void)pf_publish(host->catalog, ST_RESERVE_FILE, name_of(graph, "/" ST_RESERVE_FILE, own), NULL);
 }
@@ -332,7 +349,7 @@ void host_reserve_lend(const host_server *host, const host_graph *graph)
 /* gc rebuilds a reserve that it has used, or did not get. */
 void host_reserve_return(const host_server *host, const host_graph *graph)
 {
-    catalog_name own;
+    host_entry_name own;
     if (graph->created && pf_publish(host->catalog, name_of(graph, "/" ST_RESERVE_FILE, own), ST_RESERVE_FILE, NULL) ==
                               SLUICE_ALREADY_EXISTS)
         (void)pf_remove(host->catalog, own, NULL);
@@ -340,24 +357,50 @@ void host_reserve_return(const host_server *host, const host_graph *graph)
 
 /* ---- requests ---- */
 
-static sluice_status check_request(const host_server *host, const st_node *name, sluice_error *err)
+sluice_status host_catalog_admit(const host_server *host, const char *name, sluice_error *err)
 {
     if (!host->catalog) {
         pf_fail(err, SLUICE_USAGE, "this host does not create or remove graphs");
         pf_hint(err, "set \"directory\" in the supervisor's configuration, and restart it");
         return SLUICE_USAGE;
     }
-    if (!name || name->kind != ST_NODE_STRING || strlen(name->text) != name->length)
-        return pf_fail(err, SLUICE_USAGE, "\"graph\" must be the graph's name");
     if (host->draining)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
-        if (graph->change && strcmp(graph->config.name, name->text) == 0)
+        if (graph->change && strcmp(graph->config.name, name) == 0)
             return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
     }
     if (host->active_count >= 2 * host_open_limit(host))
         return pf_fail(err, SLUICE_QUEUE_FULL, "%u other graphs have jobs", host->active_count);
     return SLUICE_OK;
+}
+
+static sluice_status check_room(const host_server *host, sluice_error *err)
+{
+    if (host->graph_count >= HOST_GRAPHS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a host has at most %u graphs", HOST_GRAPHS_MAX);
+    return SLUICE_OK;
+}
+
+sluice_status host_catalog_adopt(host_server *host, const char *id, host_graph **ret_graph, sluice_error *err)
+{
+    char *path = path_of(host->config.directory, id, "");
+    if (!path)
+        return pf_fail_memory(err);
+    host_graph *graph = host_graph_at(host, path);
+    if (graph)
+        graph->listed = false;
+    sluice_status status = graph ? SLUICE_OK : check_room(host, err);
+    if (status == SLUICE_OK)
+        list_entry(host, id, path, graph);
+    *ret_graph = graph = host_graph_at(host, path);
+    free(path);
+    PF_TRY(status);
+    if (!graph)
+        return pf_fail_memory(err);
+    if (!graph->ready)
+        *err = graph->problem;
+    return graph->ready ? SLUICE_OK : err->code;
 }
 
 static sluice_status read_schema(const st_node *schema, st_schema **ret_schema, sluice_error *err)
@@ -408,33 +451,34 @@ static sluice_status repeat_creation(host_server *host, host_graph *graph, const
 sluice_status host_catalog_create(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err)
 {
     const st_node *name = op_member(params, "graph"), *settings = op_member(params, "settings");
-    PF_TRY(check_request(host, name, err));
+    PF_TRY(host_catalog_admit(host, name->text, err));
     host_graph *graph = host_graph_named(host, name->text);
     if (graph)
         return repeat_creation(host, graph, params, ret_job, err);
     if (strcmp(name->text, ".") == 0 || strcmp(name->text, "..") == 0) /* existing ones stay usable */
         return pf_fail(err, SLUICE_USAGE, "a graph cannot be named . or .., which clients remove from a URL");
-    if (host->graph_count >= HOST_GRAPHS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a host has at most %u graphs", HOST_GRAPHS_MAX);
+    PF_TRY(check_room(host, err));
     host_change *change = calloc(1, sizeof *change);
     host_graph_config config = {0};
     pf_id id = pf_id_new();
+    char text[PF_ID_TEXT];
     sluice_status status;
     if (!change)
         return pf_fail_memory(err);
     PF_GOTO(status, failed, host_settings_read("request", name, settings, &config, err));
     PF_GOTO(status, failed, read_schema(op_member(params, "schema"), &change->schema, err));
-    PF_GOTO(status, failed, encode_entry(name->text, settings, &change->entry, err));
+    PF_GOTO(status, failed, host_document_encode(name->text, settings, NULL, &change->entry, err));
     if (op_member(params, "operation_id"))
         PF_GOTO(status, failed, bind_id(params, &id, err));
-    config.path = path_of(host, &id);
+    pf_id_text(&id, text);
+    config.path = path_of(host->config.directory, text, "");
     graph = config.path ? host_graph_add(host, &config) : NULL;
     if (!graph) {
         status = pf_fail_memory(err);
         goto failed;
     }
     graph->id = id;
-    graph->created = true;
+    graph->listed = graph->created = true;
     pf_fail(&graph->problem, SLUICE_WRITER_BUSY, "the graph is being created");
     status = begin_change(host, graph, change, ret_job, err);
     host_graph_set_leaving(host, graph, status != SLUICE_OK);
@@ -445,21 +489,16 @@ failed:
     return status;
 }
 
-sluice_status host_catalog_remove(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err)
+sluice_status host_catalog_remove(host_server *host, host_graph *graph, uint64_t keep, host_job **ret_job,
+                                  sluice_error *err)
 {
-    const st_node *name = op_member(params, "graph");
-    PF_TRY(check_request(host, name, err));
-    host_graph *graph = host_graph_named(host, name->text);
-    if (!graph)
-        return pf_fail(err, SLUICE_NOT_FOUND, "no graph of this name is hosted here");
-    if (!graph->created) {
-        pf_fail(err, SLUICE_USAGE, "the graph is listed in the supervisor's configuration");
-        pf_hint(err, "remove it there and reload; its files stay");
-        return SLUICE_USAGE;
-    }
+    PF_TRY(host_entry_settle(host->catalog, host_catalog_id(graph), err));
+    host_change *change = calloc(1, sizeof *change);
+    if (change && keep > 0)
+        change->keep_until = (uint64_t)(pf_wall_us() / 1000000) + 1 + keep;
     host_graph_set_leaving(host, graph, true);
     host_jobs_abort(host, graph);
-    sluice_status status = begin_change(host, graph, calloc(1, sizeof(host_change)), ret_job, err);
+    sluice_status status = begin_change(host, graph, change, ret_job, err);
     host_graph_set_leaving(host, graph, status == SLUICE_OK);
     host_status_forget(host);
     return status;

@@ -35,11 +35,20 @@ bool host_graph_is_detailed(const host_server *host, const host_graph *graph);
 sluice_status host_catalog_open(host_server *host, sluice_error *err); /* where the configuration wants it */
 /* Lists its graphs, after those of the configuration, and starts jobs that delete what a crash left. */
 void host_catalog_read(host_server *host);
-sluice_status host_catalog_check(const char *directory, sluice_error *err); /* its entries; NULL allowed */
+/* Checks the entries of the configuration's directory, if it has one, and adds their number to *graphs. */
+sluice_status host_catalog_check(const host_config *config, co_missing_fn *missing, uint32_t *graphs,
+                                 sluice_error *err);
 void host_catalog_close(host_server *host);
-/* The methods create_graph and remove_graph: each checks its parameters and adds the job. */
+void host_catalog_tick(host_server *host); /* deletes removed graphs whose time is over */
+/* USAGE without a directory; WRITER_BUSY or QUEUE_FULL if a graph of this name cannot be added or removed now. */
+sluice_status host_catalog_admit(const host_server *host, const char *name, sluice_error *err);
+/* Hosts the graph of an entry that has appeared. */
+sluice_status host_catalog_adopt(host_server *host, const char *id, host_graph **ret_graph, sluice_error *err);
+const char *host_catalog_id(const host_graph *graph); /* of a created graph's entry */
+/* Both add a job. `params` are those of the method create_graph. A removed graph is kept for so many seconds. */
 sluice_status host_catalog_create(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
-sluice_status host_catalog_remove(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
+sluice_status host_catalog_remove(host_server *host, host_graph *graph, uint64_t keep, host_job **ret_job,
+                                  sluice_error *err);
 bool host_is_change(const op_def *op); /* is it that of such a job? */
 sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err); /* in its runner */
 void host_change_ended(host_server *host, host_job *job);

@@ -4,20 +4,30 @@
 #include "store/format/document.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
+#include <string.h>
 
-typedef char entry_name[PF_ID_TEXT + 8];
+#define NEXT    ".next"
+#define REMOVED ".removed-"
 
-static const char *name_of(const char *id, const char *suffix, entry_name name)
+const char *host_entry_file(const char *id, const char *suffix, host_entry_name name)
 {
-    (void)snprintf(name, sizeof(entry_name), "%s%s", id, suffix);
+    (void)snprintf(name, sizeof(host_entry_name), "%.56s%.38s", id, suffix);
     return name;
 }
 
+const char *host_removed_suffix(uint64_t until, host_entry_name suffix)
+{
+    (void)snprintf(suffix, sizeof(host_entry_name), REMOVED "%llu", (unsigned long long)until);
+    return suffix;
+}
+
+/* ---- creating and removing ---- */
+
 static sluice_status delete_garbage(pf_volume *catalog, const char *id, const char *suffix, sluice_error *err)
 {
-    entry_name entry;
+    host_entry_name entry;
     bool there = false;
-    PF_TRY(pf_is_there(catalog, name_of(id, suffix, entry), &there, err));
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, suffix, entry), &there, err));
     if (!there)
         return SLUICE_OK;
     PF_TRY(pf_sync_dir(catalog, "", err)); /* the entry must not come back as ID.json */
@@ -30,23 +40,23 @@ static sluice_status delete_garbage(pf_volume *catalog, const char *id, const ch
 static sluice_status make_graph(pf_volume *catalog, const char *id, const pf_buffer *entry, host_init_fn *init,
                                 const void *context, sluice_error *err)
 {
-    entry_name draft, published;
+    host_entry_name draft, published;
     PF_TRY(delete_garbage(catalog, id, ".new", err));
-    PF_TRY(st_make_file(catalog, name_of(id, ".new", draft), entry->data, entry->length, err));
+    PF_TRY(st_make_file(catalog, host_entry_file(id, ".new", draft), entry->data, entry->length, err));
     PF_TRY(pf_sync_dir(catalog, "", err));
     PF_TRY(init(context, err));
     (void)st_reserve_make(catalog, NULL); /* advisory */
     PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_PUBLISH, err));
-    PF_TRY(pf_publish(catalog, draft, name_of(id, ".json", published), err));
+    PF_TRY(pf_publish(catalog, draft, host_entry_file(id, HOST_LIVE, published), err));
     return PF_FAILPOINT(CATALOG_AFTER_PUBLISH, err);
 }
 
 sluice_status host_entry_create(pf_volume *catalog, const char *id, const pf_buffer *entry, host_init_fn *init,
                                 const void *context, sluice_error *err)
 {
-    entry_name published;
+    host_entry_name published;
     bool exists = false;
-    PF_TRY(pf_is_there(catalog, name_of(id, ".json", published), &exists, err));
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_LIVE, published), &exists, err));
     sluice_status status = exists ? SLUICE_OK : make_graph(catalog, id, entry, init, context, err);
     if (status != SLUICE_OK)
         (void)delete_garbage(catalog, id, ".new", NULL); /* else at the next start or reload */
@@ -55,12 +65,125 @@ sluice_status host_entry_create(pf_volume *catalog, const char *id, const pf_buf
 
 sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error *err)
 {
-    entry_name published, gone;
+    host_entry_name published, gone;
     bool exists = false;
-    PF_TRY(pf_is_there(catalog, name_of(id, ".json", published), &exists, err));
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_LIVE, published), &exists, err));
     if (exists)
-        PF_TRY(pf_publish(catalog, published, name_of(id, ".gone", gone), err));
+        PF_TRY(pf_publish(catalog, published, host_entry_file(id, HOST_GONE, gone), err));
     PF_TRY(PF_FAILPOINT(CATALOG_AFTER_RETIRE, err));
-    PF_TRY(delete_garbage(catalog, id, ".gone", err));
+    PF_TRY(delete_garbage(catalog, id, HOST_GONE, err));
     return delete_garbage(catalog, id, ".new", err);
+}
+
+sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err)
+{
+    host_entry_name source, target;
+    bool moved = false;
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, to, target), &moved, err));
+    if (!moved)
+        PF_TRY(pf_publish(catalog, host_entry_file(id, from, source), target, err));
+    PF_TRY(PF_FAILPOINT(CATALOG_AFTER_MOVE, err));
+    return pf_sync_dir(catalog, "", err);
+}
+
+/* ---- replacing ---- */
+
+/* Returns the name below the folder. */
+static const char *split(const char *path, host_entry_name folder)
+{
+    const char *slash = strrchr(path, '/');
+    (void)snprintf(folder, sizeof(host_entry_name), "%.*s", slash ? (int)(slash - path) : 0, path);
+    return slash ? slash + 1 : path;
+}
+
+/* A writer may delete the first name and rename the second in between, hence the third try. */
+sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_buffer *ret_text, sluice_error *err)
+{
+    static const char *const suffixes[] = {HOST_LIVE, NEXT, HOST_LIVE};
+    host_entry_name name;
+    sluice_status status = SLUICE_NOT_FOUND;
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && status == SLUICE_NOT_FOUND; i++) {
+        pf_error_clear(err);
+        status = st_document_read(volume, host_entry_file(id, suffixes[i], name), max, ret_text, err);
+    }
+    return status;
+}
+
+sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error *err)
+{
+    host_entry_name next, live, folder;
+    bool there = false;
+    PF_TRY(pf_is_there(volume, host_entry_file(id, NEXT, next), &there, err));
+    if (!there)
+        return SLUICE_OK;
+    PF_TRY(pf_is_there(volume, host_entry_file(id, HOST_LIVE, live), &there, err));
+    PF_TRY(there ? pf_remove(volume, next, err) : pf_publish(volume, next, live, err));
+    (void)split(id, folder);
+    return pf_sync_dir(volume, folder, err);
+}
+
+sluice_status host_entry_write(pf_volume *volume, const char *id, const pf_buffer *text, sluice_error *err)
+{
+    host_entry_name next, live, folder;
+    bool exists = false;
+    const char *name = split(host_entry_file(id, HOST_LIVE, live), folder);
+    PF_TRY(host_entry_settle(volume, id, err));
+    PF_TRY(pf_is_there(volume, live, &exists, err));
+    if (!exists)
+        return st_document_create(volume, folder, name, text->data, text->length, err);
+    PF_TRY(st_make_file(volume, host_entry_file(id, NEXT, next), text->data, text->length, err));
+    PF_TRY(pf_sync_dir(volume, folder, err));
+    PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_REPLACE, err));
+    PF_TRY(pf_remove(volume, live, err));
+    PF_TRY(PF_FAILPOINT(CATALOG_DURING_REPLACE, err));
+    return host_entry_settle(volume, id, err);
+}
+
+/* ---- listing ---- */
+
+typedef struct entry_walk {
+    host_entry_fn *each;
+    void *context;
+    host_entry entry; /* the names of one id follow each other; id "": none yet */
+} entry_walk;
+
+static sluice_status end_entry(entry_walk *walk, sluice_error *err)
+{
+    host_entry entry = walk->entry;
+    walk->entry = (host_entry){0};
+    entry.unsettled &= entry.live || (entry.directory && host_entry_is_missing(&entry));
+    entry.live |= entry.unsettled;
+    return entry.directory || !host_entry_is_missing(&entry) ? walk->each(walk->context, &entry, err) : SLUICE_OK;
+}
+
+static sluice_status take_name(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    entry_walk *walk = context;
+    host_entry *entry = &walk->entry;
+    char id[sizeof entry->id];
+    pf_id parsed;
+    uint64_t until = 0;
+    (void)snprintf(id, kind == PF_KIND_FOLDER ? sizeof id : PF_ID_TEXT, "%s", name);
+    if (kind == PF_KIND_FOLDER ? name[0] == '.' || strcmp(name, "lost+found") == 0
+                               : kind != PF_KIND_FILE || !pf_id_parse(id, &parsed))
+        return SLUICE_OK;
+    if (strcmp(id, entry->id) != 0)
+        PF_TRY(end_entry(walk, err));
+    memcpy(entry->id, id, strlen(id) + 1);
+    const char *suffix = name + strlen(id);
+    entry->directory |= kind == PF_KIND_FOLDER;
+    entry->live |= strcmp(suffix, HOST_LIVE) == 0;
+    entry->unsettled |= strcmp(suffix, NEXT) == 0;
+    entry->garbage |= strcmp(suffix, ".new") == 0 || strcmp(suffix, HOST_GONE) == 0;
+    if (strncmp(suffix, REMOVED, strlen(REMOVED)) == 0 && st_json_text_is_u64(suffix + strlen(REMOVED), &until) &&
+        until < INT64_MAX / 1000000)
+        entry->removed_until = until;
+    return SLUICE_OK;
+}
+
+sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *context, sluice_error *err)
+{
+    entry_walk walk = {.each = each, .context = context};
+    PF_TRY(pf_list(catalog, "", take_name, &walk, err));
+    return end_entry(&walk, err);
 }

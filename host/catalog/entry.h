@@ -1,23 +1,35 @@
 /*
- * The durable steps that create and remove a graph in a host's "directory" (host/catalog/catalog.c).
+ * The durable steps that create, change and remove a graph in a host's "directory" (host/catalog/catalog.c).
  *
- * Each graph is named there by its random id, so no path holds a client's text:
+ * Each graph is named there by a random id, so no path holds a client's text:
  *
- *   ID/        the graph
- *   ID.new     its entry while it is created      garbage after a crash
- *   ID.json    its entry: name and settings       the graph exists
- *   ID.gone    its entry while it is removed      garbage after a crash
+ *   ID/            the graph
+ *   ID.new         its entry while it is created      garbage after a crash
+ *   ID.json        its entry: name and settings       the graph exists
+ *   ID.next        its next entry                     garbage beside ID.json, and the entry without it
+ *   ID.removed-N   its entry after a removal          it can be restored until N, in seconds since 1970
+ *   ID.gone        its entry while it is deleted      garbage after a crash
  *
  * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
  * to ID.gone, then deletes the graph, and the entry last. So only a directory with a garbage entry is ever deleted.
- *
  * Both can be repeated from any point. Whatever they return, the presence of ID.json decides the outcome.
+ *
+ * A volume cannot rename over a file. So a change syncs ID.next, commits by deleting ID.json, and then renames ID.next.
+ * An entry has one writer at a time, who settles it before anything else. Readers need no lock.
  */
 #ifndef HOST_CATALOG_ENTRY_H
 #define HOST_CATALOG_ENTRY_H
 
 #include "platform/buffer.h"
 #include "platform/volume/volume.h"
+
+#define HOST_ENTRY_MAX (UINT32_C(2) << 20) /* bytes */
+#define HOST_LIVE      ".json"
+#define HOST_GONE      ".gone"
+
+typedef char host_entry_name[96];
+const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */
+const char *host_removed_suffix(uint64_t until, host_entry_name suffix);               /* returns `suffix` */
 
 /* Creates the directory ID/ with a durable graph in it. */
 typedef sluice_status host_init_fn(const void *context, sluice_error *err);
@@ -26,5 +38,26 @@ sluice_status host_entry_create(pf_volume *catalog, const char *id, const pf_buf
                                 const void *context, sluice_error *err);
 /* Also deletes the garbage of a creation or removal that crashed. */
 sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error *err);
+/* Gives the entry another suffix, durably. It can be repeated. */
+sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err);
+
+/* These three serve any document that is replaced: `id` is its path without ".json". */
+
+sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_buffer *ret_text, sluice_error *err);
+/* Creates or replaces it, durably. After an error it has the old or the new content. */
+sluice_status host_entry_write(pf_volume *volume, const char *id, const pf_buffer *text, sluice_error *err);
+sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error *err); /* no ID.next is left */
+
+typedef struct host_entry { /* what a catalog holds under one id; or a directory with another name */
+    char id[256];
+    bool directory, live, unsettled, garbage;
+    uint64_t removed_until; /* 0: no such entry */
+} host_entry;
+typedef sluice_status host_entry_fn(void *context, const host_entry *entry, sluice_error *err);
+sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *context, sluice_error *err);
+static inline bool host_entry_is_missing(const host_entry *entry)
+{
+    return !entry->live && !entry->garbage && entry->removed_until == 0;
+}
 
 #endif

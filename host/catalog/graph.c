@@ -9,6 +9,7 @@
  * clients where to ask; it is a hint, and stays while the graph is inactive.
  */
 #include "store/graph/graph.h"
+#include "host/backup/backup.h"
 #include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
@@ -67,7 +68,10 @@ static void read_info(host_graph *graph)
     static const host_mode modes[] = {
         [ST_MODE_OPTIMISTIC] = HOST_OPTIMISTIC, [ST_MODE_SINGLE] = HOST_SINGLE, [ST_MODE_QUEUED] = HOST_QUEUED};
     st_write_mode own = ST_MODE_OPTIMISTIC;
-    (void)st_graph_info_of(graph->volume, &graph->id, &own, NULL);
+    if (pf_is_s3_url(graph->config.path))
+        host_home_read_id(graph->volume, &graph->id);
+    else
+        (void)st_graph_info_of(graph->volume, &graph->id, &own, NULL);
     graph->mode = graph->config.mode != HOST_OPTIMISTIC ? graph->config.mode : modes[own];
 }
 
@@ -300,7 +304,7 @@ void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving)
     host_log("info", "graph-leaves", "graph=%u", graph->number);
 }
 
-/* A runner keeps the credentials that it began with, so none may take another job. */
+/* A runner keeps the credentials and the memory limit that it began with, so none may take another job. */
 static void retire_runners(host_server *host, const host_graph *graph)
 {
     for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++)
@@ -314,7 +318,7 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
     host_graph *graph = host_graph_at(host, config->path);
     if (graph) {
         const char *old = graph->config.aws_profile, *new = config->aws_profile;
-        if (strcmp(old ? old : "", new ? new : "") != 0)
+        if (strcmp(old ? old : "", new ? new : "") != 0 || graph->config.memory != config->memory)
             retire_runners(host, graph);
         host_graph_set_leaving(host, graph, false);
         host->weights = host->weights - graph->config.weight + config->weight;
@@ -335,6 +339,8 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
 
 void host_graphs_apply(host_server *host, host_config *config)
 {
+    host->config.keep_removed = config->keep_removed;
+    host_backups_apply(host, &config->backup);
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
         graph->listed = graph->change != NULL;
     for (uint32_t i = 0; i < config->graph_count; i++) {

@@ -5,6 +5,7 @@
  * An object store counts as failed from a job that it failed until one that succeeds. So that this stays true without
  * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time.
  */
+#include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -58,6 +59,8 @@ void host_store_note(host_server *host, const host_job *job)
 {
     bool failed = pf_is_store_failure(job->code, job->reason);
     host_graph *graph = job->graph;
+    if (job == host->probe && graph->volume)
+        host_home_read_id(graph->volume, &graph->id);
     if (job == host->probe)
         host->probe = NULL;
     if (!pf_is_s3_url(graph->config.path) || (!failed && job->code != SLUICE_OK))

@@ -220,8 +220,11 @@ static bool confine(work_state *worker, const st_node *params)
     if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && is_true(params, "folder"))
         return true;
     if (!worker->place->stays &&
-        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK)
+        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK) {
+        if (worker->home)
+            host_home_keep_id(worker->home, st_graph_id(graph));
         st_graph_close(graph);
+    }
     /* A confined process cannot load a library. If this fails, the job that needs it reports why. */
     if (!worker->place->stays && may_need_duckdb(worker))
         (void)pf_duck_load(NULL);

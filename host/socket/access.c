@@ -1,9 +1,10 @@
 /*
- * Bearer tokens. The supervisor looks a token up at every request, so a reload revokes it at once. It sees only digests
+ * Bearer tokens. The supervisor looks a token up at every request, so revocation and expiry apply at once. It sees only digests
  * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error.
  */
 #include "host/socket/access.h"
 #include "host/catalog/catalog.h"
+#include "host/catalog/manage.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
 #include "ops/query/statement.h"
@@ -55,6 +56,24 @@ bool host_is_unauthenticated(const sluice_error *error)
     return error->code == SLUICE_PERMISSION && strcmp(error->details, UNAUTHENTICATED) == 0;
 }
 
+void host_token_make(char ret_secret[HOST_SECRET_BYTES], char ret_digest[PF_SHA256_TEXT])
+{
+    pf_sha256 bits;
+    pf_random_bytes(bits.bytes, sizeof bits.bytes);
+    pf_sha256_text(&bits, stpcpy(ret_secret, "sluice_")); /* a prefix for secret scanners */
+    pf_sha256 digest = pf_sha256_of(ret_secret, strlen(ret_secret));
+    pf_sha256_text(&digest, ret_digest);
+}
+
+static sluice_status check_valid(const host_token *token, sluice_error *err)
+{
+    if (!token)
+        return host_fail_unauthenticated("the token is not valid for this graph", err);
+    if (token->expires_us != INT64_MAX && token->expires_us <= pf_wall_us())
+        return host_fail_unauthenticated("the token has expired", err);
+    return SLUICE_OK;
+}
+
 static host_token *find_token(const host_tokens *tokens, const pf_sha256 *digest)
 {
     for (uint32_t i = 0; i < tokens->count; i++)
@@ -79,7 +98,7 @@ static sluice_status check_method(const host_token *token, const char *method, s
 {
     if (strcmp(method, "authorize") == 0)
         return SLUICE_OK;
-    if (strcmp(method, "create_graph") == 0 || strcmp(method, "remove_graph") == 0)
+    if (host_management_find(method))
         return host_check_role(token->role, HOST_OPERATOR, err);
     if (strcmp(method, "submit") == 0 || strcmp(method, "list") == 0 || strcmp(method, "cancel") == 0)
         return host_check_role(token->role, HOST_READER, err);
@@ -99,18 +118,63 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
         graph = NULL;
         token = find_token(&host->config.api.operators, &digest);
     }
-    if (!token)
-        return host_fail_unauthenticated("the token is not valid for this graph", err);
+    PF_TRY(check_valid(token, err));
     PF_TRY(check_rate(token, host->config.api.requests_per_second, strcmp(method, "authorize") != 0, err));
     PF_TRY(check_method(token, method, err));
     *ret_grant = (host_grant){token, graph};
     return SLUICE_OK;
 }
 
+sluice_status host_access_check(const host_token *token, const op_def *op, const st_node *params, sluice_error *err)
+{
+    op_call call = {.op = op};
+    if (!host_token_is_limited(token))
+        return host_authorize(token, &call, err);
+    if (op_member(params, "words")) /* only a runner parses them */
+        return pf_fail(err, SLUICE_PERMISSION, "a token that is limited to branches cannot submit a command line");
+    sluice_status status = op_request_decode(&call, op_member(params, "request"), err);
+    if (status == SLUICE_OK)
+        status = host_authorize(token, &call, err);
+    op_request_free(&call);
+    return status;
+}
+
+static sluice_status check_again(const host_job *job, const host_token *token, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    PF_TRY(st_tree_parse(job->line, job->length, HOST_NODES_MAX, &tree, &problem, &line, err));
+    sluice_status status = host_access_check(token, job->command, op_member(st_tree_root(tree), "params"), err);
+    st_tree_free(tree);
+    return status;
+}
+
+/* A write that is armed, or runs in queued mode, cannot be cancelled and commits. */
+static void review_jobs(host_server *host, bool changed)
+{
+    for (host_job *job = host->oldest; job; job = job->next) {
+        if (job->user != HOST_TOKEN_USER || job->state == HOST_ENDED || job->cancelled || job->fates > 0 ||
+            host_is_change(job->command))
+            continue;
+        sluice_error error = {0};
+        const host_token *token =
+            job->graph->leaving && job->reads ? NULL : find_token(&job->graph->config.tokens, &job->token);
+        if (check_valid(token, &error) == SLUICE_OK && (!changed || check_again(job, token, &error) == SLUICE_OK))
+            continue;
+        if (job->state == HOST_WAITING)
+            host_job_end(host, job, 0, &error);
+        else
+            (void)host_job_cancel(host, job, NULL);
+    }
+}
+
 void host_access_revoke(host_server *host)
 {
-    for (host_job *job = host->oldest; job; job = job->next)
-        if (job->user == HOST_TOKEN_USER && job->reads && job->state != HOST_ENDED &&
-            (job->graph->leaving || !find_token(&job->graph->config.tokens, &job->token)))
-            (void)host_job_cancel(host, job, NULL); /* never refused for a read */
+    review_jobs(host, true);
+}
+
+void host_access_tick(host_server *host)
+{
+    review_jobs(host, false);
 }

@@ -7,6 +7,7 @@
  * A request with a token has that token's rights instead of its user's (access.c).
  */
 #include "host/catalog/catalog.h"
+#include "host/catalog/manage.h"
 #include "host/monitor/audit.h"
 #include "host/monitor/monitor.h"
 #include "host/runner/copy.h"
@@ -16,6 +17,7 @@
 #include "ops/query/statement.h"
 #include "ops/table.h"
 #include "platform/check.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -281,7 +283,7 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
         return not_hosted(err);
     const host_token *token = request->client->grant.token;
     if (token)
-        PF_TRY(host_check_role(token->role, host_role_of(order->command), err));
+        PF_TRY(host_access_check(token, order->command, request->params, err));
     else if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
         return read_only(err);
     /* A twin is found by its request alone. A token's retry runs, so that the log compares the uploaded data too. */
@@ -330,7 +332,8 @@ static bool may_cancel(const host_client *client, const host_job *job)
 {
     const host_token *token = client->grant.token;
     if (token)
-        return token->role == HOST_ADMIN || pf_sha256_equal(&job->token, &token->digest);
+        return (token->role == HOST_ADMIN && !host_token_is_limited(token)) ||
+               pf_sha256_equal(&job->token, &token->digest);
     return is_owner(client) || job->user == client->peer.user;
 }
 
@@ -440,32 +443,35 @@ static void authorize(const rpc_request *request)
     host_rpc_end(request->host, request->client, &json);
 }
 
-typedef sluice_status catalog_fn(host_server *host, const st_node *params, host_job **ret_job, sluice_error *err);
-
-static void change_catalog(const rpc_request *request, catalog_fn *change)
+static sluice_status await_change(const rpc_request *request, host_job *job, sluice_error *err)
 {
-    sluice_error error = {0};
-    host_job *job = NULL;
     const char *given = op_member_text(request->params, "operation_id");
-    if (!is_owner(request->client)) {
-        (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator creates and removes graphs");
-    } else if (change(request->host, request->params, &job, &error) == SLUICE_OK) {
-        if (given)
-            job->operation = op_id_of_text(given);
-        if (host_rpc_wait_for(request, job, false, &error) == SLUICE_OK)
-            return;
+    set_submitter(job, request->client);
+    if (given)
+        job->operation = op_id_of_text(given);
+    return host_rpc_wait_for(request, job, false, err);
+}
+
+static void manage(const rpc_request *request, const host_management *method)
+{
+    host_managing managing = {.host = request->host, .client = request->client, .params = request->params};
+    pf_buffer result = {0};
+    sluice_error error = {0};
+    st_json json;
+    sluice_status status = is_owner(request->client)
+                               ? host_manage(method, &managing, &result, &error)
+                               : pf_fail(&error, SLUICE_PERMISSION, "only the host's operator manages graphs");
+    if (status == SLUICE_OK && managing.job)
+        status = await_change(request, managing.job, &error);
+    if (status != SLUICE_OK) {
+        host_rpc_answer_error(request, &error);
+    } else if (!managing.job && request->id.length > 0) {
+        host_rpc_begin(&json, request->client, &request->id);
+        st_json_name(&json, "result");
+        st_json_raw(&json, (const char *)result.data, result.length);
+        host_rpc_end(request->host, request->client, &json);
     }
-    host_rpc_answer_error(request, &error);
-}
-
-static void create_graph(const rpc_request *request)
-{
-    change_catalog(request, host_catalog_create);
-}
-
-static void remove_graph(const rpc_request *request)
-{
-    change_catalog(request, host_catalog_remove);
+    pf_buffer_free(&result);
 }
 
 static void reload(const rpc_request *request)
@@ -497,24 +503,20 @@ static void call_method(rpc_request *request, const char *method)
     static const struct {
         const char *name;
         void (*run)(const rpc_request *request);
-    } methods[] = {{"submit", submit},
-                   {"list", list},
-                   {"watch", watch},
-                   {"cancel", cancel},
-                   {"status", status_of},
-                   {"authorize", authorize},
-                   {"reload", reload},
-                   {"create_graph", create_graph},
-                   {"remove_graph", remove_graph}};
+    } methods[] = {{"submit", submit},    {"list", list},           {"watch", watch},  {"cancel", cancel},
+                   {"status", status_of}, {"authorize", authorize}, {"reload", reload}};
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (strcmp(methods[i].name, method) == 0) {
             methods[i].run(request);
             return;
         }
     }
-    if (request->id.length > 0)
+    if (host_management_find(method))
+        manage(request, host_management_find(method));
+    else if (request->id.length > 0)
         host_rpc_answer_protocol(request->host, request->client, &request->id, CODE_METHOD,
-                                 "the methods are submit, list, watch, cancel, status, create_graph and remove_graph");
+                                 "the methods are submit, list, watch, cancel, status, reload, and those that manage "
+                                 "graphs, such as list_graphs");
 }
 
 /* Only the gateway, which runs as the host's user, may name a token by its digest. */

@@ -2,6 +2,7 @@
  * What a client learns of a job: its description, its output as it comes, and the reply when it has ended.
  */
 #include "host/catalog/catalog.h"
+#include "host/catalog/manage.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/rpc.h"
 #include "platform/check.h"
@@ -47,6 +48,8 @@ void host_rpc_put_job(st_json *json, const host_job *job)
         st_json_null(json);
     if (job->graph && host_is_change(job->command))
         op_put_id(json, "graph_id", &job->graph->id);
+    if (job->keep_until)
+        host_put_time(json, "restorable_until", (int64_t)job->keep_until * 1000000);
     if (job->repeated)
         op_put_bool(json, "repeated", true);
     st_json_name(json, "command");

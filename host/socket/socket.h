@@ -38,7 +38,10 @@ bool host_may_use(const host_client *client, const host_graph *graph);
 /* The rights of a request with "token" (its SHA-256) and "graph". PERMISSION, or QUEUE_FULL beyond the token's rate. */
 sluice_status host_access_grant(host_server *host, const char *method, const st_node *params, host_grant *ret_grant,
                                 sluice_error *err);
-/* After a reload: cancels the reads of tokens that are gone. */
+/* host_authorize for the parameters of `submit`. */
+sluice_status host_access_check(const host_token *token, const op_def *op, const st_node *params, sluice_error *err);
+/* After tokens have changed: cancels the jobs that their tokens no longer allow. */
 void host_access_revoke(host_server *host);
+void host_access_tick(host_server *host); /* the same for tokens that have expired */
 
 #endif

@@ -151,7 +151,7 @@ static sluice_status put_request(remote_call *remote, sluice_error *err)
 
 /* ---- the call ---- */
 
-static sluice_status put_authorization(pf_buffer *header, sluice_error *err)
+sluice_status op_put_authorization(pf_buffer *header, sluice_error *err)
 {
     const char *token = getenv("SLUICE_TOKEN");
     if (!token || !*token) {
@@ -212,7 +212,7 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
 {
     op_call *call = remote->call;
     char accept[96];
-    PF_TRY(put_authorization(&remote->authorization, err));
+    PF_TRY(op_put_authorization(&remote->authorization, err));
     if (has_field(call, "op-id") && !op_given(call, "op-id"))
         op_set(call, "op-id")->id = pf_id_new();
     PF_TRY(put_request(remote, err));

@@ -10,5 +10,7 @@
 bool op_is_url(const char *graph); /* NULL allowed */
 /* What op_run does with a call whose path is a URL. A write gets an operation id if it has none, so that an error can name it. */
 sluice_status op_run_remote(op_call *call, sluice_error *err);
+/* Appends the header for SLUICE_TOKEN, terminated. */
+sluice_status op_put_authorization(pf_buffer *header, sluice_error *err);
 
 #endif

@@ -29,10 +29,11 @@ from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, C
                       Neighbor, Receipt, Reject, Salvaged)
 from .snapshot import Snapshot
 from .table import Table
+from .tenants import Operator
 
 __version__ = VERSION
 __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", "Copied", "Feed", "Finding", "GapError",
            "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
            "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path",
-           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview"]
+           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator"]

@@ -56,7 +56,11 @@ def connect(url: str, *, token: str | None = None, ca_file: Path | None = None, 
     else:
         raise refusal("PERMISSION", "a graph at a URL needs a token",
                       "pass token=, or set SLUICE_TOKEN; a graph's name needs socket= or SLUICE_SOCKET")
-    graph._run("snapshot")  # so that a wrong URL or token fails here
+    try:
+        graph._run("snapshot")  # so that a wrong URL or token fails here
+    except SluiceError as error:
+        if not error.details.get("limited"):  # a valid token that may not read main
+            raise
     return graph
 
 

@@ -78,8 +78,8 @@ sluice_status st_document_create(pf_volume *volume, const char *folder, const ch
     sluice_status status;
 
     pf_id_text(&id, unique);
-    int path_length = snprintf(path, sizeof(path), "%s/%s", folder, name);
-    int temporary_length = snprintf(temporary, sizeof(temporary), "%s/%s.%s" SUFFIX, folder, name, unique);
+    int path_length = snprintf(path, sizeof(path), "%s%s%s", folder, *folder ? "/" : "", name);
+    int temporary_length = snprintf(temporary, sizeof(temporary), "%s.%s" SUFFIX, path, unique);
     PF_ALWAYS(path_length > 0 && temporary_length > 0 && (size_t)temporary_length < sizeof(temporary));
     if (pf_stat_path(volume, path, &stat, NULL) == SLUICE_OK)
         return pf_fail(err, SLUICE_ALREADY_EXISTS, "%s already exists", path);

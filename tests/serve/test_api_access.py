@@ -50,7 +50,8 @@ class Access(ApiTest):
             role = route["x-role"]
             too_low = ROLES if role == "operator" else (*ROLES[: ROLES.index(role)], "operator")
             cases = [(None, 401), ("wrong", 401), ("H-admin", 401)]
-            cases += [("operator" if low == "operator" else "G-" + low, 403) for low in too_low]
+            refusal = 403 if path.startswith("/v1/graphs/G") else 401  # a graph's token is unknown to the whole host
+            cases += [("operator" if low == "operator" else "G-" + low, refusal) for low in too_low]
             for (token, status), used in itertools.product(cases, {verb, "POST" if verb == "GET" else verb}):
                 reply = self.ask(used, path, token=token)
                 self.assertEqual(reply.outcome, (status, "PERMISSION"), (used, path, token))

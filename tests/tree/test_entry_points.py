@@ -23,6 +23,7 @@ ALLOWED = {
         "co_graph_open": "opens it",
         "st_graph_close": "reads no state",
         "st_graph_close_idle_logs": "reads no state",
+        "st_graph_id": "reads no state",
         "st_graph_volume": "reads no state",
         "co_find_fate": "gets a handle that was just opened",
         "co_backup_with_cut": "is called by an operation",

@@ -1,0 +1,80 @@
+/*
+ * host backup, host restore: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
+ */
+#include "cli/error.h"
+#include "cli/render.h"
+#include "host/backup/backup.h"
+#include <string.h>
+
+enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_OPTIONS };
+static const op_field host_options[HOST_OPTIONS] = {
+    [HOST_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the host's configuration; restore creates it if it is missing",
+                     0},
+    [HOST_GRAPH] = {"graph", 0, OP_TEXT, "NAME", "restore: only this graph", 0},
+    [HOST_AS] = {"as", 0, OP_TEXT, "NAME", "restore: the new name of that graph", 0},
+};
+
+#define COPIED "{graphs} {graphs=1?graph|graphs}: copied {copied.bytes:size}"
+static const char backed_up[] =
+    "backed up " COPIED ", reused {reused.bytes:size}{deleted?; deleted {deleted} of removed graphs}\n";
+static const char restored[] = "restored " COPIED "{time? as of {time}}{skipped?; skipped {skipped}}\n";
+
+static void warn(const char *key, const char *name, const sluice_error *error)
+{
+    cli_note("warning: graph %s (%s): %s (%s)", name, key, error->text[0] ? error->text : error->message,
+             sluice_status_name(error->code));
+}
+
+static sluice_status render(void *context, const st_node *report, sluice_error *err)
+{
+    cli_run *run = context;
+    return cli_render(run, strcmp(run->arguments.operands[0], "backup") == 0 ? backed_up : restored, report, err);
+}
+
+static sluice_status print_report(cli_run *run, const host_backup_report *report, sluice_error *err)
+{
+    cli_json document;
+    cli_json_begin(&document);
+    st_json_object(&document.json);
+    host_backup_put(&document.json, report);
+    st_json_object_end(&document.json);
+    if (run->arguments.json)
+        return cli_json_end(run, &document, err);
+    sluice_status status = st_json_end(&document.json, false, err);
+    if (status == SLUICE_OK)
+        status = op_with_document(document.buffer.data, document.buffer.length, render, run, err);
+    pf_buffer_free(&document.buffer);
+    return status;
+}
+
+static sluice_status run_host(cli_run *run, sluice_error *err)
+{
+    const char *verb = run->arguments.operands[0];
+    host_backup_call call = {.config_file = cli_text_or(run, HOST_CONFIG, NULL),
+                             .archive = run->arguments.operand_count > 1 ? run->arguments.operands[1] : NULL,
+                             .failed = warn,
+                             .graph = cli_text_or(run, HOST_GRAPH, NULL),
+                             .name = cli_text_or(run, HOST_AS, NULL)};
+    bool restores = strcmp(verb, "restore") == 0;
+    const char *problem = !restores && strcmp(verb, "backup") != 0 ? "the subcommands are backup and restore"
+                          : !call.config_file                      ? "--config is missing"
+                          : call.name && !call.graph               ? "--as requires --graph"
+                          : call.graph && !restores                ? "--graph requires host restore"
+                                                                   : NULL;
+    if (problem) {
+        pf_fail(err, SLUICE_USAGE, "host: %s", problem);
+        pf_hint(err, "usage: sluice host %s", run->command->operands);
+        return SLUICE_USAGE;
+    }
+    PF_TRY(restores ? host_restore(&call, err) : host_backup(&call, err));
+    return print_report(run, &call.report, err);
+}
+
+const cli_command cli_host = {.name = "host",
+                              .operands = "backup|restore [PLACE] --config FILE",
+                              .summary = "Back up or restore a host's graphs with their settings and tokens.",
+                              .options = host_options,
+                              .option_count = HOST_OPTIONS,
+                              .least = 1,
+                              .most = 2,
+                              .run = run_host};

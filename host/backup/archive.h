@@ -1,0 +1,78 @@
+/*
+ * The backup of a host, in a directory or below a prefix of an object store, and what backup and restore share.
+ *
+ *   host.json          {"format", "directory": ID, "time", "configuration": TEXT}; the time is that of the last complete backup
+ *   graphs/KEY/        a copy, which is an ordinary graph
+ *   records/KEY.json   {"state", "time", "listed", "entry": TEXT}
+ *
+ * KEY is the id of a created graph's entry, or derived from the name of a graph that the configuration lists. Documents
+ * are replaced atomically. A copy has a record from before its first file until after its last:
+ *
+ *   new        the first copy is incomplete
+ *   copied     the copy and the entry can be restored
+ *   removed    likewise, but only by name: the host has not had the graph since "time"
+ *   deleting   the copy is incomplete
+ */
+#ifndef HOST_BACKUP_ARCHIVE_H
+#define HOST_BACKUP_ARCHIVE_H
+
+#include "host/backup/backup.h"
+#include "platform/s3/objects.h"
+
+typedef struct host_archive {
+    char *path;
+    pf_volume *volume; /* one of these two */
+    pf_objects *objects;
+    pf_id directory;     /* nil: none */
+    int64_t time_us;     /* 0: none */
+    char *configuration; /* NULL: none */
+} host_archive;
+
+/* For PF_WRITE a missing or empty place becomes an archive at the first host_archive_save. The caller closes
+ * *ret_archive, also on failure. */
+sluice_status host_archive_open(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err);
+sluice_status host_archive_save(host_archive *archive, sluice_error *err); /* host.json */
+void host_archive_close(host_archive *archive);
+char *host_archive_copy(const host_archive *archive, const char *key); /* its path, malloc'd; NULL: no memory */
+
+typedef enum host_record_state { HOST_NEW, HOST_COPIED, HOST_REMOVED, HOST_DELETING } host_record_state;
+
+typedef struct host_record {
+    char key[PF_ID_TEXT];
+    host_record_state state;
+    int64_t time_us;
+    bool listed;
+    pf_buffer entry; /* the caller frees it, also after a failure */
+} host_record;
+
+/* Appends the key of each record, as PF_ID_TEXT bytes. */
+sluice_status host_record_keys(host_archive *archive, pf_buffer *keys, sluice_error *err);
+sluice_status host_record_read(host_archive *archive, const char *key, host_record *ret_record, sluice_error *err);
+sluice_status host_record_write(host_archive *archive, const host_record *record, sluice_error *err);
+sluice_status host_record_delete(host_archive *archive, host_record *record, sluice_error *err); /* with its copy */
+
+/* ---- transfer.c ---- */
+
+typedef struct host_transfer { /* a backup or a restore */
+    host_backup_call *call;
+    bool restores;
+    host_config config;
+    host_archive archive;
+    pf_volume *catalog; /* NULL: the host has no "directory" */
+    pf_file *lock;
+    pf_id directory;    /* nil: it has no id yet */
+    sluice_error first; /* of a graph */
+} host_transfer;
+
+/* Reads the configuration, locks its directory, and opens the archive unless that is open. */
+sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err);
+sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
+/* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
+sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
+                                 const host_graph_config *listed, sluice_error *err);
+/* Counts and reports a graph's failure, and clears it. */
+void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error);
+sluice_status host_transfer_check(const host_transfer *transfer, const char *verb, sluice_error *err); /* none failed */
+void host_transfer_end(host_transfer *transfer);
+
+#endif

@@ -1,0 +1,198 @@
+/*
+ * The backup of a host (host/backup/backup.h): copies each graph, then expires the copies of graphs that are gone.
+ */
+#include "host/backup/archive.h"
+#include "host/catalog/document.h"
+#include "host/catalog/entry.h"
+#include "platform/failpoint.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CONFIG_MAX (UINT32_C(16) << 20)
+
+/* Leaves a record under which the copy may be written. A damaged one is replaced after the copy. */
+static sluice_status begin_record(host_archive *archive, const char *key, bool listed, host_record *ret_record,
+                                  sluice_error *err)
+{
+    sluice_status status = host_record_read(archive, key, ret_record, err);
+    if (status == SLUICE_OK && ret_record->state != HOST_DELETING)
+        return SLUICE_OK;
+    if (status == SLUICE_OK)
+        PF_TRY(host_record_delete(archive, ret_record, err));
+    else if (status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
+        return status;
+    pf_error_clear(err);
+    ret_record->state = HOST_NEW;
+    ret_record->listed = listed;
+    return status == SLUICE_CORRUPT ? SLUICE_OK : host_record_write(archive, ret_record, err);
+}
+
+static sluice_status read_entry(pf_volume *catalog, const char *id, pf_buffer *text, sluice_error *err)
+{
+    host_document document;
+    PF_TRY(host_entry_read(catalog, id, HOST_ENTRY_MAX, text, err));
+    sluice_status status = host_document_parse(id, text, &document, err);
+    host_document_free(&document);
+    return status;
+}
+
+/* `listed`: NULL for a created graph. Its entry is read last, so that a token that was revoked before the rows' cut is
+ * never in the backup. */
+static sluice_status back_up(host_transfer *transfer, const char *key, const char *path,
+                             const host_graph_config *listed, sluice_error *err)
+{
+    host_record record = {0};
+    sluice_status status;
+    PF_GOTO(status, done, begin_record(&transfer->archive, key, listed != NULL, &record, err));
+    record.time_us = pf_wall_us();
+    PF_GOTO(status, done, host_transfer_copy(transfer, key, path, listed, err));
+    PF_GOTO(status, done, PF_FAILPOINT(HOST_BACKUP_AFTER_COPY, err));
+    record.state = HOST_COPIED;
+    record.listed = listed != NULL;
+    record.entry.length = 0;
+    PF_GOTO(status, done,
+            listed ? host_document_encode(listed->name, NULL, NULL, &record.entry, err)
+                   : read_entry(transfer->catalog, key, &record.entry, err));
+    PF_GOTO(status, done, host_record_write(&transfer->archive, &record, err));
+    transfer->call->report.graphs++;
+done:
+    pf_buffer_free(&record.entry);
+    return status;
+}
+
+static bool is_gone(pf_volume *catalog, const char *id)
+{
+    pf_buffer text = {0};
+    bool gone = host_entry_read(catalog, id, HOST_ENTRY_MAX, &text, NULL) == SLUICE_NOT_FOUND;
+    pf_buffer_free(&text);
+    return gone;
+}
+
+/* The listing may have missed an entry that was being replaced, but never its directory. */
+static sluice_status back_up_created(void *context, const host_entry *entry, sluice_error *err)
+{
+    host_transfer *transfer = context;
+    host_document document;
+    sluice_error error = {0};
+    char *path = NULL;
+    pf_id id;
+    if (!pf_id_parse(entry->id, &id) || is_gone(transfer->catalog, entry->id))
+        return SLUICE_OK;
+    if (asprintf(&path, "%s/%s", transfer->config.directory, entry->id) < 0)
+        return pf_fail_memory(err);
+    if (back_up(transfer, entry->id, path, NULL, &error) != SLUICE_OK && !is_gone(transfer->catalog, entry->id)) {
+        (void)host_document_read(transfer->catalog, entry->id, NULL, &document, NULL); /* only for its name */
+        host_transfer_fail(transfer, entry->id, document.config.name ? document.config.name : entry->id, &error);
+        host_document_free(&document);
+    }
+    free(path);
+    return SLUICE_OK;
+}
+
+/* The key does not depend on the graph's id, so the copy refuses another graph that has taken the place of a lost one. */
+static void back_up_listed(host_transfer *transfer, const host_graph_config *graph)
+{
+    char name[320], key[PF_ID_TEXT];
+    sluice_error error = {0};
+    (void)snprintf(name, sizeof name, "listed/%s", graph->name);
+    pf_id id = op_id_of_text(name);
+    pf_id_text(&id, key);
+    if (back_up(transfer, key, graph->path, graph, &error) != SLUICE_OK)
+        host_transfer_fail(transfer, key, graph->name, &error);
+}
+
+/* Copies of listed graphs stay, as their files do. */
+static sluice_status expire(host_transfer *transfer, host_record *record, sluice_error *err)
+{
+    int64_t now = pf_wall_us();
+    if (record->listed)
+        return SLUICE_OK;
+    if (record->state == HOST_COPIED) {
+        record->state = HOST_REMOVED;
+        record->time_us = now;
+        PF_TRY(host_record_write(&transfer->archive, record, err));
+    }
+    if (record->state == HOST_REMOVED &&
+        now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000)
+        return SLUICE_OK;
+    PF_TRY(host_record_delete(&transfer->archive, record, err));
+    transfer->call->report.deleted++;
+    return SLUICE_OK;
+}
+
+static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
+{
+    pf_buffer keys = {0};
+    sluice_status status = host_record_keys(&transfer->archive, &keys, err);
+    for (size_t at = 0; status == SLUICE_OK && at < keys.length; at += PF_ID_TEXT) {
+        const char *key = (const char *)keys.data + at;
+        host_record record = {0};
+        sluice_error error = {0};
+        if (is_gone(transfer->catalog, key) &&
+            (host_record_read(&transfer->archive, key, &record, &error) != SLUICE_OK ||
+             expire(transfer, &record, &error) != SLUICE_OK))
+            host_transfer_fail(transfer, key, key, &error);
+        pf_buffer_free(&record.entry);
+    }
+    pf_buffer_free(&keys);
+    return status;
+}
+
+static sluice_status check_owner(const host_transfer *transfer, sluice_error *err)
+{
+    const pf_id *owner = &transfer->archive.directory;
+    if (pf_id_is_nil(owner) || pf_id_equal(owner, &transfer->directory))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "the destination holds the backup of another host's directory");
+    pf_hint(err, "if this host has lost its directory, run `sluice host restore`; else choose another destination");
+    return SLUICE_ALREADY_EXISTS;
+}
+
+static sluice_status claim(host_transfer *transfer, sluice_error *err)
+{
+    host_archive *archive = &transfer->archive;
+    pf_buffer text = {0};
+    pf_id fresh = pf_id_new();
+    if (transfer->catalog && pf_id_is_nil(&transfer->directory))
+        PF_TRY(host_transfer_set_id(transfer, &fresh, err));
+    sluice_status status = pf_input_read_all(transfer->call->config_file, CONFIG_MAX, &text, err);
+    if (status == SLUICE_OK)
+        status = pf_buffer_append(&text, "", 1, err);
+    free(archive->configuration);
+    archive->configuration = (char *)text.data;
+    archive->directory = transfer->directory;
+    return status == SLUICE_OK ? host_archive_save(archive, err) : status;
+}
+
+static sluice_status run(host_transfer *transfer, sluice_error *err)
+{
+    int64_t began_us = pf_wall_us();
+    PF_TRY(host_transfer_begin(transfer, err));
+    PF_TRY(check_owner(transfer, err));
+    int64_t age_us = began_us - transfer->archive.time_us;
+    if (age_us >= 0 && age_us < (int64_t)transfer->call->fresh_seconds * 1000000)
+        return SLUICE_OK;
+    PF_TRY(claim(transfer, err));
+    for (uint32_t i = 0; i < transfer->config.graph_count; i++)
+        back_up_listed(transfer, &transfer->config.graphs[i]);
+    if (transfer->catalog) {
+        PF_TRY(host_entries_each(transfer->catalog, back_up_created, transfer, err));
+        PF_TRY(expire_all(transfer, err));
+    }
+    PF_TRY(host_transfer_check(transfer, "backed up", err));
+    int64_t before_us = transfer->archive.time_us;
+    transfer->archive.time_us = began_us;
+    sluice_status status = host_archive_save(&transfer->archive, err);
+    if (status != SLUICE_OK)
+        transfer->archive.time_us = before_us;
+    return status;
+}
+
+sluice_status host_backup(host_backup_call *call, sluice_error *err)
+{
+    host_transfer transfer = {.call = call};
+    sluice_status status = run(&transfer, err);
+    host_transfer_end(&transfer);
+    return status;
+}

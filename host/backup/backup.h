@@ -1,0 +1,40 @@
+/*
+ * Backup and restore of a whole host. Both work on files, as a direct reader or writer does, whether or not the host runs.
+ *
+ * Each graph is copied by co_backup, as of a cut of its own, and then its record is written (host/backup/archive.h). A crash
+ * leaves every graph of the archive with its old rows and record, its new rows and old record, or both new.
+ *
+ * An archive belongs to one "directory", whose backup.json holds the same random id. So a host that restarts on an empty
+ * disk cannot make its archive expire. A complete restore gives the new directory that id, as its last step. One backup or
+ * restore of a directory runs at a time, under its backup.lock.
+ */
+#ifndef HOST_BACKUP_BACKUP_H
+#define HOST_BACKUP_BACKUP_H
+
+#include "host/host.h"
+
+typedef struct host_backup_call {
+    const char *config_file;
+    const char *archive; /* a directory or s3:// address; NULL: the configuration's */
+    /* Called for each graph that fails; the others are still copied. `key` names it in the archive. */
+    void (*failed)(const char *key, const char *name, const sluice_error *error);
+    uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
+    const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
+    host_backup_report report; /* set also on failure */
+} host_backup_call;
+
+/* If graphs fail, both return the code of the first. */
+sluice_status host_backup(host_backup_call *call, sluice_error *err);
+/* Never replaces a graph, and can be repeated. Restores the configuration file too, if that is missing. */
+sluice_status host_restore(host_backup_call *call, sluice_error *err);
+void host_backup_put(st_json *json, const host_backup_report *report); /* as members of the open object */
+
+/* ---- schedule.c, in the supervisor ---- */
+
+void host_backups_apply(host_server *host, host_backup_config *config); /* exchanges it for the host's */
+void host_backups_tick(host_server *host, int64_t now);
+sluice_status host_backups_request(host_server *host, sluice_error *err); /* USAGE without a destination */
+void host_backups_put(st_json *json, const host_server *host);
+void host_backups_stop(host_server *host);
+
+#endif

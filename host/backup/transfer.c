@@ -1,0 +1,167 @@
+/*
+ * What a backup and a restore of a host have in common (host/backup/archive.h).
+ */
+#include "host/backup/archive.h"
+#include "host/catalog/entry.h"
+#include "host/catalog/manage.h"
+#include "ops/admin/backup.h"
+#include "platform/s3/s3.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define LOCK_FILE "backup.lock"
+#define ID_FILE   "backup"
+#define ID_MAX    256u
+
+static sluice_status read_id(host_transfer *transfer, sluice_error *err)
+{
+    pf_buffer text = {0};
+    cJSON *document = NULL;
+    sluice_status status = host_entry_read(transfer->catalog, ID_FILE, ID_MAX, &text, err);
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        status = SLUICE_OK;
+    } else if (status == SLUICE_OK &&
+               (st_json_parse(text.data, text.length, &document, NULL) != SLUICE_OK ||
+                st_json_get_id(document, "directory", &transfer->directory, NULL) != SLUICE_OK)) {
+        status = pf_fail(err, SLUICE_CORRUPT, ID_FILE ".json of the host's directory is damaged");
+        pf_hint(err, "delete it; `sluice host restore` then writes it again, and replaces no graph");
+    }
+    st_json_free(document);
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err)
+{
+    char digits[PF_ID_TEXT];
+    pf_buffer text = {0};
+    transfer->directory = *id;
+    pf_id_text(id, digits);
+    sluice_status status = pf_buffer_append_format(&text, err, "{\"directory\":\"%s\"}\n", digits);
+    if (status == SLUICE_OK)
+        status = host_entry_write(transfer->catalog, ID_FILE, &text, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static sluice_status lock_directory(host_transfer *transfer, sluice_error *err)
+{
+    const char *directory = transfer->config.directory;
+    if (pf_folder_is_missing(directory))
+        PF_TRY(pf_volume_make(directory, &transfer->catalog, err));
+    else
+        PF_TRY(pf_volume_open(directory, PF_WRITE, &transfer->catalog, err));
+    if (pf_create(transfer->catalog, LOCK_FILE, &transfer->lock, NULL) != SLUICE_OK)
+        PF_TRY(pf_open(transfer->catalog, LOCK_FILE, PF_WRITE, &transfer->lock, err));
+    sluice_status status = pf_lock(transfer->lock, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(HOST_TAKEOVER_MS), err);
+    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_error_clear(err);
+        pf_fail(err, SLUICE_WRITER_BUSY, "another backup or restore of this host is running");
+        pf_hint(err, "wait for it to finish, and run the command again");
+        return SLUICE_WRITER_BUSY;
+    }
+    PF_TRY(status);
+    return read_id(transfer, err);
+}
+
+sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err)
+{
+    const host_config *config = &transfer->config;
+    PF_TRY(host_config_read(transfer->call->config_file, &transfer->config, err));
+    const char *path = transfer->call->archive ? transfer->call->archive : config->backup.destination;
+    if (!path) {
+        pf_fail(err, SLUICE_USAGE, "the place of the backup is missing");
+        pf_hint(err, "give a directory or an s3:// address, or set \"backup\" in the configuration");
+        return SLUICE_USAGE;
+    }
+    if (config->directory)
+        PF_TRY(lock_directory(transfer, err));
+    if (config->directory && !pf_is_s3_url(path) && pf_path_is_inside(path, config->directory)) {
+        pf_fail(err, SLUICE_USAGE, "the backup is inside the host's directory");
+        pf_hint(err, "choose a directory elsewhere, preferably on another disk");
+        return SLUICE_USAGE;
+    }
+    if (transfer->archive.path)
+        return SLUICE_OK;
+    return host_archive_open(path, transfer->restores ? PF_READ : PF_WRITE, &transfer->archive, err);
+}
+
+/* A graph's own AWS profile applies to its side of the copy only. */
+sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
+                                 const host_graph_config *listed, sluice_error *err)
+{
+    const bool restores = transfer->restores;
+    const char *profile = listed ? listed->aws_profile : NULL;
+    char *copy = host_archive_copy(&transfer->archive, key);
+    host_backup_report *total = &transfer->call->report;
+    op_backup_watch watch = {.hooks.compact = !listed};
+    op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
+    if (!copy)
+        return pf_fail_memory(err);
+    op_set_text(&call, "destination", restores ? path : copy);
+    pf_s3_use_profile(restores ? NULL : profile);
+    sluice_status status = op_graph_open(call.path, restores ? PF_READ : PF_WRITE, &call.graph, err);
+    pf_s3_use_profile(restores ? profile : NULL);
+    if (status == SLUICE_OK)
+        status = op_run(&call, err);
+    pf_s3_use_profile(NULL);
+    st_graph_close(call.graph);
+    free(copy);
+    total->files += watch.report.files;
+    total->bytes += watch.report.bytes;
+    total->reused_files += watch.report.reused_files;
+    total->reused_bytes += watch.report.reused_bytes;
+    return status;
+}
+
+void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error)
+{
+    if (transfer->call->report.failed++ == 0)
+        transfer->first = *error;
+    transfer->call->failed(key, name, error);
+    pf_error_clear(error);
+}
+
+sluice_status host_transfer_check(const host_transfer *transfer, const char *verb, sluice_error *err)
+{
+    const host_backup_report *report = &transfer->call->report;
+    if (report->failed == 0)
+        return SLUICE_OK;
+    pf_fail(err, transfer->first.code, "%llu of %llu graphs were not %s; the first: %.150s",
+            (unsigned long long)report->failed, (unsigned long long)(report->failed + report->graphs + report->skipped),
+            verb, transfer->first.message);
+    pf_hint(err, "%s", transfer->first.hint[0] ? transfer->first.hint : "remove the cause and run it again");
+    return transfer->first.code;
+}
+
+void host_transfer_end(host_transfer *transfer)
+{
+    transfer->call->report.time_us = transfer->archive.time_us;
+    host_archive_close(&transfer->archive);
+    (void)pf_close(transfer->lock, NULL); /* only locked */
+    pf_volume_close(transfer->catalog);
+    host_config_free(&transfer->config);
+}
+
+static void put_pair(st_json *json, const char *name, uint64_t files, uint64_t bytes)
+{
+    op_put_object(json, name);
+    op_put_number(json, "files", files);
+    op_put_number(json, "bytes", bytes);
+    st_json_object_end(json);
+}
+
+void host_backup_put(st_json *json, const host_backup_report *report)
+{
+    if (report->time_us)
+        host_put_time(json, "time", report->time_us);
+    else
+        op_put_json(json, "time", NULL);
+    op_put_number(json, "graphs", report->graphs);
+    op_put_number(json, "failed", report->failed);
+    op_put_number(json, "skipped", report->skipped);
+    op_put_number(json, "deleted", report->deleted);
+    put_pair(json, "copied", report->files, report->bytes);
+    put_pair(json, "reused", report->reused_files, report->reused_bytes);
+}

@@ -1,0 +1,69 @@
+"""The transports of tenants.py. Each takes a method, its HTTP verb and path, and its parameters on the control socket."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import socket
+import urllib.parse
+from typing import Callable
+
+from ._http import HttpHost
+from ._values import Document, Path, to_json
+from .errors import SluiceError, from_document
+
+Send = Callable[[str, str, str, Document], Document]
+
+
+def _lost(verb: str, error: Exception) -> SluiceError:
+    outcome = False if verb == "GET" or isinstance(error, (FileNotFoundError, ConnectionRefusedError)) else None
+    return SluiceError({"code": "IO", "message": "the request to the host failed", "committed": outcome,
+                        "text": f"the request to the host failed: {error}", "acknowledged": outcome})
+
+
+def over_socket(path: Path) -> Send:
+    address = os.path.abspath(path)
+
+    def send(method: str, verb: str, _: str, params: Document) -> Document:
+        try:
+            with socket.socket(socket.AF_UNIX) as connection, connection.makefile("rb") as replies:
+                connection.connect(address)
+                connection.sendall(to_json({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).encode() + b"\n")
+                reply = json.loads(replies.readline())
+        except (OSError, ValueError) as error:
+            raise _lost(verb, error) from error
+        if "error" in reply:
+            raise from_document(reply["error"].get("data", {"code": "USAGE", "message": reply["error"]["message"]}))
+        return dict(reply["result"])
+
+    return send
+
+
+def over_http(url: str, token: str, ca_file: Path | None) -> Send:
+    parts = urllib.parse.urlsplit(url)
+    if parts.scheme not in ("http", "https") or "/v1/graphs" in parts.path or parts.query or parts.fragment:
+        raise ValueError("the URL of a host looks like https://HOST:PORT")
+    host = HttpHost(url.rstrip("/") + "/v1/graphs/-", token, ca_file)  # only for its connections
+    headers = {"Authorization": "Bearer " + token, "Content-Type": "application/json"}
+
+    def send(_: str, verb: str, path: str, params: Document) -> Document:
+        target = parts.path.rstrip("/") + path.format(urllib.parse.quote(params["graph"], ""))
+        body = params.get("settings", params.get("request"))
+        if "schema" in params:
+            body = {**params["settings"], "schema": params["schema"]}
+        if verb == "DELETE":  # a proxy may drop its body
+            target, body = target + "?" + urllib.parse.urlencode(params["request"]), None
+        with contextlib.closing(host._connection()) as connection:
+            try:
+                connection.request(verb, target, None if body is None else to_json(body).encode(), headers)
+                response = connection.getresponse()
+                reply = dict(json.loads(response.read()))
+                if response.status >= 300:
+                    raise from_document(reply["error"])
+            except (OSError, ValueError, KeyError, TypeError, http.client.HTTPException) as error:
+                raise _lost(verb, error) from error
+        return reply
+
+    return send
