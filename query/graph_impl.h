@@ -9,6 +9,7 @@
  *   graph_links.c    the same for a whole table, in memory
  *   graph_write.c    pending writes
  *   graph_schema.c   which type and column a write goes to; schema growth; constraints
+ *   graph_index.c    definitions of indexes
  *   effect.c         the net effect, for a commit
  *
  * A reference's `table` is an index into the graph's tables, which are the snapshot's types followed by those that
@@ -20,6 +21,7 @@
 
 #include "query/convert.h"
 #include "query/effect.h"
+#include "query/graph_index.h"
 #include "store/fragment/key.h"
 #include "store/read/nearby.h"
 #include "store/schema/labels.h"
@@ -115,6 +117,7 @@ struct qy_graph {
     PF_ARRAY(qy_probe) probes;
     uint64_t next_id, visit, statement;
     qy_changes changes;
+    qy_index_changes index_changes;
     qy_refs undetached; /* nodes that this statement has deleted without their relationships */
     /* Reused from call to call: */
     PF_ARRAY(qy_link) links;
@@ -274,6 +277,11 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
 /* The column for a value that is not null: the property's own, or `_extra`. *value becomes what will be read back. */
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err);
+/* The column of a property. One that is added has this type. */
+sluice_status qy_need_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, uint32_t *ret_column,
+                             sluice_error *err);
+/* The table's type in the schema that the commit publishes, for a change that leaves its properties alone. */
+sluice_status qy_change_type(qy_graph *graph, const qy_table *table, st_type_def **ret_type, sluice_error *err);
 /* Is there a constraint of this name, or has the running statement dropped it? */
 bool qy_knows_constraint(const qy_graph *graph, const qy_name *name);
 

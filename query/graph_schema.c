@@ -29,6 +29,14 @@ static void rebind(qy_graph *graph)
         qy_table_bind(graph->tables.items[i], st_schema_find_table(graph->schema, graph->tables.items[i]->id));
 }
 
+sluice_status qy_change_type(qy_graph *graph, const qy_table *table, st_type_def **ret_type, sluice_error *err)
+{
+    PF_TRY(make_private(graph, err));
+    rebind(graph);
+    *ret_type = &graph->grown->types[table->type - graph->grown->types];
+    return SLUICE_OK;
+}
+
 static sluice_status add_table(qy_graph *graph, uint64_t id, qy_table **ret_table, sluice_error *err)
 {
     rebind(graph);
@@ -195,17 +203,33 @@ static sluice_status look_for_value(qy_graph *graph, qy_ref row, void *context, 
     return status;
 }
 
-/* CREATE CONSTRAINT adds a missing property as a string. Its first value decides the type, unless a schema file has
- * since said more about the property. */
+/* Would all indexes on the property, of which there are *ret_count, accept this type? */
+static bool suits_indexes(const st_type_def *type, uint32_t property, st_type wanted, uint32_t *ret_count)
+{
+    *ret_count = 0;
+    for (uint32_t i = 0; i < type->index_count; i++) {
+        for (uint32_t k = 0; k < type->indexes[i].count; k++) {
+            if (type->indexes[i].properties[k] == property && !st_index_accepts(type->indexes[i].kind, wanted))
+                return false;
+            *ret_count += type->indexes[i].properties[k] == property;
+        }
+    }
+    return true;
+}
+
+/* CREATE CONSTRAINT and CREATE INDEX add a missing property as a string. Its first value decides the type, unless a schema
+ * file has since said more about the property. */
 static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, qy_value value, sluice_error *err)
 {
     const st_property *property = &table->type->properties[column];
     sighting sought = {.column = column};
     st_type type = ST_STRING;
+    uint32_t indexes = 0;
     if (property->type != ST_STRING || value.kind == QY_STRING || !graph->schema->open ||
-        property->id < ST_DERIVED_ID_FIRST || !st_property_has_rule(table->type, (uint32_t)column) ||
-        st_property_has_check(property) || property->default_value.present || !st_initial_is_null(property) ||
-        !qy_column_type(value, &type))
+        property->id < ST_DERIVED_ID_FIRST || st_property_has_check(property) || property->default_value.present ||
+        !st_initial_is_null(property) || !qy_column_type(value, &type) ||
+        !suits_indexes(table->type, (uint32_t)column, type, &indexes) ||
+        (indexes == 0 && !st_property_has_rule(table->type, (uint32_t)column)))
         return SLUICE_OK;
     PF_TRY(qy_table_each(graph, table, look_for_value, &sought, err));
     if (sought.seen)
@@ -217,7 +241,7 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
 }
 
 /* A declared column converts a value as a load does. One that a statement has added keeps values as they are, unless a rule
- * needs them all in the column. */
+ * needs them all in the column, or it is the vector of an index. */
 static sluice_status try_column(qy_graph *graph, const qy_table *table, int column, qy_value *value, bool *ret_fits,
                                 sluice_error *err)
 {
@@ -227,7 +251,8 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
     st_datum datum = {0};
     qy_fit fit = QY_FIT_NONE;
     sluice_status status = qy_to_datum(&cx, property->type, *value, &room, &datum, &fit);
-    *ret_fits = fit == QY_FIT_EXACT || (fit != QY_FIT_NONE && property->id < ST_DERIVED_ID_FIRST) ||
+    *ret_fits = fit == QY_FIT_EXACT ||
+                (fit != QY_FIT_NONE && (property->id < ST_DERIVED_ID_FIRST || st_vector_length(property->type) > 0)) ||
                 (fit == QY_FIT_EQUAL && st_property_has_rule(table->type, (uint32_t)column));
     if (status == SLUICE_OK && *ret_fits && fit != QY_FIT_EXACT) {
         status = qy_from_datum(&cx, property->type, datum, value);
@@ -271,6 +296,17 @@ static sluice_status add_named_column(qy_graph *graph, qy_table *table, const qy
         return SLUICE_OK;
     const char *text = pf_arena_copy(&graph->scratch, name->text, name->length);
     return text ? add_column(graph, table, text, type, err) : pf_fail_memory(err);
+}
+
+sluice_status qy_need_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, uint32_t *ret_column,
+                             sluice_error *err)
+{
+    if (qy_table_column(table, name) < 0)
+        PF_TRY(add_named_column(graph, table, name, type, err));
+    if (qy_table_column(table, name) < 0)
+        return fail_property(graph, table, name, err);
+    *ret_column = (uint32_t)qy_table_column(table, name);
+    return SLUICE_OK;
 }
 
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
@@ -349,12 +385,7 @@ static sluice_status constrained_column(qy_graph *graph, qy_table *table, qy_nam
         return qy_fail(err, QY_UNSUPPORTED, "MixedPropertyTypes",
                        "a constraint needs one column, but some values of %s.%.*s do not fit it", table->type->name,
                        (int)name->length, name->text);
-    if (qy_table_column(table, name) < 0)
-        PF_TRY(add_named_column(graph, table, name, ST_STRING, err));
-    if (qy_table_column(table, name) < 0)
-        return fail_property(graph, table, name, err);
-    *ret_column = (uint32_t)qy_table_column(table, name);
-    return SLUICE_OK;
+    return qy_need_column(graph, table, name, ST_STRING, ret_column, err);
 }
 
 static bool same_columns(const uint32_t *a, uint32_t a_count, const uint32_t *b, uint32_t b_count)

@@ -299,6 +299,7 @@ sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_erro
         PF_TRY(qy_graph_degree(graph, graph->undetached.items[--graph->undetached.count], &any_step, &left, err));
     *ret_changes = graph->changes;
     graph->changes = (qy_changes){0};
+    graph->index_changes = (qy_index_changes){0};
     if (left == 0)
         return SLUICE_OK;
     sluice_status status =

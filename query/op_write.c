@@ -1,6 +1,7 @@
 /*
  * The operators that write. A change to null does nothing.
  */
+#include "query/graph_index.h"
 #include "query/run.h"
 
 #define AN_ELEMENT "a node or relationship"
@@ -158,6 +159,13 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
     case QY_U_DETACH_DELETE:
         PF_TRY(qy_eval(run, update->target, &value));
         return delete_value(run, value, update->kind == QY_U_DETACH_DELETE);
+    case QY_U_CREATE_INDEX:
+        value = qy_null();
+        if (update->value)
+            PF_TRY(qy_eval(run, update->value, &value));
+        return qy_graph_create_index(run->graph, update->index, value, run->cx.err);
+    case QY_U_DROP_INDEX:
+        return qy_graph_drop_index(run->graph, update->index, run->cx.err);
     case QY_U_DROP_CONSTRAINT:
     case QY_U_DROP_CONSTRAINT_IF_PRESENT:
         return qy_graph_drop_constraint(run->graph, update->names.items,

@@ -4,6 +4,7 @@
  *   REMOVE n.name              SET n.name = null
  *   FOREACH (x IN list | c)    CALL (*) { UNWIND list AS x CALL (*) { c } }
  *   SHOW CONSTRAINTS           CALL db.constraints()
+ *   SHOW INDEXES               CALL db.indexes()
  *   a CALL that stands alone   the same, with a RETURN of its fields
  */
 #include "query/parser.h"
@@ -364,6 +365,12 @@ static sluice_status parse_show_constraints(qy_parser *p, qy_clause *clause)
     return parse_yield(p, clause);
 }
 
+static sluice_status parse_show_indexes(qy_parser *p, qy_clause *clause)
+{
+    PF_TRY(find_procedure(p, clause->at, "db.indexes", &clause->procedure));
+    return parse_yield(p, clause);
+}
+
 static sluice_status parse_call(qy_parser *p, qy_clause *clause)
 {
     if (p->token->kind != '(' && p->token->kind != '{')
@@ -394,8 +401,6 @@ typedef struct clause_form {
     const char *hint;
 } clause_form;
 
-#define INDEX_HINT "keys and unique properties are indexed; use CREATE CONSTRAINT ... IS UNIQUE"
-
 static const clause_form forms[] = {
     {"MATCH", qy_parse_match, .kind = QY_C_MATCH},
     {"RETURN", parse_projection, .kind = QY_C_RETURN},
@@ -403,11 +408,11 @@ static const clause_form forms[] = {
     {"OPTIONAL MATCH", parse_optional_match, .kind = QY_C_MATCH},
     {"UNWIND", parse_unwind, .kind = QY_C_UNWIND},
     {"CREATE CONSTRAINT", parse_constraint, QY_C_UPDATE, .writes = true, .command = true},
-    {"CREATE INDEX", .hint = INDEX_HINT},
-    {"CREATE RANGE INDEX", .hint = INDEX_HINT},
-    {"CREATE TEXT INDEX", .hint = INDEX_HINT},
-    {"CREATE FULLTEXT INDEX", .hint = INDEX_HINT},
-    {"CREATE VECTOR INDEX", .hint = INDEX_HINT},
+    {"CREATE INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
+    {"CREATE RANGE INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
+    {"CREATE TEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
+    {"CREATE FULLTEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
+    {"CREATE VECTOR INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
     {"CREATE NODE TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
     {"CREATE REL TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
     {"CREATE", parse_create, QY_C_UPDATE, .writes = true},
@@ -419,9 +424,11 @@ static const clause_form forms[] = {
     {"FOREACH", parse_foreach, QY_C_SUBQUERY, .writes = true},
     {"CALL", parse_call, .kind = QY_C_PROCEDURE},
     {"SHOW CONSTRAINTS", parse_show_constraints, QY_C_PROCEDURE, .command = true},
-    {"SHOW INDEXES", .hint = INDEX_HINT},
-    {"SHOW", .hint = "only SHOW CONSTRAINTS is; see also CALL db.labels()"},
+    {"SHOW INDEXES", parse_show_indexes, QY_C_PROCEDURE, .command = true},
+    {"SHOW INDEX", parse_show_indexes, QY_C_PROCEDURE, .command = true},
+    {"SHOW", .hint = "only SHOW CONSTRAINTS and SHOW INDEXES are; see also CALL db.labels()"},
     {"DROP CONSTRAINT", parse_drop_constraint, QY_C_UPDATE, .writes = true, .command = true},
+    {"DROP INDEX", qy_parse_drop_index, QY_C_UPDATE, .writes = true, .command = true},
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
     {"LOAD CSV", .hint = "use the command load, or pass the rows as a parameter to UNWIND"},
     {"OPTIONAL CALL", .hint = "use OPTIONAL MATCH inside the subquery"},

@@ -1,4 +1,5 @@
 #include "query/procedures.h"
+#include "query/graph_index.h"
 #include "query/procedure_search.h"
 
 /* One row for each name. */
@@ -37,12 +38,25 @@ static sluice_status call_constraints(const qy_procedure *self, qy_graph *graph,
     return qy_graph_constraints(graph, arena, rows, err);
 }
 
+static const qy_procedure_field index_fields[] = {{"name", "STRING"},       {"type", "STRING"},
+                                                  {"entityType", "STRING"}, {"labelsOrTypes", "LIST"},
+                                                  {"properties", "LIST"},   {"options", "MAP"}};
+
+static sluice_status call_indexes(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                  qy_value *rows, sluice_error *err)
+{
+    (void)self, (void)arguments;
+    return qy_graph_indexes(graph, arena, rows, err);
+}
+
 static const qy_procedure procedures[] = {
     {"db.labels", .outputs = &name_fields[QY_NAME_LABEL], .output_count = 1, .call = call_names},
     {"db.relationshipTypes", .outputs = &name_fields[QY_NAME_TYPE], .output_count = 1, .call = call_names},
     {"db.propertyKeys", .outputs = &name_fields[QY_NAME_PROPERTY], .output_count = 1, .call = call_names},
     {"db.constraints", .outputs = constraint_fields,
      .output_count = sizeof constraint_fields / sizeof *constraint_fields, .call = call_constraints},
+    {"db.indexes", .outputs = index_fields, .output_count = sizeof index_fields / sizeof *index_fields,
+     .call = call_indexes},
 };
 
 const qy_procedure *qy_procedure_at(size_t index)

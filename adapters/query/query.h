@@ -10,6 +10,7 @@
 
 #include "coord/pool/fork.h"
 #include "platform/clock.h"
+#include "query/graph_index.h"
 #include "query/query.h"
 
 typedef struct co_query_result co_query_result;
@@ -52,6 +53,7 @@ typedef struct co_query_summary {
     size_t warning_count;
     bool writes;
     qy_changes changes;
+    qy_index_changes indexes;
     /* Of a write outside a transaction; for a dry run, with the counts that it would have. A repeated operation has no
      * rows and no `changes`. */
     co_receipt receipt;

@@ -99,7 +99,10 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
             return pf_fail_memory(err);
     summary->warnings = copies;
     summary->warning_count = count;
+    summary->indexes = qy_graph_index_changes(run->graph);
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
+    if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)
+        return pf_fail(err, SLUICE_PERMISSION, "the statement changes an index, but this access may only write rows");
     if (run->statement->no_constraints && summary->changes.constraints_added + summary->changes.constraints_removed > 0)
         return pf_fail(err, SLUICE_PERMISSION,
                        "the statement changes a constraint, but this access may only write rows");

@@ -39,7 +39,8 @@ static sluice_status describe_write(void *context, const st_node *summary, sluic
 {
     pf_buffer *line = context;
     const char *commit = op_member_text(op_member(summary, "commit"), "id");
-    for (const st_node *count = op_member_first(summary, "changes"); count; count = count->next) {
+    const char *counts = op_member(summary, "index_changes") ? "index_changes" : "changes";
+    for (const st_node *count = op_member_first(summary, counts); count; count = count->next) {
         int first = (int)strcspn(count->name, "_");
         if (strcmp(count->text, "0") != 0)
             PF_TRY(pf_buffer_append_format(line, err, "%s%.*s %s: %s", line->length ? ", " : "", first, count->name,

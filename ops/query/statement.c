@@ -2,6 +2,7 @@
  * Starting a statement from a request, and its result in the format "typed" (statement.h).
  */
 #include "ops/query/statement.h"
+#include "ops/indexes.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include <ctype.h>
@@ -41,11 +42,22 @@ static bool is_keyword(const char *word, size_t length, const char *keyword)
     return length == strlen(keyword) && strncasecmp(word, keyword, length) == 0;
 }
 
+/* Does this word, after CREATE or DROP, begin a change of the schema? `CREATE index = ...` names a path. */
+static bool starts_definition(const char *word, size_t length)
+{
+    static const char *const keywords[] = {"CONSTRAINT", "INDEX", "RANGE", "TEXT", "FULLTEXT", "VECTOR"};
+    for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++)
+        if (is_keyword(word, length, keywords[i]))
+            return !strchr("=.:", word[length + strspn(word + length, " \t\r\n")]);
+    return false;
+}
+
 const op_def *op_query_def_for(const char *text)
 {
     static const char *const keywords[] = {"CREATE", "MERGE", "SET", "DELETE", "REMOVE", "DROP"};
     const op_def *def = &op_query_def;
-    char before = '\0'; /* the last byte that is no space or comment */
+    char before = '\0';   /* the last byte that is no space or comment */
+    bool defines = false; /* the last word is CREATE or DROP */
     for (const char *at = text, *end; *at; at = end) {
         end = skip_quoted(at);
         if (end > at) {
@@ -60,11 +72,14 @@ const op_def *op_query_def_for(const char *text)
         if (!before && is_keyword(at, length, COMMIT_TEXT))
             return &op_query_write_def;
         if (def == &op_query_write_def && length > 0) /* the word after the first clause's keyword */
-            return is_keyword(at, length, "CONSTRAINT") && isalpha((unsigned char)before) ? &op_query_schema_def : def;
+            return defines && starts_definition(at, length) && isalpha((unsigned char)before) ? &op_query_schema_def
+                                                                                              : def;
         bool is_name = before == '.' || before == ':' || before == '$' || *end == ':';
         for (size_t i = 0; length > 0 && !is_name && i < sizeof keywords / sizeof *keywords; i++)
             if (is_keyword(at, length, keywords[i]))
                 def = &op_query_write_def;
+        if (length > 0)
+            defines = is_keyword(at, length, "CREATE") || is_keyword(at, length, "DROP");
         end += length == 0;
         before = isspace((unsigned char)*at) ? before : *at;
     }
@@ -126,6 +141,12 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     PUT(properties_set), PUT(labels_added), PUT(labels_removed), PUT(constraints_added), PUT(constraints_removed);
 #undef PUT
     st_json_object_end(json);
+    if (summary->indexes.added + summary->indexes.removed > 0) { /* older clients know every member of "changes" */
+        op_put_object(json, "index_changes");
+        op_put_number(json, "indexes_added", summary->indexes.added);
+        op_put_number(json, "indexes_removed", summary->indexes.removed);
+        st_json_object_end(json);
+    }
     if (!statement->transaction)
         put_receipt(call);
     put_mark(json, statement);
@@ -191,6 +212,8 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
     PF_TRY(co_query_start(call->graph, text, strlen(text), &options, &statement->result, err));
     const co_query_summary *summary = co_query_summary_of(statement->result);
     call->receipt = summary->receipt;
+    if (summary->indexes.added > 0 && summary->receipt.committed)
+        op_follow_commit(call);
     return summary->writes ? summarize_write(call, statement, err) : SLUICE_OK;
 }
 
@@ -302,7 +325,7 @@ sluice_status op_transaction_resume(op_call *call, op_statement *statement, slui
         return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
     if (call->op == &op_query_schema_def || (is_commit(call) && call->op != &op_query_write_def)) {
         pf_fail(err, SLUICE_USAGE, "a transaction through a host can only change rows");
-        pf_hint(err, "send CREATE CONSTRAINT or DROP CONSTRAINT as a statement of its own");
+        pf_hint(err, "send CREATE or DROP of a constraint or an index as a statement of its own");
         return SLUICE_USAGE;
     }
     sluice_status status = st_tree_parse(text, strlen(text), RECORD_NODES_MAX, &tree, &problem, &line, err);

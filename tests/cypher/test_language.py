@@ -61,7 +61,7 @@ RETURN 1, ^$missing => $missing has no value
 UNWIND [1, 0] AS x RETURN 2, ^1 / x => division by zero
 MERGE (a)-[:T]->(b {x: ^a.x}) => is not supported
 ^MATCH (a), p = shortestPath((a)-[*]-(a)) RETURN p => a <> b
-^CREATE INDEX FOR (n:Person) ON (n.name) => CREATE INDEX is not supported
+CREATE INDEX ^ON :Person(name) => write CREATE INDEX FOR
 ^LOAD CSV FROM 'x' AS row RETURN row => the command load
 MATCH (a)-[:KNOWS]->^{1,3}(b) RETURN b => a quantified relationship is not supported
 CALL { CREATE () } ^IN TRANSACTIONS => IN TRANSACTIONS is not supported
