@@ -508,8 +508,6 @@ static sluice_status collect(st_graph *graph, const co_gc_options *options, co_g
     PF_GOTO(status, done, lk_claim_take(gc.volume, LK_CLAIM_RETENTION, gc.deadline, &gc.claim, err));
     if (st_is_bucket(gc.volume)) {
         status = gc_bucket(&gc, err);
-        if (status == SLUICE_OK)
-            status = gc_indexes(&gc, err);
         end_pass(&gc);
         goto done;
     }

@@ -6,7 +6,7 @@
  *   3 from one ROOT, read after 1: mark what its logs and summaries retain, and what belongs to an attempt with a lease
  *   4 delete the listed objects that are unmarked
  *   5 one transaction replaces unneeded log segments by their lineage
- *   6 delete the listed images that ROOT does not name
+ *   6 delete the listed images that ROOT does not name, and index files (gc_indexes.c)
  *   7 in a versioned bucket, delete the old versions that swaps and deletions have left
  *
  * A commit names only what the ROOT it replaces retains, or uploads under a lease in it. So garbage stays garbage, and
@@ -18,6 +18,7 @@
 #include "platform/s3/versions.h"
 #include "platform/sabotage.h"
 #include "store/format/json.h"
+#include "store/index/files.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -233,7 +234,8 @@ static pf_key_kind kind_of_key(const char *key)
     pf_id attempt;
     if (strcmp(key, ST_BUCKET_ROOT) == 0)
         return PF_KEY_MUTABLE;
-    return strncmp(key, ST_BUCKET_IMAGES, strlen(ST_BUCKET_IMAGES)) == 0 || co_attempt_of_path(key, &attempt)
+    return strncmp(key, ST_BUCKET_IMAGES, strlen(ST_BUCKET_IMAGES)) == 0 || co_attempt_of_path(key, &attempt) ||
+                   st_index_is_path(key)
                ? PF_KEY_IMMUTABLE
                : PF_KEY_FOREIGN;
 }
@@ -274,6 +276,8 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, delete_garbage(&all, false, err));
     PF_GOTO(status, done, transact(&all, retire_segments, err));
     PF_GOTO(status, done, delete_garbage(&all, true, err));
+    gc->options = all.options;
+    PF_GOTO(status, done, gc_indexes(gc, err));
     status = delete_versions(&all, err);
 done:
     gc->options = all.options;

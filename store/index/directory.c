@@ -157,9 +157,10 @@ bool st_index_is_being_written(pf_volume *volume, const char *path)
 
 /* ---- listing ---- */
 
-/* derived/<number>/<digest>/<name> */
-static bool is_ours(const char *path)
+bool st_index_is_path(const char *path)
 {
+    if (strncmp(path, ST_INDEX_FOLDER "/", sizeof ST_INDEX_FOLDER) != 0)
+        return false;
     const char *table = path + sizeof ST_INDEX_FOLDER, *digest = table + strspn(table, "0123456789");
     const size_t digits = *digest == '/' ? strspn(++digest, "0123456789abcdef") : 0;
     return strlen(path) < ST_INDEX_PATH && digits == PF_XXH128_TEXT - 1 && digest[digits] == '/' &&
@@ -169,7 +170,7 @@ static bool is_ours(const char *path)
 static sluice_status add_entry(void *context, const pf_object_entry *object, sluice_error *err)
 {
     st_index_entry entry = {.bytes = object->size};
-    if (!is_ours(object->key))
+    if (!st_index_is_path(object->key))
         return SLUICE_OK;
     memcpy(entry.path, object->key, strlen(object->key));
     return PF_ARRAY_PUSH((st_index_listing *)context, err, entry);

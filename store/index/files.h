@@ -22,6 +22,7 @@
 bool st_index_is_wanted(const st_fragment_info *fragment);
 /* `fragment` NULL: the directory of the definition's files, with a final slash. */
 void st_index_path(const st_index *index, const char *fragment, char ret_path[ST_INDEX_PATH]);
+bool st_index_is_path(const char *path); /* of a file, or of a temporary one */
 
 /* Each file that a state should have. The arguments are valid during the call, and the index's members with the view. */
 typedef sluice_status st_index_fn(void *context, const st_index *index, const st_fragment_info *fragment,
