@@ -56,6 +56,13 @@ def of_queries(case):
     yield Bar("full breadth-first search, " + case, "load --index", key("sluice", "search"), key("sluice", "load"), 1)
 
 
+def of_sorted():
+    def key(subject, work):
+        return ("sorted", "integers", subject, work)
+    yield Bar("equality through a sorted index, Python", "the same by key", key("sluice", "equality"), key("sluice", "by key"), 1.5)
+    yield Bar("building a sorted index on integers", "lancedb", key("sluice", "build"), key("lancedb", "build"), 1)
+
+
 def of_cypher():
     def read(subject, work):
         return ("cypher", "reads", subject, work)
@@ -151,7 +158,7 @@ def all_bars(sizes, depth, commits, fragments):
                  0.5, least=True),
              Bar("gate enter + leave, uncontended", "", ("gates", "1 process", "sluice", "enter + leave"), None, 100, unit=" ns"),
              Bar("kill -9 of a gate's holder to the next commit", "", ("gates", "2 processes", "sluice", "death to next commit"), None, 10, unit=" ms")]
-    bars += [*of_queries("integer keys"), *of_queries("text keys"), *of_cypher()]
+    bars += [*of_queries("integer keys"), *of_queries("text keys"), *of_cypher(), *of_sorted()]
     largest = sizes[-1]
     bars.append(Bar("sluice get as a process, %s" % largest, "", ("command", largest, "sluice get", "wall"), None, 20, unit=" ms"))
     return bars
