@@ -14,9 +14,11 @@
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
 #include "platform/volume/allowance.h"
+#include "worker/sink/sink.h"
 #include <stdio.h>
 #include <string.h>
 
+#define ROW_PART           5u /* of a job's memory, as for a record of a load */
 #define EXIT_INTERRUPTED   130
 #define QUERY_ENGINE_BYTES (UINT64_C(64) << 20)
 
@@ -128,6 +130,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         return pf_fail(err, SLUICE_CANCELLED, "the job is not run again");
     }
     pf_buffer records = {0};
+    wk_sink_limit_rows(call->op == &op_optimize_def ? 0 : task->memory / ROW_PART); /* optimize adds no row */
     if (call->op == &op_sql_def) /* DuckDB's own limit misses some allocations, such as one huge string */
         pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
     sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;

@@ -101,27 +101,36 @@ static bool is_full(const op_arrow *arrow)
     return full;
 }
 
-/* A batch that is large by itself must not come on top of another. */
-static bool is_large(const st_column *column, uint64_t first, uint64_t count)
+static bool is_large(const op_arrow *arrow, const st_column *const *columns, uint64_t first, uint64_t count)
 {
-    return column->offsets && (uint64_t)(column->offsets[first + count] - column->offsets[first]) > BATCH_BYTES;
+    for (uint32_t i = 0; i < arrow->count - arrow->row_id; i++) {
+        const int32_t *offsets = columns[i]->offsets;
+        if (offsets && (uint64_t)(offsets[first + count] - offsets[first]) > BATCH_BYTES)
+            return true;
+    }
+    return false;
 }
 
+/* Rows that are large together are copied in pieces, none of them on top of earlier rows. */
 sluice_status op_arrow_add(op_arrow *arrow, const st_column *const *columns, uint64_t first, uint64_t count,
                            const uint64_t *row_ids, sluice_error *err)
 {
     uint32_t ahead = arrow->row_id;
 
-    for (uint32_t i = ahead; i < arrow->count; i++)
-        if (is_large(columns[i - ahead], first, count)) {
+    for (uint64_t done = 0, piece; done < count; done += piece) {
+        piece = count - done;
+        if (is_large(arrow, columns, first + done, piece))
             PF_TRY(flush(arrow, err));
-            break;
-        }
-    if (arrow->row_id)
-        PF_TRY(st_append_values(arrow->builders[0], row_ids, count, err));
-    for (uint32_t i = ahead; i < arrow->count; i++)
-        PF_TRY(st_append_slice(arrow->builders[i], columns[i - ahead], first, count, err));
-    return is_full(arrow) ? flush(arrow, err) : SLUICE_OK;
+        while (piece > 1 && is_large(arrow, columns, first + done, piece))
+            piece /= 2;
+        if (arrow->row_id)
+            PF_TRY(st_append_values(arrow->builders[0], row_ids + done, piece, err));
+        for (uint32_t i = ahead; i < arrow->count; i++)
+            PF_TRY(st_append_slice(arrow->builders[i], columns[i - ahead], first + done, piece, err));
+        if (is_full(arrow))
+            PF_TRY(flush(arrow, err));
+    }
+    return SLUICE_OK;
 }
 
 sluice_status op_arrow_end(op_arrow *arrow, sluice_error *err)

@@ -219,11 +219,65 @@ static sluice_status begin_again(wk_sink *s, sluice_error *err)
     return status;
 }
 
+#define ESCAPE_MAX 6u /* bytes of JSON for one of a string */
+
+static uint64_t row_limit;
+
+void wk_sink_limit_rows(uint64_t bytes)
+{
+    row_limit = bytes;
+}
+
+/* Of the rows [first, end), in values of variable length. */
+static uint64_t bytes_of(const st_column *columns, uint32_t count, uint64_t first, uint64_t end)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < count; i++)
+        bytes += columns[i].offsets ? (uint64_t)(columns[i].offsets[end] - columns[i].offsets[first]) : 0;
+    return bytes;
+}
+
+/* What JSON adds to the strings of a row. */
+static uint64_t escapes_of(const st_column *columns, uint32_t count, uint64_t row)
+{
+    uint64_t bytes = 0;
+    for (const st_column *column = columns; column < columns + count; column++) {
+        if (column->type != ST_STRING)
+            continue;
+        for (int32_t at = column->offsets[row]; at < column->offsets[row + 1]; at++) {
+            uint8_t byte = column->data[at];
+            bool is_short = byte == '"' || byte == '\\' || byte == '\n' || byte == '\r' || byte == '\t';
+            bytes += is_short ? 1 : byte < ' ' ? ESCAPE_MAX - 1 : 0;
+        }
+    }
+    return bytes;
+}
+
+static sluice_status check_sizes(const wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
+{
+    if (row_limit == 0 || bytes_of(columns, s->setup.count, 0, rows) <= row_limit / ESCAPE_MAX)
+        return SLUICE_OK;
+    for (uint64_t row = 0; row < rows; row++) {
+        uint64_t bytes = bytes_of(columns, s->setup.count, row, row + 1);
+        if (bytes > row_limit / ESCAPE_MAX)
+            bytes += escapes_of(columns, s->setup.count, row);
+        if (bytes <= row_limit)
+            continue;
+        pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a row is too large to be read back within the graph's memory",
+                        "a row of %s would have %" PRIu64 " bytes, but the graph's memory allows %" PRIu64,
+                        s->setup.type->name, bytes, row_limit);
+        pf_hint(err, "split the values among several rows, or ask the host's operator to raise the graph's \"memory\"");
+        return SLUICE_RESOURCE_LIMIT;
+    }
+    return SLUICE_OK;
+}
+
 sluice_status wk_sink_write(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
 {
     PF_ASSERT(rows <= WK_SINK_ROWS);
     if (rows == 0)
         return SLUICE_OK;
+    PF_TRY(check_sizes(s, columns, rows, err));
     if (!narrow_batch(s, columns) && s->writer != NULL) {
         PF_TRY(begin_again(s, err));
         (void)narrow_batch(s, columns);

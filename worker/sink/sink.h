@@ -48,6 +48,9 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
 /* One record batch of at most WK_SINK_ROWS rows, in the order of the specs; 0 rows: nothing. */
 #define WK_SINK_ROWS 65536u
 sluice_status wk_sink_write(wk_sink *sink, const st_column *columns, uint64_t rows, sluice_error *err);
+/* From here on, in this process and its children, wk_sink_write refuses a row whose values have more bytes as JSON, with
+ * RESOURCE_LIMIT; 0 is no limit. Rows that are attached to a log record bypass sinks, but are far smaller. */
+void wk_sink_limit_rows(uint64_t bytes);
 uint64_t wk_sink_rows(const wk_sink *sink);
 uint32_t wk_sink_tries(const wk_sink *sink); /* names that earlier tries had taken: their files are litter */
 /* Completes and syncs the files (not their folders). *ret_add gets fragment and runs (owned by the caller); without
