@@ -1,4 +1,4 @@
-"""The transports of tenants.py. Each takes a method, its HTTP verb and path, and its parameters on the control socket."""
+"""The transports of tenants.py. Each takes a method, its HTTP verb and path, and its parameters on the socket."""
 
 from __future__ import annotations
 
@@ -27,10 +27,11 @@ def over_socket(path: Path) -> Send:
     address = os.path.abspath(path)
 
     def send(method: str, verb: str, _: str, params: Document) -> Document:
+        line = to_json({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}) + "\n"
         try:
             with socket.socket(socket.AF_UNIX) as connection, connection.makefile("rb") as replies:
                 connection.connect(address)
-                connection.sendall(to_json({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).encode() + b"\n")
+                connection.sendall(line.encode())
                 reply = json.loads(replies.readline())
         except (OSError, ValueError) as error:
             raise _lost(verb, error) from error

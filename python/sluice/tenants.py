@@ -42,9 +42,9 @@ def _patterns(value: str | Sequence[str] | None) -> list[str] | None:
 class Operator:
     """Manages the host at `url`, https://HOST:PORT, with an operator's token (default: SLUICE_TOKEN).
 
-    Without a URL it uses the control socket in `socket` or SLUICE_SOCKET, as the host's user. Results are the documents of
-    `sluice tenant --json`. A change is durable and in force when its method returns. Threads may share the object, and it
-    needs no closing.
+    Without a URL it uses the control socket in `socket` or SLUICE_SOCKET, as the host's user. Results are the
+    documents of `sluice tenant --json`. A change is durable and in force when its method returns. Threads may share
+    the object, and it needs no closing.
     """
 
     def __init__(self, url: str | None = None, *, token: str | None = None, ca_file: Path | None = None,
@@ -107,7 +107,8 @@ class Operator:
 
     def grant(self, graph: str, name: str, *, role: str = "read",
               expires: str | datetime.datetime | datetime.timedelta | None = None,
-              branches: str | Sequence[str] | None = None, write_branches: str | Sequence[str] | None = None) -> Document:
+              branches: str | Sequence[str] | None = None,
+              write_branches: str | Sequence[str] | None = None) -> Document:
         """Creates a token. The result has its "id" and, only this once, the secret as "token"."""
         secret = "sluice_" + os.urandom(32).hex()
         return {"token": secret, **self._request(

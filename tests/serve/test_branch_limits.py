@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Tokens that are limited to branches, on every route and parameter of the route table.
 
-A new route must be in VALID or WHOLE. A new parameter whose description suggests a branch or a commit must be in USES or
-HARMLESS. Each use is then tried with a name that the token may use and with one that it may not.
+A new route must be in VALID or WHOLE. A new parameter whose description suggests a branch or a commit must be in USES
+or HARMLESS. Each use is then tried with a name that the token may use and with one that it may not.
 """
 
 import json
@@ -17,7 +17,9 @@ OWN = {"branch": "job/1"}
 SCHEMA_TEXT = json.dumps(SCHEMA)
 # Parameters and body of a request that the job's token may make.
 VALID = {
-    **dict.fromkeys(("count", "describe", "log", "changes", "snapshot", "schema_show", "optimize", "index"), (OWN, None)),
+    **dict.fromkeys(
+        ("count", "describe", "log", "changes", "snapshot", "schema_show", "optimize", "index"), (OWN, None)
+    ),
     **dict.fromkeys(("load", "import", "infer"), ({**OWN, "type": "P"}, "id\n")),
     **dict.fromkeys(("schema_plan", "schema_apply"), (OWN, SCHEMA_TEXT)),
     "scan": ({**OWN, "type": "P"}, None),
@@ -47,7 +49,9 @@ USES = {
     "at": "place",
     "to_branch": "read",
     **dict.fromkeys(("diff.from", "diff.to", "show.commit", "revert.to", "snapshot_diff.to", "changes.since"), "place"),
-    **dict.fromkeys(("merge.source", "branch_create.from", "load.from", "import.from", "checkpoint_create.branch"), "read"),
+    **dict.fromkeys(
+        ("merge.source", "branch_create.from", "load.from", "import.from", "checkpoint_create.branch"), "read"
+    ),
     **dict.fromkeys(("merge.into", "branch_create.name", "branch_delete.name"), "write"),
     **dict.fromkeys(("checkpoint_create.name", "checkpoint_delete.name"), "write"),
 }
@@ -74,9 +78,13 @@ class Limits(ManagedTest):
 
     def refuses(self, route, parameters, body=None, token="job"):
         """Whether the limit refused it, in which case no job has started."""
-        reply = self.ask("POST", route, body, CSV if route in ("load", "import", "infer") else None, token, **parameters)
+        reply = self.ask(
+            "POST", route, body, CSV if route in ("load", "import", "infer") else None, token, **parameters
+        )
         error = reply.document["error"] if reply.status >= 400 else {}
-        self.assertNotRegex(error.get("text") or "", "unknown parameter|the parameter .* is missing", (route, parameters))
+        self.assertNotRegex(
+            error.get("text") or "", "unknown parameter|the parameter .* is missing", (route, parameters)
+        )
         self.assertNotIn(b'"id":666', reply.body)
         self.assertEqual(reply.status == 403, error.get("details") == {"limited": True}, reply.body)
         return reply.status == 403
@@ -151,7 +159,9 @@ class Limits(ManagedTest):
             ("branch_create", {"name": "job/2", "from": "shared", "at": self.commit}, None),
             ("query", transaction(self.commit), "MATCH (p) RETURN p.id AS id"),
         ):
-            self.assertEqual(self.ask("POST", route, body, token="job", **parameters).outcome, (404, "NOT_FOUND"), route)
+            self.assertEqual(
+                self.ask("POST", route, body, token="job", **parameters).outcome, (404, "NOT_FOUND"), route
+            )
         self.assertEqual(self.ask("POST", "cancel", token="job", job=self.jobs()[1]["job"]).status, 403)
         connection = self.connect()
         self.addCleanup(connection.close)

@@ -139,7 +139,9 @@ class Backups(ManagedTest):
         self.assertEqual(self.transfer("restore").document["graphs"], 2)
         self.assertEqual(self.ids("a", token), [1])
         self.operator.remove("b")
-        self.configure_api(host={"directory": "tenants", "backup": {**BACKUP, "every_seconds": 1, "keep_removed": "0s"}})
+        self.configure_api(
+            host={"directory": "tenants", "backup": {**BACKUP, "every_seconds": 1, "keep_removed": "0s"}}
+        )
         self.reload()
         self.until("the copy of b has expired", lambda: self.files("bk/records") == [".json"])
         self.assertEqual(self.files("bk/graphs"), [""])
@@ -165,7 +167,9 @@ class Backups(ManagedTest):
         self.init(SCHEMA)
         self.assertIn("another graph", self.transfer("backup", "bk", code=8).err)
         self.write("bk/host.json", self.read("bk/host.json").replace("backup/1", "backup/2"))
-        self.assertEqual(self.say(self.start("host", "restore", "bk", "-c", "c.json", "--json")).error["code"], "UNSUPPORTED_FORMAT")
+        self.assertEqual(
+            self.say(self.start("host", "restore", "bk", "-c", "c.json", "--json")).error["code"], "UNSUPPORTED_FORMAT"
+        )
 
     def strike(self, verb, point):
         killed = self.say(self.start("host", verb, "--config", "c.json", env={"SLUICE_FAILPOINT": point}))
@@ -210,7 +214,11 @@ class Backups(ManagedTest):
     def test_an_object_store_holds_the_backup_and_a_graph(self):
         store = shared_server()
         bucket = store.make_bucket()
-        self.environment = {**without_aws(self.environment), **store.environment, "SLUICE_CACHE_DIR": self.path("cache")}
+        self.environment = {
+            **without_aws(self.environment),
+            **store.environment,
+            "SLUICE_CACHE_DIR": self.path("cache"),
+        }
         address = f"s3://{bucket}/G"
         self.init(SCHEMA, address)
         graph_id = self.done("status", address, "--json").document["graph_id"]
@@ -231,8 +239,11 @@ class Backups(ManagedTest):
         self.restart()
         self.assertEqual(self.operator.show("G")["graph_id"], graph_id)
         self.end()
-        self.lose("tenants", "cache")
         config = json.loads(self.read("c.json"))
+        self.write("c.json", {**config, "graphs": [{**config["graphs"][0], "aws_profile": "absent"}]})
+        said = self.say(self.start("host", "backup", "--config", "c.json")).err
+        self.assertRegex(said, "graph G .*profile.*\n.*1 of 2 graphs were not backed up")
+        self.lose("tenants", "cache")
         config["graphs"][0].update(name="G", path=f"s3://{bucket}/moved")
         self.write("c.json", config)
         self.assertEqual(self.transfer("restore").document["graphs"], 2)

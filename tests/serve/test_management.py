@@ -154,7 +154,9 @@ class Management(ManagedTest):
             self.assertRaises(sluice.SluiceError, change)
             self.assertEqual((self.finish(self.server).code, end_of_orphans()), (-9, []))
             self.restart()
-            self.assertEqual((self.files(), self.accepts("a", spare)), (["", ".json" if exists else ".removed"], accepted))
+            self.assertEqual(
+                (self.files(), self.accepts("a", spare)), (["", ".json" if exists else ".removed"], accepted)
+            )
             if exists:
                 self.assertEqual(self.ids("a", token), [1])
             self.end()

@@ -2,6 +2,7 @@
 """A tenant cannot store a row that its graph's memory cannot read back."""
 
 import json
+import os
 
 from gateway import CSV, ApiTest, entry
 from support.program import main
@@ -34,9 +35,9 @@ class RowLimit(ApiTest):
             self.assertIn("the graph's memory allows", reply.document["error"]["text"])
         self.assertTrue(self.ok("GET", "scan", type="P").lines == [{"id": 1, "a": escaped, "b": None}])
         self.ok("POST", "mutate", '{"op": "delete", "node": "P", "key": 1}')
-        # One stored batch that exceeds the memory, of rows that each fit
-        self.ok("POST", "mutate", "".join(upsert(key, a="x" * 9 * MIB) for key in range(7)))
-        self.assertEqual(len(self.ok("GET", "scan", type="P", format="arrow").body) // MIB, 63)
+        if os.environ.get("SLUICE_LONG"):  # one stored batch that exceeds the memory, of rows that each fit
+            self.ok("POST", "mutate", "".join(upsert(key, a="x" * 9 * MIB) for key in range(7)))
+            self.assertEqual(len(self.ok("GET", "scan", type="P", format="arrow").body) // MIB, 63)
         self.end()
 
 
