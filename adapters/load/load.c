@@ -239,6 +239,18 @@ static bool takes_blank_rows(const st_type_def *type)
     return takes;
 }
 
+/* A sync commits its staged rows as they are only into an empty type, and needs their runs only to read the keys within a
+ * filter. This is a guess about the base, on which only the speed depends. */
+static sluice_status choose_scratch(st_snapshot *snapshot, const st_type_def *type, const co_load_options *options,
+                                    load_input *input, sluice_error *err)
+{
+    uint64_t rows = 0;
+
+    PF_TRY(st_snapshot_count(snapshot, type, &rows, err));
+    input->scratch = rows > 0 && !(options->where && wk_type_has_key(type));
+    return SLUICE_OK;
+}
+
 /* Unknown types, before any work. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {
@@ -255,6 +267,8 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
             spec->inputs[i].dialect.skip_blank_rows = false;
         if (status == SLUICE_OK && spec->mode->refuse_keyless && !wk_type_has_key(type))
             status = spec->mode->refuse_keyless(type, err);
+        if (status == SLUICE_OK && spec->mode->match)
+            status = choose_scratch(snapshot, type, spec->options, &spec->inputs[i], err);
     }
     st_snapshot_close(snapshot);
     return status;

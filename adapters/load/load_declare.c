@@ -253,7 +253,7 @@ sluice_status load_declare_upsert(load_job *job, const st_type_def *type, const 
     if (!wk_type_has_key(type))
         return edited ? claim(job, type, false, write, err) : SLUICE_OK;
     PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
-    if (!co_read_set_has(&write->reads, CO_READ_ROW, type->table)) /* the input has no row of the type */
+    if (!edited)
         return SLUICE_OK;
     PF_TRY(choose(write, job->plan.added, type, LIVE_ROWS, &rows.all, err));
     PF_TRY(choose(write, job->plan.added, type, NEW_ROWS, &rows.added, err));

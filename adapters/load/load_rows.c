@@ -165,6 +165,7 @@ static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_s
                         .shape = &file->shape,
                         .has_header = job->spec->inputs[input].has_header,
                         .compress = job->spec->options->compress,
+                        .scratch = job->spec->inputs[input].scratch,
                         .narrow = st_graph_format(job->runner.graph) > 1,
                         .lines = job->spec->options->skip_bad_rows ? lines : NULL,
                         .absent = job->spec->mode->lists_absent ? absent : NULL,
@@ -266,7 +267,8 @@ sluice_status load_sync_folders(const load_job *job, const wk_catalogue *catalog
     for (uint32_t t = 0; t < schema->type_count; t++) {
         bool any = false;
         for (uint32_t i = 0; i < catalogue->count && !any; i++)
-            any = catalogue->items[i].table == schema->types[t].table && catalogue->items[i].add.fragment.rows > 0;
+            any = catalogue->items[i].table == schema->types[t].table && catalogue->items[i].add.fragment.rows > 0 &&
+                  !wk_is_scratch(&catalogue->items[i].add.fragment);
         for (size_t f = 0; any && f < sizeof folders / sizeof *folders; f++) {
             char path[64];
             (void)snprintf(path, sizeof path, "tables/%" PRIu64 "/%s", schema->types[t].table, folders[f]);

@@ -15,6 +15,7 @@ typedef struct load_input {
     wk_dialect dialect; /* resolved */
     wk_format format;
     uint64_t table; /* of the type, when the command was given */
+    bool scratch;   /* its staged rows are only compared (worker/sink/sink.h) */
     bool has_header;
     uint32_t header_of; /* the input whose header names its columns: itself, or with --header first the type's first */
     wk_packing packing;

@@ -173,7 +173,7 @@ static sluice_status match(load_job *job, const wk_complete *slice, uint32_t ite
     PF_TRY(state_get(job, SLICES, err));
     const load_sync_type *sync = load_sync_of(job, slice->type);
     for (uint64_t i = 0; i < slice->high - slice->low; i++)
-        places[i] = WK_COMPLETE_PASSED;
+        places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
     for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins && status == SLUICE_OK; join++) {
         char name[WK_SPOOL_NAME];
         bool found = false;

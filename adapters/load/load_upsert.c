@@ -187,7 +187,7 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
         PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
     else if (slices > 1 && request.dead == NULL)
         PF_TRY(wk_complete_any_known(&request, &known, err));
-    request.all_new = !known || stored == 0;
+    request.all_new = !known || (stored == 0 && !wk_is_scratch(&staged->add.fragment));
     for (uint32_t slice = 0; slice < slices; slice++)
         PF_TRY(complete_slice(job, task, slice, request, err));
     return SLUICE_OK;

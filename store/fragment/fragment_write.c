@@ -126,7 +126,9 @@ sluice_status st_fragment_create(pf_volume *volume, uint64_t table, const char *
 sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_t table, const st_column_spec *specs,
                                     uint32_t count, st_fragment_writer **ret_writer, sluice_error *err)
 {
-    return create(volume, path, table, "", specs, count, false, ret_writer, err);
+    PF_TRY(create(volume, path, table, "", specs, count, false, ret_writer, err));
+    (*ret_writer)->output.scratch = true; /* no edit names it */
+    return SLUICE_OK;
 }
 
 static sluice_status note_rows(st_fragment_writer *writer, uint64_t rows, sluice_error *err)

@@ -63,7 +63,7 @@ static sluice_status put(st_output *output, const uint8_t *bytes, size_t length,
     if (output->failed != SLUICE_OK)
         return output->failed;
     output->written += length;
-    if (output->written - output->behind >= WRITE_BEHIND) {
+    if (!output->scratch && output->written - output->behind >= WRITE_BEHIND) {
         pf_write_behind(output->file, output->behind, output->written - output->behind);
         output->behind = output->written;
     }
@@ -132,7 +132,7 @@ sluice_status st_output_finish(st_output *output, uint64_t *ret_bytes, sluice_er
     sluice_status status;
 
     PF_GOTO(status, done, st_output_flush(output, err));
-    if (!PF_SABOTAGE(fragment_not_synced))
+    if (!output->scratch && !PF_SABOTAGE(fragment_not_synced))
         PF_GOTO(status, done, pf_sync(output->file, err));
     *ret_bytes = output->written;
     status = pf_close(output->file, err);

@@ -30,6 +30,7 @@ typedef struct st_output {
     uint64_t written; /* file offset of staging[0] */
     uint64_t behind;  /* write-behind was asked for up to here */
     sluice_status failed;
+    bool scratch; /* nothing reads it after a power loss, so it is not synced */
     /* Sees all bytes in order before they are written, in pieces that begin at multiples of ST_OUTPUT_CHUNK. NULL
      * allowed. */
     void (*see)(void *context, const uint8_t *bytes, size_t length);

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NEW     WK_MATCH_NONE    /* a row that the base does not have, */
-#define LACKING (UINT64_MAX - 1) /* one of these without a value that it must have, */
+#define NEW     WK_MATCH_NONE      /* a row that the base does not have, */
+#define LACKING (UINT64_MAX - 1)   /* one of these without a value that it must have, */
 #define PASSED  WK_COMPLETE_PASSED /* and one that is passed over */
 
 typedef struct match {
@@ -319,14 +319,19 @@ static sluice_status use_as_staged(const completing *c, wk_staged *added, sluice
 static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
 {
     const wk_match keys = match_of(c->request);
-    bool whole = c->rows == c->staged->add.fragment.rows && c->request->dead == NULL;
+    bool whole =
+        c->rows == c->staged->add.fragment.rows && c->request->dead == NULL && !wk_is_scratch(&c->staged->add.fragment);
+    uint64_t passed = 0;
 
+    for (uint64_t i = 0; c->request->places && i < c->rows; i++) {
+        c->match_count += c->request->places[i] < PASSED;
+        passed += c->request->places[i] == PASSED;
+    }
+    if (passed == c->rows)
+        return SLUICE_OK;
+    whole &= passed == 0;
     PF_TRY(wk_upsert_open(&c->upsert, &keys, err));
     PF_TRY(open_inputs(c, err));
-    for (uint64_t i = 0; c->request->places && i < c->rows; i++) {
-        c->match_count += c->places[i] < PASSED;
-        whole &= c->places[i] != PASSED;
-    }
     if (!c->request->all_new && !c->request->places)
         PF_TRY(wk_match_rows(&keys, c->places, &c->match_count, err));
     mark_passed(c);

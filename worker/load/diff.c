@@ -6,6 +6,7 @@
  */
 #include "worker/load/diff.h"
 
+#include "platform/blocks.h"
 #include "platform/check.h"
 #include "store/read/reader.h"
 #include <inttypes.h>
@@ -105,9 +106,9 @@ typedef struct joining {
     const wk_diff *diff;
     bool keyed;
     uint32_t first_bucket, end_bucket;
-    PF_ARRAY(identity) identities;
-    uint32_t *slots; /* open addressing: an index into `identities`, plus 1 */
-    size_t mask;
+    identity *identities; /* one block with the slots */
+    uint32_t *slots;      /* open addressing: an index into `identities`, plus 1 */
+    size_t count, room, mask;
     pf_buffer bytes;
     wk_events *changes;
     st_row_set *removed;
@@ -117,28 +118,39 @@ static inline uint32_t *find_slot(const joining *j, uint64_t low, uint32_t high)
 {
     for (size_t slot = low & j->mask;; slot = (slot + 1) & j->mask) {
         const uint32_t found = j->slots[slot];
-        if (found == 0 || (j->identities.items[found - 1].low == low && j->identities.items[found - 1].high == high))
+        if (found == 0 || (j->identities[found - 1].low == low && j->identities[found - 1].high == high))
             return &j->slots[slot];
     }
 }
 
-/* Keeps three of four slots free, after so many more identities. */
+static size_t block_bytes(const joining *j)
+{
+    return j->room * sizeof *j->identities + (j->mask + 1) * sizeof *j->slots;
+}
+
+/* For so many more identities, with at least two of three slots free. */
 static sluice_status make_room(joining *j, size_t more, sluice_error *err)
 {
-    size_t slots = 16;
+    const joining old = *j;
 
-    PF_TRY(PF_ARRAY_RESERVE(&j->identities, more, err));
-    while (slots / 4 < j->identities.count + more)
-        slots *= 2;
-    if (slots <= j->mask + 1)
+    if (j->identities && more <= j->room - j->count)
         return SLUICE_OK;
-    PF_ALWAYS(slots / 4 < UINT32_MAX);
-    free(j->slots);
-    j->slots = NULL;
-    PF_TRY(PF_NEW(j->slots, slots, err));
-    j->mask = slots - 1;
-    for (size_t i = 0; i < j->identities.count; i++)
-        *find_slot(j, j->identities.items[i].low, j->identities.items[i].high) = (uint32_t)i + 1;
+    j->room = j->count + more + (j->count + more) / 8;
+    PF_ALWAYS(j->room < UINT32_MAX);
+    while (j->mask / 3 <= j->room)
+        j->mask = 2 * j->mask + 1;
+    j->identities = pf_block_take(block_bytes(j));
+    if (!j->identities) {
+        *j = old;
+        return pf_fail_memory(err);
+    }
+    j->slots = (uint32_t *)(void *)(j->identities + j->room);
+    memset(j->slots, 0, (j->mask + 1) * sizeof *j->slots);
+    for (size_t i = 0; old.identities && i < j->count; i++) {
+        j->identities[i] = old.identities[i];
+        *find_slot(j, j->identities[i].low, j->identities[i].high) = (uint32_t)i + 1;
+    }
+    pf_block_give(old.identities, block_bytes(&old));
     return SLUICE_OK;
 }
 
@@ -164,14 +176,14 @@ static sluice_status report(joining *j, uint64_t staged, uint64_t stored, sluice
 static inline sluice_status visit(joining *j, pass which, const wk_fingerprint *print, uint64_t row, sluice_error *err)
 {
     uint32_t *slot = find_slot(j, print->low, print->high);
-    identity *found = *slot ? &j->identities.items[*slot - 1] : NULL;
+    identity *found = *slot ? &j->identities[*slot - 1] : NULL;
 
     if (which == COUNT_STAGED && found) {
         found->repeated = true;
         found->unmatched++;
     } else if (which == COUNT_STAGED) {
-        j->identities.items[j->identities.count++] = (identity){print->low, print->high, false, print->values, row, 1};
-        *slot = (uint32_t)j->identities.count;
+        j->identities[j->count++] = (identity){print->low, print->high, false, print->values, row, 1};
+        *slot = (uint32_t)j->count;
     } else if (which == MATCH_STORED) {
         if (!found || found->unmatched == 0 || (j->keyed && found->repeated))
             return st_row_set_add(j->removed, wk_diff_place(&j->diff->stored, row), err);
@@ -245,8 +257,8 @@ static sluice_status run_join(joining *j, sluice_error *err)
     PF_TRY(make_room(j, staged / j->diff->buckets * (j->end_bucket - j->first_bucket), err));
     PF_TRY(run_pass(j, COUNT_STAGED, err));
     PF_TRY(run_pass(j, MATCH_STORED, err));
-    for (size_t i = 0; i < j->identities.count; i++) {
-        identity *left = &j->identities.items[i];
+    for (size_t i = 0; i < j->count; i++) {
+        identity *left = &j->identities[i];
         repeated |= left->unmatched > 0 && left->repeated;
         if (left->unmatched == 0 || left->repeated)
             continue;
@@ -270,8 +282,7 @@ sluice_status wk_diff_join(const wk_diff *diff, uint32_t join, wk_events *change
                  .removed = removed};
     sluice_status status = run_join(&j, err);
 
-    free(j.identities.items);
-    free(j.slots);
+    pf_block_give(j.identities, block_bytes(&j));
     pf_buffer_free(&j.bytes);
     return status;
 }

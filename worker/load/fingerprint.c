@@ -5,6 +5,7 @@
  * decimal or for the hash of a value of variable length. Numbers are widened, so that the stored type does not matter.
  * All rows of a type have the same length, which makes the encoding injective and lets it proceed column by column.
  */
+#include "platform/blocks.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/read/reader.h"
@@ -13,7 +14,8 @@
 #define XXH_INLINE_ALL /* rows are short: the call would cost more than the hash */
 #include <xxhash.h>
 
-#define GROUP 128u /* rows that are encoded together */
+#define GROUP     128u                                        /* rows that are encoded together */
+#define ROW_BYTES (sizeof(wk_fingerprint) + sizeof(uint32_t)) /* with its bucket */
 
 typedef struct encoding { /* of some columns of the batch */
     const st_column **leaves;
@@ -231,7 +233,7 @@ static sluice_status hash_slice(hashing *h, const wk_diff_side *side, uint64_t e
         const st_edit_add *add =
             h->stored ? &diff->reader->list.fragments[at.fragment] : &diff->catalogue->items[at.fragment].add;
         PF_TRY(h->stored ? st_table_reader_fragment(diff->reader, at.fragment, &at.opened, err)
-                         : st_fragment_open(diff->spool->volume, diff->type->table, &add->fragment, &at.opened, err));
+                         : wk_fragment_open(diff->spool, diff->type->table, &add->fragment, &at.opened, err));
         sluice_status status = hash_fragment(h, at, start, row - start, (next < end ? next : end) - start, err);
         if (!h->stored)
             st_fragment_close(at.opened);
@@ -249,7 +251,8 @@ static sluice_status write_slice(const hashing *h, uint32_t slice, sluice_error 
     const size_t size = wk_fingerprint_size(h->diff->type), count = h->result.selected;
     const size_t header = ((size_t)h->diff->buckets + 1) * sizeof(uint32_t);
     char name[WK_SPOOL_NAME];
-    uint32_t *offsets = malloc(header + count * size);
+    const size_t length = header + count * size;
+    uint32_t *offsets = pf_block_take(length);
 
     if (!offsets)
         return pf_fail_memory(err);
@@ -265,8 +268,8 @@ static sluice_status write_slice(const hashing *h, uint32_t slice, sluice_error 
             memcpy(to + offsetof(wk_fingerprint, values), &h->prints[i].values, sizeof h->prints[i].values);
     }
     wk_diff_file(h->diff, slice, name);
-    sluice_status status = wk_spool_put(h->diff->spool, name, offsets, header + count * size, NULL, err);
-    free(offsets);
+    sluice_status status = wk_spool_put(h->diff->spool, name, offsets, length, NULL, err);
+    pf_block_give(offsets, length);
     return status;
 }
 
@@ -282,8 +285,9 @@ static sluice_status open_hashing(hashing *h, uint64_t rows, sluice_error *err)
     PF_TRY(PF_NEW(h->in_key, h->count, err));
     PF_TRY(PF_NEW(h->identity.leaves, h->count + 2 * ST_KEY_MEMBERS_MAX, err));
     PF_TRY(PF_NEW(h->values.leaves, h->count, err));
-    PF_TRY(PF_RESIZE(h->prints, rows, err));
-    PF_TRY(PF_RESIZE(h->buckets, rows, err));
+    if (!(h->prints = pf_block_take(rows * ROW_BYTES)))
+        return pf_fail_memory(err);
+    h->buckets = (uint32_t *)(void *)(h->prints + rows);
     if (h->diff->filter)
         st_filter_mark(h->diff->filter, h->in_filter);
     for (uint32_t i = 0; i < h->count; i++)
@@ -317,7 +321,6 @@ done:
     free(h.values.leaves);
     free(h.words.items);
     free(h.keep.items);
-    free(h.prints);
-    free(h.buckets);
+    pf_block_give(h.prints, rows * ROW_BYTES);
     return status;
 }

@@ -221,6 +221,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .number = stage->number,
                            .compress = stage->compress,
                            .narrow = stage->narrow,
+                           .scratch = stage->scratch,
                            .spool = stage->spool,
                            .expected = s->out->records};
 
@@ -238,6 +239,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
     setup.type = &stage->name_type->type;
     setup.specs = &stage->name_type->spec;
     setup.count = 1;
+    setup.scratch = false;
     setup.compress = false; /* they are read in no order, and not kept */
     (void)snprintf(setup.prefix, sizeof setup.prefix, "%s-n", attempt);
     return wk_sink_open(&setup, &s->names, err);

@@ -96,7 +96,7 @@ sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
         upsert->in_key[type->key[i] + upsert->endpoints] = true;
     PF_TRY(make_builders(upsert->specs, upsert->count, &upsert->stored_builders, &upsert->stored, err));
     PF_TRY(st_table_reader_get(slice->base, type->table, &upsert->reader, err));
-    return st_fragment_open(slice->spool->volume, type->table, &slice->staged->add.fragment, &upsert->fragment, err);
+    return wk_fragment_open(slice->spool, type->table, &slice->staged->add.fragment, &upsert->fragment, err);
 }
 
 void wk_upsert_close(wk_upsert *upsert)

@@ -9,12 +9,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SCRATCH ".scratch" /* in the name of such a fragment */
+
 struct wk_sink {
     wk_sink_setup setup;
     st_fragment_writer *writer;
     uint64_t written;
     uint32_t tries;
     uint64_t number; /* taken */
+    char name[sizeof((st_fragment_info *)0)->name];
     wk_run_plan *plans;
     uint32_t plan_count;
     st_sorter *sorter;
@@ -122,11 +125,37 @@ static sluice_status add_entries(wk_sink *s, const st_column *columns, uint64_t 
     return SLUICE_OK;
 }
 
+bool wk_is_scratch(const st_fragment_info *info)
+{
+    return strstr(info->name, SCRATCH) != NULL;
+}
+
+sluice_status wk_fragment_open(const wk_spool *spool, uint64_t table, const st_fragment_info *info,
+                               st_fragment **ret_fragment, sluice_error *err)
+{
+    char path[WK_SPOOL_PATH];
+
+    if (!wk_is_scratch(info))
+        return st_fragment_open(spool->volume, table, info, ret_fragment, err);
+    wk_spool_path(spool, info->name, path);
+    return st_fragment_open_at(spool->volume, path, table, info, ret_fragment, err);
+}
+
+static sluice_status finish_fragment(wk_sink *s, st_fragment_info *ret_info, sluice_error *err)
+{
+    st_fragment_writer *writer = s->writer;
+
+    s->writer = NULL;
+    PF_TRY(st_fragment_finish(writer, ret_info, err));
+    memcpy(ret_info->name, s->name, sizeof s->name);
+    return SLUICE_OK;
+}
+
 /* The first of the task's names that no earlier try has taken. */
 static sluice_status create_fragment(wk_sink *s, sluice_error *err)
 {
     const wk_sink_setup *setup = &s->setup;
-    char name[sizeof((st_fragment_info *)0)->name];
+    char path[WK_SPOOL_PATH];
     sluice_status status = SLUICE_ALREADY_EXISTS;
     sluice_error error;
 
@@ -134,10 +163,17 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
     for (uint32_t i = s->tries; i < WK_SINK_NAMES && status == SLUICE_ALREADY_EXISTS; i++) {
         s->number = setup->number + i;
         s->tries = i;
-        int length = snprintf(name, sizeof name, "%s%" PRIu64 ".arrow", setup->prefix, s->number);
-        PF_ALWAYS(length > 0 && (size_t)length < sizeof name);
-        status = st_fragment_create(setup->volume, setup->type->table, name, s->specs, setup->count, setup->compress,
-                                    &s->writer, &error);
+        int length = snprintf(s->name, sizeof s->name, "%s%" PRIu64 "%s.arrow", setup->scratch ? "" : setup->prefix,
+                              s->number, setup->scratch ? SCRATCH : "");
+        PF_ALWAYS(length > 0 && (size_t)length < sizeof s->name);
+        if (setup->scratch) {
+            wk_spool_path(setup->spool, s->name, path);
+            status = st_fragment_create_at(setup->volume, path, setup->type->table, s->specs, setup->count, &s->writer,
+                                           &error);
+        } else {
+            status = st_fragment_create(setup->volume, setup->type->table, s->name, s->specs, setup->count,
+                                        setup->compress, &s->writer, &error);
+        }
     }
     if (status == SLUICE_ALREADY_EXISTS)
         return pf_fail(err, SLUICE_INTERNAL, "a fragment was tried %u times without success", WK_SINK_NAMES);
@@ -203,16 +239,16 @@ done:
 /* Writes the rows so far again, with the setup's types. */
 static sluice_status begin_again(wk_sink *s, sluice_error *err)
 {
-    st_fragment_writer *writer = s->writer;
     st_fragment_info info;
     st_fragment *fragment = NULL;
 
-    s->writer = NULL;
-    PF_TRY(st_fragment_finish(writer, &info, err));
+    PF_TRY(finish_fragment(s, &info, err));
     memcpy(s->specs, s->setup.specs, s->setup.count * sizeof *s->specs);
     s->tries++;
     PF_TRY(create_fragment(s, err));
-    sluice_status status = st_fragment_open(s->setup.volume, s->setup.type->table, &info, &fragment, err);
+    sluice_status status = s->setup.scratch
+                               ? wk_fragment_open(s->setup.spool, s->setup.type->table, &info, &fragment, err)
+                               : st_fragment_open(s->setup.volume, s->setup.type->table, &info, &fragment, err);
     for (uint32_t batch = 0; status == SLUICE_OK && batch < st_fragment_batches(fragment); batch++)
         status = copy_wide(s, fragment, batch, err);
     st_fragment_close(fragment);
@@ -336,8 +372,7 @@ sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err
         return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_FRAGMENT_WRITE, err));
     PF_TRY(st_layout_describe(s->setup.schema, s->setup.type, writer, err));
-    s->writer = NULL;
-    PF_TRY(st_fragment_finish(writer, &ret_add->fragment, err));
+    PF_TRY(finish_fragment(s, &ret_add->fragment, err));
     ret_add->runs = calloc(s->plan_count + 1, sizeof *ret_add->runs);
     if (ret_add->runs == NULL)
         return pf_fail_memory(err);
@@ -376,7 +411,8 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
     if (s == NULL)
         return pf_fail_memory(err);
     s->setup = *setup;
-    PF_GOTO(status, failed, wk_run_plans(setup->type, &s->plans, &s->plan_count, err));
+    if (!setup->scratch)
+        PF_GOTO(status, failed, wk_run_plans(setup->type, &s->plans, &s->plan_count, err));
     PF_GOTO(status, failed,
             st_sorter_open(setup->volume, setup->spool ? setup->spool->folder : NULL, s->plan_count, setup->expected,
                            &s->sorter, err));

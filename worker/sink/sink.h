@@ -40,7 +40,8 @@ typedef struct wk_sink_setup {
     const wk_spool *spool; /* where entries of runs go that do not fit into memory; NULL: a temporary file */
     uint64_t expected;     /* about how many rows; 0: not known */
     bool compress;
-    bool narrow; /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */
+    bool narrow;  /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */
+    bool scratch; /* it is only read, by wk_fragment_open: a plain file of the spool, without runs, and not synced */
 } wk_sink_setup;
 
 typedef struct wk_sink wk_sink;
@@ -57,5 +58,10 @@ uint32_t wk_sink_tries(const wk_sink *sink); /* names that earlier tries had tak
  * rows it is left as it is. */
 sluice_status wk_sink_finish(wk_sink *sink, st_edit_add *ret_add, sluice_error *err);
 void wk_sink_close(wk_sink *sink); /* what is not finished stays as litter. NULL allowed */
+
+bool wk_is_scratch(const st_fragment_info *info);
+/* st_fragment_open for a fragment that a sink of this spool has written, scratch or not. */
+sluice_status wk_fragment_open(const wk_spool *spool, uint64_t table, const st_fragment_info *info,
+                               st_fragment **ret_fragment, sluice_error *err);
 
 #endif
