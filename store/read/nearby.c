@@ -1,16 +1,24 @@
 #include "store/read/nearby.h"
 
 #include "platform/check.h"
+#include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
 #include "store/fragment/mix.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define NOT_LISTED UINT32_MAX
+#define NOT_LISTED  UINT32_MAX
+#define NOTED_LEAST 4u  /* edges of a node, from which on it pays to note the deleted ones */
+#define NOTES_PART  16u /* of the process's memory */
+
+typedef struct notes { /* a bit for each of 64 entries of a file */
+    uint64_t seen, dead;
+} notes;
 
 typedef struct pair { /* the two files that cover fragments together */
     const st_index_ref *ref;
     st_adjacency *files[2]; /* by direction; opened when they are needed */
+    notes *noted[2];        /* by direction: what earlier questions found out about the entries; may be NULL */
     uint32_t *fragments;    /* per ordinal: which of the list it is */
     uint32_t count;         /* of ordinals */
     bool all_live;          /* every ordinal is of the list, and no edge of it is deleted */
@@ -23,6 +31,7 @@ struct st_nearby {
     pair *pairs;
     uint32_t pair_count;
     uint32_t *pair_of; /* per fragment of the list; NOT_LISTED: not covered */
+    uint64_t note_bytes;
 };
 
 static bool indexes_are_off(void)
@@ -42,6 +51,8 @@ void st_nearby_close(st_nearby *nearby)
     for (uint32_t i = 0; nearby->pairs && i < nearby->pair_count; i++) {
         st_adjacency_close(nearby->pairs[i].files[0]);
         st_adjacency_close(nearby->pairs[i].files[1]);
+        free(nearby->pairs[i].noted[0]);
+        free(nearby->pairs[i].noted[1]);
         free(nearby->pairs[i].fragments);
     }
     free(nearby->pairs);
@@ -207,6 +218,35 @@ sluice_status st_nearby_words_reserve(st_nearby_words *words, uint64_t more, slu
     return SLUICE_OK;
 }
 
+/* NULL if there is no memory for them. */
+static notes *notes_of(st_nearby *nearby, pair *covering, st_adjacency_direction direction)
+{
+    if (covering->noted[direction])
+        return covering->noted[direction];
+    const uint64_t count = st_adjacency_edges(covering->files[direction]) / 64 + 1;
+    if (nearby->note_bytes + count * sizeof(notes) > pf_memory_part(NOTES_PART, 0, UINT64_MAX))
+        return NULL;
+    nearby->note_bytes += count * sizeof(notes);
+    return covering->noted[direction] = calloc(count, sizeof(notes));
+}
+
+/* Closes the gaps of the dead entries among the words of [first, end), and returns how many remain. */
+static uint64_t drop_dead(const notes *noted, uint64_t first, uint64_t end, uint64_t *words)
+{
+    uint64_t kept = 0, next = first;
+    for (uint64_t at = first / 64; at * 64 < end; at++)
+        for (uint64_t dead = noted[at].dead; dead != 0; dead &= dead - 1) {
+            const uint64_t entry = at * 64 + (uint64_t)__builtin_ctzll(dead);
+            if (entry < first || entry >= end)
+                continue;
+            memmove(words + kept, words + (next - first), (entry - next) * sizeof *words);
+            kept += entry - next;
+            next = entry + 1;
+        }
+    memmove(words + kept, words + (next - first), (end - next) * sizeof *words);
+    return kept + (end - next);
+}
+
 static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash,
                               st_nearby_words *words, sluice_error *err)
 {
@@ -217,18 +257,25 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
     if (entry == end)
         return SLUICE_OK;
     PF_TRY(st_nearby_words_reserve(words, end - entry, err));
-    if (covering->all_live) {
+    /* Finding out whether an edge is deleted costs many times as much as reading it, and hubs are visited often. */
+    notes *noted = covering->all_live || end - entry < NOTED_LEAST ? NULL : notes_of(nearby, covering, direction);
+    if (covering->all_live || (noted && noted[(end - 1) / 64].seen >> (end - 1) % 64 & 1)) {
         PF_TRY(st_adjacency_far_words(file, entry, end, words->items + words->count, err));
-        words->count += end - entry;
+        words->count += noted ? drop_dead(noted, entry, end, words->items + words->count) : end - entry;
         return SLUICE_OK;
     }
     for (; entry < end; entry++) {
         st_adjacent found;
         PF_TRY(st_adjacency_get(file, entry, &found, err));
         uint32_t fragment = covering->fragments[found.ordinal];
-        if (fragment == NOT_LISTED || st_table_reader_row_is_dead(nearby->reader, fragment, found.position))
-            continue;
-        words->items[words->count++] = st_unmix(found.far);
+        const bool dead =
+            fragment == NOT_LISTED || st_table_reader_row_is_dead(nearby->reader, fragment, found.position);
+        if (!dead)
+            words->items[words->count++] = st_unmix(found.far);
+        if (noted) {
+            noted[entry / 64].seen |= UINT64_C(1) << entry % 64;
+            noted[entry / 64].dead |= (uint64_t)dead << entry % 64;
+        }
     }
     return SLUICE_OK;
 }
