@@ -3,7 +3,7 @@
 #   cmake --preset release -B build/bench-release -DSLUICE_TESTS=ON && ninja -C build/bench-release bench_store
 #
 #   bench_*.c   of Sluice's inside     harness/   the inside of scripts/bench       limits/   what the machine gives
-#   peers/      one program a peer     graph_files.c   makes the files of the graphs
+#   peers/      one program a peer     graph_files.c   makes the files of the graphs, and next_dump.c changes them
 file(GLOB benches CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/bench_*.c)
 foreach(source ${benches})
   get_filename_component(bench ${source} NAME_WE)

@@ -45,7 +45,7 @@ class Whole(unittest.TestCase):
                                                               "pylance", "deltalake", "graphforge"})
         parts = {row["part"] for row in said["rows"]}
         self.assertEqual(parts, {"limits", "load", "inputs", "commits", "history", "reads", "queries", "optimize", "gates", "command",
-                                 "tenants", "api", "social", "s3", "cypher", "sorted"})
+                                 "tenants", "api", "social", "s3", "sync", "cypher", "sorted"})
         self.assertEqual(set(said["seconds of each part"]), parts)
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
         self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.25 | not measured |", table)

@@ -86,6 +86,18 @@ def of_scale(small, large, steps):
         yield Bar("%s of %s, --memory 1G: peak memory" % (step, large), "", ("scale", large, step, "anonymous memory"), None, 1024, unit=" MiB")
 
 
+def of_sync(case, nights, reads):
+    def key(subject, measure="wall"):
+        return ("sync", case, subject, measure)
+    work = "sync of %s with 1%% changed" % case
+    yield Bar(work, "the first load", key("sluice"), key("sluice, first load"), 2)
+    yield Bar(work, "deltalake's MERGE", key("sluice"), key("deltalake"), 0.5)
+    yield Bar(work + ": disk added", "", key("sluice", "disk added"), None, 3, unit=" %")
+    yield Bar(work + ", --memory 256M: peak memory", "", key("sluice --memory 256M", "anonymous memory"), None, 256, unit=" MiB")
+    for read in reads:
+        yield Bar("%s after %s" % (read, nights), "a fresh load", ("sync", nights, "sluice, synced", read), ("sync", nights, "sluice, fresh", read), 1.5)
+
+
 def of_s3(graph):
     def key(work, subject, measure="wall"):
         return ("s3", "%s of %s" % (work, graph), subject, measure)

@@ -53,7 +53,7 @@ class Bench:
 
     def compile_limits(self):
         """What stands by itself: the maker of the files, and the machine's limits."""
-        sources = [os.path.join(SOURCES, "graph_files.c")]
+        sources = [os.path.join(SOURCES, name + ".c") for name in ("graph_files", "next_dump")]
         sources += [os.path.join(SOURCES, "limits", name + ".c") for name in ("bandwidth", "copy_files", "bare_load")]
         for source in sources:
             program = self.path(os.path.splitext(os.path.basename(source))[0])

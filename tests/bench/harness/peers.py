@@ -69,7 +69,7 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        PythonPeer("ladybug", "ladybug", ("load", "commits", "history", "read", "social"), "kuzu_peer.py"),
        PythonPeer("lancedb", "lancedb", ("load", "commits", "history", "optimize")),
        PythonPeer("pylance", "lance", ("pieces",), "table_peer.py"),
-       PythonPeer("deltalake", "deltalake", ("pieces",), "table_peer.py"),
+       PythonPeer("deltalake", "deltalake", ("sync", "pieces",), "table_peer.py"),
        PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
        PostgresPeer())
 

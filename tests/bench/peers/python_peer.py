@@ -6,6 +6,7 @@
   PEER MODULE read DATABASE NODES                  scan, and 1-hop and 2-hop of many nodes as one query each
   PEER MODULE pieces DATABASE FILE.csv...          appends each file by itself
   PEER MODULE optimize DATABASE                    what history or pieces left is compacted
+  PEER MODULE sync DATABASE NODES EDGES NODES EDGES   loads the first two files, then makes the tables equal to the others
 
 What is measured is printed as JSON, a line each, as by peer.c.
 """
@@ -94,6 +95,8 @@ def main(kind):
         do_read(peer, words[0], int(words[1]))
     elif what == "pieces":
         peer.pieces(words[0], words[1:])
+    elif what == "sync":
+        peer.sync(words[0], words[1:3], words[3:5])
     elif what == "optimize":
         started = time.perf_counter()
         peer.optimize(words[0])
