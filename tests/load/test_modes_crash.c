@@ -1,5 +1,5 @@
 /*
- * A load that updates rows, with bad rows that are skipped or without, and one that replaces types, dying at their
+ * A load that updates rows, with bad rows that are skipped or without, one that replaces types and a sync, dying at their
  * calls: afterwards the graph is wholly old or wholly new, what was acknowledged is there, recovery and the next load
  * work, and what was left behind is collected.
  */
@@ -50,6 +50,15 @@ static const scene scenes[] = {
      .new_k = "[c][d][3]\n[a][b][2]\n",
      .old_fragments = 1,
      .new_fragments = 2},
+    {.name = "sync",
+     .inputs = "P=sync.csv K=ksync.csv",
+     .mode = CO_LOAD_SYNC,
+     .old_p = "[a][1][x]\n[b][2][y]\n[c][3][z]\n",
+     .new_p = "[b][2][y]\n[d][5][-]\n[a][3][x]\n", /* a has the value of c, which is gone */
+     .old_k = "[a][b][1]\n",
+     .new_k = "[b][d][3]\n",
+     .old_fragments = 1,
+     .new_fragments = 3},
     {.name = "overwrite",
      .inputs = "P=over.csv K=kover.csv",
      .mode = CO_LOAD_OVERWRITE,
@@ -72,6 +81,8 @@ static void make_base(load_fixture *f)
     load_fixture_text(f, "kskip.csv", "from,to,w\na,b,2\nc,d,3\nc,e,4\n");
     load_fixture_text(f, "over.csv", "id,n\ne,1\na,7\n");
     load_fixture_text(f, "kover.csv", "from,to\ne,a\n");
+    load_fixture_text(f, "sync.csv", "id,n,t\na,3,x\nb,2,y\nd,5,\n");
+    load_fixture_text(f, "ksync.csv", "from,to,w\nb,d,3\n");
     load_fixture_text(f, "next.csv", "id,n\nnext,9\n");
     assert_int_not_equal(load_fixture_load(f, "P=p.csv K=k.csv"), 0);
 }

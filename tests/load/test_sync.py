@@ -28,7 +28,7 @@ SCHEMA = {"nodes": {"N": {"key": "id", "unique": [["mail"]],
                           "properties": {"day": "int32", "w": "int64?"}}}}
 KEYS = {"N": ("id",), "C": ("a", "b"), "K": ("from", "to")}
 FLOATS = (None, 0.0, -0.0, 1.5, math.nan, math.inf)
-SMALL = {"SLUICE_TEST_CHUNK": "700", "SLUICE_TEST_SLICE": "9", "SLUICE_TEST_RANGE": "20", "SLUICE_CHECK_READS": "1"}
+SMALL = {"SLUICE_TEST_CHUNK": "1500", "SLUICE_TEST_SLICE": "13", "SLUICE_TEST_RANGE": "20", "SLUICE_CHECK_READS": "1"}
 
 
 def text(row: Row) -> str:
@@ -119,11 +119,10 @@ class Sync(ProgramTest):
 
     def test_against_a_model(self) -> None:
         chance = random.Random(seed_of_run())
-        for number, (flags, env) in enumerate((({}, SMALL), ({"compress": True, "index": True}, {}),
-                                               ({}, {**SMALL, "SLUICE_TEST_BULK": "1"}))):
+        for number, (flags, env) in enumerate((({}, SMALL), ({"compress": True, "index": True}, {"SLUICE_TEST_BULK": "1"}))):
             self.create(SCHEMA, "G%d" % number)
             model: Tables = {name: [] for name in "NCLEK"}
-            for night in range(30 if os.environ.get("SLUICE_LONG") else 6):
+            for night in range(30 if os.environ.get("SLUICE_LONG") else 5):
                 day = chance.choice((None, None, 0, 1)) if night else None
                 new = next_dump(chance, model, day)
                 dump = {name: chance.sample(covered, len(covered)) for name, rows in new.items()

@@ -38,6 +38,8 @@ class Commands(GraphTest):
             (0, "merge", "G", "side", "--delete-source"),
             (0, "branch", "list", "G"),
             (0, "branch", "delete", "G", "new"),
+            (0, "load", "G", self.people(1002, 12), "--mode", "sync", "--where", "id >= 1000"),
+            (0, "load", "G", self.links(0, 2), self.links(4, 300), "--mode", "sync"),
             (0, "optimize", "G"),
             (0, "index", "G"),
             (0, "neighbors", "G", "P", "5", "--depth", "3"),
