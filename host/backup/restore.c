@@ -78,7 +78,8 @@ static sluice_status notify_host(const host_config *config, const char *name, co
         pf_error_clear(err);
         return SLUICE_OK;
     }
-    PF_GOTO(status, done, status);
+    if (status != SLUICE_OK)
+        goto done;
     st_json_begin(&json, &params);
     st_json_object(&json);
     op_put_text(&json, "graph", name);
@@ -231,7 +232,7 @@ static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys,
     host_record best = {0};
     sluice_error unread = {0};
     *ret_key = NULL;
-    for (size_t at = 0; at < keys->length; at += PF_ID_TEXT) {
+    for (size_t at = 0; keys->data && at < keys->length; at += PF_ID_TEXT) {
         const char *key = (const char *)keys->data + at;
         host_record record;
         host_document document;
