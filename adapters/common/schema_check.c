@@ -5,6 +5,7 @@
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
 #include "store/read/extra_scan.h"
+#include "store/read/key_text.h"
 #include "store/read/semi_join.h"
 #include "worker/ingest/check.h"
 #include <stdio.h>
@@ -20,14 +21,13 @@ typedef struct schema_check {
 } schema_check;
 
 /* "Person 7", "KNOWS 7 -> 8", "Note in row 12". */
-static sluice_status name_row(const schema_check *check, const st_column *const *columns, uint32_t count, uint64_t row,
-                              uint64_t row_id, pf_buffer *text)
+static sluice_status name_row(const st_type_def *type, const st_column *const *columns, uint32_t count, uint64_t row,
+                              uint64_t row_id, pf_buffer *text, sluice_error *err)
 {
-    sluice_error *err = check->err;
     char number[32];
-    PF_TRY(pf_buffer_append_text(text, check->type->name, err));
+    PF_TRY(pf_buffer_append_text(text, type->name, err));
     for (uint32_t i = 0; i < count; i++) {
-        const char *between = i == 0 ? " " : check->type->edge && i == 1 ? " -> " : ", ";
+        const char *between = i == 0 ? " " : type->edge && i == 1 ? " -> " : ", ";
         PF_TRY(pf_buffer_append_text(text, between, err));
         PF_TRY(st_value_text(columns[i], row, text, err));
     }
@@ -37,8 +37,7 @@ static sluice_status name_row(const schema_check *check, const st_column *const 
     return pf_buffer_append_text(text, number, err);
 }
 
-/* The columns that a row is named by, as indexes into the layout. */
-static uint32_t name_columns(const st_type_def *type, uint32_t *ret_columns)
+uint32_t co_schema_name_columns(const st_type_def *type, uint32_t *ret_columns)
 {
     uint32_t count = 0;
     for (uint32_t end = 0; type->edge && end < 2; end++)
@@ -53,20 +52,30 @@ static bool is_elsewhere(const schema_check *check, uint64_t row_id)
     return check->watch && check->watch->elsewhere(check->watch->context, check->step, row_id);
 }
 
+static sluice_status fail_with(sluice_status code, const char *safe, const pf_buffer *rows, const char *text,
+                               sluice_error *err)
+{
+    (void)pf_fail_private(err, code, safe, "%.*s: %s", (int)rows->length, (const char *)rows->data, text);
+    pf_hint(err, "change such rows first, then apply the schema again; nothing has changed");
+    return code;
+}
+
+sluice_status co_schema_refuse(const co_schema_breach *breach, const char *safe, sluice_error *err)
+{
+    pf_buffer name = {0};
+    sluice_status status =
+        name_row(breach->type, breach->columns, breach->column_count, breach->row, breach->row_id, &name, err);
+    if (status == SLUICE_OK)
+        status = fail_with(breach->code, safe, &name, breach->text, err);
+    pf_buffer_free(&name);
+    return status;
+}
+
 /* With a watch it goes on. */
 static sluice_status refuse(const schema_check *check, const co_schema_breach *breach, const char *safe)
 {
-    pf_buffer name = {0};
-    if (check->watch)
-        return check->watch->found(check->watch->context, breach, check->err);
-    sluice_status status = name_row(check, breach->columns, breach->column_count, breach->row, breach->row_id, &name);
-    if (status == SLUICE_OK) {
-        status = pf_fail_private(check->err, breach->code, safe, "%.*s: %s", (int)name.length, (const char *)name.data,
-                                 breach->text);
-        pf_hint(check->err, "change such rows first, then apply the schema again; nothing has changed");
-    }
-    pf_buffer_free(&name);
-    return status;
+    return check->watch ? check->watch->found(check->watch->context, breach, check->err)
+                        : co_schema_refuse(breach, safe, check->err);
 }
 
 /* ---- single values ---- */
@@ -103,7 +112,7 @@ static sluice_status check_batch(const schema_check *check, const st_batch *batc
 /* `rule` NULL: there must be a value. */
 static sluice_status check_rows(const schema_check *check, const wk_check *rule)
 {
-    uint32_t columns[ST_RUN_COLUMNS_MAX + 1], count = name_columns(check->type, columns);
+    uint32_t columns[ST_RUN_COLUMNS_MAX + 1], count = co_schema_name_columns(check->type, columns);
     st_scan *scan = NULL;
     const st_batch *batch = NULL;
     columns[count] = (check->type->edge ? 2 : 0) + (uint32_t)check->step->property_after;
@@ -177,7 +186,7 @@ static sluice_status take_place(const group_check *group, uint64_t place, st_row
 {
     const schema_check *check = group->check;
     uint32_t columns[ST_RUN_COLUMNS_MAX];
-    *ret_count = name_columns(check->type, columns);
+    *ret_count = co_schema_name_columns(check->type, columns);
     PF_TRY(st_row_key_read(group->side.reader, columns, *ret_count, (uint32_t)(place >> 32), (uint32_t)place, key,
                            check->err));
     return st_place_row_id(group->side.reader, place, ret_row_id, check->err);
@@ -222,7 +231,7 @@ static sluice_status tell_twins(const group_check *group, const uint64_t *rows, 
     sluice_status status;
     PF_GOTO(status, done, pf_buffer_append_text(&text, "it has the unique value of ", err));
     PF_GOTO(status, done, take_place(group, rows[0], &key, &columns, &row_id));
-    PF_GOTO(status, done, name_row(group->check, key.columns, columns, key.row, row_id, &text));
+    PF_GOTO(status, done, name_row(group->check->type, key.columns, columns, key.row, row_id, &text, err));
     PF_GOTO(status, done, pf_buffer_append(&text, "", 1, err));
     for (uint64_t i = 1; i < count; i++)
         PF_GOTO(status, done,
@@ -272,6 +281,75 @@ static sluice_status check_groups(const schema_check *check, st_run_use use, st_
     PF_TRY(st_table_reader_get(check->rows, check->type->table, &group.side.reader, check->err));
     return st_key_groups(st_join_walk(&group.side, watch, columns), most, each, &group, check->err);
 }
+
+/* ---- a new key ---- */
+
+#define REPEATS_SHOWN 3u   /* keys, and rows of each */
+#define REPEATS_BYTES 320u /* of text, after which no further key is shown */
+
+typedef struct key_check {
+    group_check group;
+    uint32_t columns[ST_RUN_COLUMNS_MAX], count;
+    uint64_t keys, rows; /* that repeat */
+    pf_buffer text;
+} key_check;
+
+static sluice_status note_repeats(void *context, const uint64_t *rows, uint64_t count, sluice_error *err)
+{
+    key_check *check = context;
+    const st_type_def *type = check->group.check->type;
+    st_row_key key;
+    check->rows += count;
+    if (check->keys++ >= REPEATS_SHOWN || check->text.length > REPEATS_BYTES)
+        return SLUICE_OK;
+    for (uint64_t i = 0; i < count && i < REPEATS_SHOWN; i++) {
+        uint32_t columns = 0;
+        uint64_t id = 0;
+        PF_TRY(pf_buffer_append_text(&check->text, i > 0 ? ", " : check->keys > 1 ? "; " : "", err));
+        PF_TRY(take_place(&check->group, rows[i], &key, &columns, &id));
+        PF_TRY(name_row(type, key.columns, columns, key.row, id, &check->text, err));
+        if (type->edge && type->identity == ST_EDGE_PARALLEL)
+            PF_TRY(pf_buffer_append_format(&check->text, err, " in row %llu", (unsigned long long)id));
+    }
+    PF_TRY(pf_buffer_append_text(&check->text, count > REPEATS_SHOWN ? ", ... share " : " share ", err));
+    PF_TRY(st_row_key_read(check->group.side.reader, check->columns, check->count, (uint32_t)(rows[0] >> 32),
+                           (uint32_t)rows[0], &key, err));
+    return st_key_to_json(key.columns, check->count, key.row, &check->text, err);
+}
+
+sluice_status co_schema_check_key(st_snapshot *rows, const st_type_def *keyed, st_watch watch, sluice_error *err)
+{
+    const schema_check table = {rows, .type = st_schema_find_table(st_snapshot_view(rows)->schema, keyed->table),
+                                .err = err};
+    const uint32_t ends = keyed->edge ? 2 : 0;
+    key_check check = {.group.check = &table};
+    char text[128];
+
+    check.count = st_run_columns(keyed, ST_RUN_KEY, 0, check.columns);
+    for (uint32_t i = ends; i < check.count; i++) {
+        const int at = st_type_find_property_id(table.type, keyed->properties[keyed->key[i - ends]].id);
+        if (at < 0)
+            return SLUICE_OK;
+        check.columns[i] = ends + (uint32_t)at;
+    }
+    if (check.count == 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(rows, keyed->table, &check.group.side.reader, err));
+    const st_hash_walk walk = {.reader = check.group.side.reader,
+                               .columns = check.columns,
+                               .column_count = check.count,
+                               .skips_nulls = true,
+                               .watch = watch};
+    sluice_status status = st_key_groups(walk, 1, note_repeats, &check, err);
+    (void)snprintf(text, sizeof text, "the new key is not unique; in all, %llu rows share %llu of its values",
+                   (unsigned long long)check.rows, (unsigned long long)check.keys);
+    if (status == SLUICE_OK && check.keys > 0)
+        status = fail_with(SLUICE_CONSTRAINT_UNIQUE, "two rows would have the same key", &check.text, text, err);
+    pf_buffer_free(&check.text);
+    return status;
+}
+
+/* ---- steps ---- */
 
 static sluice_status check_step(const schema_check *check)
 {
@@ -329,18 +407,27 @@ sluice_status co_schema_look(st_snapshot *rows, const st_evolution *evolution, c
     return SLUICE_OK;
 }
 
+/* `stored` NULL: all tables are readable. */
+static sluice_status check_plan(st_snapshot *rows, const st_view *stored, const co_schema_plan *plan, sluice_error *err)
+{
+    for (uint32_t i = 0; i < plan->evolution.count; i++) {
+        const st_step *step = &plan->evolution.steps[i];
+        if (plan->steps[i].cost == CO_COST_CHECKS && !(stored && co_schema_outdates(stored, plan->newer, step->after)))
+            PF_TRY(check_step(&(schema_check){rows, step, step->after, .err = err}));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status co_schema_check_rows(st_snapshot *rows, const co_schema_plan *plan, sluice_error *err)
+{
+    return check_plan(rows, NULL, plan, err);
+}
+
 sluice_status co_schema_check(st_snapshot *base, const co_schema_plan *plan, sluice_error *err)
 {
-    schema_check check = {.err = err};
-    sluice_status status = SLUICE_OK;
-    PF_TRY(st_snapshot_recast(base, plan->newer, &check.rows, err));
-    for (uint32_t i = 0; i < plan->evolution.count && status == SLUICE_OK; i++) {
-        if (plan->steps[i].cost != CO_COST_CHECKS)
-            continue;
-        check.step = &plan->evolution.steps[i];
-        check.type = check.step->after;
-        status = check_step(&check);
-    }
-    st_snapshot_close(check.rows);
+    st_snapshot *rows = NULL;
+    PF_TRY(st_snapshot_recast(base, plan->newer, &rows, err));
+    sluice_status status = check_plan(rows, st_snapshot_view(base), plan, err);
+    st_snapshot_close(rows);
     return status;
 }

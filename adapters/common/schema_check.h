@@ -12,6 +12,7 @@ typedef enum co_step_cost {
     CO_COST_METADATA, /* nothing is read */
     CO_COST_CHECKS,   /* `rows` rows are checked */
     CO_COST_LOSES,    /* `rows` rows, or values, can be read no more */
+    CO_COST_REWRITES, /* `rows` rows are written again */
     CO_COST_REFUSED   /* see `why` */
 } co_step_cost;
 
@@ -32,11 +33,18 @@ typedef struct co_schema_plan {
 bool co_schema_lacks_value(const st_property *added);
 /* Would the step miss or hide values of its property that lie in `_extra`? It is refused if there are any. */
 bool co_schema_misses_extra(const st_step *step);
+/* Has the view files of this type of `newer` that it cannot use (st_type_keeps_files)? */
+bool co_schema_outdates(const st_view *view, const st_schema *newer, const st_type_def *type);
 /* What the rows make of one step. */
 sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err);
 /* Looks for rows that break what the plan newly demands: CONSTRAINT_NULL, _CHECK, _UNIQUE, _CARDINALITY, naming the
- * least of the first step that has one. */
+ * least of the first step that has one. It skips the tables that must be rewritten first. */
 sluice_status co_schema_check(st_snapshot *base, const co_schema_plan *plan, sluice_error *err);
+/* The same for all tables of a snapshot that has the newer schema. */
+sluice_status co_schema_check_rows(st_snapshot *rows, const co_schema_plan *plan, sluice_error *err);
+/* CONSTRAINT_UNIQUE, with some of the rows, if the key of `keyed` would repeat in its table of the snapshot. It checks
+ * nothing if the snapshot lacks a member of that key. */
+sluice_status co_schema_check_key(st_snapshot *rows, const st_type_def *keyed, st_watch watch, sluice_error *err);
 
 /* A member of the tuple that a row's `_extra` holds, or NULL. The constraint and its lookups would miss the value. */
 sluice_status co_unique_in_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
@@ -54,6 +62,11 @@ typedef struct co_schema_breach {
     uint64_t row, row_id;
     const char *text;
 } co_schema_breach;
+/* The columns that a row is named by, as indexes into the layout. There are at most ST_RUN_COLUMNS_MAX. */
+uint32_t co_schema_name_columns(const st_type_def *type, uint32_t *ret_columns);
+/* Fails with the breach's code and text, after the name of its row. `safe` is the error's message. */
+sluice_status co_schema_refuse(const co_schema_breach *breach, const char *safe, sluice_error *err);
+
 typedef struct co_schema_watch { /* for whoever wants to know of all of them, and judges some rows elsewhere */
     void *context;
     bool (*elsewhere)(void *context, const st_step *step, uint64_t row_id);

@@ -4,6 +4,7 @@
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
 #include "store/read/extra_scan.h"
+#include "store/schema/convert.h"
 
 static uint64_t count_rows(const st_snapshot *base, const st_type_def *type)
 {
@@ -17,20 +18,27 @@ static bool has_fragments(const st_view *view, const st_type_def *type)
     return entry && (entry->rows > 0 || entry->bytes > 0);
 }
 
-/* Is there nothing written in this table and those of edges that end in it? */
-static bool is_untouched(const st_snapshot *base, const st_type_def *type)
+bool co_schema_outdates(const st_view *view, const st_schema *newer, const st_type_def *type)
+{
+    const st_type_def *stored = type->table ? st_schema_find_table(view->schema, type->table) : NULL;
+    return stored && has_fragments(view, stored) && !st_type_keeps_files(view->schema, stored, newer, type);
+}
+
+/* A new key of nodes, also one that only has another type, is in their edges too. */
+static co_schema_step judge_rewrite(const st_snapshot *base, const st_step *step)
 {
     const st_view *view = st_snapshot_view(base);
-    if (has_fragments(view, type))
-        return false;
-    for (uint32_t i = 0; i < view->schema->type_count && !type->edge; i++) {
-        const st_type_def *edge = &view->schema->types[i];
-        bool ends_here = edge->edge && (view->schema->types[edge->from].table == type->table ||
-                                        view->schema->types[edge->to].table == type->table);
-        if (ends_here && has_fragments(view, edge))
-            return false;
+    const bool of_key = step->kind == ST_STEP_KEY || st_type_key_has(step->before, (uint32_t)step->property_before);
+    co_schema_step judged = {.cost = CO_COST_METADATA};
+    for (const st_type_def *type = view->schema->types; type < view->schema->types + view->schema->type_count; type++) {
+        const bool ends_here = type->edge && (view->schema->types[type->from].table == step->before->table ||
+                                              view->schema->types[type->to].table == step->before->table);
+        if ((type->table == step->before->table || (of_key && ends_here)) && has_fragments(view, type)) {
+            judged.cost = CO_COST_REWRITES;
+            judged.rows += count_rows(base, type);
+        }
     }
-    return true;
+    return judged;
 }
 
 static sluice_status count_values(st_snapshot *base, const st_type_def *type, int property, uint64_t *ret_values,
@@ -78,7 +86,7 @@ bool co_schema_misses_extra(const st_step *step)
         return step->after->properties[step->property_after].default_value.present ||
                st_property_has_rule(step->after, (uint32_t)step->property_after);
     return step->kind == ST_STEP_DROP_PROPERTY || step->kind == ST_STEP_RENAME_PROPERTY ||
-           step->kind == ST_STEP_TIGHTEN_CHECKS;
+           step->kind == ST_STEP_TIGHTEN_CHECKS || step->kind == ST_STEP_RETYPE_PROPERTY;
 }
 
 static sluice_status find_extra(st_snapshot *base, const st_step *step, const char **ret_name, sluice_error *err)
@@ -111,21 +119,17 @@ sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_
         ret_step->cost = ret_step->rows > 0 ? CO_COST_LOSES : CO_COST_METADATA;
         break;
     case ST_STEP_DROP_PROPERTY:
-        if (st_type_key_has(step->before, (uint32_t)step->property_before))
-            break; /* the step for the key says what is to be said */
         PF_TRY(count_values(base, step->before, step->property_before, &ret_step->rows, err));
         ret_step->cost = ret_step->rows > 0 ? CO_COST_LOSES : CO_COST_METADATA;
         break;
     case ST_STEP_RETYPE_PROPERTY:
     case ST_STEP_KEY:
+        *ret_step = judge_rewrite(base, step);
+        break;
     case ST_STEP_ENDS:
-        if (is_untouched(base, step->before))
-            break;
-        *ret_step = step->kind == ST_STEP_RETYPE_PROPERTY
-                        ? refused(SLUICE_CONSTRAINT_TYPE,
-                                  "values would not all fit: export the type, drop it, add it again, and load it")
-                        : refused(SLUICE_CONSTRAINT_CHECK, "the identity of existing rows cannot change: export the "
-                                                           "type, drop it, add it again, and load it");
+        if (has_fragments(st_snapshot_view(base), step->before))
+            *ret_step = refused(SLUICE_CONSTRAINT_CHECK, "the identity of existing rows cannot change: export the "
+                                                         "type, drop it, add it again, and load it");
         break;
     case ST_STEP_FORBID_NULL:
     case ST_STEP_TIGHTEN_CHECKS:

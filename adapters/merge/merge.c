@@ -117,6 +117,7 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
     PF_TRY(mrg_merge_tables(job, err));
     if (job->result->conflicts_found > 0) /* the rules are judged on a result, and there is none */
         return SLUICE_OK;
+    PF_TRY(mrg_adopt_rewritten(job, err));
     PF_TRY(mrg_check_rows(job, err));
     PF_TRY(mrg_check_owners(job, err));
     return mrg_check_schema(job, err);
@@ -178,6 +179,8 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
                                              &st_snapshot_view(write->base)->schema_identity);
     else if (status == SLUICE_OK)
         status = mrg_merge_schema(job, err);
+    if (status == SLUICE_OK && !ahead && job->result->conflicts_found == 0)
+        status = mrg_choose_rewritten(job, err);
     if (status == SLUICE_OK)
         status = mrg_open_tables(job, err);
     return status == SLUICE_OK ? plan_rows(job, write, err) : status;

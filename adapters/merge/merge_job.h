@@ -6,6 +6,7 @@
  *   merge_dropped.c   data written to a type or property that the other side dropped
  *   merge_adopt.c     tables that a fast-forward takes over as they are
  *   merge_restored.c  a type or property that one side restored by a revert
+ *   merge_rewritten.c tables whose key, or the type of a property, has changed
  *   merge_schema.c    schemas that went apart
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
@@ -91,6 +92,7 @@ typedef struct mrg_job {
     st_snapshot *cast;                  /* the target under it; NULL: it has that */
     st_snapshot *merged;                /* the target with each finished table's changes applied */
     st_evolution changes;               /* of the target's schema */
+    bool *rewritten;                    /* per type: the source's table is taken as it is; the plan's arena owns it */
 } mrg_job;
 
 static inline st_snapshot *mrg_rows(const mrg_side *side)
@@ -166,6 +168,10 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
+
+/* merge_rewritten.c: after mrg_merge_schema, chooses the side of each such table, or lists a conflict. */
+sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err);
+sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err); /* adds the edits for those of the source */
 
 /* Has `side` a row of the table that a merge base lacks? */
 sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err);

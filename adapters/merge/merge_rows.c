@@ -38,7 +38,7 @@ sluice_status mrg_open_tables(mrg_job *job, sluice_error *err)
     job->table_count = schema->type_count;
     for (uint32_t i = 0; i < schema->type_count; i++)
         job->tables[i].type = &schema->types[i];
-    return st_snapshot_recast(job->write->base, schema, &job->merged, err);
+    return st_snapshot_recast(mrg_target(job), schema, &job->merged, err);
 }
 
 void mrg_drop_tables(mrg_job *job)

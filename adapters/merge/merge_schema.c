@@ -76,7 +76,8 @@ static const st_property *find_property(const st_schema *schema, uint64_t table,
     return at < 0 ? NULL : &type->properties[at];
 }
 
-/* Only a revert narrows a property that has rows. The other side may still store wide values, so its type stays. */
+/* One side has narrowed a property that has rows. The other side may still store wide values, so its type stays. A key
+ * is left to merge_rewritten.c. */
 static void keep_wide(const mrg_job *job, const st_schema *side, const st_type_def *type, st_property *property)
 {
     const st_property *kept = find_property(side, type->table, property->id);
@@ -108,6 +109,8 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
     for (uint32_t i = 0; job->schema && i < job->schema->type_count; i++) {
         const st_type_def *type = &job->schema->types[i];
         for (uint32_t p = 0; p < type->property_count; p++) {
+            if (st_type_key_has(type, p))
+                continue;
             keep_wide(job, sides.ours, type, &type->properties[p]);
             keep_wide(job, sides.theirs, type, &type->properties[p]);
         }

@@ -49,7 +49,7 @@ static sluice_status reopen_side(const mrg_job *job, const mrg_side *like, mrg_s
 static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t index, co_task *task, sluice_error *err)
 {
     if (owner->cast)
-        PF_TRY(st_snapshot_recast(job->write->base, owner->schema, &job->cast, err));
+        PF_TRY(st_snapshot_recast(job->write->base, st_snapshot_view(owner->cast)->schema, &job->cast, err));
     PF_TRY(reopen_side(job, &owner->source, &job->source, err));
     PF_TRY(reopen_side(job, &owner->bases[0], &job->bases[0], err));
     PF_TRY(mrg_open_tables(job, err));

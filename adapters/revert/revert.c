@@ -7,6 +7,7 @@
  */
 #include "adapters/revert/revert.h"
 #include "adapters/common/commit.h"
+#include "adapters/common/schema_check.h"
 #include "adapters/common/unique_ids.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
@@ -77,7 +78,7 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     const st_type_def *type = st_schema_find_table(schema, table);
     counter count = {commit, st_schema_find_table(base->schema, table), type};
     bool hides_rows = !count.before && st_view_table(base, table);
-    bool stale = type && !ad_runs_stay_valid(before, count.before, type);
+    bool stale = type && (!ad_runs_stay_valid(before, count.before, type) || co_schema_outdates(base, schema, type));
     if (!hides_rows && !stale && st_table_list_same(before, after))
         return SLUICE_OK;
     PF_TRY(st_diff_table(write->base, job->target, table, count_change, &count, err));

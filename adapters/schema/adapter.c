@@ -1,8 +1,8 @@
 /*
  * The adapter of changes of the schema: types and properties added, renamed, dropped; constraints added and removed.
  *
- * What it stages is the schema itself, schema/<sha256>.json, named by its content, and folders of tables that do not
- * exist yet: nothing sees them until a generation names the schema. So undoing is forgetting, and the intent is armed
+ * What it stages is the schema itself, schema/<sha256>.json, named by its content, folders of tables that do not
+ * exist yet, and rewritten rows: nothing sees them until a generation names the schema. So undoing is forgetting, and the intent is armed
  * and confirmed in one write. Its commit is a generation of its own, and every write that was prepared under the older
  * schema is made again or fails. Truth table of what recovery finds:
  *

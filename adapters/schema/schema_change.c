@@ -2,13 +2,14 @@
  * Changes of the schema (adapters/schema/schema_change.h).
  *
  * The plan half parses and compares anew for each base: another schema change in between gives other steps. Numbers for
- * new types and properties are taken from control/ once for each plan (gaps are allowed); folders of new tables and the
+ * new types and properties are taken from control/ once for each schema of the base (gaps are allowed); folders of new tables and the
  * schema's file are durable before the intent is. The schema gate is taken alone; it is an order, the proof is the
  * schema's identity in every read set.
  */
 #include "adapters/schema/schema_change.h"
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
+#include "adapters/schema/schema_rewrite.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/graph/transaction.h"
@@ -18,6 +19,7 @@
 static const char *const cost_names[] = {[CO_COST_METADATA] = "metadata",
                                          [CO_COST_CHECKS] = "checks rows",
                                          [CO_COST_LOSES] = "loses data",
+                                         [CO_COST_REWRITES] = "rewrites rows",
                                          [CO_COST_REFUSED] = "refused"};
 
 const char *co_step_cost_name(co_step_cost cost)
@@ -56,10 +58,24 @@ failed:
     return status;
 }
 
+sluice_status co_schema_plan_check(st_snapshot *base, const co_schema_plan *plan, st_watch watch, sluice_error *err)
+{
+    for (uint32_t i = 0; i < plan->evolution.count; i++)
+        if (plan->evolution.steps[i].kind == ST_STEP_ENDS && plan->steps[i].cost == CO_COST_REFUSED)
+            return co_schema_check(base, plan, err); /* such edges cannot be converted */
+    PF_TRY(schema_rewrite_dry(base, plan, watch, err));
+    return co_schema_check(base, plan, err);
+}
+
 /* ---- applying ---- */
 
 typedef struct schema_writer {
     const co_schema_request *request;
+    /* These hold as long as the base has this schema. Rewritten rows have the ids of their properties. */
+    pf_sha256 older;
+    bool has_ids;
+    uint64_t first_table, first_property;
+    schema_rewrite rewrite;
 } schema_writer;
 
 static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_request *request, sluice_error *err)
@@ -86,15 +102,19 @@ static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_r
     return SLUICE_OK;
 }
 
-static sluice_status assign_ids(co_write *write, st_schema *schema, sluice_error *err)
+static sluice_status assign_ids(schema_writer *writer, co_write *write, st_schema *schema, sluice_error *err)
 {
-    uint64_t tables = 0, properties = 0, table = 0, property = 0;
+    uint64_t tables = 0, properties = 0;
     pf_deadline deadline = pf_deadline_in_ms(write->request->wait_ms ? write->request->wait_ms : CO_WAIT_MS);
     st_schema_count_missing_ids(schema, &tables, &properties);
     if (tables + properties == 0)
         return SLUICE_OK;
-    PF_TRY(st_control_take_ids(write->graph, tables, properties, deadline, &table, &property, err));
-    st_schema_assign_missing_ids(schema, table, property);
+    if (!writer->has_ids)
+        PF_TRY(st_control_take_ids(write->graph, tables, properties, deadline, &writer->first_table,
+                                   &writer->first_property, err));
+    writer->has_ids = true;
+    const uint64_t table = writer->first_table;
+    st_schema_assign_missing_ids(schema, table, writer->first_property);
     for (uint32_t i = 0; i < schema->type_count && tables > 0; i++)
         if (schema->types[i].table >= table && schema->types[i].table < table + tables)
             PF_TRY(st_table_make_folders(st_graph_volume(write->graph), schema->types[i].table, err));
@@ -146,7 +166,8 @@ static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, slui
         if (!step->before || !(depends_on_rows(step) || co_schema_misses_extra(step)))
             continue;
         PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, step->before->table, err));
-        bool of_edges = step->kind == ST_STEP_KEY || step->kind == ST_STEP_RETYPE_PROPERTY;
+        bool of_edges = step->kind == ST_STEP_KEY || (step->kind == ST_STEP_RETYPE_PROPERTY &&
+                                                      st_type_key_has(step->before, (uint32_t)step->property_before));
         for (uint32_t t = 0; t < older->type_count && of_edges && !step->before->edge; t++) {
             const st_type_def *edge = &older->types[t];
             if (edge->edge && (&older->types[edge->from] == step->before || &older->types[edge->to] == step->before))
@@ -160,20 +181,39 @@ static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, slui
     return SLUICE_OK;
 }
 
+/* Checks the rows, rewrites those that need it, and gives the newer schema its ids. */
+static sluice_status fit_rows(schema_writer *writer, co_write *write, const co_schema_plan *plan, sluice_error *err)
+{
+    bool rewrites = false;
+    for (uint32_t i = 0; i < plan->newer->type_count; i++)
+        rewrites |= schema_rewrites(write->base, plan, &plan->newer->types[i]);
+    if (!rewrites)
+        PF_TRY(co_schema_check(write->base, plan, err));
+    PF_TRY(assign_ids(writer, write, plan->newer, err));
+    return rewrites ? schema_rewrite_run(&writer->rewrite, write, plan, err) : SLUICE_OK;
+}
+
 sluice_status schema_change_plan(void *context, co_write *write, sluice_error *err)
 {
-    const schema_writer *writer = context;
+    schema_writer *writer = context;
     const co_schema_request *request = writer->request;
+    const pf_sha256 *older = &st_snapshot_view(write->base)->schema_identity;
     co_schema_plan plan = {0};
     sluice_status status;
+    if (request->if_schema && !pf_sha256_equal(older, request->if_schema))
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch's schema has changed since the given commit");
+    if (!pf_sha256_equal(older, &writer->older)) {
+        schema_rewrite_forget(&writer->rewrite);
+        writer->has_ids = false;
+        writer->older = *older;
+    }
     PF_TRY(co_schema_plan_make(write->base, request->text, request->length, request->file, &plan, err));
     if (plan.evolution.count == 0) {
         status = SLUICE_OK;
         goto done;
     }
     PF_GOTO(status, done, check_allowed(&plan, request, err));
-    PF_GOTO(status, done, co_schema_check(write->base, &plan, err));
-    PF_GOTO(status, done, assign_ids(write, plan.newer, err));
+    PF_GOTO(status, done, fit_rows(writer, write, &plan, err));
     PF_GOTO(status, done, fill_sets(write, &plan, err));
     PF_GOTO(status, done, ad_gate_schema(write, err));
     status = st_graph_store_schema(write->graph, plan.newer, &write->delta.new_schema, err);
@@ -196,7 +236,7 @@ static sluice_status digest_request(const co_schema_request *request, pf_sha256 
 sluice_status co_schema_apply(st_graph *graph, const co_schema_request *request, co_receipt *ret_receipt,
                               sluice_error *err)
 {
-    schema_writer context = {request};
+    schema_writer context = {request, .rewrite = {request->pool, request->watch}};
     wk_executor executor = request->executor ? *request->executor : (wk_executor){.workers = 1, .epoch = pf_id_new()};
     co_request write = {.branch = request->branch,
                         .operation = request->operation,
@@ -204,5 +244,7 @@ sluice_status co_schema_apply(st_graph *graph, const co_schema_request *request,
                         .message = request->message,
                         .if_head = request->if_head};
     PF_TRY(digest_request(request, &write.request, err));
-    return co_write_run(graph, &write, NULL, &executor, &ad_schema, &context, ret_receipt, err);
+    sluice_status status = co_write_run(graph, &write, NULL, &executor, &ad_schema, &context, ret_receipt, err);
+    schema_rewrite_forget(&context.rewrite);
+    return status;
 }

@@ -1,16 +1,17 @@
 /*
  * Changing the schema of a branch: what a new schema file would do (plan), and doing it (apply).
  *
- * store/schema/evolve.h says which steps lead from one schema to another; here the rows decide what each costs. Nothing
- * is rewritten: a widened type is made wide as it is read, an added property has its initial value, a dropped one is
- * left unread. What a constraint newly forbids is looked for in all rows before the change is made, and what was looked
+ * store/schema/evolve.h says which steps lead from one schema to another; here the rows decide what each costs. Only
+ * another key or type rewrites rows (schema_rewrite.h): a widened type is made wide as it is read, an added property has
+ * its initial value, a dropped one is left unread.
+ * What a constraint newly forbids is looked for in all rows before the change is made, and what was looked
  * at is read as a whole, so that no row slips in between.
  */
 #ifndef ADAPTERS_SCHEMA_SCHEMA_CHANGE_H
 #define ADAPTERS_SCHEMA_SCHEMA_CHANGE_H
 
 #include "adapters/common/schema_check.h"
-#include "coord/write.h"
+#include "coord/pool/fork.h"
 
 const char *co_step_cost_name(co_step_cost cost); /* "metadata", ...; static storage */
 
@@ -18,6 +19,9 @@ void co_schema_plan_free(co_schema_plan *plan); /* its insides; safe on a zeroed
 /* `text` is a schema file; `file` is its name in messages. The base must outlive the plan. */
 sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t length, const char *file,
                                   co_schema_plan *ret_plan, sluice_error *err);
+/* Fails with the first row that the plan would not allow. Of a table that it rewrites, it does not check new unique
+ * constraints and cardinalities, which need the new files. */
+sluice_status co_schema_plan_check(st_snapshot *base, const co_schema_plan *plan, st_watch watch, sluice_error *err);
 
 typedef struct co_schema_request {
     const char *branch; /* NULL: main */
@@ -28,8 +32,11 @@ typedef struct co_schema_request {
     pf_id operation;             /* never nil */
     bool operation_given;        /* by --op-id */
     pf_id if_head;               /* nil: unconditional */
+    const pf_sha256 *if_schema;  /* READ_SET_CHANGED unless the branch has this one; NULL: any */
     const char *message;         /* NULL: none */
     const wk_executor *executor; /* NULL: one that is never cancelled */
+    co_caller pool;              /* for rewriting, like the watch; both may be zero */
+    st_watch watch;
 } co_schema_request;
 /* Plans and applies, as one commit; a file that changes nothing makes none. Refused steps fail with their own code;
  * USAGE when data would be lost that nobody allowed to. */

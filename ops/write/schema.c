@@ -1,14 +1,19 @@
 /*
  * schema_show, schema_plan and schema_apply.
  */
+#include "ops/write/schema.h"
 #include "adapters/schema/schema_change.h"
 #include "ops/indexes.h"
+#include "ops/pool.h"
+#include "platform/files/spill.h"
+#include "platform/process/watch.h"
 
 /* clang-format off */
 #define BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to read or change (default: main)", OP_BRANCH}
 #define CHANGE_FIELDS BRANCH_FIELD, \
     {"file", 0, OP_TEXT, "FILE", "the new schema", OP_OPERAND | OP_INPUT}, \
-    {"text", 0, OP_CONTENT, "TEXT", "the new schema itself, instead of a file", 0}
+    {"text", 0, OP_CONTENT, "TEXT", "the new schema itself, instead of a file", 0}, \
+    OP_MEMORY_FIELD
 /* clang-format on */
 
 static const op_field show_fields[] = {
@@ -21,7 +26,9 @@ static const op_field apply_fields[] = {
     CHANGE_FIELDS,
     {"allow-data-loss", 0, OP_FLAG, NULL, "apply: allow dropping types and properties that hold data", 0},
     {"dry-run", 0, OP_FLAG, NULL, "apply: print the plan and change nothing", 0},
+    {"if-schema", 0, OP_TEXT, "PLACE", "apply: only if the schema is still that of this commit", 0},
     OP_NO_INDEX_FIELD,
+    OP_POOL_WORKERS_FIELD,
     OP_COMMIT_FIELDS,
     {0},
 };
@@ -40,6 +47,14 @@ static const char *property_name(const st_step *step)
     return step->before && step->property_before >= 0 ? step->before->properties[step->property_before].name : NULL;
 }
 
+void op_put_step(st_json *json, const st_step *step)
+{
+    op_put_text(json, "step", st_step_name(step->kind));
+    st_json_named_text(json, "type", step->after ? step->after->name : step->before ? step->before->name : NULL);
+    st_json_named_text(json, "property", property_name(step));
+    op_put_text(json, "text", step->text);
+}
+
 /* `violation`: what the rows that are there have against it; NULL: nothing. */
 static sluice_status plan_document(op_call *call, const co_schema_plan *plan, const char *violation, sluice_error *err)
 {
@@ -48,10 +63,7 @@ static sluice_status plan_document(op_call *call, const co_schema_plan *plan, co
     for (uint32_t i = 0; i < plan->evolution.count; i++) {
         const st_step *step = &plan->evolution.steps[i];
         st_json_object(json);
-        op_put_text(json, "step", st_step_name(step->kind));
-        st_json_named_text(json, "type", step->after ? step->after->name : step->before ? step->before->name : NULL);
-        st_json_named_text(json, "property", property_name(step));
-        op_put_text(json, "text", step->text);
+        op_put_step(json, step);
         op_put_text(json, "cost", co_step_cost_name(plan->steps[i].cost));
         op_put_number(json, "rows", plan->steps[i].rows);
         st_json_named_text(json, "why", plan->steps[i].cost == CO_COST_REFUSED ? plan->steps[i].why : NULL);
@@ -70,7 +82,7 @@ static sluice_status plan_change(op_call *call, const char *file, sluice_error *
     PF_TRY(op_pin(call, err));
     PF_GOTO(status, done,
             co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"), file, &plan, err));
-    status = co_schema_check(call->snapshot, &plan, &violation);
+    status = co_schema_plan_check(call->snapshot, &plan, op_watch_rows(call), &violation);
     if (status == SLUICE_OK || sluice_status_exit(status) == sluice_status_exit(SLUICE_CONSTRAINT_NULL))
         status = plan_document(call, &plan, status == SLUICE_OK ? NULL : violation.text, err);
     else if (err)
@@ -80,9 +92,19 @@ done:
     return status;
 }
 
+static sluice_status find_identity(op_call *call, const char *place, pf_sha256 *ret_identity, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    PF_TRY(st_snapshot_open(call->graph, op_text(call, "branch"), place, &snapshot, err));
+    *ret_identity = st_snapshot_view(snapshot)->schema_identity;
+    st_snapshot_close(snapshot);
+    return SLUICE_OK;
+}
+
 static sluice_status apply_change(op_call *call, const char *file, sluice_error *err)
 {
     wk_executor executor = op_executor(call);
+    pf_sha256 expected;
     co_schema_request request = {.executor = &executor,
                                  .branch = op_text(call, "branch"),
                                  .text = op_text(call, "text"),
@@ -92,9 +114,18 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
                                  .operation = op_operation_id(call),
                                  .operation_given = op_given(call, "op-id"),
                                  .if_head = op_arg(call, "if-head")->id,
-                                 .message = op_text(call, "message")};
+                                 .message = op_text(call, "message"),
+                                 .pool = op_caller(call),
+                                 .watch = op_watch_rows(call)};
     co_receipt receipt = {0};
+    if (call->owns_process)
+        pf_hold_interrupts();
+    call->cancelled = executor.cancelled; /* so that the watch hears of interrupts too */
     PF_TRY(op_open(call, PF_WRITE, err));
+    if (op_given(call, "if-schema")) {
+        PF_TRY(find_identity(call, op_text(call, "if-schema"), &expected, err));
+        request.if_schema = &expected;
+    }
     PF_TRY(co_schema_apply(call->graph, &request, &receipt, err));
     call->receipt = receipt;
     op_begin(call);
@@ -108,9 +139,13 @@ static sluice_status run_change(op_call *call, sluice_error *err)
     const char *file = op_text(call, "file");
     bool plans = call->op->fields == plan_fields || op_given(call, "dry-run");
     pf_buffer storage = {0};
+    PF_TRY(op_limit_memory(call, err));
+    if (call->owns_process)
+        pf_spill_allow(true); /* for decompressed columns */
     sluice_status status = op_read_content(call, file, ST_SCHEMA_FILE_MAX, &storage, err);
     if (status == SLUICE_OK)
-        status = (plans ? plan_change : apply_change)(call, file ? file : "schema", err);
+        status = op_hint_at_memory((plans ? plan_change : apply_change)(call, file ? file : "schema", err),
+                                   PF_SPILL_HINT, err);
     pf_buffer_free(&storage);
     return status;
 }

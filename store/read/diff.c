@@ -11,6 +11,7 @@
 #include "platform/check.h"
 #include "store/read/semi_join.h"
 #include "store/read/touched.h"
+#include "store/schema/convert.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,6 +31,7 @@ typedef struct side {
 } side;
 
 #define NO_FRAGMENT UINT32_MAX
+#define NO_TUPLE    UINT32_MAX /* it has no columns, so a join on it is a join on row ids */
 
 typedef struct pair { /* rows of one key: fragment NO_FRAGMENT where a side has none */
     st_row_place from, to;
@@ -40,6 +42,8 @@ typedef struct diff {
     st_row_set *matched; /* places in `from` */
     int *older;          /* per property of `to`'s type: its index in `from`'s type, or -1 */
     uint32_t *changed;
+    bool rekeyed, conversions;
+    st_converter converter;
     st_watch watch;
     uint64_t steps;
     st_row_change_fn *each;
@@ -61,7 +65,7 @@ static int compare_names(const void *a, const void *b, void *context)
 static sluice_status open_side(side *side_, st_snapshot *snapshot, uint64_t table, sluice_error *err)
 {
     side_->snapshot = snapshot;
-    side_->type = st_schema_find_table(st_snapshot_view(snapshot)->schema, table);
+    side_->type = snapshot ? st_schema_find_table(st_snapshot_view(snapshot)->schema, table) : NULL;
     if (!side_->type)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(snapshot, table, &side_->reader, err));
@@ -217,19 +221,38 @@ static sluice_status value_at(diff *diff_, side *side_, const st_row_place *plac
     return st_table_reader_column(side_->reader, opened, batch, ends + (uint32_t)own, ret_column, err);
 }
 
+static sluice_status compare_values(diff *diff_, const st_column *before, uint64_t row_before, const st_column *after,
+                                    uint64_t row_after, bool *ret_same, sluice_error *err)
+{
+    st_datum converted;
+    if (before->type == after->type || st_column_is_null(before, row_before) || st_column_is_null(after, row_after) ||
+        st_type_widens(before->type, after->type) || st_type_widens(after->type, before->type)) {
+        *ret_same = st_value_same(before, row_before, after, row_after);
+        return SLUICE_OK;
+    }
+    const st_datum value = st_column_datum(after, row_after);
+    PF_TRY(st_datum_convert(&diff_->converter, before->type, st_column_datum(before, row_before), after->type,
+                            &converted, err));
+    *ret_same = !diff_->conversions && converted.bytes && converted.length == value.length &&
+                memcmp(converted.bytes, value.bytes, value.length) == 0;
+    return SLUICE_OK;
+}
+
 /* The properties that differ, into diff->changed. Ends of edges are part of the key, or never change. */
 static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_count, sluice_error *err)
 {
     *ret_count = 0;
     for (uint32_t i = 0; i < diff_->to.type->property_count; i++) {
         const st_type type = diff_->to.type->properties[i].type;
-        if (type != ST_FLOAT32 && type != ST_FLOAT64 && st_type_key_has(diff_->to.type, i))
+        if (!diff_->rekeyed && type != ST_FLOAT32 && type != ST_FLOAT64 && st_type_key_has(diff_->to.type, i))
             continue; /* the join has compared it, though not the sign of a zero */
         st_column before, after;
         uint64_t row_before = 0, row_after = 0;
         PF_TRY(value_at(diff_, &diff_->from, &rows->from, i, &before, &row_before, err));
         PF_TRY(value_at(diff_, &diff_->to, &rows->to, i, &after, &row_after, err));
-        if (!st_value_same(&before, row_before, &after, row_after))
+        bool same = false;
+        PF_TRY(compare_values(diff_, &before, row_before, &after, row_after, &same, err));
+        if (!same)
             diff_->changed[(*ret_count)++] = i;
     }
     return SLUICE_OK;
@@ -297,8 +320,9 @@ static sluice_status tell(void *context, uint64_t to, uint64_t from, sluice_erro
 
 static sluice_status join(diff *diff_, sluice_error *err)
 {
-    const st_join_side from = {diff_->from.reader, diff_->from.rows, ST_RUN_KEY, 0};
-    const st_join_side to = {diff_->to.reader, diff_->to.rows, ST_RUN_KEY, 0};
+    const st_run_use use = diff_->rekeyed ? ST_RUN_UNIQUE : ST_RUN_KEY;
+    const st_join_side from = {diff_->from.reader, diff_->from.rows, use, NO_TUPLE};
+    const st_join_side to = {diff_->to.reader, diff_->to.rows, use, NO_TUPLE};
     st_key_set keys = {0};
     PF_TRY(st_row_set_new(&diff_->matched, err));
     sluice_status status = st_join_build(to, from, diff_->watch, &keys, err);
@@ -337,6 +361,7 @@ static void free_diff(diff *diff_)
 {
     free(diff_->older);
     free(diff_->changed);
+    st_converter_free(&diff_->converter);
     st_row_set_free(diff_->matched);
     free_side(&diff_->from);
     free_side(&diff_->to);
@@ -347,6 +372,8 @@ static sluice_status open_sides(diff *diff_, st_snapshot *from, st_snapshot *to,
     PF_TRY(open_side(&diff_->from, from, table, err));
     PF_TRY(open_side(&diff_->to, to, table, err));
     if (diff_->from.type && diff_->to.type) {
+        diff_->rekeyed = !st_type_same_key(st_snapshot_view(from)->schema, diff_->from.type,
+                                           st_snapshot_view(to)->schema, diff_->to.type);
         match_fragments(&diff_->from, &diff_->to);
         PF_TRY(match_properties(diff_, err));
     }
@@ -368,6 +395,7 @@ sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t ta
     diff diff_ = {.from.rows = options->from_rows,
                   .to.rows = options->to_rows,
                   .watch = options->watch,
+                  .conversions = options->conversions,
                   .each = each,
                   .context = context};
     return run(&diff_, from, to, table, err);

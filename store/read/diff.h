@@ -6,6 +6,9 @@
  * counts as its initial value in `from`, so adding one changes no row, and restoring one updates the rows that get a
  * value back. A property that only `from` has is ignored.
  *
+ * If the two have different keys (st_type_same_key), rows are the same when they have the same row id, which a change of
+ * the key keeps. A value whose property has another type in `to` is compared after its conversion.
+ *
  * Cost: fragments that both sides list, with the same deletions, are not opened unless `to` has a new property. Where fragments were rewritten, the log
  * tells which of their rows to compare (touched.h). Of these only keys are read, and the values of rows that both have.
  * Memory: a key set (store/fragment/key_set.h) of such rows of `from`, which spills; a few bits for each row of either
@@ -40,13 +43,14 @@ typedef struct st_row_change {
 typedef sluice_status st_row_change_fn(void *context, const st_row_change *change, sluice_error *err);
 
 /* What leads from one to the other: first inserted and updated rows in the order of `to`, then deleted ones in the
- * order of `from`. A table that one of them lacks has no rows there. */
+ * order of `from`. A table that one of them lacks has no rows there, and neither has a snapshot that is NULL. */
 sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, st_row_change_fn *each, void *context,
                             sluice_error *err);
 
 typedef struct st_diff_options {
     const st_row_set *from_rows, *to_rows; /* places (key_pass.h) of the only rows to compare; both or neither */
     st_watch watch;
+    bool conversions; /* a converted value counts as updated */
 } st_diff_options;
 sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
                                  st_row_change_fn *each, void *context, sluice_error *err);

@@ -4,6 +4,7 @@
 #include "store/bucket/bucket.h"
 #include "store/read/row_json.h"
 #include "store/schema/constant.h"
+#include "store/schema/convert.h"
 #include "store/state/layout.h"
 #include "store/state/lineage.h"
 #include <stdio.h>
@@ -247,12 +248,34 @@ static sluice_status tell_row(void *context, const st_row_change *change, sluice
     return tell(what, kinds[change->kind], true, err);
 }
 
+/* Does the commit give the table another key? Then its old rows are deleted, and its new ones inserted. */
+static bool is_rekeyed(const telling *what, uint64_t table)
+{
+    const st_schema *older = st_snapshot_view(what->from)->schema, *newer = st_snapshot_view(what->to)->schema;
+    const st_type_def *before = st_schema_find_table(older, table), *after = st_schema_find_table(newer, table);
+    return before && after && !st_type_same_key(older, before, newer, after);
+}
+
 static sluice_status tell_table(telling *what, uint64_t table, sluice_error *err)
 {
     sluice_status status = st_change_text_begin(&what->text, what->from, what->to, table, err);
     if (status == SLUICE_OK && what->text.type)
-        status = st_diff_table(what->from, what->to, table, tell_row, what, err);
+        status = st_diff_table_with(is_rekeyed(what, table) ? NULL : what->from, what->to, table,
+                                    &(st_diff_options){.conversions = true}, tell_row, what, err);
     return status;
+}
+
+/* Before the schema changes, while a consumer still knows the rows by their old keys. Edges go before nodes. */
+static sluice_status tell_old_keys(telling *what, sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(what->from)->schema;
+    for (uint32_t i = older->type_count; i-- > 0;) {
+        if (!is_rekeyed(what, older->types[i].table))
+            continue;
+        PF_TRY(st_change_text_begin(&what->text, what->from, what->from, older->types[i].table, err));
+        PF_TRY(st_diff_table(what->from, NULL, older->types[i].table, tell_row, what, err));
+    }
+    return SLUICE_OK;
 }
 
 /* An edit that only puts the same rows into other files: what optimize and index publish. */
@@ -363,6 +386,7 @@ static sluice_status tell_schema(telling *what, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(what->from)->schema, *newer = st_snapshot_view(what->to)->schema;
     st_schema *between = NULL;
+    PF_TRY(tell_old_keys(what, err));
     sluice_status status = schema_as_added(older, newer, &between, err);
     if (status == SLUICE_OK && between)
         status = tell_schema_step(what, older, between, err);

@@ -7,7 +7,8 @@
  * branch, with all that it changed there. Optimizing and indexing change nothing that is told.
  *
  * Events come in an order that depends on the commit alone: the schema if it changed (in two steps if a new property's default is not its initial value), then type by type (in the
- * schema's order, dropped types last) inserted and updated rows, then deleted ones; then the commit itself. A cursor
+ * schema's order, dropped types last) inserted and updated rows, then deleted ones; then the commit itself. The rows of a
+ * table that gets another key are all deleted before the schema changes, and inserted after it. A cursor
  * counts the events of a commit, so that it may be left in the middle of one and taken up there by another process.
  *
  * Cost: of a commit, what diff costs between it and its parent: its own rows, and now and then those of a fold that

@@ -13,7 +13,7 @@
  * | rename a property; order            | metadata                                                         |
  * | drop a property                     | metadata; loses data when a row has a value; of a key: refused   |
  * | int32 to int64, float32 to float64  | metadata: values are made wider as they are read                 |
- * | another type                        | refused                                                          |
+ * | another type                        | the rows are rewritten                                           |
  * | may be null from now on; default    | metadata                                                         |
  * | may not be null any more            | the rows are checked                                             |
  * | checks looser or gone               | metadata                                                         |
@@ -22,7 +22,8 @@
  * | a unique tuple gone                 | metadata                                                         |
  * | a unique tuple added                | the rows are checked                                             |
  * | cardinality looser / tighter        | metadata / the rows are checked                                  |
- * | another key, other ends, other kind | refused, but for a type without rows: then metadata              |
+ * | another key                         | the rows are rewritten, and the edges of such nodes              |
+ * | other ends, other kind              | refused, but for a type without rows: then metadata              |
  *
  * This module compares schemas only; who has the rows (adapters/schema/schema_change.c) decides what depends on them.
  */

@@ -226,9 +226,9 @@ class SchemaChange(ProgramTest):
         self.person["properties"]["rank"] = "int32"
         self.apply_refused(4, "default")
         self.person["properties"]["name"] = "int32"
+        self.apply_refused(4, "does not convert exactly to int32")
+        self.schema["edges"]["KNOWS"]["to"] = "Empty"
         self.apply_refused(4, "export the type")
-        self.person["key"] = "name"
-        self.apply_refused(4, "a different key")
         del self.person["properties"]["age"]
         self.assertIn("--allow-data-loss", self.apply_refused(2, "with 2 values").err)
         del self.schema["nodes"]["Note"]

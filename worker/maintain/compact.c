@@ -22,6 +22,8 @@ typedef struct source { /* a fragment that is merged in; open only while its row
 
 typedef struct merge {
     const wk_compaction *compaction;
+    const st_schema *schema; /* of the output, like its type */
+    const st_type_def *type;
     const st_table_list *list;
     source *sources; /* a heap by next row id */
     uint32_t count;
@@ -229,7 +231,10 @@ static sluice_status count_rows(const merge *m, const source *from, uint64_t lim
 static sluice_status take_rows(merge *m, source *from, uint64_t rows, sluice_error *err)
 {
     const st_batch *batch = from->batch;
-    for (uint32_t i = 0; i < m->layout_count; i++)
+    const wk_compaction *how = m->compaction;
+    if (how->conversion.append)
+        PF_TRY(how->conversion.append(how->conversion.context, batch, from->at, rows, m->builders, err));
+    for (uint32_t i = 0; i < m->layout_count && !how->conversion.append; i++)
         PF_TRY(st_append_slice(m->builders[i], &batch->columns[i], from->at, rows, err));
     if (!m->bound) {
         PF_TRY(st_append_values(m->builders[m->layout_count], batch->row_ids + from->at, rows, err));
@@ -271,9 +276,8 @@ static sluice_status step(merge *m, sluice_error *err)
 static sluice_status make_columns(merge *m, sluice_error *err)
 {
     static char row_id[] = ST_FRAGMENT_ROW_ID, commit[] = ST_FRAGMENT_COMMIT;
-    const st_schema *schema = st_snapshot_view(m->compaction->base)->schema;
     st_column_spec *layout = NULL;
-    PF_TRY(st_type_columns(schema, m->compaction->type, &layout, &m->layout_count, err));
+    PF_TRY(st_type_columns(m->schema, m->type, &layout, &m->layout_count, err));
     m->specs = realloc(layout, ((size_t)m->layout_count + 2) * sizeof *m->specs);
     if (!m->specs) {
         st_type_columns_free(layout, m->layout_count);
@@ -319,8 +323,8 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
 {
     const wk_compaction *compaction = m->compaction;
     wk_sink_setup setup = {.volume = compaction->volume,
-                           .schema = st_snapshot_view(compaction->base)->schema,
-                           .type = compaction->type,
+                           .schema = m->schema,
+                           .type = m->type,
                            .number = compaction->number,
                            .spool = compaction->spool,
                            .expected = living_rows(m),
@@ -400,7 +404,10 @@ static sluice_status name_leaving(const merge *m, st_edit *edit, bool *ret_tried
 
 sluice_status wk_compact(const wk_compaction *compaction, st_edit *ret_edit, bool *ret_tried, sluice_error *err)
 {
-    merge m = {.compaction = compaction};
+    const bool converts = compaction->conversion.append != NULL;
+    merge m = {.compaction = compaction,
+               .schema = converts ? compaction->conversion.schema : st_snapshot_view(compaction->base)->schema,
+               .type = converts ? compaction->conversion.type : compaction->type};
     st_edit edit = {.table = compaction->type->table};
     st_table_reader *reader = NULL;
     sluice_status status;
@@ -413,7 +420,8 @@ sluice_status wk_compact(const wk_compaction *compaction, st_edit *ret_edit, boo
         goto done;
     }
     PF_GOTO(status, done, merge_rows(&m, &edit, ret_tried, err));
-    PF_GOTO(status, done, name_leaving(&m, &edit, ret_tried, err));
+    if (!converts)
+        PF_GOTO(status, done, name_leaving(&m, &edit, ret_tried, err));
     *ret_edit = edit;
     edit = (st_edit){0};
 done:

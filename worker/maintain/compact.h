@@ -27,6 +27,14 @@ typedef struct wk_compaction {
     const wk_spool *spool; /* where entries of the new runs go that do not fit into memory */
     void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* progress; NULL allowed */
     void *advance_context;
+    /* If `append` is set, the fragment is written for another schema, and the edit only adds it. */
+    struct {
+        const st_schema *schema;
+        const st_type_def *type;
+        sluice_status (*append)(void *context, const st_batch *batch, uint64_t first, uint64_t rows,
+                                st_column_builder *const *builders, sluice_error *err);
+        void *context;
+    } conversion;
 } wk_compaction;
 
 /* Writes and syncs the files, not their folders. The substitution has no addition when no row lives. CORRUPT when row

@@ -1,0 +1,220 @@
+/*
+ * Tables whose key, or the type of a property, has changed since the merge base.
+ *
+ * Their older files cannot be read under the merged schema, so their rows are not merged. One side's table is taken as it
+ * is, which loses nothing if the other side has not changed a row or has the same rows. All sides are then made to show
+ * that table, so the rest of the merge finds no change in it and checks other tables against it.
+ *
+ * Edges hold the keys of their nodes, so all tables that a changed key touches are taken from the same side.
+ */
+#include "adapters/common/recast.h"
+#include "adapters/common/schema_check.h"
+#include "adapters/merge/merge_job.h"
+#include "store/schema/convert.h"
+
+#define ANY_CHANGE (1u << ST_INSERTED | 1u << ST_UPDATED | 1u << ST_DELETED)
+
+typedef struct group { /* tables that are taken from one side */
+    mrg_job *job;
+    st_schema *schema; /* the merged one */
+    bool *has;         /* per type */
+} group;
+
+/* The target, the source, and the ancestors; NULL after the last. */
+static st_snapshot *side_of(const mrg_job *job, uint32_t number)
+{
+    if (number < 2)
+        return number ? job->source.snapshot : job->write->base;
+    return number - 2 < job->ancestor_count ? job->bases[number - 2].snapshot : NULL;
+}
+
+static bool is_outdated(const group *g, const st_type_def *type, bool by_key)
+{
+    for (uint32_t i = 0; side_of(g->job, i); i++) {
+        const st_view *view = st_snapshot_view(side_of(g->job, i));
+        if (co_schema_outdates(view, g->schema, type) &&
+            (!by_key ||
+             !st_type_same_key(view->schema, st_schema_find_table(view->schema, type->table), g->schema, type)))
+            return true;
+    }
+    return false;
+}
+
+/* ---- may a side be taken? ---- */
+
+typedef struct search {
+    unsigned kinds;
+    bool found;
+} search;
+
+static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    search *sought = context;
+    (void)err;
+    sought->found |= sought->kinds >> change->kind & 1;
+    return SLUICE_OK;
+}
+
+static sluice_status seek(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, search *sought,
+                          sluice_error *err)
+{
+    const st_diff_options options = {.watch = job->options->watch};
+    return sought->found ? SLUICE_OK : st_diff_table_with(from, to, table, &options, note_change, sought, err);
+}
+
+/* Has the side such a change since any merge base? */
+static sluice_status has_changed(const mrg_job *job, st_snapshot *side, uint64_t table, unsigned kinds, bool *ret_has,
+                                 sluice_error *err)
+{
+    search sought = {.kinds = kinds};
+    for (uint32_t i = 0; i < job->base_count; i++)
+        PF_TRY(seek(job, job->bases[i].snapshot, side, table, &sought, err));
+    *ret_has = sought.found;
+    return SLUICE_OK;
+}
+
+/* Clears *fits unless the side's files and rows suit the merged schema as they are. */
+static sluice_status check_schema(const group *g, st_snapshot *side, bool *fits, sluice_error *err)
+{
+    st_evolution changes = {0};
+    for (uint32_t i = 0; i < g->schema->type_count; i++)
+        *fits &= !g->has[i] || !co_schema_outdates(st_snapshot_view(side), g->schema, &g->schema->types[i]);
+    sluice_status status = st_schema_compare(st_snapshot_view(side)->schema, g->schema, &changes, err);
+    for (uint32_t i = 0; i < changes.count && *fits && status == SLUICE_OK; i++) {
+        const st_step *step = &changes.steps[i];
+        co_schema_step judged = {.cost = CO_COST_METADATA};
+        if (step->before && step->after && g->has[step->after - g->schema->types])
+            status = co_schema_judge(side, step, &judged, err);
+        *fits = judged.cost == CO_COST_METADATA;
+    }
+    st_evolution_free(&changes);
+    return status;
+}
+
+/* The merge checks only what the source has changed, and those changes will be hidden. So neither side may have deleted
+ * a node if the other has written an edge of its type. */
+static sluice_status check_endpoints(const group *g, bool *fits, sluice_error *err)
+{
+    for (uint32_t i = 0; i < 2 * g->schema->type_count && *fits; i++) {
+        const st_type_def *edge = &g->schema->types[i / 2];
+        const uint32_t node = i % 2 ? edge->to : edge->from;
+        bool added = false, deleted = false;
+        if (!edge->edge || g->has[i / 2] == g->has[node])
+            continue;
+        PF_TRY(has_changed(g->job, side_of(g->job, g->has[i / 2]), edge->table, ANY_CHANGE & ~(1u << ST_DELETED),
+                           &added, err));
+        if (added)
+            PF_TRY(has_changed(g->job, side_of(g->job, g->has[node]), g->schema->types[node].table, 1u << ST_DELETED,
+                               &deleted, err));
+        *fits = !deleted;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice_error *err)
+{
+    st_snapshot *taken = side_of(g->job, source), *other = side_of(g->job, !source);
+    search unequal = {.kinds = ANY_CHANGE};
+    bool changed = false;
+
+    *ret_may = true;
+    PF_TRY(check_schema(g, taken, ret_may, err));
+    for (uint32_t i = 0; i < g->schema->type_count && *ret_may && !changed; i++)
+        if (g->has[i])
+            PF_TRY(has_changed(g->job, other, g->schema->types[i].table, ANY_CHANGE, &changed, err));
+    for (uint32_t i = 0; i < g->schema->type_count && changed; i++)
+        if (g->has[i])
+            PF_TRY(seek(g->job, other, taken, g->schema->types[i].table, &unequal, err));
+    *ret_may &= !unequal.found;
+    return source ? check_endpoints(g, ret_may, err) : SLUICE_OK;
+}
+
+/* ---- taking it ---- */
+
+static sluice_status show(const group *g, uint64_t table, const st_snapshot *taken, sluice_error *err)
+{
+    mrg_job *job = g->job;
+    for (uint32_t i = 0; side_of(job, i); i++) {
+        st_snapshot **cast = i == 0 ? &job->cast : i == 1 ? &job->source.cast : &job->bases[i - 2].cast;
+        if (side_of(job, i) == taken)
+            continue;
+        if (!*cast)
+            PF_TRY(st_snapshot_recast(side_of(job, i), g->schema, cast, err));
+        PF_TRY(ad_recast_table(*cast, table, taken, &job->write->arena, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status report(const group *g, const st_type_def *type, sluice_error *err)
+{
+    co_merge_result *result = g->job->result;
+    const uint32_t listed = result->conflict_count;
+
+    PF_TRY(mrg_schema_conflict(g->job, type->name, NULL, NULL,
+                               "one branch changed a key or a property's type, the other one changed the rows, their "
+                               "endpoints or their constraints",
+                               err));
+    if (result->conflict_count > listed)
+        result->conflicts[listed].remedy = "apply the same schema on both branches; if both have changed these rows, "
+                                           "repeat one's changes on the other";
+    return SLUICE_OK;
+}
+
+static sluice_status take_group(const group *g, sluice_error *err)
+{
+    mrg_job *job = g->job;
+    uint32_t first = 0;
+    bool ours = false, theirs = false;
+
+    while (first < g->schema->type_count && !g->has[first])
+        first++;
+    if (first == g->schema->type_count)
+        return SLUICE_OK;
+    PF_TRY(may_take(g, false, &ours, err));
+    if (!ours)
+        PF_TRY(may_take(g, true, &theirs, err));
+    if (!ours && !theirs)
+        return report(g, &g->schema->types[first], err);
+    for (uint32_t i = first; i < g->schema->type_count; i++) {
+        if (g->has[i])
+            PF_TRY(show(g, g->schema->types[i].table, side_of(job, theirs), err));
+        job->rewritten[i] |= g->has[i] && theirs;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err)
+{
+    group keys = {job, st_snapshot_view(mrg_target(job))->schema, NULL}, one = keys;
+    const uint32_t count = keys.schema->type_count;
+
+    PF_TRY(PF_ARENA_NEW(&job->write->arena, job->rewritten, 3 * (size_t)count + 1, err));
+    keys.has = job->rewritten + count;
+    one.has = keys.has + count;
+    for (uint32_t i = 0; i < count; i++) { /* nodes come first */
+        const st_type_def *type = &keys.schema->types[i];
+        keys.has[i] = is_outdated(&keys, type, true) || (type->edge && (keys.has[type->from] || keys.has[type->to]));
+    }
+    PF_TRY(take_group(&keys, err));
+    for (uint32_t i = 0; i < count; i++) {
+        if (keys.has[i] || !is_outdated(&one, &one.schema->types[i], false))
+            continue;
+        one.has[i] = true;
+        PF_TRY(take_group(&one, err));
+        one.has[i] = false;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        mrg_table *table = &job->tables[i];
+        if (!job->rewritten[i] ||
+            !st_schema_find_table(st_snapshot_view(job->source.snapshot)->schema, table->type->table))
+            continue;
+        table->whole = true;
+        PF_TRY(mrg_adopt_table(job, table->type->table, err));
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,34 @@
+/*
+ * Rewriting the tables whose files a new schema cannot use (st_type_keeps_files): after a change of a key, of the key of
+ * an edge's nodes, or of a property's type. Rows keep their row ids and commits, and the edit replaces the table's list.
+ *
+ * A part is some fragments of the base and the one fragment that a task makes of their live rows. Parts outlive their
+ * plan: after a conflict only new fragments are rewritten, and rows that were deleted meanwhile are hidden by row id.
+ *
+ * Crash rule: the files are synced, with their folders, before an edit names them. Until then they are the attempt's.
+ */
+#ifndef ADAPTERS_SCHEMA_SCHEMA_REWRITE_H
+#define ADAPTERS_SCHEMA_SCHEMA_REWRITE_H
+
+#include "adapters/common/schema_check.h"
+#include "coord/pool/fork.h"
+
+typedef struct schema_rewrite {
+    co_caller pool;
+    st_watch watch;
+    struct schema_part *parts; /* in the order in which they were made */
+    uint32_t part_count;
+} schema_rewrite;
+/* Call it also when the base's schema changes, which makes the parts useless. */
+void schema_rewrite_forget(schema_rewrite *rewrite);
+
+/* Does the plan rewrite this type of its newer schema? */
+bool schema_rewrites(const st_snapshot *base, const co_schema_plan *plan, const st_type_def *type);
+/* Rewrites the tables, checks all that the plan demands, and adds the edits and reads to the write. The newer schema has
+ * all its ids. */
+sluice_status schema_rewrite_run(schema_rewrite *rewrite, co_write *write, const co_schema_plan *plan,
+                                 sluice_error *err);
+/* Checks the new keys and converts all values, without writing. */
+sluice_status schema_rewrite_dry(st_snapshot *base, const co_schema_plan *plan, st_watch watch, sluice_error *err);
+
+#endif
