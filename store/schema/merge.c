@@ -270,13 +270,40 @@ static bool has_unique(const st_type_def *in, const st_type_def *of, const st_un
     return false;
 }
 
+/* Is `unique` a tuple of the base, in which a statement has replaced a property by one of another type (grow.h)? */
+static bool continues(const st_type_def *base, const st_unique *old, const st_type_def *of, const st_unique *unique)
+{
+    bool same = old->count == unique->count;
+    for (uint32_t i = 0; same && i < old->count; i++) {
+        const st_property *then = &base->properties[old->properties[i]], *now = &of->properties[unique->properties[i]];
+        same = then->id == now->id ||
+               (now->id >= ST_DERIVED_ID_FIRST && now->type != then->type && strcmp(now->name, then->name) == 0);
+    }
+    return same;
+}
+
+/* Has `other` dropped a tuple of the base that this one continues? */
+static bool was_dropped(const st_type_def *base, const st_type_def *other, const st_type_def *of,
+                        const st_unique *unique)
+{
+    for (const st_unique *old = base->uniques; old && old < base->uniques + base->unique_count; old++) {
+        bool kept = false;
+        for (uint32_t i = 0; i < other->unique_count; i++)
+            kept |= continues(base, old, other, &other->uniques[i]);
+        if (!kept && continues(base, old, of, unique))
+            return true;
+    }
+    return false;
+}
+
 /* A tuple that only one side has stays if no base has it, and goes if all do. */
-static sluice_status is_unique_new(merging *m, const st_type_def *of, const st_unique *unique, bool *ret_new)
+static sluice_status is_unique_new(merging *m, const st_type_def *of, const st_unique *unique, const st_type_def *other,
+                                   bool *ret_new)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < m->sides->base_count; i++) {
         const st_type_def *type = base_type(m, i, of->table);
-        count += type && has_unique(type, of, unique);
+        count += type && (has_unique(type, of, unique) || was_dropped(type, other, of, unique));
     }
     *ret_new = count == 0;
     return count == 0 || count == m->sides->base_count ? SLUICE_OK
@@ -405,7 +432,7 @@ static sluice_status merge_uniques(merging *m, const st_type_def *ours, const st
         const st_unique *unique = &ours->uniques[i];
         bool keep = true;
         if (!has_unique(theirs, ours, unique))
-            PF_TRY(is_unique_new(m, ours, unique, &keep));
+            PF_TRY(is_unique_new(m, ours, unique, theirs, &keep));
         if (keep)
             PF_TRY(add_unique(m, into, ours, unique, unique->id));
     }
@@ -413,7 +440,7 @@ static sluice_status merge_uniques(merging *m, const st_type_def *ours, const st
         const st_unique *unique = &theirs->uniques[i];
         bool take = false;
         if (!has_unique(ours, theirs, unique))
-            PF_TRY(is_unique_new(m, theirs, unique, &take));
+            PF_TRY(is_unique_new(m, theirs, unique, ours, &take));
         if (take)
             PF_TRY(add_unique(m, into, theirs, unique, into->def.next_unique++));
     }
