@@ -19,6 +19,7 @@
 #include "adapters/load/load_mode.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
+#include "store/graph/transaction.h"
 
 static sluice_status stage_payload(void *context, co_write *write, sluice_error *err)
 {
@@ -41,14 +42,21 @@ static sluice_status stage_payload(void *context, co_write *write, sluice_error 
     return SLUICE_OK;
 }
 
-/* Runs again after each conflict, over the same staged rows. */
-static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
+static sluice_status stage_schema(load_job *job, co_write *write, sluice_error *err)
 {
-    load_job *job = context;
+    pf_sha256 identity;
+
+    PF_TRY(st_schema_identity(job->payload.schema, &identity, err));
+    if (pf_sha256_equal(&identity, &write->delta.schema_identity))
+        return SLUICE_OK;
+    return st_graph_store_schema(write->graph, job->payload.schema, &write->delta.new_schema, err);
+}
+
+static sluice_status plan_rows(load_job *job, co_write *write, sluice_error *err)
+{
     const load_mode *mode = job->spec->mode;
     const co_load_options *options = job->spec->options;
 
-    PF_TRY(load_plan_begin(job, write->base, &write->delta.commit.id, err));
     PF_TRY(options->skip_bad_rows ? load_skip_run(job, err) : load_strict_run(job, err));
     if (mode->after)
         PF_TRY(mode->after(job, write, err));
@@ -59,8 +67,23 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
         return SLUICE_OK;
     if (options->index)
         PF_TRY(load_index_run(job, err));
+    if (options->evolved)
+        PF_TRY(stage_schema(job, write, err));
     PF_TRY(load_declare(job, write, err));
     return write->delta.edit_count > 0 ? PF_FAILPOINT(LOAD_AFTER_EDITS, err) : SLUICE_OK;
+}
+
+/* Runs again after each conflict, over the same staged rows. Meanwhile the write's base has the payload's schema. */
+static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
+{
+    load_job *job = context;
+    st_snapshot *stored = write->base;
+
+    PF_TRY(load_plan_begin(job, stored, &write->delta.commit.id, err));
+    write->base = job->plan.base;
+    sluice_status status = plan_rows(job, write, err);
+    write->base = stored;
+    return status;
 }
 
 const co_adapter ad_load = {

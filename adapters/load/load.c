@@ -251,6 +251,26 @@ static sluice_status choose_scratch(st_snapshot *snapshot, const st_type_def *ty
     return SLUICE_OK;
 }
 
+const st_schema *load_schema(const load_spec *spec, const st_snapshot *base)
+{
+    return spec->options->evolved ? spec->options->evolved : st_snapshot_view(base)->schema;
+}
+
+sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
+                        sluice_error *err)
+{
+    const char *nearest = st_schema_nearest(load_schema(spec, base), name);
+
+    if ((*ret_type = st_schema_find(load_schema(spec, base), name)))
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", name);
+    if (nearest)
+        pf_hint(err, "did you mean \"%s\"? (--evolve adds a new type)", nearest);
+    else
+        pf_hint(err, "`sluice count GRAPH` lists the types; --evolve adds a new one");
+    return SLUICE_USAGE;
+}
+
 /* Unknown types, before any work. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {
@@ -261,7 +281,7 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
     PF_TRY(find_source(graph, spec, err));
     PF_TRY(st_snapshot_open(graph, spec->source.name, spec->source.at, &snapshot, err));
     for (uint32_t i = 0; i < spec->input_count && status == SLUICE_OK; i++) {
-        status = st_snapshot_type(snapshot, spec->inputs[i].type, &type, err);
+        status = load_type(spec, snapshot, spec->inputs[i].type, &type, err);
         spec->inputs[i].table = status == SLUICE_OK ? type->table : 0;
         if (status == SLUICE_OK && takes_blank_rows(type))
             spec->inputs[i].dialect.skip_blank_rows = false;

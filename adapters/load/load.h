@@ -60,6 +60,10 @@ typedef struct co_load_options {
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */
     pf_id operation;          /* nil: none given */
     pf_id if_head;
+    /* The schema that the commit brings, with all its ids; NULL: none. Every row that is valid under `evolved_from` must be
+     * valid under it, with the same files. READ_SET_CHANGED if the branch has neither of the two. */
+    st_schema *evolved;
+    pf_sha256 evolved_from;
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;

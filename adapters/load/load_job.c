@@ -28,10 +28,10 @@ static sluice_status find_tables(load_job *job, uint64_t *tables, uint32_t *ret_
 
     *ret_count = 0;
     PF_TRY(st_snapshot_open(job->runner.graph, job->spec->source.name, job->spec->source.at, &snapshot, err));
-    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    const st_schema *schema = load_schema(job->spec, snapshot);
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const st_type_def *type = NULL;
-        PF_GOTO(status, done, st_snapshot_type(snapshot, job->spec->inputs[i].type, &type, err));
+        PF_GOTO(status, done, load_type(job->spec, snapshot, job->spec->inputs[i].type, &type, err));
         tables[(*ret_count)++] = type->table;
         if (type->edge) {
             tables[(*ret_count)++] = schema->types[type->from].table;

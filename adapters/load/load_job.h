@@ -66,7 +66,8 @@ typedef struct load_refusal { /* by one probe */
 
 typedef struct load_plan {
     uint32_t number;
-    st_snapshot *base; /* NULL: none is open. A worker's own, or borrowed by the leader */
+    st_snapshot *base;   /* NULL: none is open. `stored`, recast if the load evolves the schema */
+    st_snapshot *stored; /* a worker's own, or borrowed by the leader */
     bool own_base;
     pf_id commit; /* that it may become */
     /* The rows that the probes check, and those that the commit adds: the staged ones, unless the mode makes others. */

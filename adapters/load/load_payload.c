@@ -2,6 +2,7 @@
  * The payload of a load: the schema under which its rows are staged, and the columns of each input under that schema.
  */
 #include "adapters/load/load_mode.h"
+#include "store/graph/transaction.h"
 
 #define PAYLOADS_MAX 32u
 
@@ -60,7 +61,8 @@ static sluice_status map_all(load_job *job, sluice_error *err)
 static sluice_status map_inputs(load_job *job, const pf_sha256 *schema, sluice_error *err)
 {
     PF_TRY(load_places_get(job, err));
-    PF_TRY(st_schema_fetch(job->runner.spool.volume, schema, &job->payload.schema, err));
+    PF_TRY(job->spec->options->evolved ? st_schema_copy(job->spec->options->evolved, &job->payload.schema, err)
+                                       : st_schema_fetch(job->runner.spool.volume, schema, &job->payload.schema, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const char *name = job->spec->inputs[i].type;
         job->files[i].columns = (wk_columns){.schema = job->payload.schema,
@@ -101,11 +103,29 @@ static uint32_t current_payload(const void *context)
 const co_input load_payload_input = {
     .name = "schema", .limit = PAYLOADS_MAX, .reused = true, .current = current_payload, .open = open_payload};
 
+/* Another writer may have made the same change, but no other. */
+static sluice_status prepare_evolved(const load_job *job, const st_view *base, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    pf_sha256 identity;
+
+    PF_TRY(st_schema_identity(options->evolved, &identity, err));
+    if (!pf_sha256_equal(&base->schema_identity, &options->evolved_from) &&
+        !pf_sha256_equal(&base->schema_identity, &identity))
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "another commit changed the schema that this load evolves");
+    for (uint32_t i = 0; i < options->evolved->type_count; i++)
+        if (!st_schema_find_table(base->schema, options->evolved->types[i].table))
+            PF_TRY(st_table_make_folders(job->runner.spool.volume, options->evolved->types[i].table, err));
+    return SLUICE_OK;
+}
+
 sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err)
 {
     co_result schema = {base->schema_identity.bytes, sizeof base->schema_identity};
     uint32_t number = 0;
 
+    if (job->spec->options->evolved)
+        PF_TRY(prepare_evolved(job, base, err));
     PF_TRY(co_input_add(&job->runner, &load_payload_input, schema.data, schema.length, &number, err));
     return open_payload(job, number, &schema, err);
 }

@@ -16,6 +16,14 @@ static sluice_status begin(load_job *job, uint32_t number, const pf_id *commit, 
     return pf_items_new(&job->plan.state, job->spec->mode->state_size, 1, err);
 }
 
+static sluice_status set_base(load_job *job, sluice_error *err)
+{
+    if (job->spec->options->evolved)
+        return st_snapshot_recast(job->plan.stored, job->payload.schema, &job->plan.base, err);
+    job->plan.base = job->plan.stored;
+    return SLUICE_OK;
+}
+
 static sluice_status open_plan(void *context, uint32_t number, co_result *bytes, sluice_error *err)
 {
     load_job *job = context;
@@ -29,7 +37,8 @@ static sluice_status open_plan(void *context, uint32_t number, co_result *bytes,
     PF_TRY(begin(job, number, &input.commit, err));
     pf_id_text(&input.base, base);
     job->plan.own_base = true;
-    return st_snapshot_open(job->runner.graph, job->spec->source.name, base, &job->plan.base, err);
+    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->source.name, base, &job->plan.stored, err));
+    return set_base(job, err);
 }
 
 static uint32_t current_plan(const void *context)
@@ -47,6 +56,6 @@ sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *com
 
     PF_TRY(co_input_add(&job->runner, &load_plan_input, &input, sizeof input, &number, err));
     PF_TRY(begin(job, number, commit, err));
-    job->plan.base = base;
-    return SLUICE_OK;
+    job->plan.stored = base;
+    return set_base(job, err);
 }

@@ -48,6 +48,10 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec);
 /* load_spec_init, and opens the inputs. Call load_spec_close also if this fails. */
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err);
 void load_spec_close(load_spec *spec);
+/* The schema under which the load writes, if its base is this snapshot, and one of its types; USAGE if there is none. */
+const st_schema *load_schema(const load_spec *spec, const st_snapshot *base);
+sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
+                        sluice_error *err);
 /* Finds the source branch and the tables of the inputs. USAGE for a type that is unknown or does not suit the mode. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err);
 sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err);

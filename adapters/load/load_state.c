@@ -97,8 +97,10 @@ void load_plan_drop(load_job *job)
     if (plan->state && job->spec->mode->drop)
         job->spec->mode->drop(job);
     load_dead_drop(job);
-    if (plan->own_base)
+    if (plan->base != plan->stored)
         st_snapshot_close(plan->base);
+    if (plan->own_base)
+        st_snapshot_close(plan->stored);
     free(plan->state);
     free(plan->probes);
     free(plan->refusals);

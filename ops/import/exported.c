@@ -247,11 +247,7 @@ sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err
     }
     if (!(*ret_planned = schema != NULL))
         return SLUICE_OK;
-    job->plan.length = 0;
-    st_json_begin(&json, &job->plan);
-    st_json_object(&json);
-    op_put_text(&json, "format", IMP_PLAN_FORMAT);
-    op_put_array(&json, "inputs");
+    imp_plan_begin(job, &json);
     for (uint32_t i = 0; i < job->table_count; i++)
         put_input(job, &json, schema, &job->tables[i], filled);
     st_json_array_end(&json);

@@ -17,6 +17,7 @@
 #include "platform/arena.h"
 #include "platform/s3/s3_files.h"
 #include "store/fragment/key.h"
+#include "store/schema/evolve.h"
 #include "worker/load/stage.h"
 
 #define IMP_COLUMNS_MAX  (2 * ST_SCHEMA_PROPERTIES_MAX) /* of a table */
@@ -111,13 +112,16 @@ typedef struct imp_key {
 struct imp_job {
     op_call *call;
     co_load_options options; /* of the request; after imp_split, of the load */
-    bool schema_only;        /* --infer: the files are meant for a load without a plan */
+    bool as_loaded;          /* load --evolve: the inputs are named and read as by `load` */
+    bool schema_only;        /* that, or --infer: the files are meant for a load without a plan */
     bool sampled;            /* the plan rests on the first rows of some table */
     bool remapped;           /* a load without the plan would read the files differently */
     st_schema *base;         /* of the graph; NULL: there is none */
     pf_id base_commit;
     pf_sha256 digest;    /* of an import that has an operation id */
     st_schema *schema;   /* of the plan, with the graph's types */
+    st_schema *grown;    /* --evolve: the graph's types, loosened; else NULL */
+    st_evolution steps;  /* --evolve: from `base` to `schema` */
     st_schema *exported; /* of the export whose files are the inputs; else NULL */
     imp_table *tables;
     uint32_t table_count;
@@ -153,7 +157,10 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err);
 sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err);
 void imp_close(imp_job *job);
 const op_value *imp_option(const imp_job *job, const char *name); /* not given, if the operation has no such field */
+bool imp_replaces_types(
+    const imp_job *job); /* the rows of the imported types are only those of the inputs afterwards */
 sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err);
+sluice_status imp_read_base(imp_job *job, sluice_error *err); /* again, after another writer has changed the schema */
 sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *text, sluice_error *err);
 
 /* Zeroed memory and texts that live as long as the job. */
@@ -232,6 +239,15 @@ sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluic
 sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);
 void imp_keys_clear(imp_job *job);
 
+/* ---- evolve.c ---- */
+
+bool imp_evolves(const imp_job *job);   /* --evolve is given, and the graph exists */
+bool imp_may_round(const imp_job *job); /* and a load could succeed although a type is too narrow */
+sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err); /* sets job->grown */
+/* Sets job->steps. Unless they rewrite rows, it also makes them part of the load that job->options describe. */
+sluice_status imp_find_steps(imp_job *job, bool *ret_rewrites, sluice_error *err);
+void imp_forget_steps(imp_job *job); /* before job->base or job->schema changes */
+
 /* ---- the steps ---- */
 
 /* Writes job->plan. With `sample`, it may read only the first rows and set job->sampled;
@@ -245,6 +261,7 @@ void imp_put_summary(const imp_job *job, st_json *json);                /* its c
 void imp_report(imp_job *job);                                          /* the decisions of imp_infer, as events */
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err); /* fails if job->sampled */
 sluice_status imp_plan_inputs(imp_job *job, sluice_error *err);         /* of --plan: sets job->inputs and entries */
+void imp_plan_begin(imp_job *job, st_json *json); /* starts job->plan, up to its open list of inputs */
 void imp_plan_put_options(st_json *json, const imp_table *table);
 sluice_status imp_plan_bind(imp_job *job, sluice_error *err);
 sluice_status imp_plan_indent(const imp_job *job, pf_buffer *text, sluice_error *err);

@@ -61,6 +61,14 @@ static void put_properties(imp_inference *in, st_json *json, const imp_type *typ
     st_json_object_end(json);
 }
 
+static void put_key(st_json *json, const imp_type *type)
+{
+    op_put_array(json, "key");
+    for (uint32_t i = 0; type && i < type->key_count; i++)
+        st_json_text(json, type->key[i]->name);
+    st_json_array_end(json);
+}
+
 static sluice_status put_edge_type(imp_inference *in, st_json *json, const char *name, const char *from, const char *to,
                                    const imp_type *type, sluice_error *err)
 {
@@ -74,6 +82,8 @@ static sluice_status put_edge_type(imp_inference *in, st_json *json, const char 
     op_put_text(json, "to", to);
     if (type && strcmp(name, type->name) != 0 && !in->job->schema_only)
         op_put_text(json, "label", type->name);
+    if (type ? type->keyed : imp_mode_needs_key(in->job))
+        put_key(json, type);
     put_properties(in, json, type);
     return SLUICE_OK;
 }
@@ -82,21 +92,19 @@ static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *
 {
     op_put_object(json, "schema");
     op_put_object(json, "nodes");
+    imp_put_growth(in->job, json, false);
     IMP_EACH (imp_type, type, in->types) {
         if (type->edge || type->known)
             continue;
         op_put_object(json, type->name);
         PF_TRY(imp_find_labels(in, type, json, err));
-        if (has_key(in, type)) {
-            op_put_array(json, "key");
-            for (uint32_t i = 0; i < type->key_count; i++)
-                st_json_text(json, type->key[i]->name);
-            st_json_array_end(json);
-        }
+        if (has_key(in, type))
+            put_key(json, type);
         put_properties(in, json, type);
     }
     st_json_object_end(json);
     op_put_object(json, "edges");
+    imp_put_growth(in->job, json, true);
     in->job->sets++; /* of the names written */
     IMP_EACH (const imp_group, group, in->groups) {
         const imp_type *type = group->type;
@@ -336,6 +344,7 @@ void imp_report(imp_job *job)
     for (uint32_t i = 0; i < job->table_count; i++)
         report_source(in, &in->sources[i]);
     imp_report_decisions(job);
+    imp_report_edge_keys(in);
     IMP_EACH (const imp_group, group, in->groups)
         for (int end = 0; end < 2; end++)
             if (group->unmatched[end])
@@ -359,17 +368,17 @@ static sluice_status check_choices(imp_inference *in, const char *field, const c
 
     for (uint64_t i = 0; i < list->number; i++) {
         const char *item = list->items[i], *value = item + strcspn(item, "=") + 1;
-        bool edges = strcmp(field, "endpoints") == 0, used = false;
+        bool ends = strcmp(field, "endpoints") == 0, edges = ends || strcmp(field, "edge-key") == 0, used = false;
         IMP_EACH (const imp_group, group, in->groups) {
             if (strcmp(field, "link") == 0) {
                 IMP_EACH (const imp_property, property, group->type->properties)
                     used |= link_target(in, group->type, property) == value && imp_type_find(in, value, false);
             } else if (group->edge == edges) {
                 used |= imp_choice(in->job, field, group->type->name) == value ||
-                        (edges && imp_choice(in->job, field, group->source->table->stem) == value);
+                        (ends && imp_choice(in->job, field, group->source->table->stem) == value);
             }
         }
-        if (!used || (edges && !strchr(value, ',')))
+        if (!used || (ends && !strchr(value, ',')))
             return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
                                    "--%s %s: expected %s, with names that the inputs have", field, item, form);
     }
@@ -387,6 +396,7 @@ static sluice_status check_options(imp_inference *in, sluice_error *err)
         return pf_fail_private(err, SLUICE_USAGE, "an option fits no input", "--label %s: no input has this column",
                                label);
     PF_TRY(check_choices(in, "key", "TYPE=COLUMN", err));
+    PF_TRY(check_choices(in, "edge-key", "EDGE_TYPE=COLUMNS", err));
     PF_TRY(check_choices(in, "link", "TYPE.COLUMN=TYPE", err));
     return check_choices(in, "endpoints", "TYPE=FROM,TO", err);
 }
@@ -417,11 +427,9 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
             name_pair(in, group->type, pair);
     IMP_EACH (imp_type, type, in->types)
         PF_TRY(imp_find_labels(in, type, NULL, err));
-    job->plan.length = 0;
-    st_json_begin(&json, &job->plan);
-    st_json_object(&json);
-    op_put_text(&json, "format", IMP_PLAN_FORMAT);
-    op_put_array(&json, "inputs");
+    PF_TRY(imp_find_edge_keys(in, err));
+    PF_TRY(imp_find_growth(in, err));
+    imp_plan_begin(job, &json);
     for (uint32_t i = 0; i < job->table_count; i++)
         put_input(in, &json, &in->sources[i]);
     st_json_array_end(&json);

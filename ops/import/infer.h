@@ -7,6 +7,8 @@
  *   nodes.c      keys; tables that turn out to be edges
  *   labels.c     the labels of node types and of their rows
  *   endpoints.c  the node types that edges join
+ *   edge_keys.c  the keys of edges
+ *   evolve.c     what the types of the graph must allow
  *   infer.c      the plan's text, and the report
  *
  * A group is the node rows or the edge rows of one table with one label. Endpoint columns are properties called "from"
@@ -57,6 +59,7 @@ typedef struct imp_type {
     bool edge;
     bool undecided; /* no name says whether it is nodes, or what its key is */
     bool implied;   /* endpoints that no input lists become its nodes */
+    bool keyed;     /* edges: by their endpoints and `key`; set once the endpoints are known */
     bool referenced, keeps_label, label_lists;
     bool has_row_labels; /* its mappings fill _labels */
     uint64_t rows;
@@ -205,6 +208,15 @@ sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cel
 sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err);
 /* Appends the JSON of a row's _labels, from its label column; nothing if it has only those of its type. */
 sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, pf_buffer *text, sluice_error *err);
+
+/* edge_keys.c */
+bool imp_mode_needs_key(const imp_job *job);
+sluice_status imp_find_edge_keys(imp_inference *in, sluice_error *err);
+void imp_report_edge_keys(imp_inference *in);
+
+/* evolve.c */
+sluice_status imp_find_growth(imp_inference *in, sluice_error *err); /* sets job->grown */
+void imp_put_growth(imp_job *job, st_json *json, bool edges);        /* its changed types, as members of a schema */
 
 /* endpoints.c */
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);

@@ -37,6 +37,11 @@ const op_value *imp_option(const imp_job *job, const char *name)
     return index < 0 ? &absent : &(job->assumed ? job->assumed : job->call->values)[index];
 }
 
+bool imp_replaces_types(const imp_job *job)
+{
+    return job->options.mode == CO_LOAD_OVERWRITE || (job->options.mode == CO_LOAD_SYNC && !job->options.where);
+}
+
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err)
 {
     return job->sampled ? pf_fail(err, SLUICE_INPUT_SYNTAX, "a sample of the rows is not enough") : SLUICE_OK;
@@ -198,14 +203,15 @@ sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_erro
     return status;
 }
 
-static sluice_status read_base(imp_job *job, sluice_error *err)
+sluice_status imp_read_base(imp_job *job, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
     sluice_error error = {0};
 
     if (!job->options.graph_path)
         return SLUICE_OK;
-    sluice_status status = op_graph_open(job->options.graph_path, PF_READ, &job->graph, &error);
+    sluice_status status =
+        job->graph ? SLUICE_OK : op_graph_open(job->options.graph_path, PF_READ, &job->graph, &error);
     if (status == SLUICE_NOT_FOUND ||
         (status == SLUICE_UNSUPPORTED_FORMAT && !pf_path_exists(imp_format(job, "%s/FORMAT", job->options.graph_path))))
         return SLUICE_OK;
@@ -213,6 +219,7 @@ static sluice_status read_base(imp_job *job, sluice_error *err)
         *err = error;
     PF_TRY(status);
     PF_TRY(imp_snapshot(job, &snapshot, err));
+    st_schema_free(job->base);
     job->base = st_schema_share(st_snapshot_view(snapshot)->schema);
     job->base_commit = st_snapshot_view(snapshot)->head;
     st_snapshot_close(snapshot);
@@ -231,11 +238,11 @@ static void accept_json(imp_job *job, co_load_input *input)
 
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
 {
-    PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand, err));
-    job->options.dialect.infers = !job->schema_only || !job->options.dialect.no_header;
+    PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand && !job->as_loaded, err));
+    job->options.dialect.infers = !job->schema_only || (!job->options.dialect.no_header && !job->as_loaded);
     if (imp_option(job, "plan")->given)
         PF_TRY(imp_plan_inputs(job, err));
-    PF_TRY(read_base(job, err));
+    PF_TRY(imp_read_base(job, err));
     PF_TRY(imp_open_export(job, err));
     co_load_input *inputs = (void *)job->inputs.data;
     uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);
@@ -279,6 +286,8 @@ void imp_close(imp_job *job)
     pf_s3_files_close(&job->s3);
     st_tree_free(job->tree);
     st_schema_free(job->schema);
+    imp_forget_steps(job);
+    st_schema_free(job->grown);
     st_schema_free(job->exported);
     st_schema_free(job->base);
     st_graph_close(job->graph);

@@ -35,6 +35,15 @@ static const struct option {
     {0},
 };
 
+void imp_plan_begin(imp_job *job, st_json *json)
+{
+    job->plan.length = 0;
+    st_json_begin(json, &job->plan);
+    st_json_object(json);
+    op_put_text(json, "format", IMP_PLAN_FORMAT);
+    op_put_array(json, "inputs");
+}
+
 void imp_plan_put_options(st_json *json, const imp_table *table)
 {
     wk_dialect dialect = table->dialect;
@@ -245,6 +254,8 @@ static sluice_status make_schema(imp_job *job, const st_node *planned, sluice_er
 {
     st_json json;
 
+    PF_TRY(imp_take_growth(job, planned, err));
+    const st_schema *known = job->grown ? job->grown : job->base;
     job->schema_text.length = 0;
     st_json_begin(&json, &job->schema_text);
     st_json_object(&json);
@@ -252,9 +263,9 @@ static sluice_status make_schema(imp_job *job, const st_node *planned, sluice_er
         op_put_bool(&json, "open", true);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");
-        for (uint32_t i = 0; job->base && i < job->base->type_count; i++)
-            if (job->base->types[i].edge == edges)
-                st_schema_show_type(&json, job->base, &job->base->types[i], &job->key);
+        for (uint32_t i = 0; known && i < known->type_count; i++)
+            if (known->types[i].edge == edges)
+                st_schema_show_type(&json, known, &known->types[i], &job->key);
         IMP_EACH (const st_node, type, op_member_first(planned, edges ? "edges" : "nodes"))
             if (!job->base || !st_schema_find(job->base, type->name)) {
                 st_json_name(&json, type->name);

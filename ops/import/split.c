@@ -367,11 +367,27 @@ static sluice_status need_keys(splitter *s, uint32_t number, sluice_error *err)
     if (s->key_sets[number])
         return SLUICE_OK;
     s->key_sets[number] = ++job->sets;
-    for (uint32_t t = 0; job->options.mode == CO_LOAD_OVERWRITE && t < job->table_count; t++)
+    for (uint32_t t = 0; imp_replaces_types(job) && t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             if (job->tables[t].mappings[i].type == type)
                 return SLUICE_OK;
     return imp_keys_of_graph(job, type->name, job->sets, err);
+}
+
+/* A sync makes the nodes equal to the endpoints, which have only keys and belong to no part of the type. */
+static sluice_status check_synced_endpoints(const imp_job *job, const imp_table *table, const st_type_def *node,
+                                            sluice_error *err)
+{
+    bool listed = node->property_count == node->key_count;
+
+    for (uint32_t t = 0; t < job->table_count; t++)
+        for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
+            listed |= job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing;
+    if (listed && !job->options.where)
+        return SLUICE_OK;
+    return imp_fail(table, 0, SLUICE_USAGE, "add the file of all its nodes, or create them first with --mode upsert",
+                    err, "--mode sync cannot make nodes of %s from endpoints: %s", node->name,
+                    listed ? "--where covers only some of them" : "it would erase their other properties");
 }
 
 static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mapping, sluice_error *err)
@@ -405,6 +421,8 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
                                 .remap = {mapping->headings, mapping->count + named + 1, .extracted = true}};
         job->remapped = true;
     }
+    if (mapping->if_missing && job->options.mode == CO_LOAD_SYNC)
+        PF_TRY(check_synced_endpoints(job, table, mapping->type, err));
     if (mapping->if_missing)
         PF_TRY(need_keys(s, number_of(job, mapping->type), err));
     for (int end = 0; mapping->by_endpoints && end < 2; end++)

@@ -5,6 +5,7 @@
  * the 64-bit hashes of their keys. Only new types are examined, whose edges all come from this import.
  */
 #include "ops/import/import.h"
+#include "ops/table.h"
 #include "platform/files/user_tree.h"
 
 #define HASHED_ROWS 256u
@@ -131,6 +132,8 @@ void imp_summarize(imp_job *job, const char *path, const char *branch, const co_
     st_snapshot *snapshot = NULL;
     sluice_error error = {0};
 
+    if (job->call->op != &op_import_def)
+        return;
     for (uint32_t i = 0; i < result->type_count; i++) {
         const st_type_def *type = st_schema_find(job->schema, result->types[i].name);
         rows[type && type->edge] += result->types[i].rows;

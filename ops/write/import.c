@@ -6,18 +6,25 @@
  * That merge carries the operation id, with a digest of the import's request and inputs.
  * The exception is an existing empty directory, which may be a mount point and cannot be replaced: there, all rows are
  * checked before the graph is created.
+ *
+ * With --evolve the load's own commit changes the schema, also for `load`. Only a wider type that rewrites stored rows
+ * takes the temporary branch.
  */
 #include "ops/import/import.h"
 #include "adapters/merge/merge.h"
 #include "adapters/schema/schema_change.h"
 #include "coord/stages/fate.h"
+#include "ops/pool.h"
+#include "ops/table.h"
 #include "ops/write/inputs.h"
+#include "ops/write/schema.h"
 #include "platform/files/user_tree.h"
 #include "platform/process/watch.h"
 #include "platform/s3/s3.h"
 #include "store/state/init.h"
 #include <stdlib.h>
 
+#define EVOLVE_TRIES  8u /* while other writers keep changing the schema */
 #define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
 #define DIGEST_STEP   ((size_t)256 << 10)
 #define BRANCH_BYTES  (7 + PF_ID_TEXT) /* "import-" and an id */
@@ -26,6 +33,8 @@
 static const op_field fields[] = {
     {"plan-out", 0, OP_TEXT, "FILE", "write the decisions as an editable plan, and load nothing", OP_OUTPUT},
     OP_INFER_FIELDS,
+    {"edge-key", 0, OP_LIST, "TYPE=COLUMNS",
+     "identify edges by their endpoints and these columns, or none (repeatable)", 0},
     {"label", 0, OP_TEXT, "COLUMN", "this column holds each row's type", 0},
     {"link", 0, OP_LIST, "TYPE.COLUMN=TYPE", "make edges from a foreign key (repeatable)", 0},
     {"positions", 0, OP_LIST, "TYPE=FIRST", "edges give the row numbers of these nodes, from 0 or 1 (repeatable)", 0},
@@ -113,7 +122,8 @@ static sluice_status load_branch(imp_job *job, const char *branch, co_load_resul
                                 .text = (const char *)job->schema_text.data,
                                 .length = job->schema_text.length,
                                 .file = "the plan's schema",
-                                .operation = pf_id_new()};
+                                .operation = pf_id_new(),
+                                .pool = op_caller(job->call)};
     co_load_options options = job->options;
     co_receipt receipt;
 
@@ -288,9 +298,8 @@ static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice
     co_branch_receipt receipt;
 
     if (job->options.create_branch && (op_given(call, "op-id") || op_given(call, "if-head"))) {
-        pf_fail(err, SLUICE_USAGE,
-                "this import adds types to the graph, which rules out --create-branch on a host or with --op-id or "
-                "--if-head");
+        pf_fail(err, SLUICE_USAGE, "%s, which rules out --create-branch on a host or with --op-id or --if-head",
+                imp_evolves(job) ? "--evolve must rewrite rows" : "this import adds types to the graph");
         pf_hint(err, "create the branch first");
         return SLUICE_USAGE;
     }
@@ -345,19 +354,32 @@ static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_
     return status;
 }
 
+/* Loads under job->schema, which may differ from the graph's. */
+static sluice_status load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    bool needs_branch = job->schema->type_count > job->base->type_count;
+
+    if (imp_evolves(job))
+        PF_TRY(imp_find_steps(job, &needs_branch, err));
+    if (needs_branch)
+        return load_new_types(job, result, err);
+    PF_TRY(op_load_run(job->call, &job->options, result, err));
+    imp_summarize(job, job->schema->type_count > job->base->type_count ? job->call->path : NULL, job->options.branch,
+                  result);
+    return SLUICE_OK;
+}
+
 static sluice_status load_existing_graph(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source";
+    static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source, "
+                                    "and --mode sync writes only the differences";
     const char *filled = "";
     bool keyless = false;
     sluice_status status;
 
-    if (job->options.mode != CO_LOAD_OVERWRITE)
+    if (job->options.mode != CO_LOAD_OVERWRITE && job->options.mode != CO_LOAD_SYNC)
         PF_TRY(find_keyless(job, &keyless, &filled, err));
-    if (job->schema->type_count > job->base->type_count)
-        status = load_new_types(job, result, err);
-    else if ((status = op_load_run(job->call, &job->options, result, err)) == SLUICE_OK)
-        imp_summarize(job, NULL, NULL, result);
+    status = load_with_schema(job, result, err);
     if (status == SLUICE_OK && filled[0] && !result->receipt.repeated)
         op_note(job->call, "warning: rows are added to those of %s, where no key detects duplicates; %s", filled,
                 overwrite);
@@ -372,22 +394,62 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
     return status;
 }
 
+/* Of `load --evolve`. Most inputs fit the schema, so instead of a sample it tries them as they are. */
+static sluice_status attempt_load(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
+{
+    job->sampled = sample && job->base;
+    if (sample || !job->base)
+        return op_load_run(job->call, &job->options, result, err);
+    PF_TRY(imp_infer(job, false, err));
+    PF_TRY(imp_plan_bind(job, err));
+    if (job->schema->type_count > job->base->type_count)
+        imp_report(job);
+    return load_with_schema(job, result, err);
+}
+
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
+    imp_forget_steps(job);
+    if (job->as_loaded)
+        return attempt_load(job, sample, result, err);
     if (!job->entries)
         PF_TRY(imp_decide(job, sample, err));
     PF_TRY(imp_plan_bind(job, err));
     PF_TRY(imp_split(job, err));
     if (!job->entries && !prints_rejects(job))
         imp_report(job);
-    return job->base ? load_existing_graph(job, result, err) : load_new_graph(job, result, err);
+    if (job->base)
+        return load_existing_graph(job, result, err);
+    return job->call->op == &op_import_def ? load_new_graph(job, result, err)
+                                           : op_load_run(job->call, &job->options, result, err); /* it fails */
+}
+
+static sluice_status attempt_again(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    if (job->call->owns_process)
+        pf_release_interrupts();
+    pf_error_clear(err);
+    co_load_result_free(result);
+    return attempt(job, false, result, err);
+}
+
+static void put_steps(const imp_job *job, const co_load_result *result, st_json *json)
+{
+    op_put_array(json, "schema_changes");
+    for (uint32_t i = 0; i < job->steps.count && !result->receipt.repeated; i++) {
+        st_json_object(json);
+        op_put_step(json, &job->steps.steps[i]);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
 }
 
 static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
 {
     op_call *call = job->call;
     /* With these options the load would skip what contradicts a sample, not fail. */
-    bool sample = !job->options.skip_bad_rows && !job->options.ignore_unknown && (job->base || can_draft(call->path));
+    bool sample = !job->options.skip_bad_rows && !job->options.ignore_unknown && !imp_may_round(job) &&
+                  (job->base || can_draft(call->path));
     if (is_repeatable(job)) {
         PF_TRY(digest_request(job, &job->digest, err));
         PF_TRY(op_open(call, PF_WRITE, err));
@@ -401,25 +463,65 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
 
     if (job->sampled &&
         (status == SLUICE_USAGE || sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX))) {
-        op_on_info(call, "the first rows do not settle the plan; reading all rows");
-        if (call->owns_process)
-            pf_release_interrupts();
-        pf_error_clear(err);
-        co_load_result_free(result);
-        status = attempt(job, false, result, err);
+        if (!job->as_loaded)
+            op_on_info(call, "the first rows do not settle the plan; reading all rows");
+        status = attempt_again(job, result, err);
+    }
+    for (unsigned tries = 1; status == SLUICE_READ_SET_CHANGED && job->options.evolved && !op_given(call, "if-head") &&
+                             tries < EVOLVE_TRIES;
+         tries++) {
+        imp_forget_steps(job);
+        PF_TRY(imp_read_base(job, err));
+        status = attempt_again(job, result, err);
     }
     PF_TRY(status);
     if (is_repeatable(job))
         delete_siblings(job);
-    if (prints_rejects(job))
+    if (prints_rejects(job) && !job->as_loaded)
         imp_report(job);
     if (job->summary)
         op_on_info(call, job->summary);
     call->receipt = result->receipt;
     if (!job->base && !job->options.dry_run)
         PF_TRY(op_note_filesystem(call, err));
-    imp_put_summary(job, op_load_begin_report(call, result));
+    st_json *json = op_load_begin_report(call, result);
+    if (call->op == &op_import_def)
+        imp_put_summary(job, json);
+    if (op_given(call, "evolve"))
+        put_steps(job, result, json);
     return op_end(call, err);
+}
+
+/* A stream has been read, and a compressed file unpacked: the loader gets those copies. */
+static void use_copies(imp_job *job)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        if (!job->spec.inputs[i].spooled)
+            continue;
+        inputs[i] = job->tables[i].given;
+        inputs[i].dialect = job->tables[i].input.dialect;
+        inputs[i].format = NULL;
+    }
+}
+
+sluice_status op_load_evolving(op_call *call, const co_load_options *options, sluice_error *err)
+{
+    const bool plain = !op_given(call, "plan");
+    imp_job job = {.call = call, .options = *options, .as_loaded = plain, .schema_only = plain};
+    co_load_result result = {0};
+
+    if (options->mode == CO_LOAD_DELETE)
+        return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --evolve");
+    sluice_status status = imp_open(&job, true, err);
+    if (status == SLUICE_OK && plain)
+        use_copies(&job);
+    if (status == SLUICE_OK)
+        status = import(&job, &result, err);
+    co_load_result_free(&result);
+    imp_close(&job);
+    return status;
 }
 
 static sluice_status write_plan(imp_job *job, sluice_error *err)

@@ -34,6 +34,7 @@
     {"where", 0, OP_TEXT, "EXPR", "with --mode sync: cover only the rows that match, such as day = 2026-03-01", 0}, \
     {"max-deleted", 0, OP_TEXT, "N", "with --mode sync: fail if it would delete over N rows, or over N% of a type", 0}, \
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of deleted nodes", 0}, \
+    {"evolve", 0, OP_FLAG, NULL, "add types and columns, allow nulls and widen types as the inputs need", 0}, \
     OP_WRITE_BRANCH_FIELD, \
     OP_WORKERS_FIELD, \
     OP_MEMORY_FIELD, \
@@ -65,6 +66,7 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
 sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err);
 st_json *op_load_begin_report(op_call *call, const co_load_result *result); /* op_end follows */
 sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err);
+sluice_status op_load_evolving(op_call *call, const co_load_options *options, sluice_error *err); /* with its report */
 sluice_status op_note_filesystem(op_call *call, sluice_error *err); /* opens a new graph, and warns of its risks */
 
 #endif

@@ -176,6 +176,8 @@ static sluice_status run_load(op_call *call, sluice_error *err)
     co_load_result result = {0};
     sluice_status status;
     PF_TRY(op_load_options(call, &job.options, err));
+    if (op_given(call, "evolve"))
+        return op_load_evolving(call, &job.options, err);
     PF_GOTO(status, done, read_inputs(&job, err));
     PF_GOTO(status, done, op_load_run(call, &job.options, &result, err));
     status = op_load_report(call, &result, err);

@@ -91,7 +91,7 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
                       "install the package with pip, or pass workers=0")
     request, records, descriptors = dict(operation.request), None, []
     with contextlib.ExitStack() as files:
-        if operation.name == "mutate":  # too long for an argument
+        if operation.name in ("mutate", "schema_apply"):  # too long for an argument
             records = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
             records.write(request.pop("text").encode())
             records.seek(0)

@@ -146,7 +146,8 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
 
     names: dict[str, str] = {}  # of the files, which mean nothing to the caller
     planned = "plan" in operation.request  # its columns need not be named like their properties
-    encoder = Encoder(None if planned else operation.read_schema, operation.name in ("import", "infer") and not planned)
+    infers = operation.name in ("import", "infer") or bool(operation.request.get("evolve"))
+    encoder = Encoder(None if planned else operation.read_schema, infers and not planned)
     known = len(operation.rejects or ())
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
@@ -14,7 +15,7 @@ from ._local import Local, call_library, rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction
-from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text
+from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
 from .result import Result
@@ -97,7 +98,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
                resolve(source, flags, imports=True))]
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
                for name, value in _dialect(workers=workers or None, **flags).items()}
-    request.update({name: _choices(request[name]) for name in ("key", "endpoints", "link", "positions")
+    request.update({name: _choices(request[name]) for name in ("key", "edge_key", "endpoints", "link", "positions")
                     if request.get(name) is not None})
     operation = Operation("import", request, inputs, None, progress, rejects,
                           read_schema=lambda: schema_at(path, request))
@@ -333,14 +334,16 @@ class Graph:
              quote: str | None = None, escape: str | None = None, null: str | None = None, no_header: bool = False,
              columns: str | Sequence[str] | None = None, index: bool = False, compress: bool = False,
              workers: int | None = None, memory: int | str | None = None, detach: bool = False,
-             where: str | None = None, max_deleted: int | str | None = None, **flags: Any) -> Receipt:
+             where: str | None = None, max_deleted: int | str | None = None, evolve: bool = False,
+             schema_changes: list[str] | None = None, **flags: Any) -> Receipt:
         """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
 
         `progress` receives rows and bytes. on_error="skip" skips at most `max_errors` bad rows and appends them to
         `rejects`. create_branch=True creates `branch` at `start`. `workers`, `memory` or a large input start worker
         processes; workers=0 never does. mode="delete" deletes the rows with the given keys, and with detach=True their
         edges too. mode="sync" makes the types, or their rows that match `where`, equal to the input, and fails if that
-        would delete more than `max_deleted` rows (100, or "5%"). Other arguments are the flags of `sluice load`.
+        would delete more than `max_deleted` rows (100, or "5%"). evolve=True changes the schema as the rows need, and
+        appends each step to `schema_changes`. Other arguments are the flags of `sluice load`.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
@@ -348,18 +351,47 @@ class Graph:
         dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
                            no_header=bool(no_header), ignore_unknown=bool(ignore_unknown))
         mode = choice(mode, ("insert", "upsert", "overwrite", "delete", "sync"))
-        return self._run("load", mode=mode, detach=bool(detach), where=where, max_deleted=max_deleted, data=data,
+        done = self._run("load", mode=mode, detach=bool(detach), where=where, max_deleted=max_deleted, data=data,
                          branch=branch, message=message, actor=actor, op_id=operation, if_head=if_head,
                          dry_run=bool(dry_run), progress=progress, on_error=on_error,
                          max_errors=max_errors if skips else None, rejects=rejects, create_branch=bool(create_branch),
                          from_=start if create_branch else None, index=bool(index), compress=bool(compress),
-                         workers=workers, memory=memory, **dialect, **flags).receipt
+                         workers=workers, memory=memory, evolve=bool(evolve), **dialect, **flags)
+        if evolve and schema_changes is not None:
+            schema_changes.extend(step["text"] for step in done.document["schema_changes"])
+        return done.receipt
 
     def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
-                     message: str | None = None, operation: str | None = None, if_head: str | None = None) -> Receipt:
-        """Changes the schema of a branch, as one commit."""
+                     message: str | None = None, operation: str | None = None, if_head: str | None = None,
+                     workers: int | None = None, memory: int | str | None = None) -> Receipt:
+        """Changes the schema of a branch, as one commit. `workers` and `memory` apply if it must rewrite rows."""
         return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch, message=message,
-                         allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head).receipt
+                         allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head, workers=workers,
+                         memory=memory).receipt
+
+    def add_property(self, type: str, name: str, value_type: str, *, default: Any = None, branch: str | None = None,
+                     message: str | None = None) -> Receipt:
+        """Adds a property to a type, such as add_property("Person", "city", "string"), as one commit.
+
+        Existing rows get `default`. Without one, the property is nullable. Adding the same property again does nothing.
+        """
+        definition = (value_type.rstrip("?") + "?" if default is None else
+                      {"type": value_type, "default": json.loads(to_json(default))})
+        while True:  # another pass means that another writer has changed the schema
+            with self.snapshot(branch) as snapshot:
+                schema, commit = snapshot.schema(), snapshot.commit
+            types = {**schema.get("nodes", {}), **schema.get("edges", {})}
+            if type not in types:
+                raise refusal("USAGE", "the schema has no such type", text=f'there is no type "{type}"')
+            if types[type].setdefault("properties", {}).setdefault(name, definition) != definition:
+                raise refusal("USAGE", "the type already has this property", "apply_schema changes a property",
+                              text=f"{type}.{name} exists with another definition")
+            try:
+                return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch,
+                                 message=message, if_schema=commit).receipt
+            except SluiceError as error:
+                if error.code != "READ_SET_CHANGED":
+                    raise
 
     # ---- history ----
 

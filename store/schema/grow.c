@@ -272,3 +272,40 @@ done:
     free(type.name);
     return status;
 }
+
+/* Two branches get the same type only if its rows have the same identity in both. */
+static sluice_status describe_type(const st_schema *schema, const st_type_def *type, pf_buffer *text, sluice_error *err)
+{
+    text->length = 0;
+    PF_TRY(pf_buffer_append_format(text, err, "type\n%s", type->name));
+    if (type->edge)
+        PF_TRY(pf_buffer_append_format(text, err, "\n%" PRIu64 "\n%" PRIu64 "\n%s", schema->types[type->from].table,
+                                       schema->types[type->to].table,
+                                       type->identity == ST_EDGE_KEYED ? "keyed" : "parallel"));
+    for (uint32_t i = 0; i < type->key_count; i++) {
+        const st_property *member = &type->properties[type->key[i]];
+        PF_TRY(pf_buffer_append_format(text, err, "\n%s\n%s", st_type_name(member->type), member->name));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_schema_derive_missing_ids(st_schema *schema, sluice_error *err)
+{
+    pf_buffer description = {0};
+    sluice_status status = SLUICE_OK;
+    for (uint32_t t = 0; t < schema->type_count; t++) { /* nodes come first */
+        st_type_def *type = &schema->types[t];
+        if (type->table == 0) {
+            PF_GOTO(status, done, describe_type(schema, type, &description, err));
+            type->table = derive_id(schema, description.data, description.length);
+        }
+        for (uint32_t i = 0; i < type->property_count; i++) {
+            st_property *property = &type->properties[i];
+            if (property->id == 0)
+                property->id = derive_property_id(schema, type->table, property->type, property->name);
+        }
+    }
+done:
+    pf_buffer_free(&description);
+    return status;
+}

@@ -1,5 +1,5 @@
 /*
- * Growing an accepted schema, as a statement does in an open graph.
+ * Growing an accepted schema, as a statement does in an open graph and a load with --evolve in any.
  *
  * Work on a private st_schema_copy. Whether the schema is open is the caller's check. Each call may move the types and
  * their properties and renumber the types, so types are named by table id here. A property's index never changes.
@@ -40,6 +40,9 @@ sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint
                                    sluice_error *err);
 /* Removes the type's unique constraint with this index. Its id is not used again. */
 void st_schema_drop_unique(st_schema *schema, uint64_t table, uint32_t index);
+
+/* Gives the types and properties that a load adds, and that st_schema_evolve has left without ids, derived ones. */
+sluice_status st_schema_derive_missing_ids(st_schema *schema, sluice_error *err);
 
 /* ---- for whatever drops types or properties ---- */
 

@@ -163,6 +163,8 @@ WRITERS = [
     Writer("merge-delete", ("merge", "G", "b", "--delete-source"), merge_and_delete, prepare=BRANCH + MAIN_MOVES,
            branches=("main", "b"), halfway=merge),
     Writer("schema", ("schema", "apply", "G", "wider.json"), widen),
+    Writer("schema-rewrite", ("schema", "apply", "G", "retyped.json"), widen),
+    Writer("load-evolve", ("load", "G", "P=aged.csv", "--evolve"), lambda state: (insert_big(state), widen(state)), pool=True),
     Writer("optimize", ("optimize", "G", "--workers", "2"), nothing, pool=True, prepare=FRAGMENTS, layout="fragments"),
     Writer("index", ("index", "G", "--workers", "2"), nothing, pool=True, prepare=FRAGMENTS, layout="indexed"),
     Writer("revert", ("revert", "G", "--to", "early"), revert, prepare=(("mutate", "G", "m.jsonl"),)),
@@ -177,4 +179,6 @@ WRITERS = [
     Writer("recover-branch", ("recover", "G"), on_a_new_branch, operation=False, settles="new", commits=False,
            branches=("made", "main"), dead=((*LOAD, "--create-branch", "--branch", "made"), "new_branch.before_ref")),
 ]
+FILES["retyped.json"] = json.dumps(WIDER).replace('"note": "string?"', '"note": "int64?"')
+FILES["aged.csv"] = "id,name,age\n21,big,7\n"
 FILES["six.jsonl"] = '{"op":"delete","node":"P","key":6}\n'

@@ -427,7 +427,9 @@ static void add_cure(const arrow_reader *r, uint32_t i, wk_fault *fault)
         wk_hint(fault, "give the property the type %s, or change the items first",
                 st_type_name(st_vector_length(type) ? ST_LIST_OF(ST_FLOAT32) : type));
     } else if (cure) {
-        wk_hint(fault, "%s", cure);
+        const bool number = class == ST_CLASS_SIGNED || class == ST_CLASS_UNSIGNED || class == ST_CLASS_FLOATING ||
+                            class == ST_CLASS_EXACT;
+        wk_hint(fault, "%s%s", cure, number ? "; --evolve widens numbers" : "");
     }
 }
 

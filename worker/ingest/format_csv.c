@@ -178,10 +178,14 @@ static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record
         return SLUICE_OK;
     }
     PF_TRY(wk_rows_text(rows, target, text, length, fault, err));
-    if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE && wk_rows_may_be_null(rows, target) &&
+    if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE &&
         wk_is_null_word(text, length, field->flags & WK_FIELD_QUOTED)) {
-        fault->present = false;
-        return wk_rows_nothing(rows, target, false, fault, err);
+        if (wk_rows_may_be_null(rows, target)) {
+            fault->present = false;
+            return wk_rows_nothing(rows, target, false, fault, err);
+        }
+        if (!rows->checks[target->column].is_key && length > 0)
+            wk_hint(fault, "if this means null, --evolve allows nulls in the column");
     }
     if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE && !(field->flags & WK_FIELD_QUOTED) &&
         wk_rows_may_be_null(rows, target))

@@ -292,10 +292,11 @@ static void unknown(resolver *r, uint32_t field, const wk_name *name)
         st_nearest_offer(&nearest, "to");
     }
     if (nearest.best)
-        (void)snprintf(r->fault->hint, sizeof r->fault->hint, "did you mean \"%s\"? (--ignore-unknown skips it)",
-                       nearest.best);
+        (void)snprintf(r->fault->hint, sizeof r->fault->hint,
+                       "did you mean \"%s\"? (--evolve adds it, --ignore-unknown skips it)", nearest.best);
     else
-        (void)snprintf(r->fault->hint, sizeof r->fault->hint, "--ignore-unknown skips such columns");
+        (void)snprintf(r->fault->hint, sizeof r->fault->hint,
+                       "--evolve adds such columns, --ignore-unknown skips them");
 }
 
 /* Is there no name of an end, neither taken as one nor a synonym? Then the unknown columns are most likely the ends. */
@@ -438,7 +439,10 @@ static void missing(resolver *r, const char *name, const char *member)
         wk_hint(r->fault,
                 "endpoints belong in columns from and to, or src and dst, source and target, :START_ID and :END_ID");
     else
-        wk_hint(r->fault, "add the column, or give the property a default in the schema");
+        wk_hint(r->fault, "add the column, or give the property a default in the schema%s",
+                member || st_type_key_has(r->type, (uint32_t)st_type_find_property(r->type, name))
+                    ? ""
+                    : "; --evolve allows nulls in it");
 }
 
 static void check_ends(resolver *r)

@@ -1,4 +1,5 @@
 #include "worker/ingest/hints.h"
+#include "worker/ingest/widen.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,6 +20,18 @@ void wk_hint_type(st_type type, wk_fault *fault)
 {
     if (st_type_hint(type))
         wk_hint(fault, "%s", st_type_hint(type));
+}
+
+void wk_hint_wider(const wk_spelling *spelling, st_type type, const char *text, size_t length, wk_fault *fault)
+{
+    st_converter scratch = {0};
+    const st_type wider = wk_widened_type(spelling, type, text, length, &scratch);
+    const char *own = st_type_hint(type);
+
+    st_converter_free(&scratch);
+    if (wider != type)
+        wk_hint(fault, "%s%s--evolve gives the property the type %s", own ? own : "", own ? "; " : "",
+                st_type_name(wider));
 }
 
 void wk_hint_null(const char *text, size_t length, wk_fault *fault)

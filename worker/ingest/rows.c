@@ -226,8 +226,9 @@ sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_d
     if (target->kind == WK_TARGET_COLUMN && property && property->nullable)
         return st_append_null(rows->builders[column], err);
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_NULL, target->name, "there is no value, and it may not be null");
-    wk_hint(fault, "give it a value%s, or use --on-error skip to skip such rows",
-            wk_rows_slot(rows, target).spec->type == ST_STRING ? " (an empty string is \"\")" : "");
+    wk_hint(fault, "give it a value%s, or use --on-error skip to skip such rows%s",
+            wk_rows_slot(rows, target).spec->type == ST_STRING ? " (an empty string is \"\")" : "",
+            rows->checks[column].is_key ? "" : "; --evolve allows nulls in it");
     return SLUICE_OK;
 }
 
@@ -323,6 +324,8 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
     }
     PF_TRY(wk_rows_reject(target, &error, fault, err));
     wk_hint_type(slot.spec->type, fault);
+    if (!slot.check->is_key)
+        wk_hint_wider(&rows->input->dialect->spelling, slot.spec->type, text, length, fault);
     const wk_format_ops *format = rows->input->format;
     const char *flag = slot.spec->type > ST_UINT64 && (format->has_header || format == &wk_jsonl_ops)
                            ? wk_spelling_hint(text, length, format->has_header)

@@ -1,0 +1,221 @@
+/*
+ * --evolve: what the inputs need of the types that the graph already has.
+ *
+ * Inference puts each type that must change into the plan's schema. Binding the plan then loosens the graph's types to
+ * hold the plan's: it adds nullable properties, allows nulls and widens (worker/ingest/widen.h), and never does the
+ * reverse. So every stored row stays valid.
+ */
+#include "ops/import/infer.h"
+#include "store/schema/grow.h"
+#include "worker/ingest/widen.h"
+
+bool imp_evolves(const imp_job *job)
+{
+    return job->base && imp_option(job, "evolve")->given;
+}
+
+bool imp_may_round(const imp_job *job)
+{
+    for (uint32_t t = 0; imp_evolves(job) && t < job->base->type_count; t++)
+        for (uint32_t i = 0; i < job->base->types[t].property_count; i++)
+            if (job->base->types[t].properties[i].type == ST_FLOAT32)
+                return true;
+    return false;
+}
+
+static st_type_def *find_type(st_schema *schema, const char *name)
+{
+    const st_type_def *type = st_schema_find(schema, name);
+    return type ? &schema->types[type - schema->types] : NULL;
+}
+
+/* A key stays required, and stays an integer. */
+static void loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable)
+{
+    st_property *property = &type->properties[index];
+    const bool is_key = st_type_key_has(type, index);
+
+    property->nullable |= nullable && !is_key;
+    if (wk_type_may_become(property->type, wanted) && (!is_key || wanted == ST_INT64))
+        property->type = wanted;
+}
+
+static sluice_status add_property(st_schema *schema, const st_type_def *type, const char *name, st_type of,
+                                  sluice_error *err)
+{
+    uint32_t index;
+    return st_type_find_property(type, name) < 0 && st_name_is_valid(name, strlen(name), type->edge)
+               ? st_schema_add_property(schema, type->table, name, of, &index, err)
+               : SLUICE_OK;
+}
+
+/* ---- from the rows ---- */
+
+typedef struct target { /* a type of the graph that a group's rows may go to */
+    struct target *next;
+    st_type_def *type;
+    int *properties; /* per column; -1: none */
+    st_converter *scratch;
+} target;
+
+static bool needs_null(const imp_job *job, const imp_table *table, const st_property *property, const wk_cell *cell)
+{
+    const bool has_default = property->default_value.present;
+
+    if (cell->kind == WK_CELL_ABSENT)
+        return !has_default && job->options.mode != CO_LOAD_UPSERT;
+    if (cell->kind == WK_CELL_NULL)
+        return !has_default || table->format != WK_FORMAT_CSV || cell->length > 0;
+    return property->type != ST_STRING && imp_is_null_word(cell);
+}
+
+static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+
+    (void)err;
+    IMP_EACH (const target, to, group->work)
+        for (uint32_t i = 0; i < table->count; i++) {
+            if (to->properties[i] < 0)
+                continue;
+            const st_property *property = &to->type->properties[to->properties[i]];
+            const wk_cell *cell = &table->cells[i];
+            const bool plain = cell->kind > WK_CELL_NULL && !group->fields[i].suffix[0];
+            loosen(
+                to->type, (uint32_t)to->properties[i],
+                plain ? wk_widened_type(&table->dialect.spelling, property->type, cell->text, cell->length, to->scratch)
+                      : property->type,
+                !property->nullable && needs_null(in->job, table, property, cell));
+        }
+    return SLUICE_OK;
+}
+
+static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *schema, const char *name,
+                                st_converter *scratch, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    st_type_def *type = find_type(schema, name);
+    target *to;
+
+    if (!type || type->edge != group->edge)
+        return SLUICE_OK;
+    const uint32_t known = type->property_count;
+    bool *given;
+    IMP_NEW(in->job, given, known + 1);
+    IMP_NEW(in->job, to, 1);
+    *to = (target){group->work, type, .scratch = scratch};
+    group->work = to;
+    IMP_NEW(in->job, to->properties, table->count + 1);
+    for (uint32_t i = 0; i < table->count; i++) {
+        const imp_property *property = group->fields[i].property;
+        const bool stored = property && property->end < 0 && !property->dropped;
+        const int at = stored ? st_type_find_property(type, property->name) : -1;
+        to->properties[i] = at < (int)known ? at : -1;
+        if (to->properties[i] >= 0)
+            given[at] = true;
+        else if (stored && !in->job->options.ignore_unknown)
+            PF_TRY(add_property(schema, type, property->name, property->type, err));
+    }
+    for (uint32_t i = 0; i < known && group->rows > 0; i++)
+        if (!given[i])
+            loosen(type, i, type->properties[i].type,
+                   needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}));
+    return SLUICE_OK;
+}
+
+static bool has_changed(const st_type_def *before, const st_type_def *after)
+{
+    bool same = before->property_count == after->property_count;
+    for (uint32_t i = 0; same && i < after->property_count; i++)
+        same = before->properties[i].type == after->properties[i].type &&
+               before->properties[i].nullable == after->properties[i].nullable;
+    return !same;
+}
+
+sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
+{
+    imp_job *job = in->job;
+    st_converter scratch = {0};
+
+    st_schema_free(job->grown);
+    job->grown = NULL;
+    if (!imp_evolves(job))
+        return SLUICE_OK;
+    PF_TRY(st_schema_copy(job->base, &job->grown, err));
+    IMP_EACH (imp_group, group, in->groups) {
+        group->work = NULL;
+        if (!group->edge)
+            PF_TRY(add_target(in, group, job->grown, group->type->name, &scratch, err));
+        IMP_EACH (const imp_pair, pair, group->pairs)
+            PF_TRY(add_target(in, group, job->grown, pair->name, &scratch, err));
+    }
+    sluice_status status = imp_scan_groups(in, in->limit, fit_row, err);
+    st_converter_free(&scratch);
+    for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
+        if (has_changed(&job->base->types[i], &job->grown->types[i]))
+            status = imp_need_all_rows(job, err); /* later rows may need more */
+    return status;
+}
+
+void imp_put_growth(imp_job *job, st_json *json, bool edges)
+{
+    for (uint32_t i = 0; job->grown && i < job->grown->type_count; i++)
+        if (job->grown->types[i].edge == edges && has_changed(&job->base->types[i], &job->grown->types[i]))
+            st_schema_show_type(json, job->grown, &job->grown->types[i], &job->key);
+}
+
+/* ---- from the plan ---- */
+
+static sluice_status take_property(imp_job *job, st_schema *schema, st_type_def *type, const st_node *node,
+                                   sluice_error *err)
+{
+    const char *text = node->kind == ST_NODE_STRING ? node->text : op_member_text(node, "type");
+    const int at = st_type_find_property(type, node->name);
+    st_type wanted;
+
+    if (!text || !st_type_parse(imp_format(job, "%.*s", (int)strcspn(text, "?"), text), &wanted))
+        return pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the plan is invalid",
+                               "the plan's schema: %s.%s has no valid type", type->name, node->name);
+    if (at < 0)
+        return add_property(schema, type, node->name, wanted, err);
+    loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL);
+    return SLUICE_OK;
+}
+
+sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err)
+{
+    st_schema_free(job->grown);
+    job->grown = NULL;
+    if (!imp_evolves(job))
+        return SLUICE_OK;
+    PF_TRY(st_schema_copy(job->base, &job->grown, err));
+    for (int edges = 0; edges < 2; edges++)
+        IMP_EACH (const st_node, node, op_member_first(planned, edges ? "edges" : "nodes")) {
+            st_type_def *type = node->name ? find_type(job->grown, node->name) : NULL;
+            IMP_EACH (const st_node, property, type ? op_member_first(node, "properties") : NULL)
+                if (property->name)
+                    PF_TRY(take_property(job, job->grown, type, property, err));
+        }
+    return SLUICE_OK;
+}
+
+/* ---- the steps ---- */
+
+sluice_status imp_find_steps(imp_job *job, bool *ret_rewrites, sluice_error *err)
+{
+    PF_TRY(st_schema_evolve(job->base, job->schema, &job->steps, err));
+    *ret_rewrites = false;
+    for (uint32_t i = 0; i < job->steps.count; i++)
+        *ret_rewrites |= job->steps.steps[i].kind == ST_STEP_RETYPE_PROPERTY;
+    if (job->steps.count == 0 || *ret_rewrites)
+        return SLUICE_OK;
+    job->options.evolved = job->schema;
+    PF_TRY(st_schema_derive_missing_ids(job->schema, err));
+    return st_schema_identity(job->base, &job->options.evolved_from, err);
+}
+
+void imp_forget_steps(imp_job *job)
+{
+    st_evolution_free(&job->steps);
+    job->options.evolved = NULL;
+}

@@ -1,0 +1,21 @@
+/*
+ * The wider types that --evolve gives a property, when a value of the input does not fit its own.
+ *
+ *   int32           int64, else float64
+ *   int64, uint64   float64
+ *   float32         float64, also for a value that float32 would round
+ *   decimal         more digits before or after the point
+ *   date            timestamp
+ */
+#ifndef WORKER_INGEST_WIDEN_H
+#define WORKER_INGEST_WIDEN_H
+
+#include "store/schema/convert.h"
+#include "worker/ingest/spelling.h"
+
+bool wk_type_may_become(st_type from, st_type to); /* by this table, in one or more steps */
+/* The narrowest type that holds the text. `type` itself if it does, and also if none does. */
+st_type wk_widened_type(const wk_spelling *spelling, st_type type, const char *text, size_t length,
+                        st_converter *scratch);
+
+#endif
