@@ -251,26 +251,6 @@ static sluice_status choose_scratch(st_snapshot *snapshot, const st_type_def *ty
     return SLUICE_OK;
 }
 
-const st_schema *load_schema(const load_spec *spec, const st_snapshot *base)
-{
-    return spec->options->evolved ? spec->options->evolved : st_snapshot_view(base)->schema;
-}
-
-sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
-                        sluice_error *err)
-{
-    const char *nearest = st_schema_nearest(load_schema(spec, base), name);
-
-    if ((*ret_type = st_schema_find(load_schema(spec, base), name)))
-        return SLUICE_OK;
-    pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", name);
-    if (nearest)
-        pf_hint(err, "did you mean \"%s\"? (--evolve adds a new type)", nearest);
-    else
-        pf_hint(err, "`sluice count GRAPH` lists the types; --evolve adds a new one");
-    return SLUICE_USAGE;
-}
-
 /* Unknown types, before any work. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {

@@ -14,6 +14,26 @@ bool load_is_named(const load_job *job, const st_type_def *type)
     return false;
 }
 
+const st_schema *load_schema(const load_spec *spec, const st_snapshot *base)
+{
+    return spec->options->evolved ? spec->options->evolved : st_snapshot_view(base)->schema;
+}
+
+sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
+                        sluice_error *err)
+{
+    const char *nearest = st_schema_nearest(load_schema(spec, base), name);
+
+    if ((*ret_type = st_schema_find(load_schema(spec, base), name)))
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", name);
+    if (nearest)
+        pf_hint(err, "did you mean \"%s\"? (--evolve adds a new type)", nearest);
+    else
+        pf_hint(err, "`sluice count GRAPH` lists the types; --evolve adds a new one");
+    return SLUICE_USAGE;
+}
+
 /* The columns of an input. What is wrong with a header is kept as a fault. */
 static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *err)
 {

@@ -32,9 +32,12 @@ static bool is_outdated(const group *g, const st_type_def *type, bool by_key)
 {
     for (uint32_t i = 0; side_of(g->job, i); i++) {
         const st_view *view = st_snapshot_view(side_of(g->job, i));
-        if (co_schema_outdates(view, g->schema, type) &&
-            (!by_key ||
-             !st_type_same_key(view->schema, st_schema_find_table(view->schema, type->table), g->schema, type)))
+        const st_type_def *stored = st_schema_find_table(view->schema, type->table);
+        if (!co_schema_outdates(view, g->schema, type))
+            continue;
+        if (i >= 2 && st_type_keeps_files(g->schema, type, view->schema, stored))
+            continue; /* an ancestor is only compared, so its values may be wider */
+        if (!by_key || !st_type_same_key(view->schema, stored, g->schema, type))
             return true;
     }
     return false;

@@ -70,6 +70,14 @@ static sluice_status append_column(const span *at, const char *name, const st_co
 
 /* ---- endpoints ---- */
 
+bool schema_needs_nodes(const st_schema *older, const st_schema *newer, const st_type_def *node)
+{
+    const st_type_def *old = st_schema_find_table(older, node->table);
+    return !st_type_same_key(older, old, newer, node) &&
+           (old->key_count != 1 || node->key_count != 1 ||
+            old->properties[old->key[0]].id != node->properties[node->key[0]].id);
+}
+
 /* Appends the new key of the node at a place of its old table. */
 static sluice_status append_node_key(const span *at, uint64_t owner, st_table_reader *nodes, const st_type_def *node,
                                      uint64_t place, st_column_builder *builder, sluice_error *err)
@@ -106,9 +114,7 @@ static sluice_status append_endpoints(const span *at, unsigned end, st_column_bu
     const st_column *column = &at->batch->columns[end], *key[ST_KEY_MEMBERS_MAX] = {column};
     st_table_reader *nodes = NULL;
 
-    if (st_type_same_key(older, old, conversion->newer, node) ||
-        (old->key_count == 1 && node->key_count == 1 &&
-         old->properties[old->key[0]].id == node->properties[node->key[0]].id))
+    if (!schema_needs_nodes(older, conversion->newer, node))
         return append_column(at, end ? "to" : "from", column, builder, err);
     for (uint32_t i = 0; i < column->child_count; i++)
         key[i] = &column->children[i];

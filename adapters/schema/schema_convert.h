@@ -23,6 +23,9 @@ typedef struct schema_conversion {
     uint64_t row_bytes[2]; /* st_reader_limit_unpacked, per endpoint */
 } schema_conversion;
 
+/* Do new endpoints at this node type of `newer` come from the rows of the nodes, rather than from the old endpoints? */
+bool schema_needs_nodes(const st_schema *older, const st_schema *newer, const st_type_def *node);
+
 /* Close it also on failure. */
 sluice_status schema_conversion_open(schema_conversion *conversion, sluice_error *err);
 void schema_conversion_close(schema_conversion *conversion);

@@ -25,6 +25,8 @@ typedef struct schema_part {
     part_source *sources;
     uint32_t *fragments; /* their numbers in the list of the present base */
     uint32_t count;
+    uint64_t dead; /* rows of those fragments, in that base */
+    bool useless;
     st_edit made; /* one add, or none if no row was live */
 } schema_part;
 
@@ -81,19 +83,44 @@ static sluice_status locate(schema_part *part, const st_table_list *list, bool *
     return SLUICE_OK;
 }
 
-static sluice_status drop_useless_parts(schema_rewrite *rewrite, st_snapshot *base, sluice_error *err)
+/* A node of this type may have another value for its new key now. */
+static void give_up_edges(schema_rewrite *rewrite, const st_schema *older, const st_schema *newer,
+                          const st_type_def *node)
 {
-    for (uint32_t i = rewrite->part_count; i-- > 0;) {
+    if (node->edge || !schema_needs_nodes(older, newer, node))
+        return;
+    for (uint32_t i = 0; i < rewrite->part_count; i++) {
+        const st_type_def *edge = st_schema_find_table(newer, rewrite->parts[i].table);
+        rewrite->parts[i].useless |=
+            edge->edge && (&newer->types[edge->from] == node || &newer->types[edge->to] == node);
+    }
+}
+
+static sluice_status drop_useless_parts(schema_rewrite *rewrite, st_snapshot *base, const st_schema *newer,
+                                        sluice_error *err)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < rewrite->part_count; i++) {
         schema_part *part = &rewrite->parts[i];
         st_table_reader *reader = NULL;
+        uint64_t dead = 0;
         bool usable = false;
         PF_TRY(st_table_reader_get(base, part->table, &reader, err));
         PF_TRY(locate(part, &reader->list, &usable, err));
-        if (usable)
-            continue;
-        free_part(part);
-        memmove(part, part + 1, (--rewrite->part_count - i) * sizeof *part);
+        for (uint32_t k = 0; usable && k < part->count; k++)
+            dead += reader->list.dead_count[part->fragments[k]];
+        if (!usable || dead != part->dead)
+            give_up_edges(rewrite, reader->schema, newer, st_schema_find_table(newer, part->table));
+        part->useless |= !usable;
+        part->dead = dead;
     }
+    for (uint32_t i = 0; i < rewrite->part_count; i++)
+        if (rewrite->parts[i].useless)
+            free_part(&rewrite->parts[i]);
+        else
+            rewrite->parts[kept++] = rewrite->parts[i];
+    rewrite->part_count = kept;
     return SLUICE_OK;
 }
 
@@ -104,6 +131,7 @@ static sluice_status add_source(schema_part *part, const st_table_list *list, ui
     part_source *source = &part->sources[part->count];
     memcpy(source->name, list->fragments[fragment].fragment.name, sizeof source->name);
     source->dead = NULL;
+    part->dead += list->dead_count[fragment];
     part->fragments[part->count++] = fragment;
     return subtract(list->dead[fragment], NULL, &source->dead, err);
 }
@@ -187,7 +215,7 @@ static sluice_status make_parts(schema_rewrite *rewrite, co_write *write, const 
     static const co_task_phase phase = {"rewrite", rewrite_part, collect_part, .worker_work = PART_ROWS};
     uint64_t work = 0;
 
-    PF_TRY(drop_useless_parts(rewrite, write->base, err));
+    PF_TRY(drop_useless_parts(rewrite, write->base, plan->newer, err));
     const uint32_t kept = rewrite->part_count;
     for (uint32_t i = 0; i < plan->newer->type_count; i++)
         if (schema_rewrites(write->base, plan, &plan->newer->types[i]))

@@ -4,6 +4,7 @@
  *
  * A part is some fragments of the base and the one fragment that a task makes of their live rows. Parts outlive their
  * plan: after a conflict only new fragments are rewritten, and rows that were deleted meanwhile are hidden by row id.
+ * Edges that took new keys from their nodes are rewritten again if any of those nodes was updated or deleted.
  *
  * Crash rule: the files are synced, with their folders, before an edit names them. Until then they are the attempt's.
  */

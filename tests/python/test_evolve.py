@@ -92,7 +92,7 @@ class Loads(Case):
         graph = self.make()
         self.assertEqual(len(self.evolve(graph, {"P": [{"id": 1, "day": datetime.date(2026, 1, 31)}]}, mode="upsert")), 1)
         table = pyarrow.table({"id": [1, 2], "name": ["a", None], "n": [5, 2**40], "price": [decimal.Decimal("1.50"), None]})
-        self.assertEqual(len(self.evolve(graph, {"P": table}, mode="sync")), 3)
+        self.assertEqual(len(self.evolve(graph, {"P": table, "T": [{"id": 1}]}, mode="sync")), 4)
         self.write("p.csv.gz", gzip.compress(b"id,n,x\n1,1,true\n2,bad,false\n"))
         self.assertEqual(len(self.evolve(graph, {"P": str(self.path("p.csv.gz"))}, mode="overwrite", on_error="skip", workers=2)), 1)
         self.assertEqual(graph.schema()["nodes"]["P"]["properties"],
