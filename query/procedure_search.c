@@ -154,12 +154,12 @@ static sluice_status take_option(call_state *call, const qy_table *table, const 
             continue;
         if (value.kind == QY_NULL)
             return SLUICE_OK;
-        if (options[i].kind == QY_STRING)
-            return take_string(call, name, value, options[i].text);
-        if (options[i].text)
-            return take_json(call, name, value, options[i].kind, options[i].text);
-        *options[i].flag = qy_is_true(value);
-        return value.kind == QY_BOOLEAN ? SLUICE_OK : BAD_ARGUMENT(call->cx.err, "%s must be true or false", name);
+        if (options[i].flag) {
+            *options[i].flag = qy_is_true(value);
+            return value.kind == QY_BOOLEAN ? SLUICE_OK : BAD_ARGUMENT(call->cx.err, "%s must be true or false", name);
+        }
+        return options[i].kind == QY_STRING ? take_string(call, name, value, options[i].text)
+                                            : take_json(call, name, value, options[i].kind, options[i].text);
     }
     sluice_status status = BAD_ARGUMENT(call->cx.err, "sluice.search has no option \"%s\"", name);
     pf_hint(call->cx.err, "the options are text, vector, where, params, keys, limit, using, on, language, metric, "

@@ -109,6 +109,9 @@ class Local:
         return operation
 
     def run(self, operation: Operation) -> Operation:
+        if operation.name in _SHORT_READS:
+            call_library(operation, self.reader)
+            return operation
         with rows_in_files(operation):
             if self._uses_pool(operation):
                 with self.writer.lock.mutex if operation.writes else contextlib.nullcontext():
@@ -116,7 +119,7 @@ class Local:
             elif operation.name in _LONG_READS and self._is_at_path():
                 call_library(operation, path=self._path)
             else:
-                call_library(operation, self.reader if operation.name in _SHORT_READS else self.writer)
+                call_library(operation, self.writer)
         return operation
 
 

@@ -251,14 +251,18 @@ sluice_status st_analyzer_stem(st_analyzer *analyzer, st_datum word, st_datum *r
 
 bool st_analyzer_is_stop_word(const st_analyzer *analyzer, st_datum word)
 {
-    static const char words[][6] = {"a",    "an",   "and",  "are",  "as",   "at",    "be",   "but",   "by",
-                                    "for",  "if",   "in",   "into", "is",   "it",    "no",   "not",   "of",
-                                    "on",   "or",   "such", "that", "the",  "their", "then", "there", "these",
-                                    "they", "this", "to",   "was",  "will", "with"};
-    for (size_t i = 0; analyzer->english && word.length < sizeof *words && i < sizeof words / sizeof *words; i++)
-        if (words[i][word.length] == '\0' && memcmp(words[i], word.bytes, word.length) == 0)
-            return true;
-    return false;
+    /* Lucene's list, and the other words that questions are made of. */
+    static const char words[] =
+        " a an and are as at be but by for if in into is it no not of on or such that the their "
+        "then there these they this to was will with "
+        "what which who whom when where why how am were been being have has had having do does "
+        "did doing would should could i me my we our you your he him his she her its them those "
+        "about from any some so than ";
+    char spaced[ST_WORD_MAX + 2] = " ";
+    PF_ASSERT(word.length <= ST_WORD_MAX);
+    memcpy(spaced + 1, word.bytes, word.length);
+    spaced[word.length + 1] = ' ';
+    return analyzer->english && memmem(words, sizeof words - 1, spaced, word.length + 2);
 }
 
 /* ---- the fingerprint ---- */

@@ -169,7 +169,7 @@ static sluice_status put_lengths(const text_builder *builder, pf_buffer *part, s
 /* Advances each term's `at` by the size of its postings, and writes them there unless `postings` is NULL. */
 static void invert(text_builder *builder, uint8_t *postings)
 {
-    uint8_t discarded[ST_POSTING_MAX];
+    uint8_t discarded[ST_POSTING_MAX] = {0};
     for (size_t i = 0; i < builder->terms.count; i++)
         builder->terms.items[i].last_row = 0;
     for (uint32_t row = 0, next = 0; row < builder->rows.count; row++) {

@@ -21,7 +21,6 @@
 #define CODE_ERRORS  5.0  /* the same for 8-bit codes */
 #define ROUNDING     1e-5 /* a bound on the relative error of float arithmetic */
 #define MEAN_ROWS    1024u
-#define SCREEN_ROWS  3 /* for fewer allowed rows of a block, their codes are less to read than its signs */
 #define CODES_HEADER (2 * sizeof(float))
 
 typedef enum metric { COSINE, L2, DOT } metric;
@@ -79,7 +78,9 @@ static bool is_moderate(double squares)
 static sluice_status read_vector(const space *in, const st_column *column, uint64_t row, const void **ret_vector,
                                  sluice_error *err)
 {
-    const st_datum value = st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row);
+    st_datum value = {0};
+    if (!st_column_is_null(column, row))
+        value = st_column_datum(column, row);
     *ret_vector = value.bytes;
     if (value.bytes && value.length != in->rotation.dimensions * sizeof(float))
         return pf_fail(err, SLUICE_CORRUPT, "a stored vector has the wrong length");
@@ -433,7 +434,8 @@ sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part,
         uint64_t rows = pf_get_u64(present + block * sizeof rows);
         if (allowed)
             rows &= allowed[part->first / ST_BLOCK_ROWS + block];
-        if (query->moderate && __builtin_popcountll(rows) >= SCREEN_ROWS) {
+        const uint64_t rest = rows & (rows - 1);
+        if (query->moderate && (rest & (rest - 1))) { /* the codes of two rows are less to read than the signs */
             PF_TRY(st_index_read(part, blocks_at + block * in->block_bytes, in->block_bytes, &bytes, err));
             rows &= screen_block(query, bytes, sink->limit);
         }

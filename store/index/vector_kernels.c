@@ -67,7 +67,7 @@ GENERIC st_vector_norms rotate(const st_rotation *rotation, const void *vector, 
         const i32x8 size = (i32x8)values[i] & INT32_MAX, excess = largest - size; /* the bits order as the values do */
         squares += values[i] * values[i];
         sum += (f32x8)size;
-        largest -= excess & (excess >> 31);
+        largest -= excess & -(i32x8)((u32x8)excess >> 31);
     }
     for (int lane = 0; lane < 8; lane++) {
         const float size = ((f32x8)largest)[lane];

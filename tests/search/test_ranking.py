@@ -28,7 +28,9 @@ def pairs(table: pyarrow.Table) -> Hits:
 
 
 def bm25(rows: list[dict[str, Any]], words: list[str]) -> dict[int, float]:
-    texts = {row["id"]: " ".join([row["body"] or "", *(tag or "" for tag in row["tags"] or ())]).split() for row in rows}
+    texts = {
+        row["id"]: " ".join([row["body"] or "", *(tag or "" for tag in row["tags"] or ())]).split() for row in rows
+    }
     texts = {key: text for key, text in texts.items() if text}
     mean = sum(map(len, texts.values())) / len(texts)
     scores: dict[int, float] = collections.defaultdict(float)
@@ -45,7 +47,9 @@ def similarities(metric: str, vectors: Any, query: Any) -> Any:
     vectors, query = vectors.astype("float64"), query.astype("float64")
     if metric == "l2":
         return -numpy.linalg.norm(vectors - query, axis=1)
-    return vectors @ query / (numpy.linalg.norm(vectors, axis=1) * numpy.linalg.norm(query) if metric == "cosine" else 1)
+    return (
+        vectors @ query / (numpy.linalg.norm(vectors, axis=1) * numpy.linalg.norm(query) if metric == "cosine" else 1)
+    )
 
 
 class Ranking(unittest.TestCase):
@@ -81,13 +85,23 @@ class Ranking(unittest.TestCase):
             return chance.choices(WORDS, [1 / (i + 1) for i in range(len(WORDS))], k=chance.randrange(most))
 
         def rows(keys: Any) -> list[dict[str, Any]]:
-            return [{"id": key, "body": chance.choice([None, *[" ".join(words(400 if key == 5 else 12))] * 9]),
-                     "tags": chance.choice([None, [*words(3), None]]), "v": [chance.gauss(0, 1) for _ in range(5)]}
-                    for key in keys]
+            return [
+                {
+                    "id": key,
+                    "body": chance.choice([None, *[" ".join(words(400 if key == 5 else 12))] * 9]),
+                    "tags": chance.choice([None, [*words(3), None]]),
+                    "v": [chance.gauss(0, 1) for _ in range(5)],
+                }
+                for key in keys
+            ]
 
-        graph = self.create({"body": "string?", "tags": "list<string>?", "v": "vector<5>"},
-                            {"words": {"kind": "text", "on": ["body", "tags"], "language": "none"},
-                             "near": {"kind": "vector", "on": "v"}})
+        graph = self.create(
+            {"body": "string?", "tags": "list<string>?", "v": "vector<5>"},
+            {
+                "words": {"kind": "text", "on": ["body", "tags"], "language": "none"},
+                "near": {"kind": "vector", "on": "v"},
+            },
+        )
         graph.load({"N": rows(range(2500))})
         graph.create_branch("side")
         graph.load({"N": rows(range(2500, 2800))}, branch="side", compress=True)
@@ -103,27 +117,36 @@ class Ranking(unittest.TestCase):
         places: list[dict[str, Any]] = [{}, {"branch": "side"}, {"at": "before"}]
         queries = [[chance.choice(WORDS), *words(4)] for _ in range(3)]
         keys = chance.sample(range(3010), 500)
-        limits: list[tuple[dict[str, Any], Any]] = [({}, range(9999)), ({"where": "id >= 2000"}, range(2000, 9999)),
-                                                    ({"keys": keys}, set(keys))]
+        limits: list[tuple[dict[str, Any], Any]] = [
+            ({}, range(9999)),
+            ({"where": "id >= 2000"}, range(2000, 9999)),
+            ({"keys": keys}, set(keys)),
+        ]
 
         def answers() -> list[Hits]:
             with sluice.Graph.open(self.path, write=False) as fresh:
-                return [pairs(fresh.search("N", text, vector=vector, limit=25, columns=["id"], **place, **choice))
-                        for place in places for query, (choice, _) in zip(queries, limits)
-                        for text, vector in ((" ".join(query), None), (None, [1, 2, 3, 4, 5]), ('"w1 w0" w7', None))]
+                return [
+                    pairs(fresh.search("N", text, vector=vector, limit=25, columns=["id"], **place, **choice))
+                    for place in places
+                    for query, (choice, _) in zip(queries, limits)
+                    for text, vector in ((" ".join(query), None), (None, [1, 2, 3, 4, 5]), ('"w1 w0" w7', None))
+                ]
 
         first = answers()
         found = iter(first)
         for place in places:
             stored = graph.to_arrow("N", columns=["_row_id", "id", "body", "tags", "v"], **place).to_pylist()
             order = {row["id"]: row["_row_id"] for row in stored}
-            near = dict(zip(order, similarities("cosine", numpy.array([row["v"] for row in stored]), numpy.arange(1, 6))))
+            near = dict(
+                zip(order, similarities("cosine", numpy.array([row["v"] for row in stored]), numpy.arange(1, 6)))
+            )
             phrased = {row["id"] for row in stored if " w1 w0 " in f" {row['body']} "}
             by_phrase = {key: score for key, score in bm25(stored, ["w1", "w0", "w7"]).items() if key in phrased}
             for query, (_, allowed) in zip(queries, limits):
                 for scores in (bm25(stored, query), near, by_phrase):
-                    best = sorted((key for key in scores if key in allowed),
-                                  key=lambda key: (-round(scores[key], 11), order[key]))[:25]  # noqa: B023
+                    best = sorted(
+                        (key for key in scores if key in allowed), key=lambda key: (-round(scores[key], 11), order[key])
+                    )[:25]  # noqa: B023
                     hits = next(found)
                     self.assertTrue(best)
                     self.assertEqual([key for key, _ in hits], best)
@@ -133,7 +156,7 @@ class Ranking(unittest.TestCase):
             content = bytearray(file.read_bytes())
             content[chance.randrange(len(content) // 2)] ^= 0x10
             file.unlink()
-            file.write_bytes(content[:chance.choice([None, None, None, len(content) // 2])])
+            file.write_bytes(content[: chance.choice([None, None, None, len(content) // 2])])
         self.assertEqual(answers(), first)
         shutil.rmtree(self.path / "derived")
         self.assertEqual(answers(), first)
@@ -145,10 +168,14 @@ class Ranking(unittest.TestCase):
             centers = chance.normal(size=(clusters, size))
             return centers[chance.integers(clusters, size=count)] + spread * chance.normal(size=(count, size))
 
-        cases = {"clusters": clustered(1520, 100, 20, 0.7), "near duplicates": clustered(1520, 64, 5, 1e-3),
-                 "far from the origin": clustered(1520, 24, 20, 1) + 300, "two dimensions": clustered(1520, 2, 3, 1),
-                 "of all lengths": clustered(1520, 48, 20, 1) * 10 ** chance.uniform(-3, 3, size=(1520, 1)),
-                 "wide": clustered(220, 4100, 5, 1)}
+        cases = {
+            "clusters": clustered(1520, 100, 20, 0.7),
+            "near duplicates": clustered(1520, 64, 5, 1e-3),
+            "far from the origin": clustered(1520, 24, 20, 1) + 300,
+            "two dimensions": clustered(1520, 2, 3, 1),
+            "of all lengths": clustered(1520, 48, 20, 1) * 10 ** chance.uniform(-3, 3, size=(1520, 1)),
+            "wide": clustered(220, 4100, 5, 1),
+        }
         for name, vectors in cases.items():
             queries, vectors = vectors[:20].astype("float32"), vectors[20:].astype("float32")
             for metric in ("cosine", "l2", "dot"):
@@ -158,34 +185,64 @@ class Ranking(unittest.TestCase):
                         scores = similarities(metric, vectors, query)
                         keys = numpy.arange(0, len(vectors), (1, 3, 19)[number % 3])
                         hits = pairs(graph.search("N", vector=query, columns=["id"], keys=keys if number % 3 else None))
-                        numpy.testing.assert_allclose([score for _, score in hits], scores[[key for key, _ in hits]], 1e-9)
+                        numpy.testing.assert_allclose(
+                            [score for _, score in hits], scores[[key for key, _ in hits]], 1e-9
+                        )
                         right += sum(scores[key] >= numpy.sort(scores[keys])[-10] for key, _ in hits)
                     self.assertGreaterEqual(right, 199)
 
     def test_extreme_vectors_rank_as_without_the_index(self) -> None:
         vectors = numpy.random.default_rng(2).normal(size=(300, 3)).astype("float32")
-        vectors[:10] = [[0, 0, 0], [math.nan, 1, 1], [math.inf, 1, 1], [3e38, 3e38, 3e38], [1e-44, 0, 0], [1e-20, 1e-20, 0],
-                        [1e11, 0, 0], [1, 1, 1], [1, 1, 1], [-1e30, 0, 0]]
+        vectors[:10] = [
+            [0, 0, 0],
+            [math.nan, 1, 1],
+            [math.inf, 1, 1],
+            [3e38, 3e38, 3e38],
+            [1e-44, 0, 0],
+            [1e-20, 1e-20, 0],
+            [1e11, 0, 0],
+            [1, 1, 1],
+            [1, 1, 1],
+            [-1e30, 0, 0],
+        ]
         vectors[200:] = [1, 1, 1]
         for metric in ("cosine", "l2", "dot"):
             graph = self.of_vectors(vectors, metric)
             everything = graph.search("N", vector=[1, 0, 0], limit=1000)["id"].to_pylist()
             self.assertEqual(set(range(300)) - set(everything), {0, 1, 2} if metric == "cosine" else {1, 2})
             for query in (*vectors[3:10], [-1, 2, 0]):
-                self.assertEqual(pairs(graph.search("N", vector=query, limit=5)),
-                                 pairs(graph.search("N", vector=query, limit=5, exact=True)), (metric, query))
+                self.assertEqual(
+                    pairs(graph.search("N", vector=query, limit=5)),
+                    pairs(graph.search("N", vector=query, limit=5, exact=True)),
+                    (metric, query),
+                )
 
     def test_a_hybrid_search_adds_reciprocal_ranks(self) -> None:
         chance = random.Random(3)
         graph = self.create({"body": "string", "v": "vector<2>?"}, {})
-        graph.load({"N": [{"id": i, "body": " ".join(chance.choices(WORDS, k=20)),
-                           "v": [chance.random(), chance.random()] if i % 7 else None} for i in range(400)]})
+        graph.load(
+            {
+                "N": [
+                    {
+                        "id": i,
+                        "body": " ".join(chance.choices(WORDS, k=20)),
+                        "v": [chance.random(), chance.random()] if i % 7 else None,
+                    }
+                    for i in range(400)
+                ]
+            }
+        )
         scores: dict[int, float] = collections.defaultdict(float)
-        for hits in (graph.search("N", "w1 w2", on="body", limit=100), graph.search("N", vector=[1, 2], on="v", limit=100)):
+        for hits in (
+            graph.search("N", "w1 w2", on="body", limit=100),
+            graph.search("N", vector=[1, 2], on="v", limit=100),
+        ):
             for rank, (key, _) in enumerate(pairs(hits), 1):
                 scores[key] += 1 / (60 + rank)
-        self.assertEqual(pairs(graph.search("N", "w1 w2", vector=[1, 2], on=["body", "v"], limit=40)),
-                         sorted(scores.items(), key=lambda hit: (-hit[1], hit[0]))[:40])
+        self.assertEqual(
+            pairs(graph.search("N", "w1 w2", vector=[1, 2], on=["body", "v"], limit=40)),
+            sorted(scores.items(), key=lambda hit: (-hit[1], hit[0]))[:40],
+        )
 
 
 if __name__ == "__main__":

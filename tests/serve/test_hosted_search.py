@@ -10,7 +10,9 @@ import support.package  # noqa: F401
 import sluice  # noqa: E402
 
 INDEXES = {"words": {"kind": "text", "on": "t"}, "near": {"kind": "vector", "on": "v"}}
-SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "t": "string", "v": "vector<2>"}, "indexes": INDEXES}}}
+SCHEMA = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "t": "string", "v": "vector<2>"}, "indexes": INDEXES}}
+}
 
 
 class HostedSearch(ApiTest):
