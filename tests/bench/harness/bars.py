@@ -79,6 +79,26 @@ def of_cypher():
                   limit, least=measure == "commits")
 
 
+EMBEDDINGS, GLOSSES, FASHION, DUPLICATES = "40,000 vectors", "WordNet glosses", "Fashion-MNIST", "near duplicates"
+MILLION = "a million vectors"
+
+
+def of_search(part, *cases):
+    """A case is its name and rows of (measure, peer, limit). Without a peer, the measure is a recall."""
+    for case, *rows in cases:
+        for measure, peer, limit in rows:
+            yield Bar("search in %s: %s" % (case, measure), peer, (part, case, "sluice", measure),
+                      (part, case, peer, measure) if peer else None, limit, least=not peer)
+
+
+RECALL = ("query, recall", "", 0.995)
+SEARCH = list(of_search("search", (EMBEDDINGS, ("query", "lancedb", 0.2), RECALL, ("filtered query", "lancedb", 0.15),
+                                   ("filtered query, recall", "", 0.995), ("build", "lancedb", 0.05)),
+                        (GLOSSES, ("query", "tantivy", 2), ("build", "lancedb", 0.5), ("index", "tantivy", 1)),
+                        (FASHION, RECALL), (DUPLICATES, RECALL)))
+SEARCH_MILLION = list(of_search("million", (MILLION, ("query", "lancedb", 1), ("query, recall", "", 0.99))))
+
+
 def of_scale(small, large, steps):
     for step in steps:
         yield Bar("%s of %s, --memory 1G: time per edge" % (step, large), small, ("scale", large, step, "wall per edge"),

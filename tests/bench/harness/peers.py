@@ -9,9 +9,9 @@ HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PROGRAMS = os.path.join(HERE, "peers")
 
 # What scripts/bench --install asks for.
-DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib")
+DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib", "dataset-fashion-mnist")
 PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2",
-          "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2")
+          "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2", "tantivy==0.27.0")
 
 
 class Missing(Exception):
@@ -71,6 +71,7 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        PythonPeer("pylance", "lance", ("pieces",), "table_peer.py"),
        PythonPeer("deltalake", "deltalake", ("sync", "pieces",), "table_peer.py"),
        PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
+       PythonPeer("tantivy", "tantivy", ("search",), "../bench_search.py"),
        PostgresPeer())
 
 
