@@ -126,7 +126,7 @@ static sluice_status choose_mean(vector_builder *builder, const st_column *colum
         const void *vector = NULL;
         PF_TRY(read_vector(in, column, row, &vector, err));
         const double squares = vector ? product(in, vector, vector) : 0;
-        if (!is_moderate(squares))
+        if (!vector || !is_moderate(squares))
             continue;
         const float scale = (float)scale_of(in, squares);
         for (uint32_t i = 0; i < in->rotation.dimensions; i++)
