@@ -12,7 +12,7 @@
 
 #define FIRST_ROWS   64u
 #define FIRST_BYTES  512u
-#define LONG_STRETCH 64u /* rows between two that are masked, from which on they are copied together */
+#define LONG_STRETCH 1024u /* rows between two that are masked, from which on they are copied together */
 
 static uint64_t value_bytes(st_type type, uint64_t rows)
 {
@@ -362,11 +362,23 @@ sluice_status st_append_slice(st_column_builder *builder, const st_column *from,
     return SLUICE_OK;
 }
 
-/* Without a branch: a value that is not wanted is written over by the next. Returns how many stay. */
+/* A value that is not wanted is written over by the next. Returns how many stay. */
 static inline uint64_t keep_values(uint8_t *to, const uint8_t *from, const uint8_t *keep, uint64_t count, size_t width)
 {
-    uint64_t kept = 0;
-    for (uint64_t row = 0; row < count; row++) {
+    enum { GROUP = 8, AHEAD = 2048 }; /* the hardware stops prefetching at the end of each page */
+    uint64_t kept = 0, row = 0;
+    for (; row + GROUP <= count; row += GROUP) {
+        if (row * width + AHEAD < count * width)
+            __builtin_prefetch(from + row * width + AHEAD);
+        if (memcmp(keep + row, "\1\1\1\1\1\1\1\1", GROUP) == 0) {
+            memcpy(to + kept * width, from + row * width, GROUP * width);
+            kept += GROUP;
+            continue;
+        }
+        for (uint64_t i = row; i < row + GROUP; kept += keep[i++])
+            memcpy(to + kept * width, from + i * width, width);
+    }
+    for (; row < count; row++) {
         memcpy(to + kept * width, from + row * width, width);
         kept += keep[row];
     }
