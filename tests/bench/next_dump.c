@@ -45,13 +45,14 @@ static bool write_next(char **folders, bool edges, uint64_t nodes, uint64_t nigh
         if (digit)
             digit[-1] = (char)('0' + (digit[-1] - '0' + 1) % 10);
         if (strtoull(line, NULL, 10) < nodes)
-            fputs(line, to);
+            (void)fputs(line, to);
     }
     for (uint64_t i = 0; i < added * (edges ? 5 : 1); i++)
         if (edges)
-            fprintf(to, "%" PRIu64 ",%" PRIu64 ",0.5,%" PRIu64 "\n", nodes + night * added + i / 5, below(nodes), i);
+            (void)fprintf(to, "%" PRIu64 ",%" PRIu64 ",0.5,%" PRIu64 "\n", nodes + night * added + i / 5, below(nodes),
+                          i);
         else
-            fprintf(to, "%" PRIu64 ",new,1,0.5,2025-01-01 00:00:00\n", nodes + night * added + i);
+            (void)fprintf(to, "%" PRIu64 ",new,1,0.5,2025-01-01 00:00:00\n", nodes + night * added + i);
     const bool failed = ferror(from) || ferror(to);
     return (fclose(from) | fclose(to)) == 0 && !failed;
 }
@@ -61,7 +62,7 @@ int main(int argc, char **argv)
     const uint64_t nodes = argc == 5 ? strtoull(argv[3], NULL, 10) : 0;
 
     if (nodes == 0) {
-        fputs("usage: next_dump FROM TO NODES NIGHT\n", stderr);
+        (void)fputs("usage: next_dump FROM TO NODES NIGHT\n", stderr);
         return 2;
     }
     const uint64_t night = strtoull(argv[4], NULL, 10);

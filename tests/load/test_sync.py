@@ -119,7 +119,8 @@ class Sync(ProgramTest):
 
     def test_against_a_model(self) -> None:
         chance = random.Random(seed_of_run())
-        for number, (flags, env) in enumerate((({}, SMALL), ({"compress": True, "index": True}, {"SLUICE_TEST_BULK": "1"}))):
+        for number, (flags, env) in enumerate((({}, SMALL),
+                                               ({"compress": True, "index": True}, {"SLUICE_TEST_BULK": "1"}))):
             self.create(SCHEMA, "G%d" % number)
             model: Tables = {name: [] for name in "NCLEK"}
             for night in range(30 if os.environ.get("SLUICE_LONG") else 5):

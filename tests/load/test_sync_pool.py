@@ -28,8 +28,8 @@ class Pool(ProgramTest):
         return ("load", "G", *files, "--mode", "sync", "--max-deleted", "100%", "--json", *flags)
 
     def stored(self) -> Tables:
-        return {name: [{k: v for k, v in row.items() if k != "_row_id"} for row in self.graph.to_arrow(name).to_pylist()]
-                for name in "NCLEK"}
+        return {name: [{k: v for k, v in row.items() if k != "_row_id"}
+                       for row in self.graph.to_arrow(name).to_pylist()] for name in "NCLEK"}
 
     def race(self, words: tuple[str, ...], rival: Row) -> Any:
         """`rival` commits after the first plan."""
@@ -88,8 +88,9 @@ class Pool(ProgramTest):
         new = [old[0], {**old[1], "x": 1.0}]
         edge = {"op": "insert", "edge": "E", "from": 2, "to": 3, "set": {"day": 0}}
         for rival, flags, restarts, others in (
-            (update(4, x=2.0), (), False, [3, 4]), (update(0, x=2.0), (), True, [3, 4]), (update(4, day=0), (), True, [3]),
-            (update(2, day=1), (), True, [2, 3, 4]), (edge, ("--detach",), True, [3, 4]),
+            (update(4, x=2.0), (), False, [3, 4]), (update(0, x=2.0), (), True, [3, 4]),
+            (update(4, day=0), (), True, [3]), (update(2, day=1), (), True, [2, 3, 4]),
+            (edge, ("--detach",), True, [3, 4]),
             ({"op": "insert", "node": "N", "set": {"id": 9, "day": 0}}, (), True, [3, 4]),
             ({"op": "insert", "node": "L", "set": {"day": 0}}, (), False, [3, 4])):
             self.graph.load({"N": old}, mode="sync", workers=0)
@@ -107,7 +108,8 @@ class Pool(ProgramTest):
     def test_a_delete_by_endpoints_meets_a_new_parallel_edge(self) -> None:
         edge = {"op": "insert", "edge": "E", "from": 1, "to": 1, "set": {"day": 0}}
         self.graph.mutate([{"op": "insert", "node": "N", "set": {"id": 1, "day": 0}}, edge])
-        result = self.race(("load", "G", "E=" + self.write("E.csv", "from,to\n1,1\n"), "--mode", "delete", "--json"), edge)
+        self.write("E.csv", "from,to\n1,1\n")
+        result = self.race(("load", "G", "E=E.csv", "--mode", "delete", "--json"), edge)
         self.assertEqual((result.document["deleted"], self.stored()["E"]), (2, []))
 
 

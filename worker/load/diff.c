@@ -176,6 +176,7 @@ static sluice_status report(joining *j, uint64_t staged, uint64_t stored, sluice
 static inline sluice_status visit(joining *j, pass which, const wk_fingerprint *print, uint64_t row, sluice_error *err)
 {
     uint32_t *slot = find_slot(j, print->low, print->high);
+    PF_ASSERT(j->identities);
     identity *found = *slot ? &j->identities[*slot - 1] : NULL;
 
     if (which == COUNT_STAGED && found) {

@@ -1,7 +1,7 @@
-"""A nightly dump of which 1% has changed: a sync beside the first load and Delta Lake's MERGE, and reads after many nights."""
+"""A dump of which 1% has changed: a sync against the first load and Delta Lake's MERGE; reads after many nights."""
 
-import json
 import os
+import re
 
 from harness import measure
 
@@ -27,7 +27,8 @@ def dump(bench, graph, night):
 
 
 def load(bench, database, files, *options):
-    return bench.run(bench.program, "load", bench.path(database), "N=" + files[0], "E=" + files[1], "--workers", "2", "--json", *options)
+    return bench.run(bench.program, "load", bench.path(database), "N=" + files[0], "E=" + files[1],
+                     "--workers", "2", *options)
 
 
 def run(bench):
@@ -45,10 +46,11 @@ def one_night(bench, graph):
             first = load(bench, "synced", old)
             before = measure.size_of(bench.path("synced"))
             ran = load(bench, "synced", new, "--mode", "sync", *options)
-            receipt = json.loads(ran.output)
+            added = measure.size_of(bench.path("synced")) / before - 1
+            written = sum(map(int, re.findall(rb"(\d+) rows", ran.output)))
             bench.keep("sync", case, name, number, ran)
-            bench.results.add("sync", case, name, "disk added", "%", number, 100 * (measure.size_of(bench.path("synced")) / before - 1))
-            bench.results.add("sync", case, name, "rows written", "rows", number, receipt["inserted"] + receipt["updated"])
+            bench.results.add("sync", case, name, "disk added", "%", number, 100 * added)
+            bench.results.add("sync", case, name, "rows written", "rows", number, written)
             if not options:
                 bench.keep("sync", case, "sluice, first load", number, first)
         return once
@@ -56,12 +58,13 @@ def one_night(bench, graph):
     def of(peer):
         def once(number):
             bench.remove("merged")
-            bench.results.add_printed("sync", case, peer.name, number, bench.run(*peer.words, "sync", bench.path("merged"), *old, *new, env=peer.env))
+            ran = bench.run(*peer.words, "sync", bench.path("merged"), *old, *new, env=peer.env)
+            bench.results.add_printed("sync", case, peer.name, number, ran)
         return once
 
     subjects = {"sluice": sluice("sluice"), "sluice --memory 256M": sluice("sluice --memory 256M", "--memory", "256M")}
     bench.in_turns("sync", case, subjects)
-    bench.in_turns("sync", case, {peer.name: of(peer) for peer in bench.of("sync")}, runs=1)  # it takes most of a minute
+    bench.in_turns("sync", case, {peer.name: of(peer) for peer in bench.of("sync")}, runs=1)  # it takes a minute
 
 
 def many_nights(bench, case, nights, graph):
@@ -83,6 +86,7 @@ def many_nights(bench, case, nights, graph):
 
     bench.in_turns("sync", case, {"sluice, " + database: reads(database) for database in ("synced", "fresh")})
     for read in READS:
-        synced, fresh = (bench.results.median(("sync", case, "sluice, " + database, "answer of " + read)) for database in ("synced", "fresh"))
+        synced, fresh = (bench.results.median(("sync", case, "sluice, " + database, "answer of " + read))
+                         for database in ("synced", "fresh"))
         if synced is None or fresh is None or abs(synced - fresh) > 1e-9 * abs(fresh):
-            raise measure.Failed("the answer of %s is %s after the syncs, and %s after a load" % (read, synced, fresh))
+            raise measure.Failed("%s answers %s after the syncs, and %s after a load" % (read, synced, fresh))
