@@ -208,6 +208,14 @@ sluice_status ad_commit_read_table(co_write *write, co_read_kind kind, uint64_t 
     return co_read_set_add(&write->reads, &(co_read){.kind = kind, .set.table = table}, err);
 }
 
+bool ad_changes_have_table(const st_changes *changes, uint64_t table)
+{
+    for (uint32_t i = 0; i < changes->count; i++)
+        if (changes->items[i].table == table && changes->items[i].space == ST_SPACE_WHOLE_TABLE)
+            return true;
+    return false;
+}
+
 sluice_status ad_commit_change_table(co_write *write, uint64_t table, sluice_error *err)
 {
     return st_changes_add_whole(&write->delta.changes, table, err);

@@ -23,7 +23,8 @@ typedef enum co_conflict_kind {
     CO_CONFLICT_UNIQUE,      /* two objects would have one unique value */
     CO_CONFLICT_CARDINALITY, /* a node would have too many edges */
     CO_CONFLICT_VALUE,       /* the merged row breaks a rule */
-    CO_CONFLICT_SCHEMA       /* the schemas differ in a way that is not merged */
+    CO_CONFLICT_SCHEMA,      /* the schemas differ in a way that is not merged */
+    CO_CONFLICT_REPLACED     /* both replaced a type without a key, with other rows */
 } co_conflict_kind;
 const char *co_conflict_kind_name(co_conflict_kind kind); /* static storage */
 

@@ -2,8 +2,8 @@
  * Tables that are taken over as they are: the source's list becomes the target's, by one edit that replaces the list
  * and names the same fragments, under the same row ids and commits.
  * Nothing is copied but rows that lie in the source's records (they are few: folds stage them) and the positions of
- * deleted rows. In a fast-forward that goes for tables of which many rows changed, or which are large, so that
- * comparing would cost more than naming.
+ * deleted rows. In a fast-forward that goes for tables of which many rows changed, or which are large. The changed
+ * rows are read only to be counted.
  *
  * The edit names all that it needs, so the source's own log may go.
  */
@@ -68,17 +68,36 @@ sluice_status mrg_is_adopted(mrg_job *job, const st_type_def *type, bool *ret_ad
     return failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
-/* ---- the edit ---- */
+/* ---- the counts ---- */
 
-/* Which rows they are is not looked at: the counts are what the table has more or less. */
-static void count_rows(mrg_job *job, uint64_t table)
+static sluice_status count_change(void *context, const st_row_change *change, sluice_error *err)
 {
-    const st_table_entry *theirs = st_view_table(st_snapshot_view(job->source.snapshot), table);
-    const st_table_entry *ours = st_view_table(st_snapshot_view(job->write->base), table);
-    uint64_t there = theirs ? theirs->rows : 0, here = ours ? ours->rows : 0;
-    job->result->inserted += there > here ? there - here : 0;
-    job->result->deleted += here > there ? here - there : 0;
+    co_merge_result *counts = context;
+    (void)err;
+    counts->inserted += change->kind == ST_INSERTED;
+    counts->updated += change->kind == ST_UPDATED;
+    counts->deleted += change->kind == ST_DELETED;
+    return SLUICE_OK;
 }
+
+/* As `diff` counts them. No row is read if the source only added rows, or only removed some. */
+static sluice_status count_rows(mrg_job *job, uint64_t table, sluice_error *err)
+{
+    st_diff_rows rows = {0};
+    sluice_status status = st_diff_candidates(job->write->base, job->source.snapshot, table, &rows, err);
+    const st_diff_options options = {rows.from, rows.to, job->options->watch};
+    if (status == SLUICE_OK && st_row_set_count(rows.from) > 0 && st_row_set_count(rows.to) > 0) {
+        status =
+            st_diff_table_with(job->write->base, job->source.snapshot, table, &options, count_change, job->result, err);
+    } else {
+        job->result->inserted += st_row_set_count(rows.to);
+        job->result->deleted += st_row_set_count(rows.from);
+    }
+    st_diff_rows_free(&rows);
+    return status;
+}
+
+/* ---- the edit ---- */
 
 sluice_status mrg_adopt_table(mrg_job *job, uint64_t table, sluice_error *err)
 {
@@ -86,8 +105,7 @@ sluice_status mrg_adopt_table(mrg_job *job, uint64_t table, sluice_error *err)
     PF_TRY(st_table_reader_get(job->source.snapshot, table, &source, err));
     PF_TRY(mrg_begin_staging(job, err));
     PF_TRY(ad_commit_replace(job->write, table, st_table_reader_list(source), err));
-    count_rows(job, table);
-    return SLUICE_OK;
+    return count_rows(job, table, err);
 }
 
 /* Does the target list the same? */
@@ -111,12 +129,15 @@ static sluice_status is_same(mrg_job *job, uint64_t table, bool *ret_same, sluic
 sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err)
 {
     const st_view *view = st_snapshot_view(job->source.snapshot);
+    const st_schema *before = st_snapshot_view(job->write->base)->schema;
     for (uint32_t i = 0; i < view->schema->type_count; i++) {
         bool same = false;
         PF_TRY(is_same(job, view->schema->types[i].table, &same, err));
-        if (!same)
-            PF_TRY(mrg_adopt_table(job, view->schema->types[i].table, err));
+        PF_TRY((same ? count_rows : mrg_adopt_table)(job, view->schema->types[i].table, err));
     }
+    for (uint32_t i = 0; i < before->type_count; i++)
+        if (!st_schema_find_table(view->schema, before->types[i].table))
+            PF_TRY(count_rows(job, before->types[i].table, err));
     job->write->delta.new_schema = view->schema_identity;
     return SLUICE_OK;
 }

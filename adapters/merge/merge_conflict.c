@@ -28,6 +28,8 @@ const char *co_conflict_kind_name(co_conflict_kind kind)
         return "value";
     case CO_CONFLICT_SCHEMA:
         return "schema";
+    case CO_CONFLICT_REPLACED:
+        return "divergent-replace";
     }
     return "unknown";
 }
@@ -250,6 +252,8 @@ static const char *remedy(const co_conflict *conflict)
     case CO_CONFLICT_DELETE:
         return "get with --branch shows each branch's version: change one of them, or resolve with --on-conflict ours "
                "or theirs";
+    case CO_CONFLICT_REPLACED:
+        return "rows without a key cannot be matched: choose one branch's with --on-conflict ours or theirs";
     case CO_CONFLICT_SCHEMA:
         return conflict->key ? "to keep the values, copy them to a new property; then drop the old one on both "
                                "branches with `schema apply` and merge again"

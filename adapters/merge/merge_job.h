@@ -10,6 +10,8 @@
  *   merge_schema.c    schemas that went apart
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
+ *   merge_replaced.c  which tables without a key both sides have replaced
+ *   merge_values.c    such a table, by the values of its rows
  *   merge_decide.c    what comes of a row that both sides may have changed
  *   merge_members.c   `_labels` and `_extra` of such a row, member by member
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
@@ -55,6 +57,7 @@ typedef struct mrg_table {
     const st_type_def *type; /* in the merged schema */
     st_diff_rows theirs;     /* what the source may have changed since the base at hand */
     st_diff_rows ours;       /* what the target may have changed since the only base; NULL until mrg_find_ours */
+    bool by_value;           /* mrg_both_replaced */
     bool gated;              /* it is read or written */
     bool whole;              /* it takes fragments of the source, and counts as entirely changed */
     /* The rest is zero if the source has not changed the table. */
@@ -188,8 +191,16 @@ sluice_status mrg_find_theirs(mrg_job *job, mrg_table *table, uint32_t base, slu
 /* Lists the table's conflicts; while the merge has none, also fills its sets and copies its rows. */
 sluice_status mrg_compare_table(mrg_job *job, mrg_table *table, sluice_error *err);
 sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err); /* that, and mrg_apply_table */
+/* Replaces the target's rows `from` by the source's rows `to`, and applies the open table. */
+sluice_status mrg_take_rows(mrg_job *job, mrg_table *table, const st_diff_rows *rows, sluice_error *err);
 /* Sets table->ours, once. Only with a single base. */
 sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
+
+/* merge_replaced.c: false for a type with a key. */
+sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
+
+/* merge_values.c: takes the place of mrg_merge_table, after mrg_find_theirs of the first base. */
+sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err);
 
 /* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);

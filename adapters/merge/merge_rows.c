@@ -100,14 +100,17 @@ sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err)
 
 /* ---- the target's rows ---- */
 
-/* Decides the changes of rows that the target still has as the base had them. Their marks are those of the diff. */
+/* Decides the changes of rows that the target still has as the base had them. Their marks are those of the diff. A
+ * table that merges by value has only such changes, since the target is their base. */
 static sluice_status take_uncontested(mrg_block *block, sluice_error *err)
 {
     for (mrg_change *change = block->changes; change < block->changes + block->count; change++) {
-        if (change->base == ST_NOWHERE || st_row_set_contains(block->table->ours.from, change->base))
+        if (!block->table->by_value &&
+            (change->base == ST_NOWHERE || st_row_set_contains(block->table->ours.from, change->base)))
             continue;
         change->action = block->deletes ? MRG_DELETE : MRG_TAKE;
-        PF_TRY(st_place_row_id(block->base, change->base, &change->id, err));
+        if (change->base != ST_NOWHERE)
+            PF_TRY(st_place_row_id(block->base, change->base, &change->id, err));
     }
     return SLUICE_OK;
 }
@@ -209,7 +212,7 @@ static sluice_status finish_block(comparison *with, sluice_error *err)
     if (with->block.count == 0)
         return SLUICE_OK;
     PF_TRY(find_targets(with, err));
-    if (job->base_count > 1)
+    if (with->seen_source && job->base_count > 1)
         PF_TRY(skip_seen(with, err));
     PF_TRY(mrg_decide(job, &with->block, err));
     if (job->result->conflicts_found == 0)
@@ -241,7 +244,7 @@ static sluice_status add_change(void *context, const st_row_change *row, sluice_
     return SLUICE_OK;
 }
 
-static sluice_status compare(comparison *with, const st_diff_rows *theirs, sluice_error *err)
+static sluice_status compare(comparison *with, st_snapshot *base, const st_diff_rows *theirs, sluice_error *err)
 {
     mrg_job *job = with->job;
     mrg_block *block = &with->block;
@@ -255,8 +258,8 @@ static sluice_status compare(comparison *with, const st_diff_rows *theirs, sluic
     if (!block->changes)
         return pf_fail_memory(err);
     block->marks = (uint8_t *)(block->changes + block->room);
-    sluice_status status = st_diff_table_with(mrg_rows(&job->bases[block->from]), mrg_rows(&job->source),
-                                              block->table->type->table, &options, add_change, with, err);
+    sluice_status status =
+        st_diff_table_with(base, mrg_rows(&job->source), block->table->type->table, &options, add_change, with, err);
     if (status == SLUICE_OK)
         status = finish_block(with, err);
     st_key_set_free(&with->targets);
@@ -310,7 +313,7 @@ static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluic
         if (table->may_adopt && old_rows <= new_rows / MOSTLY_INSERTS)
             PF_TRY(adopt_inserts(job, block, theirs, err));
     }
-    return compare(with, theirs, err);
+    return compare(with, mrg_rows(&job->bases[block->from]), theirs, err);
 }
 
 sluice_status mrg_find_theirs(mrg_job *job, mrg_table *table, uint32_t base, sluice_error *err)
@@ -335,6 +338,14 @@ done:
     st_row_set_free(with.seen_source);
     st_row_set_free(with.seen_target);
     return status;
+}
+
+sluice_status mrg_take_rows(mrg_job *job, mrg_table *table, const st_diff_rows *rows, sluice_error *err)
+{
+    comparison with = {.job = job, .block = {.table = table, .base = table->target}};
+    PF_ASSERT(table->by_value && table->ours.to);
+    PF_TRY(compare(&with, mrg_target(job), rows, err));
+    return mrg_apply_table(job, table, err);
 }
 
 sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err)

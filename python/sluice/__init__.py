@@ -25,8 +25,8 @@ from .parquet import to_parquet
 from .parts import DistributedLoad, stage
 from .remote import connect
 from .result import Changes, Result, Row
-from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Finding, Hop, MergeReceipt,
-                      Neighbor, Receipt, Reject, Salvaged)
+from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Finding, Hop,
+                      MergeReceipt, Neighbor, Receipt, Reject, Salvaged)
 from .snapshot import Snapshot
 from .table import Table
 from .tenants import Operator
@@ -36,4 +36,4 @@ __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", 
            "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
            "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path",
-           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator"]
+           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator", "Difference"]

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
 _SHORT_READS = ("branch_list", "checkpoint_list", "log", "search")
-_LONG_READS = ("describe", "export", "scan", "snapshot_diff", "status", "verify")
+_LONG_READS = ("describe", "diff", "export", "scan", "snapshot_diff", "status", "verify")
 _TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",

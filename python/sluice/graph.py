@@ -19,8 +19,8 @@ from ._values import Document, Path, Place, Schema, choice, from_timestamp, plac
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
 from .result import Result
-from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Hop, MergeReceipt, Neighbor,
-                      Receipt, Reject)
+from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
+                      Neighbor, Receipt, Reject)
 from .snapshot import Snapshot, joined, read_through_file
 from .table import Table
 
@@ -408,6 +408,13 @@ class Graph:
         done = self._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, memory=memory, progress=progress)
         return list(map(change_from_json, done.lines))
 
+    def diff_summary(self, a: Place, b: Place, *, branch: str | None = None, workers: int | None = None,
+                     memory: int | str | None = None, progress: Progress | None = None) -> dict[str, Difference]:
+        """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory."""
+        done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
+                         progress=progress)
+        return {each["type"]: Difference(*map(each.get, Difference._fields)) for each in done.lines}
+
     def _place_or_branch(self, branch: str | None, name: Place) -> tuple[str | None, str | None]:
         try:
             with self.snapshot(branch, name):
@@ -444,11 +451,14 @@ class Graph:
     def merge(self, source: str, *, into: str | None = None, on_conflict: str = "fail", delete_source: bool = False,
               message: str | None = None, operation: str | None = None, if_head: str | None = None,
               workers: int | None = None, memory: int | str | None = None,
-              progress: Progress | None = None) -> MergeReceipt:
-        """Merges a branch into another (default: main), as one commit, or raises MergeConflict."""
+              progress: Progress | None = None, dry_run: bool = False) -> MergeReceipt:
+        """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
+
+        dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
+        """
         try:
             done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
-                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs")),
+                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs")), dry_run=bool(dry_run),
                              delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
         except MergeConflict as error:
             error.conflicts = []
@@ -477,7 +487,10 @@ class Graph:
     def optimize(self, *types: str, branch: str | None = None, workers: int | None = None,
                  memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
                  **flags: Any) -> Document:
-        """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as compress=True."""
+        """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as compress=True.
+
+        With purge=True, gc can then erase all deleted data, unless the result's "holders" keep it.
+        """
         return self._run("optimize", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
                          op_id=operation, **flags).document
 

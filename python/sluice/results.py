@@ -49,6 +49,15 @@ class MergeReceipt(NamedTuple):
     source_deleted: bool
 
 
+class Difference(NamedTuple):
+    """How one type differs between two states. schema is "added", "dropped", "changed" or None."""
+
+    inserted: int
+    updated: int
+    deleted: int
+    schema: Optional[str]
+
+
 class _ConflictFields(NamedTuple):
     kind: str
     type: Optional[str]

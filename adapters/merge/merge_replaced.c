@@ -1,0 +1,147 @@
+/*
+ * Which tables without a key both sides have replaced since they met, by an overwrite or a sync. Their row ids then say
+ * nothing about which rows are the same, so merge_values.c compares them.
+ *
+ * | Commit that adds rows to the table        | Evidence                                            |
+ * |-------------------------------------------|-----------------------------------------------------|
+ * | a sync, or a load that also deleted rows  | certain: kind and counts outlive gc                 |
+ * | another load, whose record is retained    | certain if its change set has the entire table      |
+ * | another load, whose record has expired    | possible if the table was empty at a base           |
+ * | any, on a branch that gc has removed      | possible                                            |
+ *
+ * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
+ * added rows, and the target's only if the source's gives evidence.
+ */
+#include "adapters/merge/merge_job.h"
+#include "platform/check.h"
+#include <string.h>
+
+typedef enum evidence { NONE, POSSIBLE, CERTAIN } evidence;
+
+typedef struct search {
+    mrg_job *job;
+    uint64_t table;
+    evidence found;
+    bool was_empty; /* at a base */
+} search;
+
+/* An overwrite of an empty table differs from an insert only by its change set. */
+static sluice_status judge_commit(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                  sluice_error *err)
+{
+    const bool loads = strcmp(commit->kind, "load") == 0;
+    st_changes changes = {0};
+    if (strcmp(commit->kind, "sync") == 0 || (loads && commit->deleted > 0))
+        s->found = CERTAIN;
+    if (!loads || s->found == CERTAIN)
+        return SLUICE_OK;
+    if (record->collected) {
+        s->found = s->was_empty ? POSSIBLE : s->found;
+        return SLUICE_OK;
+    }
+    PF_TRY(st_generation_changes(s->job->graph, record, index, &changes, err));
+    if (ad_changes_have_table(&changes, s->table))
+        s->found = CERTAIN;
+    st_changes_free(&changes);
+    return SLUICE_OK;
+}
+
+static sluice_status search_generation(search *s, st_log *log, uint64_t number, const st_history *own,
+                                       const st_history *other, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    sluice_status status = st_generation_read(log, number, &record, &generation, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++) {
+        const st_commit *commit = &generation.commits[i];
+        const st_reach at = {st_log_incarnation(log), number, i};
+        if (!st_history_has(own, &at) || st_history_has(other, &at))
+            continue;
+        for (uint32_t k = 0; status == SLUICE_OK && k < commit->edit_count; k++)
+            if (commit->edits[k].table == s->table && commit->edits[k].rows > 0)
+                status = judge_commit(s, &record, commit, i, err);
+    }
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+/* The commits of one log that `own` has and `other` lacks, newest first. */
+static sluice_status search_log(search *s, const st_reach *reach, const st_history *own, const st_history *other,
+                                sluice_error *err)
+{
+    st_graph *graph = s->job->graph;
+    st_log *log = NULL;
+    char directory[64];
+    bool exists = false;
+    sluice_error cause = {0};
+    sluice_status status;
+    PF_GOTO(status, failed, st_graph_log(graph, reach->incarnation, &log, &cause));
+    PF_GOTO(status, failed, st_log_refresh(log, &cause));
+    for (uint64_t number = reach->generation; number >= st_log_first(log) && s->found != CERTAIN; number--) {
+        PF_GOTO(status, failed, search_generation(s, log, number, own, other, &cause));
+        if (st_history_has(other, &(st_reach){reach->incarnation, number, 0}))
+            break;
+    }
+    return SLUICE_OK;
+failed:
+    st_branch_folder(reach->incarnation, directory);
+    PF_TRY(pf_is_there(st_graph_volume(graph), directory, &exists, err));
+    if (exists && err)
+        *err = cause;
+    if (s->found == NONE)
+        s->found = POSSIBLE;
+    return exists ? status : SLUICE_OK;
+}
+
+static sluice_status search_side(mrg_job *job, uint64_t table, const st_history *own, const st_history *other,
+                                 evidence *ret_found, sluice_error *err)
+{
+    search s = {.job = job, .table = table};
+    for (uint32_t i = 0; i < job->base_count; i++) {
+        const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), table);
+        s.was_empty |= !entry || entry->rows == 0;
+    }
+    for (uint32_t i = 0; i < own->count && s.found != CERTAIN; i++)
+        if (!st_history_has(other, &own->items[i]))
+            PF_TRY(search_log(&s, &own->items[i], own, other, err));
+    *ret_found = s.found;
+    return SLUICE_OK;
+}
+
+static sluice_status may_have_added(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_may,
+                                    sluice_error *err)
+{
+    *ret_may = false;
+    for (uint32_t i = 0; i < job->base_count && !*ret_may; i++) {
+        st_diff_rows rows = {0};
+        sluice_status status = st_diff_candidates(mrg_rows(&job->bases[i]), side, table, &rows, err);
+        *ret_may = st_row_set_count(rows.to) > 0;
+        st_diff_rows_free(&rows);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err)
+{
+    st_history target = {0};
+    evidence theirs = NONE, ours = NONE;
+    bool added = type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
+    sluice_status status;
+    *ret_both = false;
+    if (added)
+        PF_TRY(may_have_added(job, mrg_rows(&job->source), type->table, &added, err));
+    if (added)
+        PF_TRY(may_have_added(job, mrg_target(job), type->table, &added, err));
+    if (!added)
+        return SLUICE_OK;
+    PF_TRY(st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err));
+    PF_GOTO(status, done, search_side(job, type->table, &job->source_history, &target, &theirs, err));
+    if (theirs != NONE)
+        status = search_side(job, type->table, &target, &job->source_history, &ours, err);
+    *ret_both = ours != NONE && (ours == CERTAIN || theirs == CERTAIN);
+done:
+    st_history_free(&target);
+    return status;
+}

@@ -1,0 +1,225 @@
+/*
+ * Merging a table without a key by value, after both sides have replaced it (merge_replaced.c).
+ *
+ * A **group** is the multiset of the edges from one node to another, or of all rows of a node type. Groups merge as
+ * properties do: the side that differs from the base wins, and a group that both sides changed differently is a conflict.
+ * So a merged group is always one side's, and has no more rows than that side.
+ *
+ * A change of a group is the sum of the hashes of its added rows, minus those of its removed rows. Only the candidates of
+ * a diff are hashed. Groups that do not fit in memory together are decided in several passes, by their hash.
+ */
+#include "adapters/merge/merge_job.h"
+#include "platform/check.h"
+#include "platform/process/memory.h"
+#include "store/schema/value.h"
+#include <stdlib.h>
+
+#define MEMORY_PART 8u /* of the process's */
+#define SLOTS_LEAST 64u
+
+typedef struct group {
+    uint64_t hash;
+    uint64_t changes[CO_SIDES]; /* since the first base; for CO_SIDE_BASE, how the other bases differ from it */
+    uint64_t place;             /* of one of its rows, in: */
+    st_table_reader *reader;    /* NULL: the slot is empty */
+} group;
+
+typedef struct grouping {
+    mrg_job *job;
+    mrg_table *table;
+    group *slots;
+    uint64_t slot_count, used; /* a power of two, at most half full */
+    uint64_t part, parts;
+    pf_buffer text;
+} grouping;
+
+static uint64_t group_hash(const grouping *all, const st_row_cursor *at)
+{
+    return all->table->ends ? st_key_hash_row((const st_column *[]){&at->columns[0], &at->columns[1]}, 2, at->row) : 0;
+}
+
+static bool is_in_part(const grouping *all, uint64_t hash)
+{
+    return (hash >> 32) % all->parts == all->part;
+}
+
+static group *find_slot(const grouping *all, uint64_t hash)
+{
+    uint64_t at = hash & (all->slot_count - 1);
+    while (all->slots[at].reader && all->slots[at].hash != hash)
+        at = (at + 1) & (all->slot_count - 1);
+    return &all->slots[at];
+}
+
+static sluice_status make_room(grouping *all, sluice_error *err)
+{
+    group *old = all->slots, *slots = NULL;
+    const uint64_t count = all->slot_count;
+    if (2 * all->used < count)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(slots, count ? 2 * count : SLOTS_LEAST, err));
+    all->slots = slots;
+    all->slot_count = count ? 2 * count : SLOTS_LEAST;
+    for (uint64_t i = 0; i < count; i++)
+        if (old[i].reader)
+            *find_slot(all, old[i].hash) = old[i];
+    free(old);
+    return SLUICE_OK;
+}
+
+/* ---- summing the changes ---- */
+
+static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t place, co_merge_side side,
+                             uint64_t weight, sluice_error *err)
+{
+    const uint64_t hash = group_hash(all, at);
+    if (!is_in_part(all, hash))
+        return SLUICE_OK;
+    all->text.length = 0;
+    for (uint32_t i = 0; i < all->table->count; i++) {
+        PF_TRY(st_value_json(&at->columns[i], at->row, &all->text, err));
+        PF_TRY(pf_buffer_append(&all->text, ",", 1, err));
+    }
+    PF_TRY(make_room(all, err));
+    group *found = find_slot(all, hash);
+    if (!found->reader) {
+        *found = (group){.hash = hash, .place = place, .reader = at->reader};
+        all->used++;
+    }
+    found->changes[side] += weight * pf_xxh64_of(all->text.data, all->text.length);
+    return SLUICE_OK;
+}
+
+static sluice_status add_rows(grouping *all, st_snapshot *snapshot, const st_row_set *places, co_merge_side side,
+                              uint64_t weight, sluice_error *err)
+{
+    st_row_cursor at = {0};
+    st_row_iterator rows = {.set = places};
+    sluice_status status = st_table_reader_get(snapshot, all->table->type->table, &at.reader, err);
+    for (uint64_t place, step = 0; status == SLUICE_OK && st_row_next(&rows, &place); step++) {
+        if (place >= at.end)
+            st_row_cursor_close(&at);
+        PF_GOTO(status, done, st_row_cursor_move(&at, place, err));
+        PF_GOTO(status, done, add_row(all, &at, place, side, weight, err));
+        status = mrg_step(all->job, step, err);
+    }
+done:
+    st_row_cursor_close(&at);
+    return status;
+}
+
+static sluice_status add_changes(grouping *all, st_snapshot *to, co_merge_side side, uint64_t weight, sluice_error *err)
+{
+    st_snapshot *base = mrg_rows(&all->job->bases[0]);
+    st_diff_rows rows = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_diff_candidates(base, to, all->table->type->table, &rows, err));
+    PF_GOTO(status, done, add_rows(all, to, rows.to, side, weight, err));
+    status = add_rows(all, base, rows.from, side, 0 - weight, err);
+done:
+    st_diff_rows_free(&rows);
+    return status;
+}
+
+/* ---- deciding ---- */
+
+static bool is_conflict(const group *of)
+{
+    const uint64_t ours = of->changes[CO_SIDE_OURS], theirs = of->changes[CO_SIDE_THEIRS];
+    return ours != theirs && (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
+}
+
+static bool is_taken(const grouping *all, const group *of)
+{
+    return is_conflict(of) ? all->job->options->rule == CO_MERGE_THEIRS
+                           : of->changes[CO_SIDE_OURS] == 0 && of->changes[CO_SIDE_THEIRS] != 0;
+}
+
+static sluice_status report(const grouping *all, const group *of, sluice_error *err)
+{
+    mrg_job *job = all->job;
+    return mrg_conflict(job, CO_CONFLICT_REPLACED, of->reader, of->place, NULL,
+                        &st_snapshot_view(job->write->base)->head, &job->result->source_head,
+                        all->table->ends ? "both branches replaced the type, with different edges between these nodes"
+                                         : "both branches replaced the type, with different rows",
+                        err);
+}
+
+typedef struct taken_rows {
+    const grouping *all;
+    st_row_set *places;
+} taken_rows;
+
+static sluice_status note_taken(void *context, uint32_t fragment, uint64_t position, uint64_t hash, sluice_error *err)
+{
+    const taken_rows *taken = context;
+    const grouping *all = taken->all;
+    return is_taken(all, find_slot(all, all->table->ends ? hash : 0))
+               ? st_row_set_add(taken->places, ST_PLACE(fragment, position), err)
+               : SLUICE_OK;
+}
+
+/* All rows of the groups that the source wins, also those that no side has touched. */
+static sluice_status find_taken(const grouping *all, st_table_reader *reader, st_row_set *places, sluice_error *err)
+{
+    static const uint32_t endpoints[] = {0, 1};
+    return st_hash_rows(&(st_hash_walk){.reader = reader,
+                                        .columns = endpoints,
+                                        .column_count = all->table->ends,
+                                        .row = note_taken,
+                                        .context = &(taken_rows){all, places},
+                                        .watch = all->job->options->watch},
+                        err);
+}
+
+static sluice_status decide_part(grouping *all, st_diff_rows *taken, sluice_error *err)
+{
+    mrg_job *job = all->job;
+    bool takes = false;
+    PF_TRY(add_changes(all, mrg_rows(&job->source), CO_SIDE_THEIRS, 1, err));
+    PF_TRY(add_changes(all, mrg_target(job), CO_SIDE_OURS, 1, err));
+    for (uint32_t i = 1; i < job->base_count; i++) /* weighted, so that two bases do not cancel out */
+        PF_TRY(add_changes(all, mrg_rows(&job->bases[i]), CO_SIDE_BASE, pf_xxh64_of(&i, sizeof i) | 1, err));
+    for (const group *each = all->slots; each && each < all->slots + all->slot_count; each++) {
+        if (is_conflict(each) && job->options->rule == CO_MERGE_FAIL)
+            PF_TRY(report(all, each, err));
+        takes |= is_taken(all, each);
+    }
+    if (!takes || job->result->conflicts_found > 0)
+        return SLUICE_OK;
+    PF_TRY(find_taken(all, all->table->target, taken->from, err));
+    return find_taken(all, all->table->source, taken->to, err);
+}
+
+static uint64_t count_parts(const mrg_table *table)
+{
+    const st_diff_rows *theirs = &table->theirs, *ours = &table->ours;
+    const uint64_t groups = st_row_set_count(theirs->from) + st_row_set_count(theirs->to) +
+                            st_row_set_count(ours->from) + st_row_set_count(ours->to) + 1;
+    const uint64_t bytes = groups * 4 * sizeof(group);
+    return table->ends ? (bytes - 1) / pf_memory_part(MEMORY_PART, UINT64_C(1) << 20, bytes) + 1 : 1;
+}
+
+sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err)
+{
+    grouping all = {.job = job, .table = table};
+    st_diff_rows taken = {0};
+    sluice_status status;
+    PF_TRY(mrg_open_table(job, table, err));
+    PF_TRY(st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &table->ours, err));
+    all.parts = count_parts(table);
+    PF_GOTO(status, done, st_row_set_new(&taken.from, err));
+    PF_GOTO(status, done, st_row_set_new(&taken.to, err));
+    for (; status == SLUICE_OK && all.part < all.parts; all.part++) {
+        status = decide_part(&all, &taken, err);
+        free(all.slots);
+        all.slots = NULL;
+        all.slot_count = all.used = 0;
+    }
+    if (status == SLUICE_OK && job->result->conflicts_found == 0)
+        status = mrg_take_rows(job, table, &taken, err);
+done:
+    st_diff_rows_free(&taken);
+    pf_buffer_free(&all.text);
+    return status;
+}
