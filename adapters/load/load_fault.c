@@ -2,7 +2,7 @@
  * A row that a probe refuses, as a fault with its place and its words: the record is read again, since a message shows
  * the key as it stands in the file.
  */
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_carried.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -82,8 +82,24 @@ static sluice_status take_line(void *context, wk_record *record, sluice_error *e
     return SLUICE_OK;
 }
 
+/* Of a load in parts, where lines are not known: a record's number among the data rows of its input, from 1. */
+static uint64_t row_number(const load_job *job, const wk_staged *item, uint64_t record)
+{
+    uint64_t before = 0;
+
+    for (const wk_staged *chunk = job->catalogue.items; chunk < job->catalogue.items + job->catalogue.count; chunk++)
+        if (chunk->argument == item->argument && chunk->chunk < item->chunk)
+            before += chunk->records;
+    return before + record - item->first_record + 1;
+}
+
 sluice_status load_fault_locate(load_job *job, const wk_staged *item, wk_fault *fault, sluice_error *err)
 {
+    if (load_commits_parts(job)) {
+        const wk_fault said = *fault;
+        wk_fault_set(fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, said.record), said.text);
+        return SLUICE_OK;
+    }
     const wk_chunk_view view = load_chunk_view(job, item->argument, item->chunk);
     return wk_chunk_visit(&view, &fault->record, 1, take_line, &fault->line, err);
 }
@@ -249,24 +265,12 @@ static sluice_status take_fault(void *context, wk_record *record, sluice_error *
 
 /* ---- rows of parts, whose inputs are on other machines: the key is read from the fragment ---- */
 
-/* Among the data rows of its input, from 1. Lines are not known here. */
-static uint64_t row_number(const load_job *job, uint32_t item, uint64_t position)
-{
-    const wk_staged *staged = &job->catalogue.items[item];
-    uint64_t before = 0;
-
-    for (uint32_t i = item; i-- > 0 && job->catalogue.items[i].argument == staged->argument;)
-        before += job->catalogue.items[i].records;
-    return before + position + 1;
-}
-
-static sluice_status take_stored_words(key_words *words, const wk_probe *probe, const wk_event *event,
+static sluice_status take_stored_words(key_words *words, const wk_probe *probe, const wk_event *event, wk_side **side,
                                        sluice_error *err)
 {
     const load_job *job = words->job;
     st_column_spec *specs = NULL;
     uint32_t spec_count = 0, fragment = 0;
-    wk_side *side = NULL;
     pf_buffer text = {0};
     wk_key key;
     sluice_status status;
@@ -275,10 +279,11 @@ static sluice_status take_stored_words(key_words *words, const wk_probe *probe, 
     for (uint32_t i = 0; i < probe->plan.count; i++)
         add_word(words->names, sizeof words->names, specs[probe->plan.columns[i]].name);
     words->fields = probe->plan.count;
-    PF_GOTO(status, done, wk_side_of_load(job->runner.spool.volume, probe->type, &job->catalogue, &side, err));
-    while (wk_side_item(side, fragment) != event->item)
+    if (!*side)
+        PF_GOTO(status, done, wk_side_of_load(job->runner.spool.volume, probe->type, job->plan.checked, side, err));
+    while (wk_side_item(*side, fragment) != event->item)
         fragment++;
-    PF_GOTO(status, done, wk_side_key(side, &probe->plan, fragment, event->position, &key, err));
+    PF_GOTO(status, done, wk_side_key(*side, &probe->plan, fragment, event->position, &key, err));
     for (uint32_t i = 0; i < key.count; i++) {
         char shown[WK_SHOWN_ROOM];
         text.length = 0;
@@ -287,28 +292,42 @@ static sluice_status take_stored_words(key_words *words, const wk_probe *probe, 
     }
 done:
     pf_buffer_free(&text);
-    wk_side_close(side);
     st_type_columns_free(specs, spec_count);
     return status;
 }
 
-static sluice_status fault_of_part(const load_job *job, const wk_event *event, wk_fault *fault, sluice_error *err)
+sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_side **side, wk_fault *ret_fault,
+                                 sluice_error *err)
 {
     const wk_probe *probe = &job->plan.probes[event->probe];
+    const wk_catalogue *rows = job->plan.checked;
+    const wk_staged *item = &rows->items[event->item];
     key_words words = {.job = job};
     wk_fault said = {0};
     char other[WK_FAULT_TEXT] = "";
+    uint64_t record = 0;
 
-    PF_TRY(take_stored_words(&words, probe, event, err));
-    if (event->has_other && !event->other_in_base)
-        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s",
-                       row_number(job, event->other_item, event->other_position),
-                       job->spec->inputs[job->catalogue.items[event->other_item].argument].path);
+    PF_TRY(take_stored_words(&words, probe, event, side, err));
+    if (event->has_other && !event->other_in_base) {
+        const wk_staged *first = &rows->items[event->other_item];
+        PF_TRY(wk_catalogue_record(rows, event->other_item, event->other_position, &record, err));
+        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s", row_number(job, first, record),
+                       job->spec->inputs[first->argument].path);
+    }
     say(job, probe, event, &words, other, &said);
-    *fault = (wk_fault){.argument = event->argument, .record = event->record, .rule = probe->rule};
-    wk_fault_set(fault, said.code, "row %" PRIu64 ": %s", row_number(job, event->item, event->position), said.text);
-    wk_hint(fault, "correct the input and stage that part again");
+    PF_TRY(wk_catalogue_record(rows, event->item, event->position, &record, err));
+    *ret_fault = (wk_fault){.argument = item->argument, .record = record, .rule = probe->rule};
+    wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, record), said.text);
+    wk_hint(ret_fault, "%s", probe->rule == WK_RULE_DELETE ? said.hint : "correct the input and stage that part again");
     return SLUICE_OK;
+}
+
+static sluice_status fault_of_part(const load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
+{
+    wk_side *side = NULL;
+    sluice_status status = load_fault_of_part(job, event, &side, ret_fault, err);
+    wk_side_close(side);
+    return status;
 }
 
 /* ---- an edge that would be stranded ---- */

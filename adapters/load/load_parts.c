@@ -1,14 +1,16 @@
 #include "adapters/load/load_parts.h"
-#include "adapters/load/load_checks.h"
+#include "adapters/load/load_carried.h"
 #include "coord/files/lease.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define TICKET_FORMAT "sluice-load-ticket/1"
-#define RESULT_FORMAT "sluice-load-part/1"
-#define NUMBER_BITS   59 /* of a try's first file number: 18 digits fit in a file's name */
+#define TICKET_FORMAT  "sluice-load-ticket/1"
+#define RESULT_FORMAT  "sluice-load-part/1"
+#define CARRY_FORMAT   "sluice-load-part/2" /* with "mode" and "carried", which an older release would ignore */
+#define INVALID_RESULT "this is not the result of staging a part"
+#define NUMBER_BITS    59 /* of a try's first file number: 18 digits fit in a file's name */
 
 typedef struct load_parts {
     /* The ticket */
@@ -21,8 +23,18 @@ typedef struct load_parts {
     uint64_t part;
     pf_buffer *result;
     /* Committing */
-    cJSON **results; /* by part */
+    cJSON **results;        /* by part */
+    const cJSON **bad_rows; /* by chunk */
+    uint32_t chunk_count;
 } load_parts;
+
+/* Inserts and overwrites stage the same rows. */
+static const char *staged_for(const load_spec *spec)
+{
+    return spec->options->mode == CO_LOAD_UPSERT   ? "upsert"
+           : spec->options->mode == CO_LOAD_DELETE ? "delete"
+                                                   : "insert";
+}
 
 /* ---- tickets ---- */
 
@@ -140,8 +152,11 @@ static sluice_status put_chunks(const load_job *job, st_json *json, sluice_error
     st_json_name(json, "chunks");
     st_json_array(json);
     for (uint32_t i = 0; i < job->catalogue.count && status == SLUICE_OK; i++) {
+        wk_staged chunk = job->catalogue.items[i];
+        chunk.bad_count = 0; /* which would be binary */
+        chunk.least.present = false;
         text.length = 0;
-        status = wk_staged_encode(&job->catalogue.items[i], &text, err); /* only text, without bad rows */
+        status = wk_staged_encode(&chunk, &text, err);
         st_json_bytes_text(json, text.data, text.length);
     }
     st_json_array_end(json);
@@ -149,8 +164,22 @@ static sluice_status put_chunks(const load_job *job, st_json *json, sluice_error
     return status;
 }
 
+static sluice_status put_carried(load_job *job, st_json *json, sluice_error *err)
+{
+    uint64_t skipped = 0;
+
+    st_json_named_text(json, "mode", staged_for(job->spec));
+    st_json_name(json, "carried");
+    st_json_array(json);
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        PF_TRY(load_carried_put(job, i, &skipped, json, err));
+    st_json_array_end(json);
+    return SLUICE_OK;
+}
+
 static sluice_status encode_result(load_job *job, sluice_error *err)
 {
+    const bool carries = job->spec->mode->partial || job->spec->options->skip_bad_rows;
     const load_parts *parts = job->spec->parts;
     pf_sha256 digest;
     st_json json;
@@ -158,7 +187,7 @@ static sluice_status encode_result(load_job *job, sluice_error *err)
     PF_TRY(load_request_digest(job, &digest, err));
     st_json_begin(&json, parts->result);
     st_json_object(&json);
-    st_json_named_text(&json, "format", RESULT_FORMAT);
+    st_json_named_text(&json, "format", carries ? CARRY_FORMAT : RESULT_FORMAT);
     put_id(&json, "attempt", &parts->attempt);
     put_u64(&json, "part", parts->part);
     st_json_name(&json, "digest");
@@ -169,10 +198,16 @@ static sluice_status encode_result(load_job *job, sluice_error *err)
         st_json_object(&json);
         st_json_named_text(&json, "type", job->spec->inputs[i].type);
         st_json_named_text(&json, "name", job->spec->inputs[i].path);
+        if (job->files[i].columns.type == &job->files[i].id_type) {
+            st_json_name(&json, "row_ids");
+            st_json_bool(&json, true);
+        }
         st_json_object_end(&json);
     }
     st_json_array_end(&json);
     PF_TRY(put_chunks(job, &json, err));
+    if (carries)
+        PF_TRY(put_carried(job, &json, err));
     st_json_object_end(&json);
     return st_json_end(&json, false, err);
 }
@@ -200,14 +235,16 @@ static sluice_status begin_payload(load_job *job, sluice_error *err)
 static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
 {
     load_job *job = context;
-    wk_fault fault;
+    wk_fault fault = {0};
 
     (void)answer;
     job->runner.spool.attempt = job->spec->parts->attempt;
     PF_TRY(load_boundaries_run(job, err));
     PF_TRY(begin_payload(job, err));
     PF_TRY(load_rows_run(job, err));
-    load_rows_least(job, &fault);
+    for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
+        if (item->damaged || !job->spec->options->skip_bad_rows)
+            wk_fault_least(&fault, job->spec->options->skip_bad_rows ? &item->damage : &item->least);
     return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
 }
 
@@ -279,7 +316,7 @@ static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error
     uint64_t part = 0;
     pf_id attempt;
 
-    PF_TRY(st_json_check_format(*result, RESULT_FORMAT, err));
+    PF_TRY(st_json_check_format(*result, st_json_field(*result, "carried") ? CARRY_FORMAT : RESULT_FORMAT, err));
     PF_TRY(st_json_get_id(*result, "attempt", &attempt, err));
     PF_TRY(st_json_get_u64(*result, "part", &part, err));
     PF_TRY(st_json_get_array(*result, "inputs", &list, err));
@@ -308,10 +345,13 @@ static sluice_status read_results(load_parts *parts, const char *const *texts, u
         st_json_free(result);
         PF_TRY(status);
     }
-    for (uint64_t part = 0; part < parts->count; part++)
+    for (uint64_t part = 0; part < parts->count; part++) {
         if (!parts->results[part])
             return pf_fail(err, SLUICE_USAGE, "part %" PRIu64 " of %" PRIu64 " has no result", part, parts->count);
-    return SLUICE_OK;
+        parts->chunk_count += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "chunks"));
+    }
+    parts->bad_rows = calloc((size_t)parts->chunk_count + 1, sizeof(void *));
+    return parts->bad_rows ? SLUICE_OK : pf_fail_memory(err);
 }
 
 /* Stands in for load_spec_open: the inputs of all parts, known only by type and name. */
@@ -369,6 +409,10 @@ static sluice_status request_digest(const load_job *job, pf_sha256 *ret_digest, 
     sluice_status status;
 
     PF_GOTO(status, done, pf_buffer_append_format(&bytes, err, RESULT_FORMAT " %d\n", (int)options->mode));
+    if (options->skip_bad_rows || options->detach)
+        PF_GOTO(status, done,
+                pf_buffer_append_format(&bytes, err, "%d %d %" PRIu64 "\n", options->detach, options->skip_bad_rows,
+                                        options->max_errors));
     PF_GOTO(status, done, pf_buffer_append(&bytes, &options->if_head, sizeof options->if_head, err));
     for (uint64_t part = 0; part < parts->count; part++) {
         PF_GOTO(status, done, st_json_get_sha256(parts->results[part], "digest", ret_digest, err));
@@ -397,8 +441,39 @@ static sluice_status check_fragment(const load_job *job, const wk_staged *staged
     return SLUICE_NOT_FOUND;
 }
 
+static sluice_status check_mode(const load_job *job, const cJSON *result, uint32_t part, sluice_error *err)
+{
+    const cJSON *given = st_json_field(result, "mode");
+    const char *mode = cJSON_IsString(given) ? given->valuestring : "insert";
+
+    if (strcmp(mode, staged_for(job->spec)) == 0 && (st_json_field(result, "carried") || !job->spec->mode->partial))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "part %" PRIu32 " was staged for another mode than the commit's", part);
+    pf_hint(err, "give the same mode to each stage and to the commit");
+    return SLUICE_USAGE;
+}
+
+static sluice_status take_carried(load_job *job, const cJSON *carried, sluice_error *err)
+{
+    const uint32_t item = job->catalogue.count - 1;
+
+    PF_TRY(blame_caller(load_carried_take(job, item, carried, err), INVALID_RESULT, err));
+    job->spec->parts->bad_rows[item] = st_json_field(carried, "bad")->child;
+    if (job->catalogue.items[item].bad_count == 0 || job->spec->options->skip_bad_rows)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "a part skipped bad rows, and the commit skips none");
+    pf_hint(err, "commit with --on-error skip, too");
+    return SLUICE_USAGE;
+}
+
+const cJSON *load_parts_bad_rows(const load_job *job, uint32_t item)
+{
+    return job->spec->parts->bad_rows[item];
+}
+
 static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t first_input, sluice_error *err)
 {
+    const cJSON *all_carried = st_json_field(result, "carried"), *carried = all_carried ? all_carried->child : NULL;
     uint32_t inputs = (uint32_t)cJSON_GetArraySize(st_json_field(result, "inputs"));
 
     for (const cJSON *chunk = st_json_field(result, "chunks")->child; chunk; chunk = chunk->next) {
@@ -410,8 +485,32 @@ static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t fir
             staged->table != job->spec->inputs[first_input + staged->argument].table)
             return pf_fail(err, SLUICE_USAGE, "a part's result does not match its inputs");
         staged->argument += first_input;
+        if (all_carried && !carried)
+            return pf_fail(err, SLUICE_USAGE, INVALID_RESULT);
+        if (carried) {
+            PF_TRY(take_carried(job, carried, err));
+            carried = carried->next;
+        }
         if (staged->add.fragment.rows > 0 && staged->add.run_count == 0)
             PF_TRY(check_fragment(job, staged, err));
+    }
+    return SLUICE_OK;
+}
+
+/* The fragments of a table share one layout. Empty inputs, which have no columns, staged none. */
+static sluice_status check_layouts(const load_job *job, sluice_error *err)
+{
+    const st_schema *schema = job->payload.schema;
+
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        unsigned layouts = 0;
+        for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
+            if (item->table == type->table && item->add.fragment.rows > 0)
+                layouts |= job->files[item->argument].columns.type == type ? 1u : 2u;
+        if (layouts == 3)
+            return pf_fail_private(
+                err, SLUICE_USAGE, "some parts delete by row id, and others by endpoints",
+                "some parts delete edges of type %s by _row_id, and others by endpoints; use one way", type->name);
     }
     return SLUICE_OK;
 }
@@ -420,20 +519,25 @@ static sluice_status make_catalogue(load_job *job, sluice_error *err)
 {
     const load_parts *parts = job->spec->parts;
 
-    job->chunk_count = 0;
-    for (uint64_t part = 0; part < parts->count; part++)
-        job->chunk_count += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "chunks"));
+    job->chunk_count = parts->chunk_count;
     PF_TRY(PF_NEW(job->catalogue.items, job->chunk_count, err));
     for (uint32_t part = 0, first_input = 0; part < parts->count; part++) {
+        PF_TRY(check_mode(job, parts->results[part], part, err));
         PF_TRY(add_chunks(job, parts->results[part], first_input, err));
-        first_input += (uint32_t)cJSON_GetArraySize(st_json_field(parts->results[part], "inputs"));
+        for (const cJSON *input = st_json_field(parts->results[part], "inputs")->child; input; input = input->next) {
+            load_file *file = &job->files[first_input++];
+            if (job->spec->mode->takes_row_ids && cJSON_IsTrue(st_json_field(input, "row_ids")))
+                load_row_ids_use(file, file->columns.type);
+        }
     }
-    return SLUICE_OK;
+    return job->spec->mode->takes_row_ids ? check_layouts(job, err) : SLUICE_OK;
 }
 
 /* The commit's tasks run in this process, so they find the payload and the catalogue in the job. */
 static sluice_status adopt_parts(void *context, co_write *write, sluice_error *err)
 {
+    /* A commit that is tried again may have other results, so it shares no side files with the tries before. */
+    static const co_input commits = {.name = "results", .limit = CO_INPUTS_MAX};
     load_job *job = context;
     const load_parts *parts = job->spec->parts;
     bool done = false;
@@ -444,6 +548,7 @@ static sluice_status adopt_parts(void *context, co_write *write, sluice_error *e
         return SLUICE_OK;
     PF_TRY(check_base(parts, st_snapshot_view(write->base), err));
     load_payload_drop(job);
+    PF_TRY(co_input_add(&job->runner, &commits, "", 0, &job->payload.number, err));
     job->payload.schema = st_schema_share(st_snapshot_view(write->base)->schema);
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
@@ -457,7 +562,6 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
                               const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
                               sluice_error *err)
 {
-    static const char invalid[] = "this is not the result of staging a part";
     load_parts parts = {0};
     co_load_options own = *options;
     co_load_input *given = NULL;
@@ -470,8 +574,8 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     spec.parts = &parts;
     spec.payload = adopt_parts;
     spec.job.borrowed = &parts.attempt;
-    PF_GOTO(status, done, blame_caller(read_results(&parts, results, count, err), invalid, err));
-    PF_GOTO(status, done, blame_caller(list_inputs(&parts, names, &given, &spec, err), invalid, err));
+    PF_GOTO(status, done, blame_caller(read_results(&parts, results, count, err), INVALID_RESULT, err));
+    PF_GOTO(status, done, blame_caller(list_inputs(&parts, names, &given, &spec, err), INVALID_RESULT, err));
     if (strcmp(options->branch, parts.branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
     own.inputs = given;
@@ -483,6 +587,7 @@ done:
     for (uint64_t part = 0; parts.results && part < parts.count; part++)
         st_json_free(parts.results[part]);
     free(parts.results);
+    free(parts.bad_rows);
     free(given);
     st_json_free(parts.document);
     return status;

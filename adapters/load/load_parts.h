@@ -19,10 +19,10 @@
 /* `branch` NULL: main; `operation` nil: a new id. Appends the ticket. */
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
                              co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err);
-/* Uses the inputs, dialect, compress and callbacks of `options`. Appends the result. */
+/* Uses the inputs, dialect, mode, skipping, compress and callbacks of `options`. Appends the result. */
 sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, const co_load_options *options,
                              pf_buffer *result, sluice_error *err);
-/* Uses the branch, mode, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
+/* Uses the branch, mode, detach, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
  * empty buffer that the caller frees. */
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
                               const co_load_options *options, pf_buffer *names, co_load_result *ret_result,

@@ -1,8 +1,10 @@
 /*
  * The rows that a skipping load leaves out, in words: chunk by chunk, each read once more. A row that is bad by itself
  * is judged again, which gives the same fault; what the later rules refuse stands in their lists.
+ *
+ * The commit of a load in parts has no records. It takes bad rows from the parts' results, and keys from the fragments.
  */
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_carried.h"
 #include "store/format/json.h"
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
@@ -22,6 +24,7 @@ typedef struct walk {
     wk_event_array events; /* of the rows in [low, high), by position */
     uint64_t event_at, low, high;
     pf_buffer record;
+    wk_side *side; /* of a part's keys */
 } walk;
 
 static int by_position(const void *a, const void *b)
@@ -52,11 +55,14 @@ static sluice_status read_window(walk *w, uint64_t position, sluice_error *err)
 
 static sluice_status fault_of(walk *w, const wk_event *event, wk_record *record, wk_fault *ret_fault, sluice_error *err)
 {
+    const bool of_part = load_commits_parts(w->job);
+
     if (event->probe < w->job->plan.probe_count)
-        return load_fault_of_record(w->job, event, record, ret_fault, err);
+        return of_part ? load_fault_of_part(w->job, event, &w->side, ret_fault, err)
+                       : load_fault_of_record(w->job, event, record, ret_fault, err);
     *ret_fault = (wk_fault){.argument = w->staged->argument, .record = record->number, .line = record->line};
     wk_weak_fault(w->job->files[w->staged->argument].columns.type, event, ret_fault);
-    return SLUICE_OK;
+    return of_part ? load_fault_locate(w->job, w->staged, ret_fault, err) : SLUICE_OK;
 }
 
 /* The fault of a row that one rule refused, by any of its probes: the least. */
@@ -153,6 +159,28 @@ done:
     return status;
 }
 
+static sluice_status walk_part(walk *w, load_reject_fn *each, void *context, sluice_error *err)
+{
+    const load_job *job = w->job;
+    const cJSON *bad = load_parts_bad_rows(job, w->item);
+    bool enough = false;
+
+    for (uint64_t offset = 0; offset < w->staged->records && !enough; offset++) {
+        const uint64_t number = w->staged->first_record + offset, position = offset - w->bad_at;
+        const bool is_bad = bad && w->staged->bad[w->bad_at] == offset;
+        if (!is_bad && (!load_row_sets_has(job->catalogue.dead, w->item, position) ||
+                        load_row_sets_has(job->plan.superseded, w->item, position)))
+            continue;
+        wk_fault fault = {.argument = w->staged->argument, .record = number};
+        PF_TRY(is_bad ? load_carried_fault(bad, &fault, err)
+                      : judge_refused(w, position, &(wk_record){.number = number}, &fault, err));
+        bad = is_bad ? bad->next : bad;
+        w->bad_at += is_bad;
+        PF_TRY(each(context, &fault, &w->record, &enough, err));
+    }
+    return SLUICE_OK;
+}
+
 sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *each, void *context, sluice_error *err)
 {
     walk w = {.job = job, .item = item, .staged = &job->catalogue.items[item]};
@@ -161,7 +189,8 @@ sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *ea
 
     if (left == 0)
         return SLUICE_OK;
-    status = walk_records(&w, left, each, context, err);
+    status = load_commits_parts(job) ? walk_part(&w, each, context, err) : walk_records(&w, left, each, context, err);
+    wk_side_close(w.side);
     wk_rows_free(w.rows);
     free(w.events.items);
     pf_buffer_free(&w.record);

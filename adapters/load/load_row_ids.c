@@ -4,9 +4,9 @@
  * Such an input is staged as a node type of the same table, whose only property and key is the id. So it gets a run of
  * keys, and the hashes in that are the ones by which conflicts and endpoints name these rows.
  */
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_carried.h"
 
-static void use_id_type(load_file *file, const st_type_def *type)
+void load_row_ids_use(load_file *file, const st_type_def *type)
 {
     static char name[] = "_row_id";
     static uint32_t key[1];
@@ -36,7 +36,7 @@ static sluice_status has_row_ids(load_job *job, uint32_t input, bool *ret_has, s
     const wk_columns columns = file->columns;
     wk_fault fault = {0};
 
-    use_id_type(file, columns.type);
+    load_row_ids_use(file, columns.type);
     sluice_status status = file->input.format->map(&file->input, &job->files[job->spec->inputs[input].header_of].input,
                                                    &file->columns, &fault, err);
     *ret_has = file->columns.mapping.targets != NULL;
@@ -56,7 +56,7 @@ sluice_status load_row_ids_find(load_job *job, sluice_error *err)
             PF_TRY(has_row_ids(job, i, &has, err));
         for (uint32_t k = 0; has && k < job->spec->input_count; k++) /* the fragments of a table share one layout */
             if (job->files[k].columns.type == type)
-                use_id_type(&job->files[k], type);
+                load_row_ids_use(&job->files[k], type);
     }
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const st_type_def *type = job->files[i].columns.type;

@@ -25,10 +25,33 @@ void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
     co_parts_end(graph, attempt, maybe_committed);
 }
 
+/* The modes are in the order of co_load_mode. */
+#define MODE_FIELDS                                                                                                    \
+    {"mode", 0, OP_CHOICE, "insert|upsert|overwrite|delete", "as for load; the same for each part and the commit", 0}, \
+        {"on-error", 0, OP_CHOICE, "fail|skip", "a bad row fails the load (default), or is skipped and reported", 0},  \
+    {                                                                                                                  \
+        "max-errors", 0, OP_NUMBER, "N", "fail if more than N rows are skipped", 0                                     \
+    }
+
+static sluice_status read_mode(const op_call *call, co_load_options *options, sluice_error *err)
+{
+    options->mode = (co_load_mode)op_number(call, "mode");
+    options->skip_bad_rows = op_number(call, "on-error") == 1;
+    options->max_errors = op_given(call, "max-errors") ? op_number(call, "max-errors") : UINT64_MAX;
+    if (op_given(call, "max-errors") && !options->skip_bad_rows)
+        return pf_fail(err, SLUICE_USAGE, "--max-errors requires --on-error skip");
+    if (options->detach && options->mode != CO_LOAD_DELETE)
+        return pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete");
+    if (options->mode == CO_LOAD_DELETE && (options->index || options->compress))
+        return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --index or --compress");
+    return SLUICE_OK;
+}
+
 static const op_field stage_fields[] = {
     {"ticket", 0, OP_TEXT, "TICKET", "of the load", OP_REQUIRED},
     {"part", 0, OP_NUMBER, "N", "the number of this part, from 0", 0},
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
+    MODE_FIELDS,
     OP_INPUT_FIELDS,
     {0},
 };
@@ -37,6 +60,9 @@ static sluice_status run_stage(op_call *call, sluice_error *err)
 {
     imp_job job = {.call = call, .options = {.graph_path = call->path, .compress = op_given(call, "compress")}};
     sluice_status status;
+    PF_TRY(read_mode(call, &job.options, err));
+    if (job.options.mode == CO_LOAD_OVERWRITE)
+        job.options.mode = CO_LOAD_INSERT;
     PF_GOTO(status, done, imp_list_inputs(&job, true, false, err));
     PF_GOTO(status, done,
             co_parts_stage(call->graph, op_text(call, "ticket"), op_number(call, "part"), &job.options, &call->document,
@@ -54,7 +80,9 @@ static const op_field commit_fields[] = {
     {"ticket", 0, OP_TEXT, "TICKET", "of the load", OP_REQUIRED},
     OP_WRITE_BRANCH_FIELD,
     {"results", 0, OP_LIST, "RESULT", "one for each part", 0},
-    {"mode", 0, OP_CHOICE, "insert|overwrite", "fail on existing keys (default), or replace all rows of the types", 0},
+    MODE_FIELDS,
+    {"detach", 0, OP_FLAG, NULL, "with --mode delete: also delete the edges of the deleted nodes", 0},
+    {"compress", 0, OP_FLAG, NULL, "compress the rows that an upsert completes (zstd)", 0},
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit", 0},
     OP_NO_INDEX_FIELD,
     {"if-head", 0, OP_ID, "COMMIT", "only if this is the head of the branch", 0},
@@ -65,17 +93,21 @@ static const op_field commit_fields[] = {
 static sluice_status run_commit(op_call *call, sluice_error *err)
 {
     const op_value *results = op_arg(call, "results");
-    const co_load_options options = {.graph_path = call->path,
-                                     .branch = op_branch(call),
-                                     .actor = call->actor,
-                                     .mode = op_number(call, "mode") ? CO_LOAD_OVERWRITE : CO_LOAD_INSERT,
-                                     .index = op_given(call, "index"),
-                                     .if_head = op_arg(call, "if-head")->id,
-                                     .message = op_text(call, "message"),
-                                     .progress_context = call,
-                                     .cancelled = call->cancelled ? op_on_cancelled : NULL};
+    co_load_options options = {.graph_path = call->path,
+                               .branch = op_branch(call),
+                               .actor = call->actor,
+                               .detach = op_given(call, "detach"),
+                               .compress = op_given(call, "compress"),
+                               .reject_context = call,
+                               .reject = op_on_reject,
+                               .index = op_given(call, "index"),
+                               .if_head = op_arg(call, "if-head")->id,
+                               .message = op_text(call, "message"),
+                               .progress_context = call,
+                               .cancelled = call->cancelled ? op_on_cancelled : NULL};
     co_load_result result = {0};
     pf_buffer names = {0};
+    PF_TRY(read_mode(call, &options, err));
     sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), results->items, results->number,
                                            &options, &names, &result, err);
     if (status == SLUICE_OK)

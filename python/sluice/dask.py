@@ -8,11 +8,10 @@ from typing import Any, Iterator, Mapping
 
 import dask
 
-from ._values import choice
 from .errors import refusal
 from .graph import Graph
-from .parts import MODES, DistributedLoad, stage
-from .results import Receipt
+from .parts import DistributedLoad, check_graph, mode_fields, stage
+from .results import Receipt, Reject
 
 _dask: Any = dask  # its functions are not typed
 
@@ -58,7 +57,7 @@ def _loosely(name: Any) -> str:
 
 def _stage(path: str, ticket: str, number: int, type: str, rows: Any, flags: dict[str, Any]) -> str:
     if isinstance(rows, list) and not rows:  # a bag's partition that a filter emptied
-        return stage(path, ticket, number, {type: os.devnull}, format="jsonl")
+        return stage(path, ticket, number, {type: os.devnull}, format="jsonl", mode=flags["mode"])
     return stage(path, ticket, number, {type: rows}, **flags)
 
 
@@ -74,14 +73,23 @@ def load(
     operation: str | None = None,
     if_head: str | None = None,
     client: Any = None,
+    on_error: str = "fail",
+    max_errors: int | None = None,
+    rejects: list[Reject] | None = None,
+    detach: bool = False,
     **flags: Any,
 ) -> Receipt:
     """Loads rows as one commit. Each type has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
 
     Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
-    need this package, and access to the graph and the files. `flags` are those of `stage`.
+    need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as for
+    Graph.load, except that the mode cannot be "sync".
     """
-    choice(mode, MODES)
+    check_graph(graph)
+    shared = {**mode_fields(mode, on_error, max_errors), "compress": flags.pop("compress", False)}
+    if detach and mode != "delete":
+        raise ValueError('detach=True requires mode="delete"')
+    flags.update(shared)
     for type, source in data.items():
         _check_text(graph, branch, type, source)
     parts = [(type, rows) for type, source in data.items() for rows in _partitions(source)]
@@ -91,4 +99,5 @@ def load(
             for number, (type, rows) in enumerate(parts)
         ]
         results = _dask.compute(*tasks, scheduler=client)
-        return job.commit(results, mode=mode, index=index, message=message, actor=actor, if_head=if_head)
+        return job.commit(results, index=index, message=message, actor=actor, if_head=if_head, rejects=rejects,
+                          detach=detach, **shared)

@@ -17,15 +17,36 @@ from ._operation import Operation
 from ._sources import Sources, resolve
 from ._values import Path, choice
 from .graph import Graph, _dialect, schema_at
-from .results import Receipt
+from .remote import RemoteGraph
+from .results import Receipt, Reject
 
-MODES = ("insert", "overwrite")
+MODES = ("insert", "upsert", "overwrite", "delete")
+
+
+def mode_fields(mode: str, on_error: str, max_errors: int | None) -> dict[str, Any]:
+    """The fields that staging and committing share, checked."""
+    if mode == "sync":
+        raise ValueError('a distributed load cannot sync; use mode="overwrite", or Graph.load on one machine')
+    if max_errors is not None and max_errors < 1:
+        raise ValueError("max_errors is at least 1")
+    skips = choice(on_error, ("fail", "skip")) == "skip"
+    return {"mode": choice(mode, MODES), "on_error": on_error, "max_errors": max_errors if skips else None}
+
+
+def check_graph(graph: Any) -> None:
+    """Workers write to the graph's storage themselves, which neither an address nor a connection to a host allows."""
+    if not isinstance(graph, Graph):
+        raise TypeError(f"graph is an open Graph, not a {type(graph).__name__}; pass sluice.Graph.open(PATH_OR_S3_URL)")
+    if isinstance(graph, RemoteGraph):
+        raise TypeError("a distributed load cannot go through a host; open the graph's directory or s3:// address with "
+                        "sluice.Graph.open, or use Graph.load")
 
 
 class DistributedLoad:
     """A load of `parts` parts that others stage with its `ticket`. Closing it discards what it has not committed."""
 
     def __init__(self, graph: Graph, parts: int, *, branch: str | None = None, operation: str | None = None) -> None:
+        check_graph(graph)
         writer = graph._local.writer
         self._handle = Handle("parts", writer.lock).open(
             lib.sluice_parts_begin, writer, c_text(branch), c_text(operation), parts
@@ -41,11 +62,20 @@ class DistributedLoad:
         message: str | None = None,
         actor: str | None = None,
         if_head: str | None = None,
+        on_error: str = "fail",
+        max_errors: int | None = None,
+        rejects: list[Reject] | None = None,
+        detach: bool = False,
+        compress: bool = False,
     ) -> Receipt:
-        """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order."""
+        """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
+
+        `mode` and `on_error` are those that the parts were staged with. `rejects` also receives the rows that they skipped.
+        """
         texts = [c_text(result) for result in results]
-        request = {"mode": choice(mode, MODES), "index": bool(index), "message": message, "if_head": if_head}
-        operation = Operation("load_commit", request, actor=actor)
+        request = {"index": bool(index), "message": message, "if_head": if_head, **mode_fields(mode, on_error, max_errors)}
+        request.update(detach=bool(detach), compress=bool(compress))
+        operation = Operation("load_commit", request, actor=actor, rejects=rejects)
         call_library(operation, instead=(lib.sluice_parts_commit, self._handle, ffi.new("char *[]", texts), len(texts)))
         return operation.receipt
 
@@ -59,14 +89,23 @@ class DistributedLoad:
         self.close()
 
 
-def stage(path: Path, ticket: str, part: int, data: Sources, **flags: Any) -> str:
+def stage(
+    path: Path,
+    ticket: str,
+    part: int,
+    data: Sources,
+    *,
+    mode: str = "insert",
+    on_error: str = "fail",
+    max_errors: int | None = None,
+    **flags: Any,
+) -> str:
     """Stores `data` in the graph at `path` as one part of a load, and returns the result for its commit.
 
     Takes the sources of Graph.load, its arguments for reading files, and `compress`. It is safe to repeat.
     """
-    operation = Operation(
-        "load_stage", _dialect(**flags), resolve(data, flags), read_schema=lambda: schema_at(path, {})
-    )
+    request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}
+    operation = Operation("load_stage", request, resolve(data, flags), read_schema=lambda: schema_at(path, {}))
     graph = Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)
     try:
         with rows_in_files(operation):

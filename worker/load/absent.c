@@ -1,0 +1,56 @@
+#include "worker/load/absent.h"
+
+#include "platform/array.h"
+#include "platform/check.h"
+#include "store/arrow/codec.h"
+#include "store/schema/scalar.h"
+#include <stdlib.h>
+#include <string.h>
+#include <zstd.h>
+
+static sluice_status encode(const pf_buffer *plain, pf_buffer *text, sluice_error *err)
+{
+    const size_t room = ZSTD_compressBound(plain->length);
+    char *packed = malloc(room);
+    const size_t length = packed ? ZSTD_compress(packed, room, plain->data, plain->length, 1) : 0;
+    sluice_status status =
+        !packed || ZSTD_isError(length) ? pf_fail_memory(err) : pf_buffer_reserve(text, (length + 2) / 3 * 4 + 1, err);
+
+    if (status == SLUICE_OK)
+        text->length += st_format_base64(packed, length, (char *)text->data + text->length);
+    free(packed);
+    return status;
+}
+
+sluice_status wk_absent_export(const wk_spool *spool, const char *name, pf_buffer *text, uint64_t *ret_size,
+                               sluice_error *err)
+{
+    pf_buffer plain = {0};
+    bool found = false;
+    sluice_status status = wk_spool_get(spool, name, &plain, &found, err);
+
+    *ret_size = plain.length;
+    if (status == SLUICE_OK && plain.length > 0)
+        status = encode(&plain, text, err);
+    pf_buffer_free(&plain);
+    return status;
+}
+
+sluice_status wk_absent_import(const wk_spool *spool, const char *name, const char *text, uint64_t size,
+                               sluice_error *err)
+{
+    uint8_t *plain = NULL;
+    size_t length = 0;
+    st_codec codec = {0};
+
+    PF_TRY(PF_NEW(plain, size + strlen(text) + 1, err));
+    uint8_t *packed = plain + size;
+    sluice_status status = st_parse_base64(text, strlen(text), packed, &length) == ST_PARSE_OK
+                               ? st_codec_unpack(&codec, ST_ARROW_ZSTD, packed, length, plain, size, err)
+                               : pf_fail(err, SLUICE_CORRUPT, "a list of absent values is not base64");
+    if (status == SLUICE_OK)
+        status = wk_spool_put(spool, name, plain, size, NULL, err);
+    st_codec_free(&codec);
+    free(plain);
+    return status;
+}
