@@ -51,7 +51,11 @@ static const char maintain_text[] =
     "{tables*{@}: {before.fragments} -> {after.fragments} fragments, {before.bytes:size} -> {after.bytes:size}"
     "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"
     "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s\n|{index_files?|nothing to do\n}}"
-    "{index_files?built {index_files} index {index_files=1?file|files}\n}";
+    "{index_files?built {index_files} index {index_files=1?file|files}\n}"
+    "{holders*still held by {kind=reader?a reader{pid? (process {pid}, {process})} of {name?{name}|a deleted branch}"
+    "|{kind} {name}}\n}"
+    "{holders?delete these branches and checkpoints, and end these readers; then run `sluice gc GRAPH --keep 1`\n|"
+    "{$purge?the history holds the old data until it expires: `sluice gc GRAPH --keep 1`\n}}";
 
 const cli_command cli_optimize = {.name = "optimize",
                                   .operands = "GRAPH [TYPE...]",

@@ -87,6 +87,10 @@ sluice_status optimize_task(maintain_job *job, co_task *task, sluice_error *err)
 sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                             sluice_error *err);
 
+/* optimize_purge.c: sets stale[i] for each fragment of the list. */
+sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, const st_table_list *list, bool *stale,
+                                  sluice_error *err);
+
 /* index.c */
 sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err);
 sluice_status index_task(maintain_job *job, co_task *task, sluice_error *err);

@@ -32,6 +32,7 @@ typedef struct choosing {
     uint64_t rows_each; /* at which a group ends: from half of rows_aim to all of it */
     uint32_t *group;    /* fragments that go together so far */
     uint32_t count;
+    bool *stale;          /* per fragment: a purge must rewrite it */
     uint64_t bytes, rows; /* that live in them, about */
     bool worth;           /* one of them is rewritten for its own sake */
 } choosing;
@@ -51,7 +52,7 @@ static sluice_status is_due(choosing *c, uint32_t i, bool *ret_due, sluice_error
 {
     const st_fragment_info *info = &c->list->fragments[i].fragment;
     bool compressed = false;
-    *ret_due = c->list->dead_count[i] > 0 && c->list->dead_count[i] >= info->rows / DEAD_SHARE;
+    *ret_due = c->stale[i] || (c->list->dead_count[i] > 0 && c->list->dead_count[i] >= info->rows / DEAD_SHARE);
     if (*ret_due || !c->job->spec->options->compress)
         return SLUICE_OK;
     PF_TRY(is_compressed(c->job->runner.spool.volume, c->type->table, info, &compressed, err));
@@ -151,14 +152,16 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
     PF_TRY(st_table_reader_get(base, type->table, &c.reader, err));
     c.list = st_table_reader_list(c.reader);
     c.rows_each = rows_of_each(&c);
-    c.group = malloc(((size_t)c.list->count + 1) * sizeof *c.group);
-    if (!c.group)
-        return pf_fail_memory(err);
+    PF_GOTO(status, done, PF_NEW(c.group, (size_t)c.list->count + 1, err));
+    PF_GOTO(status, done, PF_NEW(c.stale, (size_t)c.list->count + 1, err));
+    if (job->spec->options->purge)
+        PF_GOTO(status, done, optimize_find_stale(job->runner.spool.volume, type, c.list, c.stale, err));
     for (uint32_t i = 0; i < c.list->count; i++)
         PF_GOTO(status, done, choose_fragment(&c, i, err));
     status = end_group(&c, err);
 done:
     free(c.group);
+    free(c.stale);
     return status;
 }
 
@@ -175,7 +178,7 @@ static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluic
             dead += dead_bytes(list, job->work.fragments.items[i]);
         }
     }
-    *ret_reclaims = job->spec->options->compress || dead >= bytes / DEAD_SHARE;
+    *ret_reclaims = job->spec->options->compress || job->spec->options->purge || dead >= bytes / DEAD_SHARE;
     return SLUICE_OK;
 }
 
@@ -319,6 +322,11 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
     for (uint32_t i = first; i < end; i++)
         PF_GOTO(status, done, append_edit(&edit, &job->work.results[i].edit, err));
     PF_GOTO(status, done, holds(job, write, &edit, &hold, err));
+    if (!hold && job->spec->options->purge) {
+        status = pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit replaced fragments that were being purged");
+        pf_hint(err, "an overwrite, a merge or a revert was faster; run it again");
+        goto done;
+    }
     if (!hold) { /* something was taken away: the rest may still hold */
         st_edit_free(&edit);
         edit.table = job->work.list.items[first].table;

@@ -275,6 +275,10 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, transact(&all, mark, err));
     PF_GOTO(status, done, delete_garbage(&all, false, err));
     PF_GOTO(status, done, transact(&all, retire_segments, err));
+    if (gc->report.segments > 0 && !all.options->dry_run) { /* step 2 may have made an image of such a segment */
+        gc->objects.count = 0;
+        PF_GOTO(status, done, pf_objects_list(st_bucket_objects(gc->volume), ST_BUCKET_IMAGES, add_object, &all, err));
+    }
     PF_GOTO(status, done, delete_garbage(&all, true, err));
     gc->options = all.options;
     PF_GOTO(status, done, gc_indexes(gc, err));

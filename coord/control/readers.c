@@ -33,7 +33,7 @@ static sluice_status match_ref(void *context, const char *name, uint64_t incarna
 static sluice_status report_oldest(const search *s, uint64_t incarnation, pf_file *pins, sluice_error *err)
 {
     branch_name branch = {.incarnation = incarnation};
-    co_reader reader = {0};
+    co_reader reader = {.incarnation = incarnation};
     st_log *log = NULL;
 
     PF_TRY(co_lowest_pin(pins, &reader.generation, err));

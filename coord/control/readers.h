@@ -8,7 +8,8 @@
 #include "store/graph/graph.h"
 
 typedef struct co_reader {
-    const char *branch;  /* NULL: it was deleted; valid during the callback */
+    const char *branch; /* NULL: it was deleted; valid during the callback */
+    uint64_t incarnation;
     uint64_t generation; /* 0: all of them, as backup and verify pin */
     uint64_t head;
     pf_holder process;

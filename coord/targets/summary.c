@@ -20,6 +20,7 @@ typedef struct update {
     uint64_t version; /* of the summary that was read */
     pf_id lease;      /* or nil */
     pf_buffer bytes;
+    bool purges;    /* no tier may keep keys of a fragment that has left the list */
     bool overtaken; /* another writer has replaced the summary */
 } update;
 
@@ -73,6 +74,8 @@ static sluice_status update_live(update *own, const st_view *view, const st_tabl
         PF_GOTO(status, done, st_key_tiers_open(own->graph, own->incarnation, own->table, &list, &tiers, err));
         requests += st_key_tiers_sources(tiers);
     }
+    if (own->purges && tiers && st_key_tiers_drop_stale(tiers))
+        current = false;
     status = requests > REQUESTS_MAX || (own->version && !current) ? rewrite(own, entry, &list, tiers, err) : SLUICE_OK;
 done:
     st_key_tiers_close(tiers);
@@ -137,6 +140,30 @@ static void update_branch(st_graph *graph, uint64_t incarnation)
     for (uint32_t i = 0; view && i < view->table_count; i++)
         update_table(graph, incarnation, view->tables[i].id);
     st_view_free(view);
+}
+
+static sluice_status purge_table(st_graph *graph, uint64_t incarnation, uint64_t table, sluice_error *err)
+{
+    for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
+        update own = {.graph = graph, .incarnation = incarnation, .table = table, .purges = true};
+        PF_TRY(update_once(&own, err));
+        if (!own.overtaken)
+            return SLUICE_OK;
+    }
+    pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "other writers kept renewing a summary, so the purge is incomplete");
+    pf_hint(err, "run it again");
+    return SLUICE_LIVE_WRITER_CONTENTION;
+}
+
+sluice_status co_summaries_purge(st_graph *graph, uint64_t incarnation, sluice_error *err)
+{
+    st_view *view = NULL;
+    sluice_status status = load_head(graph, incarnation, &view, err);
+
+    for (uint32_t i = 0; status == SLUICE_OK && i < view->table_count; i++)
+        status = purge_table(graph, incarnation, view->tables[i].id, err);
+    st_view_free(view);
+    return status;
 }
 
 static sluice_status update_named(void *graph, const char *name, uint64_t incarnation, sluice_error *err)

@@ -13,5 +13,7 @@
 void co_summaries_follow(const co_write *write, uint64_t incarnation);
 /* For all tables of all branches. */
 void co_summaries_update_all(st_graph *graph);
+/* Renews those of a branch that hold anything of a fragment that its head does not list. Failures are the caller's. */
+sluice_status co_summaries_purge(st_graph *graph, uint64_t incarnation, sluice_error *err);
 
 #endif

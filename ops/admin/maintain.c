@@ -1,7 +1,8 @@
 /*
  * optimize and index, by a pool of workers if the call owns its process.
  */
-#include "adapters/maintain/maintain.h"
+#include "adapters/maintain/purge.h"
+#include "coord/control/holders.h"
 #include "ops/indexes.h"
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
@@ -16,6 +17,7 @@ static const op_field optimize_fields[] = {
     COMMON_FIELDS,
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
     OP_NO_INDEX_FIELD,
+    {"purge", 0, OP_FLAG, NULL, "leave no deleted row, old value or dropped property for the head to keep from gc", 0},
     {"fragment-size", 0, OP_SIZE, "SIZE", "the target size of a fragment (default: 64M)", OP_POSITIVE},
     {"if-fragments", 0, OP_NUMBER, "N", "only types with at least N small fragments", 0},
     {"if-edits", 0, OP_NUMBER, "N", "or with at least N uncompacted changes", 0},
@@ -32,7 +34,24 @@ static void put_size(st_json *json, const char *name, const co_maintain_size *si
     st_json_object_end(json);
 }
 
-static sluice_status report_tables(op_call *call, const co_maintain_result *result, sluice_error *err)
+static sluice_status put_holder(void *context, const co_holder *holder, sluice_error *err)
+{
+    st_json *json = context;
+    (void)err;
+    st_json_object(json);
+    op_put_text(json, "kind", holder->kind);
+    op_put_text(json, "name", holder->name);
+    if (holder->reader && holder->reader->process.pid) {
+        op_put_number(json, "pid", holder->reader->process.pid);
+        op_put_text(json, "process", holder->reader->process.command);
+    }
+    st_json_object_end(json);
+    return SLUICE_OK;
+}
+
+/* `clean`: of a purge; else zero. */
+static sluice_status report_tables(op_call *call, const co_maintain_result *result, const st_reach *clean,
+                                   sluice_error *err)
 {
     call->receipt = result->receipt;
     PF_TRY(op_pin(call, err));
@@ -58,6 +77,11 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
     st_json_object_end(json);
     if (builds)
         op_put_number(json, "index_files", built);
+    if (clean->incarnation) {
+        op_put_array(json, "holders");
+        PF_TRY(co_holders_list(call->graph, clean, put_holder, json, err));
+        st_json_array_end(json);
+    }
     op_put_operation(call);
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);
@@ -68,6 +92,19 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
 static bool exceeds_quota(const op_call *call)
 {
     return pf_allowance_quota() > 0 && pf_folder_bytes(call->path) >= pf_allowance_quota();
+}
+
+static sluice_status run_purge(op_call *call, const co_maintain_options *options, co_maintain_result *ret_result,
+                               st_reach *ret_clean, sluice_error *err)
+{
+    if (options->if_fragments + options->if_edits + options->if_dead > 0)
+        return pf_fail(err, SLUICE_USAGE,
+                       "--purge skips no type, so it takes no --if-fragments, --if-edits or --if-dead");
+    if (call->owns_process)
+        pf_hold_interrupts();
+    wk_executor executor = op_executor(call);
+    PF_TRY(op_open(call, PF_WRITE, err));
+    return co_purge(call->graph, options, call->owns_process, &executor, ret_result, ret_clean, err);
 }
 
 static sluice_status run_maintain(op_call *call, sluice_error *err)
@@ -87,16 +124,20 @@ static sluice_status run_maintain(op_call *call, sluice_error *err)
                                    .progress = op_on_progress,
                                    .cancelled = op_on_cancelled};
     co_maintain_result result = {0};
+    st_reach clean = {0};
     sluice_status status;
     if (options.kind == CO_OPTIMIZE) {
         options.compress = op_given(call, "compress");
+        options.purge = op_given(call, "purge");
         options.fragment_bytes = op_number(call, "fragment-size");
         options.if_fragments = op_number(call, "if-fragments");
         options.if_edits = op_number(call, "if-edits");
         options.if_dead = op_number(call, "if-dead");
         options.disk_limit = exceeds_quota(call) ? 0 : pf_allowance_quota();
     }
-    if (call->owns_process) {
+    if (options.purge) {
+        status = run_purge(call, &options, &result, &clean, err);
+    } else if (call->owns_process) {
         pf_hold_interrupts();
         status = co_maintain(&options, &result, err);
     } else {
@@ -107,7 +148,7 @@ static sluice_status run_maintain(op_call *call, sluice_error *err)
         op_note(call,
                 "warning: the graph is above its quota until `sluice gc GRAPH --keep 1` removes what was replaced");
     if (status == SLUICE_OK)
-        status = report_tables(call, &result, err);
+        status = report_tables(call, &result, &clean, err);
     co_maintain_result_free(&result);
     return status;
 }

@@ -3,7 +3,7 @@
 #include "coord/control/gc.h"
 #include "store/state/init.h"
 
-#include "adapters/maintain/maintain.h"
+#include "adapters/maintain/purge.h"
 #include "adapters/merge/merge.h"
 #include "adapters/mutate/mutate.h"
 #include "adapters/query/query.h"
@@ -151,6 +151,18 @@ static sluice_status optimize(load_fixture *f, st_graph *graph, const pf_id *ope
 {
     (void)f;
     return maintain(graph, CO_OPTIMIZE, operation, err);
+}
+
+static sluice_status purge(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
+{
+    const co_maintain_options options = {.kind = CO_OPTIMIZE, .purge = true, .operation = *operation};
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    co_maintain_result result;
+    st_reach clean;
+    (void)f;
+    sluice_status status = co_purge(graph, &options, false, &executor, &result, &clean, err);
+    co_maintain_result_free(&result);
+    return status;
 }
 
 static sluice_status make_index(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
@@ -686,6 +698,7 @@ const matrix_writer matrix_more[MATRIX_MORE] = {
     {.name = "heal-kept", .run = matrix_recover, .prepare = prepare_suspect_kept, .unsettled = true, .unseen = true},
     {.name = "heal-lost", .run = matrix_recover, .prepare = prepare_suspect_lost, .unsettled = true, .unseen = true},
     {.name = "epoch-void", .run = mutate_voiding, .halfway = void_epoch},
+    {.name = "purge", .run = purge, .unseen = true},
     {.name = "claim", .run = claim, .unseen = true},
     {.name = "quarantine", .run = matrix_set_aside, .prepare = prepare_unreadable, .blocks = true, .unseen = true},
     {.name = "init", .run = make_another, .prepare = prepare_copy_folder, .copies = true},

@@ -28,7 +28,7 @@ typedef struct matrix_writer {
 #define MATRIX_WRITERS 19u
 extern const matrix_writer matrix_writers[MATRIX_WRITERS];
 /* Too dear, or too special, for every window. */
-#define MATRIX_MORE 19u
+#define MATRIX_MORE 20u
 extern const matrix_writer matrix_more[MATRIX_MORE];
 
 void matrix_base(load_fixture *f);

@@ -1,0 +1,289 @@
+/*
+ * The steps of a purge (purge.h). Each changes no row and is complete by itself, so a kill anywhere needs no recovery.
+ *
+ *   1 commit   Rows move out of log records, and dropped types are emptied. This voids any incremental compaction that
+ *              was staged before the purge, which could otherwise bring in a fragment with deleted rows after step 2.
+ *   2 commit   optimize rewrites the fragments that store more than live values, with their runs and adjacency.
+ *   3          The commit queue is removed and retired intents are zeroed: they hold requests and hashes of keys.
+ *   4          The log continues in a new segment, since gc removes only entire segments.
+ *   5 commit   All edits are folded. Until then, a state needs their records and the fragments that they replace.
+ *   6          On an object store, summaries are renewed without the keys of replaced fragments.
+ *
+ * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds.
+ */
+#include "adapters/maintain/purge.h"
+#include "adapters/common/commit.h"
+#include "adapters/registry.h"
+#include "coord/commit/append.h"
+#include "coord/pool/job.h"
+#include "coord/recovery/recovery.h"
+#include "coord/targets/summary.h"
+#include "platform/array.h"
+#include "platform/check.h"
+#include "platform/failpoint.h"
+#include "store/bucket/bucket.h"
+#include "store/graph/transaction.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FOLD_TRIES 16u
+
+typedef enum purge_step { MOVE_ROWS, FOLD_ALL, NOTHING } purge_step;
+
+typedef struct purge {
+    st_graph *graph;
+    const co_maintain_options *options;
+    wk_executor *executor;
+    purge_step step;
+    uint64_t incarnation;
+    uint64_t boundary; /* the last generation before the new segment */
+} purge;
+
+/* ---- the commits of steps 1 and 5 ---- */
+
+static sluice_status has_rows_in_records(co_write *write, const st_table_entry *entry, bool *ret_has, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    PF_TRY(st_table_reader_get(write->base, entry->id, &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    for (uint32_t i = 0; i < list->count; i++)
+        *ret_has |= list->fragments[i].fragment.attached;
+    return SLUICE_OK;
+}
+
+static sluice_status add_fold(co_write *write, uint64_t table, sluice_error *err)
+{
+    st_delta *delta = &write->delta;
+    char stem[AD_STEM];
+    PF_TRY(co_write_need_attempt(write, err));
+    write->attempt->litter = true; /* another writer's fold may be faster */
+    ad_commit_stem(write, stem);
+    PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
+    PF_TRY(st_fold_stage(write->graph, st_snapshot_view(write->base), table, false, stem,
+                         &delta->folds[delta->fold_count], err));
+    delta->fold_count++;
+    return SLUICE_OK;
+}
+
+static sluice_status plan_table(const purge *job, co_write *write, const st_table_entry *entry, sluice_error *err)
+{
+    bool folds = job->step == FOLD_ALL;
+    if (!entry->live && entry->bytes > 0) {
+        PF_TRY(ad_commit_edit(write, &(st_edit){.table = entry->id, .replace = true}, NULL, err));
+        return ad_gate_table(write, entry->id, true, err);
+    }
+    if (entry->edit_count == 0)
+        return SLUICE_OK;
+    if (!folds && entry->live)
+        PF_TRY(has_rows_in_records(write, entry, &folds, err));
+    return folds ? add_fold(write, entry->id, err) : SLUICE_OK;
+}
+
+static sluice_status plan(void *context, co_write *write, sluice_error *err)
+{
+    const purge *job = context;
+    const st_view *view = st_snapshot_view(write->base);
+    if (view->incarnation != job->incarnation)
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
+    for (uint32_t i = 0; job->step != NOTHING && i < view->table_count; i++)
+        PF_TRY(plan_table(job, write, &view->tables[i], err));
+    write->lineage = job->step == FOLD_ALL || write->delta.fold_count > 0;
+    return ad_gate_branch(write, err);
+}
+
+const co_adapter ad_purge = {.kind = "purge", .version = 1, .replays = true, .retry_budget = 16, .plan = plan};
+
+static sluice_status commit(purge *job, purge_step step, const pf_id *operation, const pf_id *if_head,
+                            co_receipt *ret_receipt, sluice_error *err)
+{
+    static const char request_text[] = "sluice-purge-request/1";
+    co_request request = co_job_request(job->options->branch, operation);
+    request.request = pf_sha256_of(request_text, sizeof request_text);
+    request.message = job->options->message;
+    request.if_head = *if_head;
+    job->step = step;
+    return co_write_run(job->graph, &request, NULL, job->executor, &ad_purge, job, ret_receipt, err);
+}
+
+/* ---- steps 1 and 2 ---- */
+
+/* Unknown types are refused before the first commit. */
+static sluice_status find_branch(purge *job, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    const st_type_def *type = NULL;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_snapshot_open(job->graph, job->options->branch ? job->options->branch : ST_MAIN_BRANCH, NULL, &snapshot,
+                            err));
+    job->incarnation = st_snapshot_view(snapshot)->incarnation;
+    for (uint32_t i = 0; i < job->options->type_count && status == SLUICE_OK; i++)
+        status = st_snapshot_type(snapshot, job->options->types[i], &type, err);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+static sluice_status rewrite(purge *job, bool pooled, co_maintain_result *ret_result, sluice_error *err)
+{
+    co_maintain_options options = *job->options;
+    co_receipt moved;
+    options.operation = (pf_id){0};
+    PF_TRY(commit(job, MOVE_ROWS, &options.operation, &options.if_head, &moved, err));
+    if (moved.committed && !pf_id_is_nil(&options.if_head))
+        options.if_head = moved.commit;
+    PF_TRY(pooled ? co_maintain(&options, ret_result, err) : co_maintain_inline(job->graph, &options, ret_result, err));
+    PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
+    return PF_FAILPOINT(PURGE_AFTER_REWRITE, err);
+}
+
+/* ---- step 3 ---- */
+
+static sluice_status scrub_slot(st_graph *graph, uint32_t number, pf_deadline deadline, sluice_error *err)
+{
+    for (unsigned tries = 0;; tries++) {
+        bool done = false;
+        PF_TRY(co_slot_scrub(st_graph_volume(graph), number, &done, err));
+        if (done)
+            return SLUICE_OK;
+        if (pf_deadline_passed(deadline)) {
+            pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "another write keeps its intent, so it cannot be cleared");
+            pf_hint(err, "`sluice status GRAPH` shows that write; run the purge again when it has finished");
+            return SLUICE_LIVE_WRITER_CONTENTION;
+        }
+        PF_TRY(co_recover_until(graph, CO_RECOVER_AUTOMATIC, &(co_overlap){0}, NULL, NULL, deadline, err));
+        pf_backoff(tries, deadline);
+    }
+}
+
+/* Writers notice that their queue is gone, and create another. */
+static sluice_status scrub(const purge *job, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(job->graph);
+    const pf_deadline deadline = pf_deadline_in_ms(CO_WAIT_MS);
+    char directory[64], queue[96];
+    if (st_is_bucket(volume))
+        return SLUICE_OK;
+    st_branch_folder(job->incarnation, directory);
+    (void)snprintf(queue, sizeof queue, "%s/queue", directory);
+    PF_TRY(pf_remove_if_there(volume, queue, err));
+    PF_TRY(pf_sync_dir(volume, directory, err));
+    for (uint32_t slot = 0; slot < CO_SLOTS; slot++)
+        PF_TRY(scrub_slot(job->graph, slot, deadline, err));
+    return SLUICE_OK;
+}
+
+/* ---- steps 4 and 5 ---- */
+
+/* *ret_oldest: the oldest generation whose record the head needs. */
+static sluice_status read_head(const purge *job, uint64_t *ret_head, uint64_t *ret_oldest, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *view = NULL;
+    PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
+    PF_TRY(st_view_load(job->graph, log, true, &view, err));
+    *ret_head = *ret_oldest = view->generation;
+    for (const st_table_entry *entry = view->tables; entry < view->tables + view->table_count; entry++)
+        if (entry->edit_count > 0 && entry->edits[0].generation < *ret_oldest)
+            *ret_oldest = entry->edits[0].generation;
+    st_view_free(view);
+    return SLUICE_OK;
+}
+
+/* Is the head a commit of step 5 that needs no other record, and the first of its segment? Sets job->boundary if so. */
+static sluice_status is_purged(purge *job, bool *ret_purged, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_record record = {0}, opening = {0};
+    st_generation generation = {0};
+    uint64_t head = 0, oldest = 0;
+    sluice_status status;
+    *ret_purged = false;
+    PF_TRY(read_head(job, &head, &oldest, err));
+    PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
+    PF_GOTO(status, done, st_log_read_opening_manifest(log, &opening, err));
+    if (oldest != head || opening.number + 1 != head)
+        goto done;
+    PF_GOTO(status, done, st_generation_read(log, head, &record, &generation, err));
+    *ret_purged = generation.commit_count == 1 && strcmp(generation.commits[0].kind, ad_purge.kind) == 0;
+    job->boundary = opening.number;
+done:
+    st_generation_free(&generation);
+    st_record_free(&record);
+    st_record_free(&opening);
+    return status;
+}
+
+static sluice_status rotate(void *context, sluice_error *err)
+{
+    purge *job = context;
+    st_log *log = NULL;
+    lk_lockfile *locks = NULL;
+    char directory[64], path[96];
+    sluice_status status;
+    st_branch_folder(job->incarnation, directory);
+    (void)snprintf(path, sizeof path, "%s/locks", directory);
+    PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
+    PF_TRY(lk_lockfile_open(st_graph_volume(job->graph), path, &locks, err));
+    PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
+    PF_GOTO(status, done, co_make_reliable(job->graph, log, err));
+    job->boundary = st_log_end(log).number;
+    status = co_rotate_log(job->graph, log, err);
+done:
+    lk_lockfile_close(locks);
+    return status;
+}
+
+/* A fold is dropped if another writer's lands first, and that one may leave some of the old edits. */
+static sluice_status fold_rest(purge *job, st_reach *ret_clean, sluice_error *err)
+{
+    static const pf_id none;
+    *ret_clean = (st_reach){.incarnation = job->incarnation};
+    for (unsigned tries = 0; tries < FOLD_TRIES; tries++) {
+        co_receipt receipt;
+        uint64_t oldest = 0;
+        PF_TRY(read_head(job, &ret_clean->generation, &oldest, err));
+        if (oldest > job->boundary)
+            return SLUICE_OK;
+        PF_TRY(commit(job, FOLD_ALL, &none, &none, &receipt, err));
+    }
+    pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "other writers kept compacting first, so the purge is incomplete");
+    pf_hint(err, "run it again");
+    return SLUICE_LIVE_WRITER_CONTENTION;
+}
+
+static sluice_status seal(purge *job, co_receipt *ret_receipt, sluice_error *err)
+{
+    bool purged = false;
+    PF_TRY(is_purged(job, &purged, err));
+    if (!purged)
+        PF_TRY(st_graph_transact(job->graph, rotate, job, pf_deadline_in_ms(CO_WAIT_MS), err));
+    PF_TRY(PF_FAILPOINT(PURGE_AFTER_SEGMENT, err));
+    return commit(job, purged ? NOTHING : FOLD_ALL, &job->options->operation, &(pf_id){0}, ret_receipt, err);
+}
+
+static sluice_status finish(purge *job, st_reach *ret_clean, sluice_error *err)
+{
+    PF_TRY(PF_FAILPOINT(PURGE_AFTER_COMMIT, err));
+    PF_TRY(fold_rest(job, ret_clean, err));
+    return st_graph_in_bucket(job->graph) ? co_summaries_purge(job->graph, job->incarnation, err) : SLUICE_OK;
+}
+
+sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool pooled, wk_executor *executor,
+                       co_maintain_result *ret_result, st_reach *ret_clean, sluice_error *err)
+{
+    purge job = {.graph = graph, .options = options, .executor = executor};
+    sluice_status status;
+    PF_ASSERT(options->purge && options->kind == CO_OPTIMIZE);
+    *ret_result = (co_maintain_result){0};
+    PF_TRY(find_branch(&job, err));
+    PF_GOTO(status, failed, rewrite(&job, pooled, ret_result, err));
+    PF_GOTO(status, failed, scrub(&job, err));
+    PF_GOTO(status, failed, seal(&job, &ret_result->receipt, err));
+    status = finish(&job, ret_clean, err);
+    if (status == SLUICE_OK)
+        return SLUICE_OK;
+    co_write_stands(&ret_result->receipt, err);
+failed:
+    co_maintain_result_free(ret_result);
+    return status;
+}

@@ -1,0 +1,268 @@
+"""optimize --purge, then gc: no byte of the directory, the bucket or the cache has what was deleted."""
+
+import os
+import re
+import signal
+import struct
+import uuid
+from pathlib import Path
+from unittest import mock
+
+from support.program import ProgramTest, main, some
+from support.s3 import S3Test, without_aws
+
+import support.package  # noqa: F401
+import pyarrow
+import sluice
+
+PROPERTIES = {"id": "int64", "name": "string?", "n": "int64?"}
+INDEXES = {"by_name": {"kind": "sorted", "on": "name"}, "by_n": {"kind": "sorted", "on": "n"}}
+SCHEMA = {
+    "nodes": {
+        "P": {"key": "id", "properties": PROPERTIES, "unique": [["name"]], "indexes": INDEXES},
+        "S": {"key": "k", "properties": {"k": "string"}},
+    },
+    "edges": {"K": {"from": "P", "to": "P", "properties": {"note": "string?"}}},
+}
+WIDER = {
+    "nodes": {
+        **SCHEMA["nodes"],
+        "Q": {"key": "id", "properties": {"id": "int64", "old": "string?"}},
+        "Gone": {"properties": {"text": "string"}},
+    },
+    "edges": SCHEMA["edges"],
+}
+NARROWER = {**SCHEMA, "nodes": {**SCHEMA["nodes"], "Q": {"key": "id", "properties": {"id": "int64"}}}}
+MASK = 2**64 - 1
+
+
+def key_hash(word):
+    """It is a bijection, so it gives an integer key away."""
+    word = (word ^ word >> 30) * 0xBF58476D1CE4E5B9 & MASK
+    word = (word ^ word >> 27) * 0x94D049BB133111EB & MASK
+    return word ^ word >> 31
+
+
+def forms(value):
+    if isinstance(value, str):
+        return [value.encode()]
+    hashed = key_hash(value)
+    return [struct.pack("<q", value), str(value).encode(), struct.pack("<Q", hashed), b"%016x" % hashed]
+
+
+def expanded(content):
+    """The bytes, and those of every zstd frame in them."""
+    yield content
+    for frame in re.finditer(re.escape(b"\x28\xb5\x2f\xfd"), content):
+        stream = pyarrow.CompressedInputStream(pyarrow.BufferReader(content[frame.start() : end_of(content, frame)]), "zstd")
+        yield stream.read()
+
+
+def end_of(content, frame):
+    flags = content[frame.end()]
+    single = flags >> 5 & 1
+    at, last = frame.end() + 2 - single + (single, 2, 4, 8)[flags >> 6], False
+    while not last:
+        block = int.from_bytes(content[at : at + 3], "little")
+        last, at = block & 1, at + 3 + (1 if block >> 1 & 3 == 1 else block >> 3)
+    return at + (flags & 4)
+
+
+def files_below(directory):
+    return {str(path): path.read_bytes() for path in Path(directory).rglob("*") if path.is_file()}
+
+
+class Erasure:
+    """Subclasses provide `location` and `files`."""
+
+    def create(self, schema=SCHEMA):
+        self.graph = sluice.Graph.create(self.location, schema)
+        self.addCleanup(self.graph.close)
+        self.planted = []
+
+    def text(self):
+        self.planted.append("secret-" + uuid.uuid4().hex)
+        return self.planted[-1]
+
+    def number(self):
+        self.planted.append(uuid.uuid4().int >> 66 | 1 << 62)
+        return self.planted[-1]
+
+    def found(self, within=""):
+        """Each planted value that some file has, with that file."""
+        pieces = [(name, piece.rstrip(b"\0")) for name, content in self.files().items() if within in name for piece in expanded(content)]
+        return {value: name for value in self.planted for name, piece in pieces if any(f in piece for f in forms(value))}
+
+    def entries(self, suffix):
+        """Runs and adjacency pack their keys in bits, so they are judged by the number of their entries."""
+        files = self.files().items()
+        return sum(struct.unpack_from("<Q", content, 24)[0] for name, content in files if name.endswith(suffix))
+
+    def rows(self):
+        names = [name for kind in self.graph.schema().values() for name in kind]
+        return {name: sorted(map(str, self.graph.to_arrow(name).to_pylist())) for name in names}
+
+    def erase(self):
+        self.assertEqual(set(self.found()), set(self.planted))
+        rows = self.rows()
+        self.assertEqual(self.graph.optimize(purge=True)["holders"], [])
+        self.graph.gc(keep=1)
+        self.assertEqual(self.found(), {})
+        self.assertEqual((self.rows(), self.graph.verify()["problems"]), (rows, []))
+
+    def people(self, first, count, **options):
+        """With one more, who has secrets and an edge; returns that one's key."""
+        key = self.number()
+        rows = [{"id": i, "name": f"name {i}"} for i in range(first, first + count)]
+        edges = [{"from": i, "to": first} for i in range(first, first + count)]
+        rows.append({"id": key, "name": self.text(), "n": self.number()})
+        edges.append({"from": key, "to": first, "note": self.text()})
+        self.graph.load({"P": rows, "K": edges}, **options)
+        return key
+
+    def delete(self, key, **options):
+        self.graph.load({"P": [{"id": key}]}, mode="delete", detach=True, **options)
+
+    def test_deleted_rows_old_values_and_dropped_data_of_every_kind_of_write(self):
+        self.create(WIDER)
+        graph = self.graph
+        keys = [self.people(0, 100), self.people(100, 100, compress=True, index=True), self.people(200, 100)]
+        graph.optimize("P", compress=True)  # its fragment has row ids, so gc keeps it until its removal is folded
+        word = self.text()
+        graph.load({"S": [{"k": word}, *({"k": str(i)} for i in range(50))], "Q": [{"id": 1, "old": self.text()}]})
+        graph.load({"Gone": [{"text": self.text()}], "P": [{"id": 1000, "name": self.text(), "n": self.number()}]})
+        graph.load({"P": [{"id": 1000, "name": "new", "n": 1}]}, mode="upsert")
+        graph.load({"P": [{"id": 1001}, {"id": 1001, "name": self.text()}]}, on_error="skip")
+        graph.create_branch("b")
+        keys.append(self.people(2000, 5000, branch="b"))
+        graph.mutate([{"op": "insert", "node": "P", "set": {"id": 9000, "name": self.text()}}], branch="b")
+        graph.mutate([{"op": "insert", "node": "P", "set": {"id": 9001, "name": self.text()}}])
+        graph.merge("b", delete_source=True)
+        small = self.number()
+        graph.mutate([{"op": "insert", "node": "P", "set": {"id": small, "name": self.text()}}])
+        graph.mutate([{"op": "insert", "node": "Q", "set": {"id": 2, "old": self.text()}}])
+        graph.mutate([{"op": "insert", "node": "Gone", "set": {"text": self.text()}}])
+        graph.mutate([{"op": "update", "node": "P", "key": key, "set": {"name": None}} for key in (9000, 9001)])
+        graph.mutate([{"op": "delete", "node": "P", "key": small}, {"op": "delete", "node": "S", "key": word}])
+        graph.index()
+        self.assertTrue(self.found("derived/"))
+        for key in keys:
+            self.delete(key)
+        graph.apply_schema(NARROWER, allow_data_loss=True)
+        self.erase()
+        self.assertEqual(self.entries(".out"), graph.count("K"))
+        self.assertIsNone(graph.optimize(purge=True)["commit"])
+
+    def test_adjacency_and_shards_that_clean_fragments_share(self):
+        self.create()
+        key = self.people(100, 20)
+        for first in range(0, 60, 10):
+            rows = [{"id": i} for i in range(first, first + 10)]
+            self.graph.load({"P": rows, "K": [{"from": row["id"], "to": 0} for row in rows]})
+        self.graph.index()
+        shards = {name for name in self.files() if name.endswith(".shard")}
+        self.assertEqual(bool(shards), self.location.startswith("s3:"))
+        self.delete(key)
+        self.graph.optimize(purge=True, fragment_size=1)  # so that no fragment is rewritten for being small
+        self.graph.gc(keep=1)
+        self.assertEqual((self.found(), self.entries(".out"), self.entries(".in")), ({}, 80, 80))
+        self.assertEqual(shards & set(self.files()), set())
+
+    def test_a_kill_at_any_step_changes_no_row_and_the_next_purge_is_complete(self):
+        self.create()
+        for number, point in enumerate(some(self.FAILPOINTS, 2)):
+            self.planted = []
+            key = self.people(20 * number, 20)
+            self.graph.mutate([{"op": "insert", "node": "S", "set": {"k": str(number)}}])
+            self.graph.mutate([{"op": "delete", "node": "P", "key": key, "detach": True}])
+            rows = self.rows()
+            killed = self.run_program("optimize", self.location, "--purge", env={"SLUICE_FAILPOINT": point + "=kill"})
+            self.assertEqual((killed.code, self.rows()), (-9, rows), point)
+            self.erase()
+
+
+class Local(Erasure, ProgramTest):
+    FAILPOINTS = ("purge.after_rewrite", "purge.after_frame", "purge.after_segment", "purge.after_commit")
+
+    def setUp(self):
+        super().setUp()
+        self.location = self.path("g")
+
+    def files(self):
+        return files_below(self.location)
+
+    def test_holders_are_named_and_hold_until_they_are_gone(self):
+        self.create()
+        graph, key = self.graph, self.people(0, 20)
+        graph.create_branch("old")
+        graph.create_checkpoint("then")
+        with graph.snapshot():
+            self.delete(key)
+            graph.optimize(purge=True)
+            graph.create_branch("new")
+            graph.create_checkpoint("now")
+            graph.create_checkpoint("on new", branch="new")
+            graph.create_branch("of old", "old")
+            holders = graph.optimize(purge=True)["holders"]
+            text = self.finish(self.start("optimize", "g", "--purge")).out
+        named = sorted((each["kind"], each["name"]) for each in holders)
+        self.assertEqual(named, [("branch", "of old"), ("branch", "old"), ("checkpoint", "then"), ("reader", "main")])
+        self.assertIn(f"still held by a reader (process {os.getpid()}", text)
+        self.assertIn("still held by checkpoint then\n", text)
+        for remove, name in ((graph.delete_branch, "old"), (graph.delete_checkpoint, "then"), (graph.delete_branch, "of old")):
+            graph.gc(keep=1)
+            self.assertTrue(self.found())
+            remove(name)
+        self.erase()
+
+    def test_a_purged_branch_keeps_its_beginning(self):
+        self.create()
+        self.graph.create_branch("b")
+        holders = self.graph.optimize(purge=True, branch="b")["holders"]
+        self.assertEqual(sorted(each["name"] for each in holders), ["b", "main"])
+
+    def test_requests_in_the_commit_queue(self):
+        self.create()
+        Path(self.location, "branches/1/queue").write_bytes(bytes(16384) + self.text().encode())
+        self.erase()
+
+    def test_a_writer_that_compacts_first_does_not_end_it_early(self):
+        self.create()
+        self.delete(self.people(0, 20))
+        process = self.start("optimize", "g", "--purge", env={"SLUICE_FAILPOINT": "purge.after_segment=stop"})
+        pid = self.stopped_process(process)
+        for number in range(40):
+            self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": 100 + number}}])
+        os.kill(pid, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.graph.gc(keep=1)
+        self.assertEqual((self.found(), self.graph.count("P")), ({}, 60))
+
+    def test_refusals_and_retries(self):
+        self.create()
+        self.graph.mutate([{"op": "insert", "node": "S", "set": {"k": "a"}}])
+        head, operation = self.graph.log()[0].commit, str(uuid.uuid4())
+        for types, flags in (((), {"if_dead": 1}), (("Nobody",), {}), ((), {"if_head": operation})):
+            self.assertRaises(sluice.SluiceError, self.graph.optimize, *types, purge=True, **flags)
+        self.assertEqual(self.graph.log()[0].commit, head)
+        first = self.graph.optimize(purge=True, operation=operation, if_head=head)
+        again = self.graph.optimize(purge=True, operation=operation)
+        self.assertEqual((again["repeated"], again["commit"]), (True, first["commit"]))
+        self.assertEqual([each.kind for each in self.graph.log()], ["purge", "purge", "mutate", "init"])
+
+
+class OnS3(Erasure, S3Test):
+    FAILPOINTS = ("purge.after_segment", "purge.after_commit")
+
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.dict(os.environ, {**without_aws(os.environ), **self.environment}, clear=True))
+        self.location = self.url("g")
+
+    def files(self):
+        objects = {key: self.server.get(self.bucket, key) for key in self.server.sizes(self.bucket)}
+        return {**objects, **files_below(self.environment["SLUICE_CACHE_DIR"])}
+
+
+if __name__ == "__main__":
+    main()
