@@ -44,10 +44,13 @@ def _check_text(graph: Graph, branch: str | None, type: str, source: Any) -> Non
     for name, spec in types.get(type, {}).get("properties", {}).items():
         kind = spec if isinstance(spec, str) else spec["type"]
         if _loosely(name) in texts and kind.startswith(("bytes", "list", "vector", "json")):
-            raise refusal("CONSTRAINT_TYPE", "Dask may have converted the values of a column to text",
-                          'call dask.config.set({"dataframe.convert-string": False}) before creating the frame',
-                          text=f"column {texts[_loosely(name)]}: Dask may have converted its values to text, "
-                               f"which need not be the same {kind.rstrip('?')}")
+            raise refusal(
+                "CONSTRAINT_TYPE",
+                "Dask may have converted the values of a column to text",
+                'call dask.config.set({"dataframe.convert-string": False}) before creating the frame',
+                text=f"column {texts[_loosely(name)]}: Dask may have converted its values to text, "
+                f"which need not be the same {kind.rstrip('?')}",
+            )
 
 
 def _loosely(name: Any) -> str:
@@ -99,5 +102,13 @@ def load(
             for number, (type, rows) in enumerate(parts)
         ]
         results = _dask.compute(*tasks, scheduler=client)
-        return job.commit(results, index=index, message=message, actor=actor, if_head=if_head, rejects=rejects,
-                          detach=detach, **shared)
+        return job.commit(
+            results,
+            index=index,
+            message=message,
+            actor=actor,
+            if_head=if_head,
+            rejects=rejects,
+            detach=detach,
+            **shared,
+        )

@@ -38,8 +38,10 @@ def check_graph(graph: Any) -> None:
     if not isinstance(graph, Graph):
         raise TypeError(f"graph is an open Graph, not a {type(graph).__name__}; pass sluice.Graph.open(PATH_OR_S3_URL)")
     if isinstance(graph, RemoteGraph):
-        raise TypeError("a distributed load cannot go through a host; open the graph's directory or s3:// address with "
-                        "sluice.Graph.open, or use Graph.load")
+        raise TypeError(
+            "a distributed load cannot go through a host; open the graph's directory or s3:// address with "
+            "sluice.Graph.open, or use Graph.load"
+        )
 
 
 class DistributedLoad:
@@ -73,7 +75,12 @@ class DistributedLoad:
         `mode` and `on_error` are those that the parts were staged with. `rejects` also receives the rows that they skipped.
         """
         texts = [c_text(result) for result in results]
-        request = {"index": bool(index), "message": message, "if_head": if_head, **mode_fields(mode, on_error, max_errors)}
+        request = {
+            "index": bool(index),
+            "message": message,
+            "if_head": if_head,
+            **mode_fields(mode, on_error, max_errors),
+        }
         request.update(detach=bool(detach), compress=bool(compress))
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
         call_library(operation, instead=(lib.sluice_parts_commit, self._handle, ffi.new("char *[]", texts), len(texts)))

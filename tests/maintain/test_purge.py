@@ -54,7 +54,9 @@ def expanded(content):
     """The bytes, and those of every zstd frame in them."""
     yield content
     for frame in re.finditer(re.escape(b"\x28\xb5\x2f\xfd"), content):
-        stream = pyarrow.CompressedInputStream(pyarrow.BufferReader(content[frame.start() : end_of(content, frame)]), "zstd")
+        stream = pyarrow.CompressedInputStream(
+            pyarrow.BufferReader(content[frame.start() : end_of(content, frame)]), "zstd"
+        )
         yield stream.read()
 
 
@@ -90,8 +92,15 @@ class Erasure:
 
     def found(self, within=""):
         """Each planted value that some file has, with that file."""
-        pieces = [(name, piece.rstrip(b"\0")) for name, content in self.files().items() if within in name for piece in expanded(content)]
-        return {value: name for value in self.planted for name, piece in pieces if any(f in piece for f in forms(value))}
+        pieces = [
+            (name, piece.rstrip(b"\0"))
+            for name, content in self.files().items()
+            if within in name
+            for piece in expanded(content)
+        ]
+        return {
+            value: name for value in self.planted for name, piece in pieces if any(f in piece for f in forms(value))
+        }
 
     def entries(self, suffix):
         """Runs and adjacency pack their keys in bits, so they are judged by the number of their entries."""
@@ -209,7 +218,11 @@ class Local(Erasure, ProgramTest):
         self.assertEqual(named, [("branch", "of old"), ("branch", "old"), ("checkpoint", "then"), ("reader", "main")])
         self.assertIn(f"still held by a reader (process {os.getpid()}", text)
         self.assertIn("still held by checkpoint then\n", text)
-        for remove, name in ((graph.delete_branch, "old"), (graph.delete_checkpoint, "then"), (graph.delete_branch, "of old")):
+        for remove, name in (
+            (graph.delete_branch, "old"),
+            (graph.delete_checkpoint, "then"),
+            (graph.delete_branch, "of old"),
+        ):
             graph.gc(keep=1)
             self.assertTrue(self.found())
             remove(name)

@@ -19,7 +19,11 @@ MODES = ("overwrite", "sync")
 
 
 def edges(rows):
-    return {"K": pyarrow.table({name: pyarrow.array([row[i] for row in rows], "int64") for i, name in enumerate(("from", "to", "w"))})}
+    return {
+        "K": pyarrow.table(
+            {name: pyarrow.array([row[i] for row in rows], "int64") for i, name in enumerate(("from", "to", "w"))}
+        )
+    }
 
 
 def people(first, last, value=0):

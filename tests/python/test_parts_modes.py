@@ -13,7 +13,9 @@ import support.package  # noqa: F401
 import sluice
 
 SCHEMA = {
-    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "age": "int32", "mail": "string?"}, "unique": [["mail"]]}},
+    "nodes": {
+        "P": {"key": "id", "properties": {"id": "int64", "age": "int32", "mail": "string?"}, "unique": [["mail"]]}
+    },
     "edges": {"K": {"from": "P", "to": "P", "key": [], "properties": {"w": "int64?"}}, "SAW": {"from": "P", "to": "P"}},
 }
 
@@ -59,7 +61,11 @@ class Modes:
             return row if mode == "delete" else {**row, **{k: v for k, v in more.items() if r.random() < 0.8}}
 
         def edge(mode):
-            return {"from": r.randrange(4), "to": r.randrange(4), **({} if mode == "delete" or r.random() < 0.5 else {"w": r.randrange(9)})}
+            return {
+                "from": r.randrange(4),
+                "to": r.randrange(4),
+                **({} if mode == "delete" or r.random() < 0.5 else {"w": r.randrange(9)}),
+            }
 
         self.graph.create_branch("whole")
         for number in range(self.ROUNDS):
@@ -98,12 +104,35 @@ class Local(Modes, ProgramTest):
         for _ in range(2):
             done = self.commit([part], mode="upsert", on_error="skip", rejects=rejects, operation=operation)
         self.assertEqual((done.updated, done.repeated), (1, True))
-        self.assertEqual([(each.input, each.line) for each in rejects], [(f"part 0: {part['P']}", n) for n in (2, 0, 0)])
+        self.assertEqual(
+            [(each.input, each.line) for each in rejects], [(f"part 0: {part['P']}", n) for n in (2, 0, 0)]
+        )
         self.assertEqual([each.text[:17] for each in rejects[1:]], ["row 2: column mai", "row 3: column age"])
         for most in 1, 2:
-            self.fails("CONSTRAINT_NULL", f"bad row number {most + 1}, ", self.commit, [part], mode="upsert", on_error="skip", max_errors=most)
-        self.fails("CONSTRAINT_TYPE", "number 2 of the part", self.commit, [{"P": [{"id": "x"}] * 2}], on_error="skip", max_errors=1)
-        self.fails("CONSTRAINT_UNIQUE", "part 0: .*row 2: column mail", self.commit, [{"P": [{"id": 0}, {"id": 1, "mail": "m2"}]}], mode="upsert")
+            self.fails(
+                "CONSTRAINT_NULL",
+                f"bad row number {most + 1}, ",
+                self.commit,
+                [part],
+                mode="upsert",
+                on_error="skip",
+                max_errors=most,
+            )
+        self.fails(
+            "CONSTRAINT_TYPE",
+            "number 2 of the part",
+            self.commit,
+            [{"P": [{"id": "x", "age": 1}] * 2}],
+            on_error="skip",
+            max_errors=1,
+        )
+        self.fails(
+            "CONSTRAINT_UNIQUE",
+            "part 0: .*row 2: column mail",
+            self.commit,
+            [{"P": [{"id": 0}, {"id": 1, "mail": "m2"}]}],
+            mode="upsert",
+        )
         self.fails("CONSTRAINT_NULL", "row 2: column age", self.commit, [{"P": [{"id": 0}, {"id": 30}]}], mode="upsert")
         self.fails("CONSTRAINT_ENDPOINT", "row 1: .*detach", self.commit, [{"P": [{"id": 0}]}], mode="delete")
 
@@ -137,7 +166,9 @@ class Local(Modes, ProgramTest):
 
         rejects, rows = [], dask.delayed(list)([{"id": 1, "age": 7}, {"id": "x"}])
         with dask.config.set(scheduler="synchronous"):
-            done = sluice.dask.load(self.graph, {"P": [rows, dask.delayed(list)([])]}, mode="upsert", on_error="skip", rejects=rejects)
+            done = sluice.dask.load(
+                self.graph, {"P": [rows, dask.delayed(list)([])]}, mode="upsert", on_error="skip", rejects=rejects
+            )
             self.assertEqual((done.updated, len(rejects)), (1, 1))
             self.assertEqual(sluice.dask.load(self.graph, {"P": [{"id": 0}]}, mode="delete", detach=True).deleted, 2)
         self.assertRaisesRegex(TypeError, "Graph.open", sluice.dask.load, self.location, {"P": rows})
