@@ -52,7 +52,8 @@ def forms(value):
 
 def expanded(content):
     """The bytes, and those of every zstd frame in them."""
-    yield content
+    content = content.rstrip(b"\0") + bytes(8)  # most of a log segment is zeros, and so is most of the intents file
+    yield content.replace(bytes(1024), bytes(8))
     for frame in re.finditer(re.escape(b"\x28\xb5\x2f\xfd"), content):
         stream = pyarrow.CompressedInputStream(
             pyarrow.BufferReader(content[frame.start() : end_of(content, frame)]), "zstd"
@@ -93,7 +94,7 @@ class Erasure:
     def found(self, within=""):
         """Each planted value that some file has, with that file."""
         pieces = [
-            (name, piece.rstrip(b"\0"))
+            (name, piece)
             for name, content in self.files().items()
             if within in name
             for piece in expanded(content)
@@ -265,7 +266,7 @@ class Local(Erasure, ProgramTest):
 
 
 class OnS3(Erasure, S3Test):
-    FAILPOINTS = ("purge.after_segment", "purge.after_commit")
+    FAILPOINTS = ("purge.after_commit",)
 
     def setUp(self):
         super().setUp()

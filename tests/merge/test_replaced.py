@@ -59,7 +59,7 @@ class Merges(ProgramTest):
             added = [(r.randrange(3), r.randrange(3), r.randrange(2)) for _ in range(r.randint(1, 2))]
             return [row for row in rows if r.random() < 0.8] + added
 
-        for number in range(24):
+        for number in range(200 if os.environ.get("SLUICE_LONG") else 12):
             base, name = self.edges(), f"b{number}"
             ours = varied(base)
             theirs = ours if number % 6 == 0 else varied(base)

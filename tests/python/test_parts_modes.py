@@ -85,7 +85,7 @@ class Modes:
 
 
 class Local(Modes, ProgramTest):
-    ROUNDS = 40
+    ROUNDS = 200 if os.environ.get("SLUICE_LONG") else 10
 
     def setUp(self):
         super().setUp()
@@ -178,7 +178,7 @@ class Local(Modes, ProgramTest):
 
 
 class OnS3(Modes, S3Test):
-    ROUNDS = 4
+    ROUNDS = 20 if os.environ.get("SLUICE_LONG") else 1
 
     def setUp(self):
         super().setUp()
