@@ -44,13 +44,10 @@ def _check_text(graph: Graph, branch: str | None, type: str, source: Any) -> Non
     for name, spec in types.get(type, {}).get("properties", {}).items():
         kind = spec if isinstance(spec, str) else spec["type"]
         if _loosely(name) in texts and kind.startswith(("bytes", "list", "vector", "json")):
-            raise refusal(
-                "CONSTRAINT_TYPE",
-                "Dask may have converted the values of a column to text",
-                'call dask.config.set({"dataframe.convert-string": False}) before creating the frame',
-                text=f"column {texts[_loosely(name)]}: Dask may have converted its values to text, "
-                f"which need not be the same {kind.rstrip('?')}",
-            )
+            raise refusal("CONSTRAINT_TYPE", "Dask may have converted the values of a column to text",
+                          'call dask.config.set({"dataframe.convert-string": False}) before creating the frame',
+                          text=f"column {texts[_loosely(name)]}: Dask may have converted its values to text, "
+                               f"which need not be the same {kind.rstrip('?')}")
 
 
 def _loosely(name: Any) -> str:
@@ -85,8 +82,8 @@ def load(
     """Loads rows as one commit. Each type has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
 
     Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
-    need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as for
-    Graph.load, except that the mode cannot be "sync".
+    need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as
+    for Graph.load, except that the mode cannot be "sync".
     """
     check_graph(graph)
     shared = {**mode_fields(mode, on_error, max_errors), "compress": flags.pop("compress", False)}

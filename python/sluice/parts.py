@@ -72,7 +72,7 @@ class DistributedLoad:
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
-        `mode` and `on_error` are those that the parts were staged with. `rejects` also receives the rows that they skipped.
+        `mode` and `on_error` are those of the parts. `rejects` also receives the rows that they skipped.
         """
         texts = [c_text(result) for result in results]
         request = {
