@@ -73,19 +73,6 @@ static sluice_status malformed(sluice_error *err)
     return pf_fail(err, SLUICE_CORRUPT, "a part's result is malformed");
 }
 
-sluice_status load_carried_fault(const cJSON *bad, wk_fault *ret_fault, sluice_error *err)
-{
-    const char *text = NULL;
-    uint64_t code = 0;
-
-    PF_TRY(st_json_get_u64(bad, "code", &code, err));
-    PF_TRY(st_json_get_text(bad, "text", &text, err));
-    if (code == SLUICE_OK || code > UINT8_MAX)
-        return malformed(err);
-    wk_fault_set(ret_fault, (sluice_status)code, "%s", text);
-    return st_json_get_u64(bad, "line", &ret_fault->line, err);
-}
-
 static sluice_status take_bad(const cJSON *carried, wk_staged *staged, sluice_error *err)
 {
     const cJSON *list = NULL;
@@ -96,7 +83,7 @@ static sluice_status take_bad(const cJSON *carried, wk_staged *staged, sluice_er
     PF_TRY(PF_NEW(staged->bad, (size_t)cJSON_GetArraySize(list) + 1, err));
     for (const cJSON *bad = list->child; bad; bad = bad->next) {
         uint64_t offset = 0;
-        PF_TRY(load_carried_fault(bad, &(wk_fault){0}, err));
+        PF_TRY(load_fault_of_carried(bad, &(wk_fault){0}, err));
         PF_TRY(st_json_get_u64(bad, "offset", &offset, err));
         if (offset >= staged->records || (staged->bad_count > 0 && offset <= staged->bad[staged->bad_count - 1]))
             return malformed(err);

@@ -19,13 +19,12 @@ static inline bool load_commits_parts(const load_job *job)
 sluice_status load_carried_put(load_job *job, uint32_t item, uint64_t *skipped, st_json *json, sluice_error *err);
 /* Committing: restores the item's bad offsets and side file. CORRUPT if the object is malformed. */
 sluice_status load_carried_take(load_job *job, uint32_t item, const cJSON *carried, sluice_error *err);
-/* Why the bad row that is this member of "bad" was skipped. */
-sluice_status load_carried_fault(const cJSON *bad, wk_fault *ret_fault, sluice_error *err);
+
+/* load_fault.c: why the bad row that is this member of "bad" was skipped. */
+sluice_status load_fault_of_carried(const cJSON *bad, wk_fault *ret_fault, sluice_error *err);
 
 /* load_row_ids.c: makes the input one that lists row ids of the type. */
 void load_row_ids_use(load_file *file, const st_type_def *type);
-/* load_parts.c: the first member of the item's "bad", or NULL. */
-const cJSON *load_parts_bad_rows(const load_job *job, uint32_t item);
 /* load_fault.c: load_fault_of_event for such a commit. *side is NULL at first, and serves further events of the same
  * type; the caller closes it. */
 sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_side **side, wk_fault *ret_fault,

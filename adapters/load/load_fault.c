@@ -330,6 +330,19 @@ static sluice_status fault_of_part(const load_job *job, const wk_event *event, w
     return status;
 }
 
+sluice_status load_fault_of_carried(const cJSON *bad, wk_fault *ret_fault, sluice_error *err)
+{
+    const char *text = NULL;
+    uint64_t code = 0;
+
+    PF_TRY(st_json_get_u64(bad, "code", &code, err));
+    PF_TRY(st_json_get_text(bad, "text", &text, err));
+    if (code == SLUICE_OK || code > UINT8_MAX)
+        return pf_fail(err, SLUICE_CORRUPT, "a skipped row has no error code");
+    wk_fault_set(ret_fault, (sluice_status)code, "%s", text);
+    return st_json_get_u64(bad, "line", &ret_fault->line, err);
+}
+
 /* ---- an edge that would be stranded ---- */
 
 static sluice_status show_key(wk_side *side, st_run_use use, const wk_event *event, char *text, size_t room,

@@ -458,17 +458,12 @@ static sluice_status take_carried(load_job *job, const cJSON *carried, sluice_er
     const uint32_t item = job->catalogue.count - 1;
 
     PF_TRY(blame_caller(load_carried_take(job, item, carried, err), INVALID_RESULT, err));
-    job->spec->parts->bad_rows[item] = st_json_field(carried, "bad")->child;
+    job->spec->bad_rows[item] = st_json_field(carried, "bad")->child;
     if (job->catalogue.items[item].bad_count == 0 || job->spec->options->skip_bad_rows)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "a part skipped bad rows, and the commit skips none");
     pf_hint(err, "commit with --on-error skip, too");
     return SLUICE_USAGE;
-}
-
-const cJSON *load_parts_bad_rows(const load_job *job, uint32_t item)
-{
-    return job->spec->parts->bad_rows[item];
 }
 
 static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t first_input, sluice_error *err)
@@ -579,6 +574,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     if (strcmp(options->branch, parts.branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
     own.inputs = given;
+    spec.bad_rows = parts.bad_rows;
     PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
     PF_GOTO(status, done, blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err));
     (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */

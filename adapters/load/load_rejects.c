@@ -162,7 +162,7 @@ done:
 static sluice_status walk_part(walk *w, load_reject_fn *each, void *context, sluice_error *err)
 {
     const load_job *job = w->job;
-    const cJSON *bad = load_parts_bad_rows(job, w->item);
+    const cJSON *bad = job->spec->bad_rows[w->item];
     bool enough = false;
 
     for (uint64_t offset = 0; offset < w->staged->records && !enough; offset++) {
@@ -172,7 +172,7 @@ static sluice_status walk_part(walk *w, load_reject_fn *each, void *context, slu
                         load_row_sets_has(job->plan.superseded, w->item, position)))
             continue;
         wk_fault fault = {.argument = w->staged->argument, .record = number};
-        PF_TRY(is_bad ? load_carried_fault(bad, &fault, err)
+        PF_TRY(is_bad ? load_fault_of_carried(bad, &fault, err)
                       : judge_refused(w, position, &(wk_record){.number = number}, &fault, err));
         bad = is_bad ? bad->next : bad;
         w->bad_at += is_bad;

@@ -40,6 +40,7 @@ typedef struct load_spec {
     /* Of a load in parts (load_parts.h): */
     const struct load_parts *parts; /* NULL: an ordinary load */
     co_step_fn *payload;            /* takes the place of staging */
+    const struct cJSON **bad_rows;  /* of the commit, per chunk: the first that its part skipped (load_carried.h) */
     uint64_t first_number;          /* of the files that it stages */
 } load_spec;
 
