@@ -47,11 +47,12 @@ const cli_command cli_status = {.name = "status",
                                 .most = 1,
                                 .forms = {{&op_status_def, .render = render_status}}};
 
-static const char maintain_text[] =
-    "{tables*{@}: {before.fragments} -> {after.fragments} fragments, {before.bytes:size} -> {after.bytes:size}"
-    "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"
-    "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s\n|{index_files?|nothing to do\n}}"
+#define MAINTAINED                                                                                                     \
+    "{tables*{@}: {before.fragments} -> {after.fragments} fragments, {before.bytes:size} -> {after.bytes:size}"        \
+    "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"                                                         \
+    "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s\n|{index_files?|nothing to do\n}}"                             \
     "{index_files?built {index_files} index {index_files=1?file|files}\n}"
+static const char optimize_text[] = MAINTAINED
     "{holders*still held by {kind=reader?a reader{pid? (process {pid}, {process})} of {name?{name}|a deleted branch}"
     "|{kind} {name}}\n}"
     "{holders?delete these branches and checkpoints, and end these readers; then run `sluice gc GRAPH --keep 1`\n|"
@@ -62,14 +63,14 @@ const cli_command cli_optimize = {.name = "optimize",
                                   .summary = "Compact small fragments and deleted rows into a few large fragments.",
                                   .least = 1,
                                   .most = UINT32_MAX,
-                                  .forms = {{&op_optimize_def, .text = maintain_text}}};
+                                  .forms = {{&op_optimize_def, .text = optimize_text}}};
 
 const cli_command cli_index = {.name = "index",
                                .operands = "GRAPH [TYPE...]",
                                .summary = "Build the adjacency for traversals, and missing key runs and index files.",
                                .least = 1,
                                .most = UINT32_MAX,
-                               .forms = {{&op_index_def, .text = maintain_text}}};
+                               .forms = {{&op_index_def, .text = MAINTAINED}}};
 
 static const char verify_text[] =
     "{problem?{object}{type?, of {type}}: {problem}\n}{ok?ok: {checked} objects checked\n}";
