@@ -125,9 +125,23 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
     return SLUICE_OK;
 }
 
+/* Does a request or a command line, which only its runner will parse, ask for --evolve? */
+static bool asks_to_evolve(const st_node *params)
+{
+    bool asks = false;
+    for (const st_node *member = op_member_first(params, "request"); member; member = member->next)
+        asks |= member->name && strcmp(member->name, "evolve") == 0 && member->kind != ST_NODE_NULL &&
+                (member->kind != ST_NODE_BOOL || member->boolean);
+    for (const st_node *word = op_member_first(params, "words"); word; word = word->next)
+        asks |= word->kind == ST_NODE_STRING && strncmp(word->text, "--evolve", strlen("--evolve")) == 0;
+    return asks;
+}
+
 sluice_status host_access_check(const host_token *token, const op_def *op, const st_node *params, sluice_error *err)
 {
     op_call call = {.op = op};
+    if (op == &op_load_def && asks_to_evolve(params)) /* it changes the schema, like schema_apply */
+        PF_TRY(host_check_role(token->role, HOST_ADMIN, err));
     if (!host_token_is_limited(token))
         return host_authorize(token, &call, err);
     if (op_member(params, "words")) /* only a runner parses them */

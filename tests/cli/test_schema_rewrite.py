@@ -9,10 +9,15 @@ from typing import Any
 
 from support.program import ProgramTest, main
 
-SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "code": "string"}}},
-          "edges": {"K": {"from": "P", "to": "P", "properties": {}}}}
+SCHEMA = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "code": "string"}}},
+    "edges": {"K": {"from": "P", "to": "P", "properties": {}}},
+}
 NEWER = copy.deepcopy(SCHEMA)
-NEWER["nodes"]["P"] = {"key": "code", "properties": {"id": "int64", "code": "int64", "note": {"type": "string", "default": "n"}}}
+NEWER["nodes"]["P"] = {
+    "key": "code",
+    "properties": {"id": "int64", "code": "int64", "note": {"type": "string", "default": "n"}},
+}
 BULK = {"SLUICE_TEST_BULK": "1"}
 APPLY = ("schema", "apply", "G", "new.json", "--json", "--workers", "2", "--memory", "256M")
 
@@ -22,8 +27,11 @@ class Rewrite(ProgramTest):
         super().setUp()
         self.init(SCHEMA)
         self.write("new.json", NEWER)
-        self.load("P=" + self.write("p.csv", "id,code\n1,10\n2,20\n3,30\n"), "K=" + self.write("k.csv", "from,to\n1,2\n2,3\n"),
-                  "--compress")
+        self.load(
+            "P=" + self.write("p.csv", "id,code\n1,10\n2,20\n3,30\n"),
+            "K=" + self.write("k.csv", "from,to\n1,2\n2,3\n"),
+            "--compress",
+        )
 
     def beside(self, *words: str, **options: Any) -> str:
         """Runs a command while another one is stopped."""
@@ -42,10 +50,15 @@ class Rewrite(ProgramTest):
 
     def test_the_plan_counts_and_checks_the_rows(self) -> None:
         plan = self.done("schema", "plan", "G", "new.json", "--json").document
-        self.assertEqual([(step["step"], step["cost"], step["rows"]) for step in plan["steps"][:2]],
-                         [("change-key", "rewrites rows", 5), ("change-type", "rewrites rows", 3)])
+        self.assertEqual(
+            [(step["step"], step["cost"], step["rows"]) for step in plan["steps"][:2]],
+            [("change-key", "rewrites rows", 5), ("change-type", "rewrites rows", 3)],
+        )
         self.assertIsNone(plan["violation"])
-        for code, violation in (("10", 'P 1, P 3 share "10"'), ("x", 'P 3: its code, "x", does not convert exactly to int64')):
+        for code, violation in (
+            ("10", 'P 1, P 3 share "10"'),
+            ("x", 'P 3: its code, "x", does not convert exactly to int64'),
+        ):
             self.mutate({"op": "update", "node": "P", "key": 3, "set": {"code": code}})
             self.assertIn(violation, self.done("schema", "plan", "G", "new.json").out)
         before = self.fragments()
@@ -55,7 +68,9 @@ class Rewrite(ProgramTest):
     def test_a_kill_leaves_the_old_rows_or_the_new(self) -> None:
         old = self.state()
         for point in ("load.after_fragment_write=killpool", "schema.after_rewrite=kill"):
-            self.assertEqual(self.finish(self.start(*APPLY, env={**BULK, "SLUICE_FAILPOINT": point})).code, -signal.SIGKILL)
+            self.assertEqual(
+                self.finish(self.start(*APPLY, env={**BULK, "SLUICE_FAILPOINT": point})).code, -signal.SIGKILL
+            )
             self.assertEqual(self.state(), old)
         self.done("gc", "G")
         self.assertEqual(self.fragments(), 2)
@@ -66,11 +81,18 @@ class Rewrite(ProgramTest):
         self.clean()
 
     def test_rows_that_others_write_meanwhile_are_kept(self) -> None:
-        rounds = [lambda: self.mutate({"op": "update", "node": "P", "key": 1, "set": {"code": "11"}},
-                                      {"op": "insert", "node": "P", "set": {"id": 4, "code": "40"}}),
-                  lambda: self.mutate({"op": "delete", "node": "P", "key": 3, "detach": True},
-                                      {"op": "update", "node": "P", "key": 1, "set": {"code": "12"}},
-                                      {"op": "insert", "edge": "K", "from": 4, "to": 1}), lambda: None]
+        rounds = [
+            lambda: self.mutate(
+                {"op": "update", "node": "P", "key": 1, "set": {"code": "11"}},
+                {"op": "insert", "node": "P", "set": {"id": 4, "code": "40"}},
+            ),
+            lambda: self.mutate(
+                {"op": "delete", "node": "P", "key": 3, "detach": True},
+                {"op": "update", "node": "P", "key": 1, "set": {"code": "12"}},
+                {"op": "insert", "edge": "K", "from": 4, "to": 1},
+            ),
+            lambda: None,
+        ]
         process = self.start(*APPLY, env={"SLUICE_FAILPOINT": "schema.after_rewrite=stop@*"})
         for write in rounds:
             stopped = self.stopped_process(process)

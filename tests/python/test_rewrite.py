@@ -14,13 +14,22 @@ import support.package  # noqa: F401
 
 import sluice  # noqa: E402
 
-SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "mail": "string", "age": "int64?"}},
-                    "Q": {"key": "id", "properties": {"id": "int64"}}},
-          "edges": {"K": {"from": "P", "to": "P", "properties": {"w": "int64"}},
-                    "L": {"from": "Q", "to": "P", "properties": {}, "key": []}}}
-ROWS = {"P": [{"id": 1, "mail": "a", "age": 30}, {"id": 2, "mail": "b", "age": None}, {"id": 3, "mail": "c", "age": 50}],
-        "Q": [{"id": 7}, {"id": 8}], "K": [{"from": 1, "to": 2, "w": 5}, {"from": 2, "to": 1, "w": 6}],
-        "L": [{"from": 7, "to": 1}]}
+SCHEMA = {
+    "nodes": {
+        "P": {"key": "id", "properties": {"id": "int64", "mail": "string", "age": "int64?"}},
+        "Q": {"key": "id", "properties": {"id": "int64"}},
+    },
+    "edges": {
+        "K": {"from": "P", "to": "P", "properties": {"w": "int64"}},
+        "L": {"from": "Q", "to": "P", "properties": {}, "key": []},
+    },
+}
+ROWS = {
+    "P": [{"id": 1, "mail": "a", "age": 30}, {"id": 2, "mail": "b", "age": None}, {"id": 3, "mail": "c", "age": 50}],
+    "Q": [{"id": 7}, {"id": 8}],
+    "K": [{"from": 1, "to": 2, "w": 5}, {"from": 2, "to": 1, "w": 6}],
+    "L": [{"from": 7, "to": 1}],
+}
 Edit = Callable[[dict[str, Any]], Any]
 
 
@@ -71,29 +80,66 @@ class Case(unittest.TestCase):
 
 
 class Values(Case):
-    EXACT = [("int64", [0, -5, 2**53], "float64", [0.0, -5.0, 2.0**53]), ("int64", [2**60], "float64", [2.0**60]),
-             ("float64", [3.0, -0.0, 2.0**60], "int64", [3, 0, 2**60]), ("int64", [7], "int32", [7]),
-             ("int64", [-7], "string", ["-7"]), ("string", ["12", "1e3", "4.0"], "uint64", [12, 1000, 4]),
-             ("string", ["1.50", "-2e-3"], "float64", [1.5, -0.002]), ("float64", [0.5], "float32", [0.5]),
-             ("float64", [9.99], "decimal(5,2)", ["9.99"]), ("decimal(5,2)", ["9.90"], "float64", [9.9]),
-             ("decimal(5,2)", ["9.90"], "decimal(4,1)", ["9.9"]), ("string", ["true"], "bool", [True]),
-             ("date", ["2026-01-31"], "timestamp", ["2026-01-31T00:00:00Z"]),
-             ("timestamp", ["1960-01-31T00:00:00Z"], "date", ["1960-01-31"]),
-             ("list<int64>", [[1, None], []], "list<string>", [["1", None], []]),
-             ("list<float64>", [[0.5, 2]], "vector<2>", [[0.5, 2.0]]), ("string", ['{"a": 1}'], "json", [{"a": 1}]),
-             ("date", ["2026-01-31"], "json", ["2026-01-31"]), ("string", ["[1.5, 2]"], "list<float64>", [[1.5, 2.0]])]
-    INEXACT = [("int64", 2**53 + 1, "float64"), ("int64", 2**24 + 1, "float32"), ("float64", 1.5, "int64"),
-               ("int64", 2**31, "int32"), ("int64", -1, "uint64"), ("string", "007", "int64"), ("string", "", "int64"),
-               ("string", "0.12345678901234567890", "float64"), ("float64", 0.1, "float32"), ("float64", 1e300, "float32"),
-               ("float64", 9.999, "decimal(5,2)"), ("timestamp", "2026-01-31T10:00:00Z", "date"), ("int64", 2, "bool"),
-               ("list<float64>", [1.0], "vector<2>"), ("list<float64>", [1.0, None], "vector<2>"),
-               ("list<string>", ["x"], "list<int64>"), ("string", "null", "json"), ("string", "1e-400", "float64")]
+    EXACT = [
+        ("int64", [0, -5, 2**53], "float64", [0.0, -5.0, 2.0**53]),
+        ("int64", [2**60], "float64", [2.0**60]),
+        ("float64", [3.0, -0.0, 2.0**60], "int64", [3, 0, 2**60]),
+        ("int64", [7], "int32", [7]),
+        ("int64", [-7], "string", ["-7"]),
+        ("string", ["12", "1e3", "4.0"], "uint64", [12, 1000, 4]),
+        ("string", ["1.50", "-2e-3"], "float64", [1.5, -0.002]),
+        ("float64", [0.5], "float32", [0.5]),
+        ("float64", [9.99], "decimal(5,2)", ["9.99"]),
+        ("decimal(5,2)", ["9.90"], "float64", [9.9]),
+        ("decimal(5,2)", ["9.90"], "decimal(4,1)", ["9.9"]),
+        ("string", ["true"], "bool", [True]),
+        ("date", ["2026-01-31"], "timestamp", ["2026-01-31T00:00:00Z"]),
+        ("timestamp", ["1960-01-31T00:00:00Z"], "date", ["1960-01-31"]),
+        ("list<int64>", [[1, None], []], "list<string>", [["1", None], []]),
+        ("list<float64>", [[0.5, 2]], "vector<2>", [[0.5, 2.0]]),
+        ("string", ['{"a": 1}'], "json", [{"a": 1}]),
+        ("date", ["2026-01-31"], "json", ["2026-01-31"]),
+        ("string", ["[1.5, 2]"], "list<float64>", [[1.5, 2.0]]),
+    ]
+    INEXACT = [
+        ("int64", 2**53 + 1, "float64"),
+        ("int64", 2**24 + 1, "float32"),
+        ("float64", 1.5, "int64"),
+        ("int64", 2**31, "int32"),
+        ("int64", -1, "uint64"),
+        ("string", "007", "int64"),
+        ("string", "", "int64"),
+        ("string", "0.12345678901234567890", "float64"),
+        ("float64", 0.1, "float32"),
+        ("float64", 1e300, "float32"),
+        ("float64", 9.999, "decimal(5,2)"),
+        ("timestamp", "2026-01-31T10:00:00Z", "date"),
+        ("int64", 2, "bool"),
+        ("list<float64>", [1.0], "vector<2>"),
+        ("list<float64>", [1.0, None], "vector<2>"),
+        ("list<string>", ["x"], "list<int64>"),
+        ("string", "null", "json"),
+        ("string", "1e-400", "float64"),
+    ]
 
     def test_values_convert_exactly_or_nothing_changes(self) -> None:
         cases = [*self.EXACT, *((old, [value], new, None) for old, value, new in self.INEXACT)]
         self.graph = self.make(
-            {"nodes": {"P": {"key": "id", "properties": {"id": "int64", **{f"c{i}": case[0] + "?" for i, case in enumerate(cases)}}}}},
-            {"P": [{"id": row, **{f"c{i}": case[1][row] for i, case in enumerate(cases) if row < len(case[1])}} for row in range(4)]})
+            {
+                "nodes": {
+                    "P": {
+                        "key": "id",
+                        "properties": {"id": "int64", **{f"c{i}": case[0] + "?" for i, case in enumerate(cases)}},
+                    }
+                }
+            },
+            {
+                "P": [
+                    {"id": row, **{f"c{i}": case[1][row] for i, case in enumerate(cases) if row < len(case[1])}}
+                    for row in range(4)
+                ]
+            },
+        )
         for i, (_, values, new, expected) in enumerate(cases):
             if expected is None:
                 with self.subTest(values=values, new=new):
@@ -101,16 +147,24 @@ class Values(Case):
         done = self.apply(*(retype(f"c{i}", case[2] + "?") for i, case in enumerate(self.EXACT)))
         found = [self.graph.get("P", row) for row in range(4)]
         for i, (*_, expected) in enumerate(self.EXACT):
-            self.assertEqual(json.dumps([row[f"c{i}"] for row in found]), json.dumps(expected + [None] * (4 - len(expected))))
+            self.assertEqual(
+                json.dumps([row[f"c{i}"] for row in found]), json.dumps(expected + [None] * (4 - len(expected)))
+            )
         self.assertEqual(self.graph.diff(done.generation - 1, done.generation), [])
 
     def test_constraints_hold_for_the_converted_values(self) -> None:
-        self.graph.mutate([{"op": "update", "node": "P", "key": key, "set": {"mail": mail}}
-                           for key, mail in ((1, "1.5"), (2, "1.50"), (3, "9"))])
+        self.graph.mutate(
+            [
+                {"op": "update", "node": "P", "key": key, "set": {"mail": mail}}
+                for key, mail in ((1, "1.5"), (2, "1.50"), (3, "9"))
+            ]
+        )
         self.apply(lambda types: types["P"].update(unique=[["mail"]]))
         self.refused("P 2: it has the unique value of P 1", retype("mail", "float64"))
         self.refused("share 1.5", retype("mail", "float64"), rekey("P", "mail"), lambda types: types["P"].pop("unique"))
-        self.refused("P 3: .*age", retype("age", "float64?"), lambda types: types["P"].update(checks={"age": {"max": 40}}))
+        self.refused(
+            "P 3: .*age", retype("age", "float64?"), lambda types: types["P"].update(checks={"age": {"max": 40}})
+        )
         self.refused("P 2: its age is null", retype("age", "float64"))
 
     def test_an_index_follows_its_property(self) -> None:
@@ -134,13 +188,20 @@ class Keys(Case):
         self.assertEqual(self.rows("K"), [(1, 2, 0), (2, 1, 6)])
 
     def test_edges_follow_the_key_of_their_nodes(self) -> None:
-        for edit, first, second in ((rekey("P", "mail"), "a", "b"), (rekey("P", ["mail", "id"]), ["a", 1], ["b", 2]),
-                                    (retype("id", "string"), ["a", "1"], ["b", "2"]), (rekey("P", None), None, None),
-                                    (rekey("P", "id"), "1", "2"), (retype("id", "int32"), 1, 2)):
+        for edit, first, second in (
+            (rekey("P", "mail"), "a", "b"),
+            (rekey("P", ["mail", "id"]), ["a", 1], ["b", 2]),
+            (retype("id", "string"), ["a", "1"], ["b", "2"]),
+            (rekey("P", None), None, None),
+            (rekey("P", "id"), "1", "2"),
+            (retype("id", "int32"), 1, 2),
+        ):
             self.apply(edit)
             self.assertEqual(self.graph.verify()["problems"], [])
-            self.assertEqual([tuple(row) for row in self.graph.query(
-                "MATCH (:Q)-[:L]->(a)-[k:K]->(b) RETURN a.mail, k.w, b.mail")], [("a", 5, "b")])
+            self.assertEqual(
+                [tuple(row) for row in self.graph.query("MATCH (:Q)-[:L]->(a)-[k:K]->(b) RETURN a.mail, k.w, b.mail")],
+                [("a", 5, "b")],
+            )
             if first:
                 self.assertEqual([each.key for each in self.graph.neighbors("P", first, edge="K")], [second])
         self.assertEqual(self.content(), self.content(at=2))
@@ -151,7 +212,9 @@ class Keys(Case):
         self.refused('^P 1, P 4 share "a": .* 2 rows', rekey("P", "mail"))
         self.refused("^P 5: .* longer than 1024", rekey("P", ["id", "mail"]))
         self.graph.mutate([{"op": "delete", "node": "P", "key": key} for key in (4, 5)])
-        self.refused("P.id is dropped, with 3 values", rekey("P", "mail"), lambda types: types["P"]["properties"].pop("id"))
+        self.refused(
+            "P.id is dropped, with 3 values", rekey("P", "mail"), lambda types: types["P"]["properties"].pop("id")
+        )
 
 
 class History(Case):
@@ -159,7 +222,10 @@ class History(Case):
         before = self.content()
         self.apply(rekey("P", "mail"), rekey("K", []), retype("age", "string?"))
         self.graph.mutate([{"op": "update", "node": "P", "key": "c", "set": {"age": "old"}}])
-        self.assertEqual([change[:5] for change in self.graph.diff(2, 4)], [("update", "P", {"key": "c"}, {"age": 50}, {"age": "old"})])
+        self.assertEqual(
+            [change[:5] for change in self.graph.diff(2, 4)],
+            [("update", "P", {"key": "c"}, {"age": 50}, {"age": "old"})],
+        )
         self.assertEqual(self.content(at=2), before)
         self.assertEqual(self.graph.revert(2).updated, 1)
         self.assertEqual(self.content(), before)
@@ -172,8 +238,17 @@ class History(Case):
 
     def test_a_replica_can_follow_the_feed(self) -> None:
         chance, replica = random.Random(seed_of_run()), {type: {} for type in ROWS}
-        edits = [rekey("P", "mail"), rekey("P", "id"), rekey("P", ["id", "mail"]), rekey("K", []), rekey("K", ["w"]),
-                 retype("age", "string?"), retype("age", "int64?"), retype("id", "string"), retype("id", "int64")]
+        edits = [
+            rekey("P", "mail"),
+            rekey("P", "id"),
+            rekey("P", ["id", "mail"]),
+            rekey("K", []),
+            rekey("K", ["w"]),
+            retype("age", "string?"),
+            retype("age", "int64?"),
+            retype("id", "string"),
+            retype("id", "int64"),
+        ]
         for step in range(12):
             if step % 4 == 3:
                 self.graph.revert(chance.randrange(2, self.graph.log(limit=1)[0].generation + 1))
@@ -191,9 +266,13 @@ class History(Case):
                     self.assertEqual(replica[change.type].pop(name), change.before)
                 elif change.change == "commit":
                     for type, rows in replica.items():
-                        stored = [[list(value.values()) if isinstance(value, dict) else value for value in row]
-                                  for row in self.rows(type, at=change.commit)]
-                        self.assertEqual(Counter(repr(list(row.values())) for row in rows.values()), Counter(map(repr, stored)))
+                        stored = [
+                            [list(value.values()) if isinstance(value, dict) else value for value in row]
+                            for row in self.rows(type, at=change.commit)
+                        ]
+                        self.assertEqual(
+                            Counter(repr(list(row.values())) for row in rows.values()), Counter(map(repr, stored))
+                        )
 
 
 class Merges(Case):
@@ -212,7 +291,9 @@ class Merges(Case):
         self.graph.create_branch("c", "b")
         self.graph.merge("main", into="c")
         self.graph.merge("b")
-        self.assertEqual((self.content(), self.graph.schema()), (self.content(branch="c"), self.graph.schema(branch="c")))
+        self.assertEqual(
+            (self.content(), self.graph.schema()), (self.content(branch="c"), self.graph.schema(branch="c"))
+        )
         return self.content()
 
     def test_a_fast_forward_takes_the_rewritten_rows(self) -> None:
@@ -224,14 +305,25 @@ class Merges(Case):
         self.apply(rekey("P", "mail"), retype("age", "string?"), branch="b")
         self.graph.mutate([insert("P", id=4, mail="d"), insert("Q", id=10)], branch="b")
         self.graph.mutate([insert("Q", id=9)])
-        self.assertEqual(self.merged(), {"P": [(1, "a", "30"), (2, "b", None), (3, "c", "50"), (4, "d", None)], "L": [(7, "a")],
-                                         "Q": [(10,), (7,), (8,), (9,)], "K": [("a", "b", 5), ("b", "a", 6)]})
+        self.assertEqual(
+            self.merged(),
+            {
+                "P": [(1, "a", "30"), (2, "b", None), (3, "c", "50"), (4, "d", None)],
+                "L": [(7, "a")],
+                "Q": [(10,), (7,), (8,), (9,)],
+                "K": [("a", "b", 5), ("b", "a", 6)],
+            },
+        )
         self.assertEqual(self.graph.get("P", "d")["id"], 4)
 
     def test_changed_rows_conflict_until_both_branches_have_the_schema(self) -> None:
         self.apply(retype("age", "float64?"), rekey("K", []), branch="b")
-        self.graph.mutate([{"op": "update", "node": "P", "key": 1, "set": {"age": None}},
-                           {"op": "insert", "edge": "K", "from": 3, "to": 3, "set": {"w": 0}}])
+        self.graph.mutate(
+            [
+                {"op": "update", "node": "P", "key": 1, "set": {"age": None}},
+                {"op": "insert", "edge": "K", "from": 3, "to": 3, "set": {"w": 0}},
+            ]
+        )
         self.conflicts(on_conflict="theirs")
         self.apply(retype("age", "float64?"), rekey("K", []))
         merged = self.merged()
@@ -250,8 +342,14 @@ class Merges(Case):
         self.conflicts()
 
     def test_no_edge_loses_its_node(self) -> None:
-        edge, deletion = {"op": "insert", "edge": "K", "from": 3, "to": 3, "set": {"w": 0}}, {"op": "delete", "node": "P", "key": 3}
-        for name, edit, here, there in (("x", rekey("K", []), edge, deletion), ("y", retype("age", "string?"), deletion, edge)):
+        edge, deletion = (
+            {"op": "insert", "edge": "K", "from": 3, "to": 3, "set": {"w": 0}},
+            {"op": "delete", "node": "P", "key": 3},
+        )
+        for name, edit, here, there in (
+            ("x", rekey("K", []), edge, deletion),
+            ("y", retype("age", "string?"), deletion, edge),
+        ):
             for branch, change in ((name + "1", here), (name + "2", there)):
                 self.graph.create_branch(branch)
                 self.graph.mutate([change], branch=branch)
@@ -272,7 +370,9 @@ class Merges(Case):
         self.graph.create_branch("c", "b")
         for source, target in (("b", "kept"), ("main", "c"), ("b", "main")):
             self.graph.merge(source, into=target)
-            self.assertEqual(self.graph.schema(branch=target)["nodes"]["N"].get("unique"), [["x"]] if target == "kept" else None)
+            self.assertEqual(
+                self.graph.schema(branch=target)["nodes"]["N"].get("unique"), [["x"]] if target == "kept" else None
+            )
 
 
 if __name__ == "__main__":
