@@ -199,9 +199,27 @@ static sluice_status skip_from(load_job *job, st_snapshot *base, const pf_id *co
     return load_skip_run(job, err);
 }
 
+/* Opens the state that the commit was planned on. NOT_FOUND if it is collected, and also if the commit evolved its
+ * schema, since the inputs do not fit the older one. */
+static sluice_status open_parent(load_job *job, const co_receipt *receipt, st_snapshot **ret_base, sluice_error *err)
+{
+    const st_reach place = {receipt->incarnation, receipt->generation, receipt->index};
+    char parent[PF_ID_TEXT];
+    st_snapshot *commit = NULL;
+
+    PF_TRY(find_parent(job, receipt, parent, err));
+    PF_TRY(st_snapshot_open_commit(job->runner.graph, &place, &commit, err));
+    const pf_sha256 schema = st_snapshot_view(commit)->schema_identity;
+    st_snapshot_close(commit);
+    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->job.request.branch, parent, ret_base, err));
+    if (pf_sha256_equal(&schema, &st_snapshot_view(*ret_base)->schema_identity))
+        return SLUICE_OK;
+    st_snapshot_close(*ret_base);
+    return SLUICE_NOT_FOUND;
+}
+
 sluice_status load_skip_again(load_job *job, const co_receipt *receipt, sluice_error *err)
 {
-    char parent[PF_ID_TEXT];
     st_snapshot *base = NULL;
     load_outcome *known = NULL;
     sluice_error error;
@@ -211,10 +229,8 @@ sluice_status load_skip_again(load_job *job, const co_receipt *receipt, sluice_e
         free(known);
         return SLUICE_OK;
     }
-    sluice_status status = find_parent(job, receipt, parent, &error);
-    if (status == SLUICE_OK)
-        status = st_snapshot_open(job->runner.graph, job->spec->job.request.branch, parent, &base, &error);
-    if (status == SLUICE_NOT_FOUND) /* collected */
+    sluice_status status = open_parent(job, receipt, &base, &error);
+    if (status == SLUICE_NOT_FOUND)
         return SLUICE_OK;
     if (status != SLUICE_OK) {
         if (err)
