@@ -23,6 +23,12 @@ static sluice_status warn_of_extra(sluice_snapshot *snapshot, const st_type_def 
 sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                           struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
+    return sluice_scan_with(snapshot, type, options, NULL, ret_stream, err);
+}
+
+sluice_status sluice_scan_with(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
+                               const char *parameters, struct ArrowArrayStream *ret_stream, sluice_error *err)
+{
     static const sluice_scan_options defaults;
     const st_type_def *def = NULL;
     PF_TRY(lib_need(ret_stream, "ret_stream", err));
@@ -34,7 +40,8 @@ sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const slu
     st_stream_options chosen = {.columns = options->columns,
                                 .column_count = options->column_count,
                                 .where = options->where,
-                                .limit = options->limit};
+                                .limit = options->limit,
+                                .parameters = parameters};
     PF_TRY(warn_of_extra(snapshot, def, err));
     PF_TRY(st_scan_stream(snapshot->snapshot, def, &chosen, ret_stream, err));
     return lib_stream_wrap(snapshot, ret_stream, err);

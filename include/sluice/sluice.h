@@ -138,7 +138,7 @@ typedef struct sluice_scan_options {
     const char *const *columns; /* by name, in this order; "_row_id" only as the first; NULL: all (of a type without
                                  * key with _row_id first; of edges from, to and the properties) */
     size_t column_count;
-    const char *where; /* comparisons joined by and: "age >= 18 and name != 'Ada'", as --where; NULL: all rows */
+    const char *where; /* a filter: "age >= 18 and name != 'Ada'", as --where; NULL: all rows */
     uint64_t limit;    /* 0: none */
 } sluice_scan_options;
 /* The rows of a type as a stream of record batches, in no order that means anything. Types are Arrow's bool, int32,
@@ -147,6 +147,9 @@ typedef struct sluice_scan_options {
  * until they are released. The stream's get_next fails with EIO or ENOMEM, and get_last_error then says why. */
 sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                           struct ArrowArrayStream *ret_stream, sluice_error *err);
+/* The same with the values of the filter's $names, as a JSON object (NULL: none), which is read only during the call. */
+sluice_status sluice_scan_with(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
+                               const char *parameters, struct ArrowArrayStream *ret_stream, sluice_error *err);
 
 /* For programs that hand streams to an engine with threads of its own. From now on any thread may read this handle's
  * streams at any time: get_next and calls on the handle wait for each other instead of being refused. A stream does not

@@ -31,7 +31,7 @@ typedef struct traversal_rows {
 /* The query decides the snapshot, the output and the memory limit. */
 static bool is_parameter(const op_field *field)
 {
-    static const char *const others[] = {"branch", "at", "format", "columns", "memory"};
+    static const char *const others[] = {"branch", "at", "format", "columns", "memory", "param"};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(field->name, others[i]) == 0)
             return false;

@@ -4,9 +4,10 @@
 #include "ops/operation.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
+#include "ops/query/statement.h"
 #include "ops/read/extra_warning.h"
-#include "store/read/filter.h"
 #include "store/read/row_sort.h"
+#include "store/read/selection.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@ static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
     {"columns", 0, OP_TEXT, "A,B", "print these columns, in this order", 0},
     {"where", 0, OP_TEXT, "EXPR", "print only matching rows, for example: age >= 18 and name != 'Ada'", 0},
+    OP_PARAMETER_FIELDS,
     {"order-by", 0, OP_CHOICE, "key", "sort by key (edges by both endpoints)", 0},
     {"limit", 0, OP_NUMBER, "N", "print no more than N rows", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
@@ -29,7 +31,7 @@ static const op_field fields[] = {
     {0},
 };
 
-/* Columns are numbered as in the type's layout. What is scanned is what is printed, filtered or sorted by. */
+/* Columns are numbered as in the type's layout. What is scanned is what is printed or sorted by. */
 typedef struct scan_plan {
     const st_type_def *type;
     st_column_spec *specs; /* the layout */
@@ -140,9 +142,20 @@ static bool is_sort_column(const scan_plan *scan, uint32_t column)
     return false;
 }
 
+static sluice_status parse_filter(op_call *call, scan_plan *scan, sluice_error *err)
+{
+    pf_buffer storage = {0};
+    const char *parameters = NULL;
+    sluice_status status = op_query_parameters(call, &storage, &parameters, err);
+    if (status == SLUICE_OK && op_given(call, "where"))
+        status =
+            st_filter_parse_with(op_text(call, "where"), parameters, scan->specs, scan->spec_count, &scan->filter, err);
+    pf_buffer_free(&storage);
+    return status;
+}
+
 static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
 {
-    const op_value *where = op_arg(call, "where");
     const op_value *limit = op_arg(call, "limit");
     PF_TRY(op_pin_type(call, &scan->type, err));
     PF_TRY(st_type_columns(st_snapshot_view(call->snapshot)->schema, scan->type, &scan->specs, &scan->spec_count, err));
@@ -152,10 +165,7 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
         scan->needed[scan->printed[i]] = true;
         scan->printed_specs[i] = &scan->specs[scan->printed[i]];
     }
-    if (where->given) {
-        PF_TRY(st_filter_parse(where->text, scan->specs, scan->spec_count, &scan->filter, err));
-        st_filter_mark(scan->filter, scan->needed);
-    }
+    PF_TRY(parse_filter(call, scan, err));
     for (uint32_t i = 0; i < scan->spec_count; i++) {
         if (op_given(call, "order-by") && is_sort_column(scan, i))
             scan->needed[i] = true;
@@ -194,48 +204,39 @@ typedef sluice_status row_fn(void *context, scan_plan *scan, uint64_t row, uint6
 
 #define ALL_FRAGMENTS UINT32_MAX
 
-/* Hands every row that meets the filter to `each`, until the limit when `limited`. */
-static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, bool limited, row_fn *each, void *context,
+static sluice_status check_cancelled(void *call, uint64_t rows, sluice_error *err)
+{
+    (void)rows;
+    return op_check_cancelled(call, err);
+}
+
+/* Hands every row that meets the filter to `each`. Without one, prints them up to the limit. */
+static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, row_fn *each, void *context,
                           sluice_error *err)
 {
     st_scan *source = NULL;
     const st_batch *batch;
     sluice_status status;
-    if (fragment == ALL_FRAGMENTS) {
-        PF_TRY(st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err));
-        PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
-    } else {
-        PF_TRY(st_scan_open_fragment(call->snapshot, scan->type, scan->scanned, scan->scanned_count, fragment, &source,
-                                     err));
-    }
-    for (;;) {
+    PF_TRY(fragment == ALL_FRAGMENTS
+               ? st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err)
+               : st_scan_open_fragment(call->snapshot, scan->type, scan->scanned, scan->scanned_count, fragment,
+                                       &source, err));
+    PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
+    st_scan_watch(source, each ? scan->watch : (st_watch){check_cancelled, call});
+    do {
         PF_GOTO(status, done, st_scan_next(source, &batch, err));
         if (!batch)
             break;
-        PF_GOTO(status, done, limited ? op_check_cancelled(call, err) : st_watch_step(scan->watch, batch->rows, err));
+        PF_GOTO(status, done, each ? st_watch_step(scan->watch, batch->rows, err) : op_check_cancelled(call, err));
         bind_columns(scan, batch);
-        if (limited && !scan->filter) {
+        if (!each)
             PF_GOTO(status, done, print_batch(scan, batch, err));
-            if (scan->left == 0)
-                break;
-            continue;
-        }
-        for (uint64_t row = 0; row < batch->rows; row++) {
-            if (limited && scan->left == 0)
-                goto done;
-            if (!scan->filter || st_filter_meets(scan->filter, scan->columns, row))
-                PF_GOTO(status, done, each(context, scan, row, batch->row_ids[row], err));
-        }
-    }
+        for (uint64_t row = 0; each && row < batch->rows; row++)
+            PF_GOTO(status, done, each(context, scan, row, batch->row_ids[row], err));
+    } while (each || scan->left > 0);
 done:
     st_scan_close(source);
     return status;
-}
-
-static sluice_status print_each(void *context, scan_plan *scan, uint64_t row, uint64_t row_id, sluice_error *err)
-{
-    (void)context;
-    return print_row(scan, row, row_id, err);
 }
 
 /* ---- sorted ---- */
@@ -272,7 +273,7 @@ static sluice_status sort_task(const op_task *task, void *context, sluice_error 
         return pf_fail_memory(err);
     st_row_sort_spill_to(sorted.sort, sorted.files[task->index]);
     for (uint32_t i = task->index; i < st_table_reader_fragments(reader) && status == SLUICE_OK; i += task->count)
-        status = walk(task->call, &scan, i, false, sort_each, &sorted, err);
+        status = walk(task->call, &scan, i, sort_each, &sorted, err);
     if (status == SLUICE_OK)
         status = st_row_sort_flush(sorted.sort, err);
     st_row_sort_close(sorted.sort);
@@ -285,14 +286,13 @@ static sluice_status sort_rows(op_call *call, sorted_scan *sorted, sluice_error 
     scan_plan *scan = sorted->scan;
     uint64_t bytes[OP_POOL_WORKERS_MAX];
     int descriptors[OP_POOL_WORKERS_MAX];
-    st_filter_key key;
     op_pool pool = {.run = sort_task,
                     .context = sorted,
                     .results = bytes,
                     .result_size = sizeof *bytes,
                     .work.unit = "rows",
                     .descriptors = descriptors};
-    if (!scan->filter || !st_filter_find_key(scan->filter, scan->type, &key)) /* else few rows are read */
+    if (!scan->filter || st_filter_access(scan->filter, scan->type).by != ST_BY_RUN) /* else few rows are read */
         PF_TRY(st_snapshot_count(call->snapshot, scan->type, &pool.work.total, err));
     PF_TRY(op_pool_workers(call, pool.work.total, WORKER_ROWS, &pool.workers, err));
     /* Without temporary files, one process may still sort in memory. */
@@ -301,7 +301,7 @@ static sluice_status sort_rows(op_call *call, sorted_scan *sorted, sluice_error 
          pool.tasks++)
         descriptors[pool.descriptor_count++] = pf_scratch_descriptor(sorted->files[pool.tasks]);
     if (pool.tasks < 2)
-        return walk(call, scan, ALL_FRAGMENTS, false, sort_each, sorted, err);
+        return walk(call, scan, ALL_FRAGMENTS, sort_each, sorted, err);
     PF_TRY(op_pool_run(call, &pool, err));
     for (uint32_t i = 0; i < pool.tasks; i++)
         PF_TRY(st_row_sort_adopt(sorted->sort, sorted->files[i], bytes[i], err));
@@ -372,7 +372,7 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
         op_rows_begin(&scan.rows, format, call->out, scan.printed_specs, scan.printed_count, scan.row_id, &csv, err));
     PF_GOTO(status, done,
             op_given(call, "order-by") ? scan_sorted(call, &scan, err)
-                                       : walk(call, &scan, ALL_FRAGMENTS, true, print_each, NULL, err));
+                                       : walk(call, &scan, ALL_FRAGMENTS, NULL, NULL, err));
     status = op_rows_end(&scan.rows, err);
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);

@@ -3,6 +3,7 @@
  */
 #include "ops/operation.h"
 #include "ops/output/table.h"
+#include "ops/query/statement.h"
 #include "ops/read/extra_warning.h"
 #include "ops/read/node.h"
 #include "platform/files/spill.h"
@@ -23,6 +24,7 @@ static const op_field neighbors_fields[] = {
     START_FIELDS,
     {"depth", 0, OP_NUMBER, "N", "the maximum number of hops (default: 1)", 0},
     {"where", 0, OP_TEXT, "EXPR", "print only matching nodes; the search still passes through the others", 0},
+    OP_PARAMETER_FIELDS,
     OUTPUT_FIELDS,
     {0},
 };
@@ -49,7 +51,7 @@ typedef struct listing {
     const st_schema *schema;
     bool is_path, begun;
     uint64_t format;
-    const char *where;
+    const char *where, *parameters;
     op_node start, goal;
     node_reader *readers; /* per type; NULL without --where and --columns */
     char *name_text;
@@ -81,15 +83,16 @@ static sluice_status parse_filters(listing *list, sluice_error *err)
 {
     bool any = false;
     for (node_reader *reader = list->readers; reader < list->readers + list->schema->type_count; reader++) {
-        if (reader->views && st_filter_parse(list->where, reader->row.specs, reader->row.count, &reader->filter,
-                                             NULL) == SLUICE_RESOURCE_LIMIT)
+        if (reader->views && st_filter_parse_with(list->where, list->parameters, reader->row.specs, reader->row.count,
+                                                  &reader->filter, NULL) == SLUICE_RESOURCE_LIMIT)
             return pf_fail_memory(err);
         any |= reader->filter != NULL;
         if (reader->filter)
             PF_TRY(op_warn_of_extra(list->call, &list->schema->types[reader - list->readers], err));
     }
     node_reader *own = &list->readers[list->start.type - list->schema->types]; /* fails again, with the reason */
-    return any ? SLUICE_OK : st_filter_parse(list->where, own->row.specs, own->row.count, &own->filter, err);
+    return any ? SLUICE_OK
+               : st_filter_parse_with(list->where, list->parameters, own->row.specs, own->row.count, &own->filter, err);
 }
 
 static sluice_status choose_properties(listing *list, const char *columns, sluice_error *err)
@@ -361,7 +364,13 @@ static sluice_status run_listing(listing list, const char *limit, uint32_t depth
 
 static sluice_status run_neighbors(op_call *call, sluice_error *err)
 {
-    return run_listing((listing){.call = call, .where = op_text(call, "where")}, "depth", 1, err);
+    pf_buffer storage = {0};
+    listing list = {.call = call, .where = op_text(call, "where")};
+    sluice_status status = op_query_parameters(call, &storage, &list.parameters, err);
+    if (status == SLUICE_OK)
+        status = run_listing(list, "depth", 1, err);
+    pf_buffer_free(&storage);
+    return status;
 }
 
 static sluice_status run_path(op_call *call, sluice_error *err)

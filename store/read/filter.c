@@ -1,51 +1,45 @@
 /*
- * Parsing and evaluating filters (see store/read/filter.h).
+ * Parsing filters (see store/read/filter.h).
  */
-#include "store/read/filter.h"
-#include "platform/check.h"
-#include "store/arrow/list.h"
+#include "platform/array.h"
 #include "store/format/utf8.h"
+#include "store/read/filter_impl.h"
 #include "store/schema/nearest.h"
 #include "store/schema/value.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define CLAUSES_MAX 32u
-
-typedef enum filter_relation { EQUAL, NOT_EQUAL, LESS, LESS_EQUAL, GREATER, GREATER_EQUAL, CONTAINS } filter_relation;
-
-typedef struct filter_clause {
-    uint32_t column;
-    filter_relation relation;
-    bool null;                /* compared with null */
-    st_column_builder *value; /* of one row */
-    st_datum datum;           /* in `value` */
-} filter_clause;
-
-struct st_filter {
-    filter_clause clauses[CLAUSES_MAX];
-    uint32_t count;
-};
+typedef struct parser {
+    const char *at;
+    const st_column_spec *specs;
+    uint32_t spec_count, comparisons, depth;
+    const st_node *parameters; /* NULL: none */
+    pf_arena *arena;
+    pf_buffer word; /* the last name or literal, with a zero byte */
+    bool quoted;
+    st_datum_room room;
+    PF_ARRAY(st_datum) values; /* of the current comparison */
+} parser;
 
 void st_filter_free(st_filter *filter)
 {
-    if (!filter)
-        return;
-    for (uint32_t i = 0; i < filter->count; i++)
-        st_column_builder_free(filter->clauses[i].value);
+    if (filter)
+        pf_arena_free(&filter->arena);
     free(filter);
 }
 
-static const char *skip_blanks(const char *at)
-{
-    while (*at == ' ' || *at == '\t' || *at == '\n')
-        at++;
-    return at;
-}
+/* ---- words ---- */
 
 static bool is_blank(char c)
 {
     return c == ' ' || c == '\t' || c == '\n';
+}
+
+static const char *skip_blanks(const char *at)
+{
+    while (is_blank(*at))
+        at++;
+    return at;
 }
 
 /* A word as a whole, in any case of letters. */
@@ -53,6 +47,25 @@ static bool is_word(const char *at, const char *word)
 {
     size_t length = strlen(word);
     return st_ascii_is(at, length, word) && (at[length] == '\0' || is_blank(at[length]) || at[length] == '(');
+}
+
+/* Skips a keyword. No blank is needed before a quote or a parameter. */
+static bool take_keyword(parser *p, const char *word)
+{
+    const char *at = skip_blanks(p->at);
+    size_t length = strlen(word);
+    if (!is_word(at, word) && !(st_ascii_is(at, length, word) && strchr("\"'$", at[length])))
+        return false;
+    p->at = at + length;
+    return true;
+}
+
+static bool take_sign(parser *p, const char *sign)
+{
+    p->at = skip_blanks(p->at);
+    bool found = strncmp(p->at, sign, strlen(sign)) == 0;
+    p->at += found ? strlen(sign) : 0;
+    return found;
 }
 
 static sluice_status fail_at(const char *at, const char *wanted, sluice_error *err)
@@ -69,91 +82,60 @@ static sluice_status fail_at(const char *at, const char *wanted, sluice_error *e
 /* Where an operator should be: what other languages have in its place. */
 static sluice_status fail_operator(const char *name, const char *at, sluice_error *err)
 {
-    static const char *const others[] = {"like", "ilike", "in", "between", "not", "contains", "starts"};
-    sluice_status status = fail_at(at, "one of = != < <= > >=", err);
+    static const char *const others[] = {"like", "ilike", "between", "not", "contains", "starts"};
+    sluice_status status = fail_at(at, "one of = != < <= > >= in starts_with", err);
     at = skip_blanks(at);
     if (is_word(at, "is"))
         pf_hint(err, "without a value: %.80s = null; with one: %.80s != null", name, name);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (is_word(at, others[i]))
-            pf_hint(err, "filters only compare values; for other conditions, process the output of --format csv, jsonl "
-                         "or arrow");
+            pf_hint(err, "filters only compare values; for other conditions, use sql");
     return status;
 }
 
-/* A word in quotes (doubled inside) or, without quotes, up to the first of `stops`. Blanks around it are left out. */
-static sluice_status take_word(const char **at, char quote, const char *stops, pf_buffer *word, bool *ret_quoted,
-                               sluice_error *err)
+/* Reads p->word: in quotes (doubled inside), or else the next `bare` bytes. */
+static sluice_status take_word(parser *p, char quote, size_t bare, sluice_error *err)
 {
-    const char *from = skip_blanks(*at);
-    word->length = 0;
-    *ret_quoted = *from == quote;
-    if (*ret_quoted) {
+    const char *from = p->at;
+    p->word.length = 0;
+    p->quoted = *from == quote;
+    if (p->quoted) {
         for (from++; *from && (*from != quote || from[1] == quote); from++) {
             from += *from == quote;
-            PF_TRY(pf_buffer_append(word, from, 1, err));
+            PF_TRY(pf_buffer_append(&p->word, from, 1, err));
         }
         if (*from != quote)
             return pf_fail(err, SLUICE_USAGE, "filter: a quote is not closed");
-        *at = from + 1;
+        p->at = from + 1;
     } else {
-        size_t length = strcspn(from, stops);
-        *at = from + length;
-        while (length > 0 && (from[length - 1] == ' ' || from[length - 1] == '\t'))
-            length--;
-        PF_TRY(pf_buffer_append(word, from, length, err));
+        PF_TRY(pf_buffer_append(&p->word, from, bare, err));
+        p->at += bare;
     }
-    return pf_buffer_append(word, "", 1, err); /* ends it; not counted by users of the text */
+    return pf_buffer_append(&p->word, "", 1, err);
 }
 
-static bool take_relation(const char **at, filter_relation *ret_relation)
+static size_t name_length(const char *from)
 {
-    static const struct {
-        const char *text;
-        filter_relation relation;
-    } words[] = {{"!=", NOT_EQUAL}, {"<>", NOT_EQUAL}, {"<=", LESS_EQUAL}, {">=", GREATER_EQUAL},
-                 {"==", EQUAL},     {"=", EQUAL},      {"<", LESS},        {">", GREATER}};
-    *at = skip_blanks(*at);
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
-        if (strncmp(*at, words[i].text, strlen(words[i].text)) == 0) {
-            *at += strlen(words[i].text);
-            *ret_relation = words[i].relation;
-            return true;
-        }
-    }
-    return false;
+    return strcspn(from, "=!<> \t\n");
 }
 
-/* Where a bare literal ends: before " and ", or at the end. */
-static size_t literal_length(const char *from)
+/* Without the blanks after it. `closed`: it is within parentheses. `listed`: and a comma ends it too. */
+static size_t literal_length(const char *from, bool closed, bool listed)
 {
-    const char *at = from;
-    while (*at) {
-        const char *blank = strpbrk(at, " \t\n");
-        if (!blank)
-            return strlen(from);
-        const char *next = skip_blanks(blank);
-        if (is_word(next, "and"))
-            return (size_t)(blank - from);
-        at = *next ? next : next + strlen(next);
-        if (!*next)
-            return (size_t)(blank - from);
+    const char *end = from;
+    size_t open = 0;
+    for (const char *at = from; *at; end = ++at, at = skip_blanks(at)) {
+        if (at > end && (is_word(at, "and") || is_word(at, "or")))
+            break;
+        if (open == 0 && ((closed && *at == ')') || (listed && *at == ',')))
+            break;
+        open += *at == '(';
+        open -= *at == ')' && open > 0;
     }
-    return (size_t)(at - from);
+    return (size_t)(end - from);
 }
 
-static sluice_status take_literal(const char **at, pf_buffer *word, bool *ret_quoted, sluice_error *err)
-{
-    const char *from = skip_blanks(*at);
-    if (*from == '\'')
-        return take_word(at, '\'', "", word, ret_quoted, err);
-    size_t length = literal_length(from);
-    word->length = 0;
-    *ret_quoted = false;
-    *at = from + length;
-    PF_TRY(pf_buffer_append(word, from, length, err));
-    return pf_buffer_append(word, "", 1, err);
-}
+/* ---- values ---- */
 
 /* A bare literal that means something in other languages is more likely that than a text. */
 static sluice_status check_bare(const char *text, st_type type, sluice_error *err)
@@ -164,16 +146,6 @@ static sluice_status check_bare(const char *text, st_type type, sluice_error *er
         pf_hint(err, "put it in single quotes, as in: name != 'Ada'");
         return SLUICE_USAGE;
     }
-    for (const char *at = text; (at = strpbrk(at, " \t\n")) != NULL;) {
-        at = skip_blanks(at);
-        if (!is_word(at, "or"))
-            continue;
-        (void)pf_fail_private(err, SLUICE_USAGE, "filters do not support OR",
-                              "filter: OR is not supported, at \"%.40s\"", at);
-        pf_hint(err, "comparisons can only be joined by AND: scan once for each side; put a value that contains this "
-                     "word in single quotes");
-        return SLUICE_USAGE;
-    }
     size_t sign = strcspn(text, "=<>");
     if (type == ST_BYTES) /* base64 ends with its padding */
         sign += strspn(text + sign, "=");
@@ -181,26 +153,157 @@ static sluice_status check_bare(const char *text, st_type type, sluice_error *er
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter holds an operator",
                           "filter: the value \"%.40s\" holds an operator", text);
-    pf_hint(err, "comparisons are joined by AND, as in: age >= 18 and name != 'Ada'; put a value that contains = < > "
-                 "&& or || in single quotes");
+    pf_hint(err,
+            "comparisons are joined by AND or OR, as in: age >= 18 and name != 'Ada'; put a value that contains = < > "
+            "&& or || in single quotes");
     return SLUICE_USAGE;
 }
 
-static sluice_status find_column(const char *name, const st_column_spec *specs, uint32_t count, uint32_t *ret_column,
-                                 sluice_error *err)
+/* `value` is borrowed; without bytes it is null. */
+static sluice_status add_value(parser *p, filter_node *node, st_datum value, sluice_error *err)
+{
+    if (!value.bytes) {
+        node->null = node->kind == FILTER_EQUAL;
+        return node->kind <= FILTER_NOT_EQUAL ? SLUICE_OK
+                                              : pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
+    }
+    if (node->kind == FILTER_EQUAL && st_datum_compare(node->type, value, value) == ST_UNORDERED)
+        return SLUICE_OK;
+    if (p->values.count == ST_FILTER_VALUES_MAX)
+        return pf_fail(err, SLUICE_USAGE, "filter: a list has more than %u values", ST_FILTER_VALUES_MAX);
+    value.bytes = value.length ? pf_arena_copy(p->arena, value.bytes, value.length) : "";
+    return value.bytes ? PF_ARRAY_PUSH(&p->values, err, value) : pf_fail_memory(err);
+}
+
+static sluice_status check_comparable(const filter_node *node, sluice_error *err)
+{
+    return node->type == ST_STRUCT
+               ? pf_fail(err, SLUICE_USAGE, "filter: an endpoint with a composite key cannot be compared")
+               : SLUICE_OK;
+}
+
+static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err)
+{
+    const char *text = (const char *)p->word.data;
+    const st_column_spec *spec = &p->specs[node->column];
+    st_datum value = {0};
+    if (!p->quoted && strcasecmp(text, "null") == 0)
+        return add_value(p, node, value, err);
+    if (!p->quoted)
+        PF_TRY(check_bare(text, node->type, err));
+    PF_TRY(check_comparable(node, err));
+    sluice_status status =
+        st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
+    if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
+        return status == SLUICE_OK ? add_value(p, node, value, err) : status;
+    pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
+                    "filter: column %s: \"%s\" is not a valid %s", spec->name, text,
+                    st_type_name(node->kind == FILTER_CONTAINS ? st_type_item(spec->type) : spec->type));
+    if (!p->quoted && text[0] == '$')
+        pf_hint(err, "give the parameter a value with --param");
+    return SLUICE_USAGE;
+}
+
+/* The text in {"$date": "2020-01-31"} and the like, as statements have them (query/convert.h). */
+static const st_node *untagged(const st_node *json)
+{
+    bool tagged = json->kind == ST_NODE_OBJECT && json->count == 1 && json->first->name[0] == '$' &&
+                  json->first->kind == ST_NODE_STRING;
+    return tagged ? json->first : json;
+}
+
+/* The column decides the type, as it does for a literal, so that the number 10115 also finds a string. */
+static sluice_status add_parameter(parser *p, filter_node *node, const st_node *json, sluice_error *err)
+{
+    st_datum value = {0};
+    sluice_status status = SLUICE_CONSTRAINT_TYPE;
+    if (json->kind == ST_NODE_NULL)
+        return add_value(p, node, value, err);
+    PF_TRY(check_comparable(node, err));
+    json = node->type == ST_JSON ? json : untagged(json);
+    if (st_type_accepts(node->type, json->kind))
+        status = st_datum_from_node(node->type, json, &p->room, &value, NULL);
+    else if (json->text && node->type == ST_STRING)
+        status = st_datum_parse(ST_STRING, (st_text_style){0}, json->text, json->length, &p->room, &value, NULL);
+    if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
+        return status == SLUICE_OK ? add_value(p, node, value, err) : pf_fail_memory(err);
+    return pf_fail_private(err, SLUICE_USAGE, "a parameter of the filter has the wrong type",
+                           "filter: column %s: parameter %.80s has a value that is not a valid %s",
+                           p->specs[node->column].name, (const char *)p->word.data, st_type_name(node->type));
+}
+
+/* Reads p->word. *ret_parameter is NULL if it is a literal. */
+static sluice_status take_operand(parser *p, bool listed, const st_node **ret_parameter, sluice_error *err)
+{
+    p->at = skip_blanks(p->at);
+    *ret_parameter = NULL;
+    PF_TRY(take_word(p, '\'', *p->at == '\'' ? 0 : literal_length(p->at, listed || p->depth > 0, listed), err));
+    const char *text = (const char *)p->word.data;
+    if (!p->quoted && !text[0])
+        return fail_at(p->at, "a value", err);
+    if (p->quoted || text[0] != '$' || !p->parameters || (*ret_parameter = st_node_member(p->parameters, text + 1)))
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "a parameter of the filter is missing", "filter: parameter %.80s is missing",
+                    text);
+    pf_hint(err, "give it a value with --param, or put a text that starts with $ in single quotes");
+    return SLUICE_USAGE;
+}
+
+static sluice_status take_value(parser *p, filter_node *node, bool listed, sluice_error *err)
+{
+    const st_node *parameter = NULL;
+    PF_TRY(take_operand(p, listed, &parameter, err));
+    return parameter ? add_parameter(p, node, parameter, err) : add_literal(p, node, err);
+}
+
+static sluice_status take_list(parser *p, filter_node *node, sluice_error *err)
+{
+    if (take_sign(p, "(")) {
+        for (bool first = true; !take_sign(p, ")"); first = false) {
+            if (!first && !take_sign(p, ","))
+                return fail_at(p->at, "a comma or )", err);
+            PF_TRY(take_value(p, node, true, err));
+        }
+        return SLUICE_OK;
+    }
+    const char *at = p->at;
+    const st_node *list = NULL;
+    PF_TRY(take_operand(p, false, &list, err));
+    if (!list || list->kind != ST_NODE_ARRAY) {
+        (void)fail_at(at, "a list", err);
+        pf_hint(err, "write id in (1, 2), or id in $ids with a --param that is a JSON array");
+        return SLUICE_USAGE;
+    }
+    for (const st_node *item = list->first; item; item = item->next)
+        PF_TRY(add_parameter(p, node, item, err));
+    return SLUICE_OK;
+}
+
+static int compare_values(const void *a, const void *b, void *type)
+{
+    return st_datum_compare(*(const st_type *)type, *(const st_datum *)a, *(const st_datum *)b);
+}
+
+/* ---- conditions ---- */
+
+static sluice_status take_column(parser *p, uint32_t *ret_column, sluice_error *err)
 {
     st_nearest nearest;
+    PF_TRY(take_word(p, '"', name_length(p->at), err));
+    const char *name = (const char *)p->word.data;
+    if (!name[0])
+        return fail_at(p->at, "a column", err);
     st_nearest_begin(&nearest, name);
-    for (uint32_t i = 0; i < count; i++) {
-        if (strcmp(specs[i].name, name) == 0) {
+    for (uint32_t i = 0; i < p->spec_count; i++) {
+        if (strcmp(p->specs[i].name, name) == 0) {
             *ret_column = i;
             return SLUICE_OK;
         }
-        st_nearest_offer(&nearest, specs[i].name);
+        st_nearest_offer(&nearest, p->specs[i].name);
     }
     pf_fail_private(err, SLUICE_USAGE, "the filter names an unknown column", "filter: no column \"%s\"", name);
-    if (name[0] == '(' || is_word(name, "not"))
-        pf_hint(err, "filters support no parentheses or NOT, only comparisons joined by AND");
+    if (is_word(name, "not"))
+        pf_hint(err, "filters have no NOT: use the opposite comparison, such as != or >=");
     else if (strcmp(name, "_row_id") == 0)
         pf_hint(err, "filters cannot use _row_id; for a type without a key, `get` finds a row by it");
     else if (nearest.best)
@@ -208,183 +311,153 @@ static sluice_status find_column(const char *name, const st_column_spec *specs, 
     return SLUICE_USAGE;
 }
 
-static sluice_status set_value(filter_clause *clause, const st_column_spec *spec, const pf_buffer *literal, bool quoted,
-                               sluice_error *err)
+/* Sets the node's kind, and the type of its values. */
+static sluice_status take_operator(parser *p, filter_node *node, sluice_error *err)
 {
-    const char *text = (const char *)literal->data;
-    clause->null = !quoted && strcasecmp(text, "null") == 0;
-    if (clause->null)
-        return clause->relation == EQUAL || clause->relation == NOT_EQUAL
+    static const struct {
+        const char *text;
+        filter_kind kind;
+    } signs[] = {{"!=", FILTER_NOT_EQUAL},     {"<>", FILTER_NOT_EQUAL}, {"<=", FILTER_LESS_EQUAL},
+                 {">=", FILTER_GREATER_EQUAL}, {"==", FILTER_EQUAL},     {"=", FILTER_EQUAL},
+                 {"<", FILTER_LESS},           {">", FILTER_GREATER}};
+    const st_column_spec *spec = &p->specs[node->column];
+    if (st_type_has_items(spec->type) && take_keyword(p, "contains")) {
+        node->kind = FILTER_CONTAINS;
+        node->type = st_type_item(spec->type);
+        return SLUICE_OK;
+    }
+    if (take_keyword(p, "starts_with")) {
+        node->kind = FILTER_STARTS_WITH;
+        return spec->type == ST_STRING || spec->type == ST_BYTES
                    ? SLUICE_OK
-                   : pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
-    if (spec->type == ST_STRUCT)
-        return pf_fail(err, SLUICE_USAGE, "filter: an endpoint with a composite key cannot be compared");
-    st_column_spec wide = *spec; /* a bound may have more digits than any value */
-    if (st_type_kind(wide.type) == ST_DECIMAL)
-        wide.type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(wide.type));
-    PF_TRY(st_column_builder_new(&wide, &clause->value, err));
-    sluice_status status = st_value_parse(&wide, text, literal->length - 1, clause->value, err);
-    if (status != SLUICE_OK && status != SLUICE_RESOURCE_LIMIT)
-        return pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
-                               "filter: column %s: \"%s\" is not a valid %s", spec->name, text,
-                               st_type_name(spec->type));
-    PF_TRY(status);
-    st_column view;
-    st_builder_view(clause->value, &view);
-    clause->datum = st_column_datum(&view, 0);
-    clause->null = view.nulls > 0; /* 'null' as json */
+                   : pf_fail(err, SLUICE_USAGE, "filter: starts_with needs a string or bytes, not %s",
+                             st_type_name(spec->type));
+    }
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
+        if (!take_sign(p, signs[i].text))
+            continue;
+        node->kind = signs[i].kind;
+        if (st_type_is_nested(spec->type) && node->kind > FILTER_NOT_EQUAL)
+            return pf_fail(err, SLUICE_USAGE, "filter: %s compares only by = and !=%s", st_type_name(spec->type),
+                           spec->type == ST_JSON ? "" : ", or by contains");
+        return SLUICE_OK;
+    }
+    return fail_operator(spec->name, p->at, err);
+}
+
+static sluice_status take_comparison(parser *p, filter_node *node, sluice_error *err)
+{
+    if (++p->comparisons > ST_FILTER_COMPARISONS_MAX) {
+        pf_fail(err, SLUICE_USAGE, "filter: more than %u comparisons", ST_FILTER_COMPARISONS_MAX);
+        pf_hint(err, "a list counts as one: id in (1, 2, 3)");
+        return SLUICE_USAGE;
+    }
+    PF_TRY(take_column(p, &node->column, err));
+    node->kind = FILTER_EQUAL;
+    node->type = p->specs[node->column].type;
+    bool listed = take_keyword(p, "in");
+    if (!listed)
+        PF_TRY(take_operator(p, node, err));
+    if (st_type_kind(node->type) == ST_DECIMAL) /* a bound may have more digits than any value */
+        node->type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(node->type));
+    p->values.count = 0;
+    PF_TRY(listed ? take_list(p, node, err) : take_value(p, node, false, err));
+    node->count = p->values.count;
+    if (node->count == 0)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(p->arena, node->values, node->count, err));
+    memcpy(node->values, p->values.items, node->count * sizeof *node->values);
+    qsort_r(node->values, node->count, sizeof *node->values, compare_values, &node->type);
     return SLUICE_OK;
 }
 
-static sluice_status take_clause(st_filter *filter, const char **at, const st_column_spec *specs, uint32_t count,
-                                 pf_buffer *word, sluice_error *err)
+/* A column's name may start with a parenthesis too. */
+static bool opens_group(const parser *p)
 {
-    bool quoted;
-    if (filter->count == CLAUSES_MAX)
-        return pf_fail(err, SLUICE_USAGE, "filter: more than %u comparisons", CLAUSES_MAX);
-    filter_clause *clause = &filter->clauses[filter->count++];
-    PF_TRY(take_word(at, '"', "=!<> \t\n", word, &quoted, err));
-    if (word->length == 1)
-        return fail_at(*at, "a column", err);
-    PF_TRY(find_column((const char *)word->data, specs, count, &clause->column, err));
-    st_column_spec spec = specs[clause->column];
-    if (st_type_has_items(spec.type) && is_word(skip_blanks(*at), "contains")) {
-        *at = skip_blanks(*at) + strlen("contains");
-        clause->relation = CONTAINS;
-        spec.type = st_type_item(spec.type);
-    } else if (!take_relation(at, &clause->relation)) {
-        return fail_operator(spec.name, *at, err);
-    }
-    if (st_type_is_nested(spec.type) && clause->relation > NOT_EQUAL)
-        return pf_fail(err, SLUICE_USAGE, "filter: %s compares only by = and !=%s", st_type_name(spec.type),
-                       spec.type == ST_JSON ? "" : ", or by contains");
-    PF_TRY(take_literal(at, word, &quoted, err));
-    if (word->length == 1 && !quoted)
-        return fail_at(*at, "a value", err);
-    if (!quoted)
-        PF_TRY(check_bare((const char *)word->data, spec.type, err));
-    return set_value(clause, &spec, word, quoted, err);
+    size_t length = name_length(p->at);
+    for (uint32_t i = 0; *p->at == '(' && i < p->spec_count; i++)
+        if (strlen(p->specs[i].name) == length && memcmp(p->specs[i].name, p->at, length) == 0)
+            return false;
+    return *p->at == '(';
 }
 
-sluice_status st_filter_parse(const char *text, const st_column_spec *specs, uint32_t count, st_filter **ret_filter,
-                              sluice_error *err)
+static sluice_status take_any(parser *p, filter_node *any, sluice_error *err);
+
+static sluice_status take_group(parser *p, filter_node *any, sluice_error *err)
 {
-    const char *at = text;
-    pf_buffer word = {0};
-    sluice_status status;
-    st_filter *filter = calloc(1, sizeof *filter);
-    if (!filter)
-        return pf_fail_memory(err);
-    for (;;) {
-        PF_GOTO(status, done, take_clause(filter, &at, specs, count, &word, err));
-        at = skip_blanks(at);
-        if (!*at)
-            break;
-        if (!is_word(at, "and") && strncasecmp(at, "and\"", 4) != 0) {
-            status = fail_at(at, "and", err);
-            goto done;
-        }
-        at += 3;
+    if (++p->depth > ST_FILTER_DEPTH_MAX)
+        return pf_fail(err, SLUICE_USAGE, "filter: more than %u levels of parentheses", ST_FILTER_DEPTH_MAX);
+    p->at++;
+    PF_TRY(take_any(p, any, err));
+    p->depth--;
+    return take_sign(p, ")") ? SLUICE_OK : fail_at(p->at, "AND, OR or )", err);
+}
+
+static sluice_status take_all(parser *p, filter_node *all, sluice_error *err)
+{
+    filter_node **end = &all->first;
+    all->kind = FILTER_ALL;
+    do {
+        PF_TRY(PF_ARENA_NEW(p->arena, *end, 1, err));
+        p->at = skip_blanks(p->at);
+        PF_TRY(opens_group(p) ? take_group(p, *end, err) : take_comparison(p, *end, err));
+        if ((*end)->kind == FILTER_ANY && !(*end)->first->next) /* so that one lookup can use all the terms */
+            *end = (*end)->first->first;
+        while (*end)
+            end = &(*end)->next;
+    } while (take_keyword(p, "and"));
+    return SLUICE_OK;
+}
+
+static sluice_status take_any(parser *p, filter_node *any, sluice_error *err)
+{
+    any->kind = FILTER_ANY;
+    for (filter_node **end = &any->first; end == &any->first || take_keyword(p, "or"); end = &(*end)->next) {
+        PF_TRY(PF_ARENA_NEW(p->arena, *end, 1, err));
+        PF_TRY(take_all(p, *end, err));
     }
-    *ret_filter = filter;
-    filter = NULL;
-done:
-    st_filter_free(filter);
-    pf_buffer_free(&word);
+    return SLUICE_OK;
+}
+
+static sluice_status parse_parameters(const char *text, st_tree **ret_tree, sluice_error *err)
+{
+    const char *problem = NULL;
+    uint64_t line = 0;
+    sluice_status status = st_tree_parse(text, strlen(text), 4 * ST_FILTER_VALUES_MAX, ret_tree, &problem, &line, err);
+    if (status == SLUICE_INPUT_SYNTAX || (status == SLUICE_OK && st_tree_root(*ret_tree)->kind != ST_NODE_OBJECT))
+        return pf_fail(err, SLUICE_USAGE, "the parameters of the filter are not a JSON object");
     return status;
 }
 
 sluice_status st_filter_parse_with(const char *text, const char *parameters, const st_column_spec *specs,
                                    uint32_t count, st_filter **ret_filter, sluice_error *err)
 {
-    return parameters ? pf_fail(err, SLUICE_USAGE, "filter: parameters are not supported")
-                      : st_filter_parse(text, specs, count, ret_filter, err);
-}
-
-void st_filter_mark(const st_filter *filter, bool *needed)
-{
-    for (uint32_t i = 0; i < filter->count; i++)
-        needed[filter->clauses[i].column] = true;
-}
-
-static bool contains(st_type type, st_datum list, st_datum wanted)
-{
-    for (st_datum item; st_items_next(type, &list, &item);)
-        if (st_datum_compare(st_type_item(type), item, wanted) == 0)
-            return true;
-    return false;
-}
-
-static bool clause_meets(const filter_clause *clause, const st_column *column, uint64_t row)
-{
-    bool null = st_column_is_null(column, row);
-    if (clause->null)
-        return null == (clause->relation == EQUAL);
-    if (null)
-        return false;
-    st_datum value = st_column_datum(column, row);
-    if (clause->relation == CONTAINS)
-        return contains(column->type, value, clause->datum);
-    int order = st_datum_compare(column->type, value, clause->datum);
-    if (order == ST_UNORDERED)
-        return clause->relation == NOT_EQUAL;
-    switch (clause->relation) {
-    case EQUAL:
-        return order == 0;
-    case NOT_EQUAL:
-        return order != 0;
-    case LESS:
-        return order < 0;
-    case LESS_EQUAL:
-        return order <= 0;
-    case GREATER:
-        return order > 0;
-    case GREATER_EQUAL:
-        return order >= 0;
-    case CONTAINS:
-        break;
+    st_tree *tree = NULL;
+    sluice_status status;
+    st_filter *filter = calloc(1, sizeof *filter);
+    if (!filter)
+        return pf_fail_memory(err);
+    parser p = {.at = text, .specs = specs, .spec_count = count, .arena = &filter->arena};
+    if (parameters) {
+        PF_GOTO(status, done, parse_parameters(parameters, &tree, err));
+        p.parameters = st_tree_root(tree);
     }
-    return false;
+    PF_GOTO(status, done, PF_ARENA_NEW(p.arena, filter->root, 1, err));
+    PF_GOTO(status, done, take_any(&p, filter->root, err));
+    PF_GOTO(status, done, *skip_blanks(p.at) ? fail_at(p.at, "AND or OR", err) : SLUICE_OK);
+    *ret_filter = filter;
+    filter = NULL;
+done:
+    st_filter_free(filter);
+    st_tree_free(tree);
+    pf_buffer_free(&p.word);
+    pf_buffer_free(&p.room.buffer);
+    free(p.values.items);
+    return status;
 }
 
-bool st_filter_meets(const st_filter *filter, const st_column *const *columns, uint64_t row)
+sluice_status st_filter_parse(const char *text, const st_column_spec *specs, uint32_t count, st_filter **ret_filter,
+                              sluice_error *err)
 {
-    for (uint32_t i = 0; i < filter->count; i++) {
-        if (!clause_meets(&filter->clauses[i], columns[filter->clauses[i].column], row))
-            return false;
-    }
-    return true;
-}
-
-void st_filter_apply(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep)
-{
-    for (uint64_t row = 0; row < rows; row++)
-        keep[row] = keep[row] && st_filter_meets(filter, columns, row);
-}
-
-static bool fixes_run(const st_filter *filter, const st_type_def *type, st_run_use use, uint32_t unique,
-                      st_filter_key *key)
-{
-    uint32_t columns[ST_RUN_COLUMNS_MAX];
-    key->use = use;
-    key->unique = unique;
-    key->count = st_run_columns(type, use, unique, columns);
-    for (uint32_t i = 0; i < key->count; i++) {
-        const filter_clause *clause = filter->clauses, *end = clause + filter->count;
-        while (clause < end && (clause->column != columns[i] || clause->relation != EQUAL || clause->null))
-            clause++;
-        if (clause == end)
-            return false;
-        st_builder_view(clause->value, &key->values[i]);
-    }
-    return key->count > 0;
-}
-
-bool st_filter_find_key(const st_filter *filter, const st_type_def *type, st_filter_key *ret_key)
-{
-    bool found = fixes_run(filter, type, ST_RUN_KEY, 0, ret_key);
-    for (uint32_t i = 0; i < type->unique_count && !found; i++)
-        found = fixes_run(filter, type, ST_RUN_UNIQUE, type->uniques[i].id, ret_key);
-    return found || (type->edge && (fixes_run(filter, type, ST_RUN_FROM, 0, ret_key) ||
-                                    fixes_run(filter, type, ST_RUN_TO, 0, ret_key)));
+    return st_filter_parse_with(text, NULL, specs, count, ret_filter, err);
 }

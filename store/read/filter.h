@@ -1,19 +1,27 @@
 /*
- * Filters of rows (`--where`): comparisons joined by `and`.
+ * Filters of rows (`--where`; docs/reading.md).
  *
- *   age >= 18 and name != 'O''Brien' and email = null
+ *   filter      all { "or" all }
+ *   all         term { "and" term }
+ *   term        "(" filter ")" | column operator value | column "in" ( "(" [ value { "," value } ] ")" | $name )
+ *   operator    = != < <= > >= starts_with contains
  *
- * A name is a column (in double quotes when it has blanks or operator signs); operators = != < <= > >=; a literal is
- * the value's text as in CSV, bare or in single quotes (doubled inside). null (in any case of letters, and bare)
- * compares only by = and !=; a null value meets no other comparison. NaN meets none but !=. A bare literal in double
- * quotes, or with the word `or` in it, is refused: it is meant otherwise.
- * Nested types compare by = and != only; `tags contains 'a'` looks for an item.
+ * A column is in double quotes when it has blanks or operator signs. A value is $name, or its text as in CSV, bare or in
+ * single quotes (doubled inside). A bare value ends before `and` or `or`, and within parentheses at an unmatched ")".
+ * Without parameters, $name is a bare value like any other. null (bare, in any case) compares only by =, != and in; a
+ * null meets no other comparison. NaN meets none but !=. Nested types compare only by =, != and in.
+ *
+ * A parsed filter never changes, so threads may share it.
  */
 #ifndef STORE_READ_FILTER_H
 #define STORE_READ_FILTER_H
 
 #include "store/read/snapshot.h"
 #include "store/state/layout.h"
+
+#define ST_FILTER_COMPARISONS_MAX 256u
+#define ST_FILTER_DEPTH_MAX       16u
+#define ST_FILTER_VALUES_MAX      1000000u /* of one `in` */
 
 typedef struct st_filter st_filter;
 
@@ -26,17 +34,9 @@ sluice_status st_filter_parse_with(const char *text, const char *parameters, con
 void st_filter_free(st_filter *filter); /* NULL allowed */
 /* Sets needed[i] for every column that it looks at. */
 void st_filter_mark(const st_filter *filter, bool *needed);
-/* `columns[i]` is column i of specs, or NULL when it is not needed. */
+/* `columns[i]` is column i of specs and has its type, or is NULL when it is not needed. */
 bool st_filter_meets(const st_filter *filter, const st_column *const *columns, uint64_t row);
 /* The same for the first `rows` rows at once: sets keep[row], which is 0 or 1, to 0 where the row fails. */
 void st_filter_apply(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep);
-
-typedef struct st_filter_key { /* values, in row 0, that a run can look up; borrowed from the filter */
-    st_run_use use;
-    uint32_t unique, count;
-    st_column values[ST_RUN_COLUMNS_MAX];
-} st_filter_key;
-/* Does the filter, parsed for this type's layout, demand equality on all columns of one of its runs? */
-bool st_filter_find_key(const st_filter *filter, const st_type_def *type, st_filter_key *ret_key);
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * Scans (snapshot.h): batch by batch through the fragments of a table, in list order, then file order.
  *
- * Columns come as they lie in the mapped file, uncopied, unless rows of the batch are deleted: then the living ones are
- * copied through a mask; so are those of a property whose type was made wider. A property that a fragment lacks
+ * Columns come as they lie in the mapped file, uncopied, unless rows of the batch are deleted or fail the filter: then
+ * the others are copied; so are those of a property whose type was made wider. A property that a fragment lacks
  * (it was added later) is what it was said to be then, or null. One fragment is open at a time, or they stay open with
  * the snapshot's reader (st_scan_open_kept).
  */
@@ -10,8 +10,8 @@
 #include "platform/check.h"
 #include "platform/volume/mappings.h"
 #include "store/fragment/fragment_format.h"
-#include "store/read/filter.h"
 #include "store/read/reader.h"
+#include "store/read/selection.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,9 +45,9 @@ struct st_scan {
     pf_id *commits; /* with_commits */
     uint64_t row_room;
     bool with_commits;
-    st_filter_key *key; /* NULL: every row is read */
-    st_table_reader *runs;
-    uint8_t *matches; /* a byte for each row of the open fragment; NULL: it is read whole */
+    const st_filter *filter; /* NULL: every live row is read */
+    st_selector *selector;
+    st_watch watch;
 };
 
 void st_scan_close(st_scan *scan)
@@ -65,8 +65,7 @@ void st_scan_close(st_scan *scan)
     st_table_list_free(&scan->own);
     free(scan->row_ids);
     free(scan->commits);
-    free(scan->key);
-    free(scan->matches);
+    st_selector_close(scan->selector);
     free(scan);
 }
 
@@ -167,49 +166,19 @@ void st_scan_only_fragment(st_scan *scan, uint32_t fragment)
 
 sluice_status st_scan_narrow(st_scan *scan, const st_filter *filter, sluice_error *err)
 {
-    st_filter_key key;
-    if (!filter || !st_filter_find_key(filter, scan->type, &key))
+    st_table_reader *reader = NULL;
+    if (!filter)
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(scan->snapshot, scan->type->table, &scan->runs, err));
-    scan->list = &scan->runs->list;
-    scan->end = scan->list->count;
-    if (!(scan->key = malloc(sizeof key)))
-        return pf_fail_memory(err);
-    *scan->key = key;
-    return SLUICE_OK;
+    PF_TRY(st_table_reader_get(scan->snapshot, scan->type->table, &reader, err));
+    PF_ASSERT(scan->list->count == reader->list.count);
+    scan->list = &reader->list;
+    scan->filter = filter;
+    return st_selector_open(reader, filter, &scan->selector, err);
 }
 
-static sluice_status note_match(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+void st_scan_watch(st_scan *scan, st_watch watch)
 {
-    st_scan *scan = context;
-    (void)stop;
-    if (!scan->matches && !(scan->matches = calloc(scan->list->fragments[fragment].fragment.rows, 1)))
-        return pf_fail_memory(err);
-    scan->matches[position] = 1;
-    return SLUICE_OK;
-}
-
-/* Sets scan->matches. Runs are derived data: without a readable one the fragment is read whole. */
-static bool has_wanted_rows(st_scan *scan, uint32_t i)
-{
-    const st_filter_key *key = scan->key;
-    const st_column *values[ST_RUN_COLUMNS_MAX];
-    st_run *run = NULL;
-    bool stop = false;
-    free(scan->matches);
-    scan->matches = NULL;
-    if (scan->list->dead_count[i] >= scan->list->fragments[i].fragment.rows)
-        return false;
-    if (!key || st_table_reader_run(scan->runs, i, key->use, key->unique, &run, NULL) != SLUICE_OK || !run)
-        return true;
-    for (uint32_t k = 0; k < key->count; k++)
-        values[k] = &key->values[k];
-    if (st_table_match_in(scan->runs, i, key->use, key->unique, values, key->count, 0, note_match, scan, &stop, NULL) ==
-        SLUICE_OK)
-        return scan->matches != NULL;
-    free(scan->matches);
-    scan->matches = NULL;
-    return true;
+    scan->watch = watch;
 }
 
 static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
@@ -236,10 +205,11 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 static st_pass pass_of(const st_scan *scan)
 {
     st_pass pass = {.graph = scan->snapshot->graph, .table = scan->type->table, .list = scan->list, .end = scan->end};
-    if (scan->key) {
-        pass.runs = true;
-        pass.use = scan->key->use;
-        pass.unique = scan->key->unique;
+    if (scan->filter) {
+        const st_access access = st_filter_access(scan->filter, scan->type);
+        pass.runs = access.by == ST_BY_RUN;
+        pass.use = access.use;
+        pass.unique = access.unique;
     }
     return pass;
 }
@@ -252,7 +222,11 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     *ret_any = false;
     for (const st_pass pass = pass_of(scan); scan->next_fragment < scan->end; scan->next_fragment++) {
         PF_TRY(st_read_ahead_at(&scan->ahead, &pass, scan->next_fragment, err));
-        if (has_wanted_rows(scan, scan->next_fragment))
+        const uint32_t i = scan->next_fragment;
+        bool wanted = scan->list->dead_count[i] < scan->list->fragments[i].fragment.rows;
+        if (wanted && scan->selector)
+            PF_TRY(st_selector_seek(scan->selector, i, &wanted, err));
+        if (wanted)
             break;
     }
     if (scan->next_fragment == scan->end)
@@ -268,8 +242,9 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
 
 /* ---- one batch ---- */
 
-typedef struct living { /* the rows of a batch that are not deleted */
-    uint8_t *keep;      /* a byte for each row of the batch: 1 when it lives; NULL: all do */
+typedef struct living {    /* the rows of a batch that are not deleted and pass the filter; all, if both are NULL */
+    uint8_t *keep;         /* without a filter: a byte for each row of the batch, 1 when it lives */
+    const uint32_t *picks; /* with one */
     uint64_t first, rows, live;
 } living;
 
@@ -296,13 +271,14 @@ static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, cons
     if (!st_type_reads_as(scan->views[i].type, scan->specs[i].type))
         return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                        (unsigned long long)scan->type->table);
-    scan->borrowed[i] = !rows->keep && !widens;
+    scan->borrowed[i] = rows->live == rows->rows && !widens;
     if (scan->borrowed[i])
         return SLUICE_OK;
     st_column from = scan->views[i];
     PF_TRY(own_builder(column, &scan->specs[i], err));
-    PF_TRY(rows->keep ? st_append_masked(column->builder, &from, rows->keep, rows->live, err)
-                      : st_append_slice(column->builder, &from, 0, rows->rows, err));
+    PF_TRY(rows->picks  ? st_append_picks(column->builder, &from, (st_picks){rows->picks, rows->live}, err)
+           : rows->keep ? st_append_masked(column->builder, &from, rows->keep, rows->live, err)
+                        : st_append_slice(column->builder, &from, 0, rows->rows, err));
     st_builder_view(column->builder, &scan->views[i]);
     return SLUICE_OK;
 }
@@ -325,6 +301,7 @@ static sluice_status fill_row_ids(st_scan *scan, uint32_t batch, const living *r
         ids = column.values;
     }
     for (uint64_t row = 0, live = 0; live < rows->live; row++) {
+        row = rows->picks ? rows->picks[live] : row;
         scan->row_ids[live] = ids ? ids[row] : add->first_row + rows->first + row;
         live += rows->keep ? rows->keep[row] : 1u;
     }
@@ -348,6 +325,7 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
         commits = column.values;
     }
     for (uint64_t row = 0, live = 0; live < rows->live; row++) {
+        row = rows->picks ? rows->picks[live] : row;
         scan->commits[live] = commits ? commits[row] : add->commit;
         live += rows->keep ? rows->keep[row] : 1u;
     }
@@ -381,22 +359,22 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
 
     const st_row_set *dead = scan->list->dead[scan->next_fragment - 1];
     rows.live = rows.rows - st_row_set_count_range(dead, rows.first, rows.rows);
-    if (scan->matches) {
-        rows.keep = scan->matches + rows.first;
-        rows.live = 0;
-        for (uint64_t row = 0; row < rows.rows; row++)
-            rows.live += rows.keep[row];
+    st_fragment_drop_unpacked(scan->fragment);
+    if (scan->selector && rows.live > 0) {
+        st_picks picks;
+        PF_TRY(st_selector_pick(scan->selector, scan->fragment, batch, rows.first, &picks, err));
+        PF_TRY(st_watch_step(scan->watch, rows.live - picks.count, err));
+        rows.picks = picks.rows;
+        rows.live = picks.count;
     } else if (rows.live > 0 && rows.live < rows.rows) {
         rows.keep = malloc(rows.rows);
         if (!rows.keep)
             return pf_fail_memory(err);
         st_row_set_mask(dead, rows.first, rows.rows, rows.keep);
     }
-    st_fragment_drop_unpacked(scan->fragment);
     *ret_any = rows.live > 0;
     sluice_status status = *ret_any ? fill_batch(scan, batch, &rows, err) : SLUICE_OK;
-    if (!scan->matches)
-        free(rows.keep);
+    free(rows.keep);
     PF_TRY(status);
     scan->next_batch++;
     scan->first += rows.rows;
@@ -415,7 +393,8 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
         .graph = reader->graph, .table = type->table, .list = &reader->list, .end = reader->list.count};
     if (fragment == 0)
         reader->ahead = (st_read_ahead){0};
-    PF_TRY(st_read_ahead_at(&reader->ahead, &pass, fragment, err));
+    if (!filter || st_filter_access(filter, type).by == ST_BY_SCAN) /* else most fragments are never opened */
+        PF_TRY(st_read_ahead_at(&reader->ahead, &pass, fragment, err));
     PF_TRY(st_scan_open_fragment(snapshot, type, columns, count, fragment, &scan, err));
     scan->no_row_ids = !row_ids;
     sluice_status status = st_scan_narrow(scan, filter, err);

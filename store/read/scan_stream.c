@@ -1,9 +1,8 @@
 /*
  * Scans as Arrow C streams (snapshot.h): columns and rows chosen, batch by batch.
  *
- * Without a filter or limit a batch goes on as the scan gives it, and its arrays point into the fragment, which they
- * hold. With them the rows that stay are copied together. A result without rows is one empty batch: there are readers
- * that make nothing of none.
+ * A batch goes on as the scan gives it, and arrays that point into the fragment hold it. Only a batch that exceeds the
+ * limit is copied. A result without rows is one empty batch: there are readers that make nothing of none.
  */
 #include "store/arrow/c_stream.h"
 #include "store/fragment/fragment.h"
@@ -20,14 +19,12 @@ typedef struct scan_stream {
     bool row_id;
     st_column_spec *layout; /* of the type */
     uint32_t layout_count;
-    uint32_t *scanned; /* columns of the layout that the store is asked for; the first `given` are given out */
-    uint32_t scanned_count, given;
+    uint32_t *scanned; /* columns of the layout that are given out */
+    uint32_t given;
     st_filter *filter;
-    const st_column **by_layout; /* the batch at hand, for the filter */
     uint64_t left;
-    bool selects;                 /* a filter or a limit */
     bool begun;                   /* a batch was given */
-    st_column_builder **builders; /* of what is given out, when it selects or has no rows */
+    st_column_builder **builders; /* of what is given out, at the limit or without rows */
     st_column *columns;           /* the same, of one batch */
     bool *kept;
 } scan_stream;
@@ -42,7 +39,6 @@ static void close_stream(void *context)
     free(scan->columns);
     free(scan->kept);
     free(scan->scanned);
-    free(scan->by_layout);
     st_filter_free(scan->filter);
     st_type_columns_free(scan->layout, scan->layout_count);
     free(scan);
@@ -89,29 +85,6 @@ static sluice_status choose(scan_stream *scan, const st_type_def *type, const st
     return SLUICE_OK;
 }
 
-/* Columns that only the filter looks at come behind those that are given out. */
-static sluice_status add_filter(scan_stream *scan, const char *where, sluice_error *err)
-{
-    scan->scanned_count = scan->given;
-    if (!where)
-        return SLUICE_OK;
-    bool *needed = calloc((size_t)scan->layout_count + 1, sizeof *needed);
-    if (!needed)
-        return pf_fail_memory(err);
-    sluice_status status = st_filter_parse(where, scan->layout, scan->layout_count, &scan->filter, err);
-    if (status == SLUICE_OK)
-        st_filter_mark(scan->filter, needed);
-    for (uint32_t i = 0; i < scan->layout_count && status == SLUICE_OK; i++) {
-        bool given = false;
-        for (uint32_t k = 0; k < scan->given; k++)
-            given |= scan->scanned[k] == i;
-        if (needed[i] && !given)
-            scan->scanned[scan->scanned_count++] = i;
-    }
-    free(needed);
-    return status;
-}
-
 /* ---- batches ---- */
 
 static sluice_status make_builders(scan_stream *scan, const st_column_spec *specs, sluice_error *err)
@@ -125,32 +98,13 @@ static sluice_status make_builders(scan_stream *scan, const st_column_spec *spec
     return SLUICE_OK;
 }
 
-static sluice_status keep_rows(scan_stream *scan, uint64_t first, uint64_t count, sluice_error *err)
+static sluice_status truncate_batch(scan_stream *scan, uint64_t rows, sluice_error *err)
 {
-    for (uint32_t i = 0; count > 0 && i < scan->given + scan->row_id; i++)
-        PF_TRY(st_append_slice(scan->builders[i], &scan->columns[i], first, count, err));
-    return SLUICE_OK;
-}
-
-/* Copies the rows that meet the filter, in stretches, up to the limit. */
-static sluice_status select_rows(scan_stream *scan, const st_batch *batch, uint64_t *ret_rows, sluice_error *err)
-{
-    uint64_t begin = 0, row = 0;
-    *ret_rows = 0;
-    for (uint32_t i = 0; i < scan->given + scan->row_id; i++)
-        st_builder_truncate(scan->builders[i], 0);
-    for (; row < batch->rows && *ret_rows < scan->left; row++) {
-        if (!scan->filter || st_filter_meets(scan->filter, scan->by_layout, row)) {
-            ++*ret_rows;
-            continue;
-        }
-        PF_TRY(keep_rows(scan, begin, row - begin, err));
-        begin = row + 1;
-    }
-    PF_TRY(keep_rows(scan, begin, row - begin, err));
-    scan->left -= *ret_rows;
-    for (uint32_t i = 0; i < scan->given + scan->row_id; i++)
+    for (uint32_t i = 0; i < scan->given + scan->row_id; i++) {
+        PF_TRY(st_append_slice(scan->builders[i], &scan->columns[i], 0, rows, err));
         st_builder_view(scan->builders[i], &scan->columns[i]);
+        scan->kept[i] = false;
+    }
     return SLUICE_OK;
 }
 
@@ -169,28 +123,25 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
     scan_stream *scan = context;
     const st_batch *batch = NULL;
     *ret_batch = (st_c_batch){0};
-    while (scan->left > 0) {
+    if (scan->left > 0)
         PF_TRY(st_scan_next(scan->scan, &batch, err));
-        if (!batch)
-            break;
+    if (batch) {
+        const uint64_t rows = batch->rows < scan->left ? batch->rows : scan->left;
         if (scan->row_id)
             scan->columns[0] = (st_column){.type = ST_ROW_ID, .length = batch->rows, .values = batch->row_ids};
         for (uint32_t i = 0; i < scan->given; i++) {
             scan->columns[i + scan->row_id] = batch->columns[i];
-            scan->kept[i + scan->row_id] = !scan->selects && batch->borrowed[i];
+            scan->kept[i + scan->row_id] = batch->borrowed[i];
         }
-        for (uint32_t i = 0; i < scan->scanned_count; i++)
-            scan->by_layout[scan->scanned[i]] = &batch->columns[i];
-        *ret_batch = (st_c_batch){.rows = batch->rows,
+        if (rows < batch->rows)
+            PF_TRY(truncate_batch(scan, rows, err));
+        *ret_batch = (st_c_batch){.rows = rows,
+                                  .columns = scan->columns,
                                   .kept = scan->kept,
                                   .keeper = batch->source,
                                   .hold = hold_fragment,
                                   .let_go = let_fragment_go};
-        if (scan->selects)
-            PF_TRY(select_rows(scan, batch, &ret_batch->rows, err));
-        if (ret_batch->rows == 0)
-            continue;
-        ret_batch->columns = scan->columns;
+        scan->left -= rows;
         scan->begun = true;
         return SLUICE_OK;
     }
@@ -209,14 +160,15 @@ static sluice_status open_stream(scan_stream *scan, st_snapshot *snapshot, const
     PF_TRY(st_type_columns(st_snapshot_view(snapshot)->schema, type, &scan->layout, &scan->layout_count, err));
     size_t room = (size_t)scan->layout_count + 2;
     scan->scanned = calloc(room, sizeof *scan->scanned);
-    scan->by_layout = calloc(room, sizeof(st_column *));
     scan->columns = calloc(room, sizeof *scan->columns);
     scan->kept = calloc(room, sizeof *scan->kept);
-    if (!scan->scanned || !scan->by_layout || !scan->columns || !scan->kept)
+    if (!scan->scanned || !scan->columns || !scan->kept)
         return pf_fail_memory(err);
     PF_TRY(choose(scan, type, options, err));
-    PF_TRY(add_filter(scan, options->where, err));
-    PF_TRY(st_scan_open_kept(snapshot, type, scan->scanned, scan->scanned_count, scan->row_id, &scan->scan, err));
+    if (options->where)
+        PF_TRY(st_filter_parse_with(options->where, options->parameters, scan->layout, scan->layout_count,
+                                    &scan->filter, err));
+    PF_TRY(st_scan_open_kept(snapshot, type, scan->scanned, scan->given, scan->row_id, &scan->scan, err));
     return st_scan_narrow(scan->scan, scan->filter, err);
 }
 
@@ -233,8 +185,7 @@ sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, con
     options = options ? options : &defaults;
     if (!scan)
         return pf_fail_memory(err);
-    *scan = (scan_stream){.left = options->limit ? options->limit : UINT64_MAX,
-                          .selects = options->limit || options->where};
+    *scan = (scan_stream){.left = options->limit ? options->limit : UINT64_MAX};
     PF_GOTO(status, failed, open_stream(scan, snapshot, type, options, err));
     specs = calloc((size_t)scan->layout_count + 2, sizeof *specs);
     if (!specs) {

@@ -102,8 +102,8 @@ class Asked(ProgramTest):
 
     def test_what_no_filter_has_is_told_with_what_there_is(self):
         for text, said in (("name is null", "without a value: name = null; with one: name != null"), ("name IS NOT NULL", "name != null"), ("name like 'A%'", "filters only compare"),
-                           ("id in (1, 2)", "filters only compare"), ("name = Ada or name = Bob", "only be joined by AND"), ("age > 18 OR id = 1", "only be joined by AND"),
-                           ("(age > 18)", "no parentheses"), ("not age > 18", "or NOT"), ('name = "Ada"', "single quotes"), ("nam = Ada", "did you mean name"),
+                           ("id in 1, 2", "id in (1, 2)"), ("id = $id", "--param"),
+                           ("(age > 18", "for example"), ("not age > 18", "no NOT"), ('name = "Ada"', "single quotes"), ("nam = Ada", "did you mean name"),
                            ("_row_id = 7", "`get` finds a row by it"), ("age > 18 and", "for example"), ("age >", "for example")):
             self.assertIn(said, self.hint(2, "scan", "G", "Person", "--where", text), text)
         for text in ("age > 18 and", "age >", ""):

@@ -193,7 +193,7 @@ static void a_filter_that_is_not_understood_is_refused(void **state)
                                         "id =",
                                         "id = x",
                                         "id = 1 and",
-                                        "id = 1 or id = 2",
+                                        "id = 1 or",
                                         "= 1",
                                         "nothing = 1",
                                         "id < null",

@@ -141,7 +141,7 @@ class Queries(ProgramTest):
         self.load("P=p.csv", "K=" + self.write("k.csv", "from,to\n" + "k10,k11\n" * 5000))
         self.damage(set(glob.glob(self.path("G/tables/*/*/*.arrow"))) - first)
         self.refused(6, "sql", "G", "SELECT max(id), sum(n) FROM P")
-        self.refused(6, "scan", "G", "K", "--where", "from <= a")
+        self.refused(6, "scan", "G", "K", "--where", "from >= a")
         for name, where, count in (("P", "id = a", 1), ("P", "n = 2", 1), ("P", "id = a and n = 2", 0),
                                    ("K", "from = a", 1), ("K", "to = b", 2)):
             self.assertEqual(len(self.rows(name, "G", "--where", where)), count, where)
