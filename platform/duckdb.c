@@ -6,12 +6,21 @@
 #include <limits.h>
 #include <link.h>
 #include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LIBRARY "libduckdb.so"
 #define FLAGS   (RTLD_LAZY | RTLD_LOCAL)
+
+struct pf_duck_helpers {
+    atomic_bool wanted;
+    void *tasks;
+    unsigned count;
+    pthread_t threads[];
+};
 
 struct duck_functions duck;
 static char load_problem[256];
@@ -94,6 +103,7 @@ sluice_status pf_duck_open(unsigned threads, uint64_t memory, const char *spill,
 {
     char count[16], limit[32], *problem = NULL;
     const char *const settings[][2] = {{"threads", count},
+                                       {"external_threads", count},
                                        {"async_threads", "0"},
                                        {"memory_limit", limit},
                                        {"temp_directory", spill},
@@ -101,8 +111,10 @@ sluice_status pf_duck_open(unsigned threads, uint64_t memory, const char *spill,
                                        {"autoinstall_known_extensions", "false"},
                                        {"autoload_known_extensions", "false"}};
     void *config = NULL;
-    *ret_db = (pf_duck){0};
+    *ret_db = (pf_duck){.threads = threads};
     PF_TRY(pf_duck_load(err));
+    if (!(ret_db->helpers = calloc(1, sizeof *ret_db->helpers + threads * sizeof(pthread_t))))
+        return pf_fail_memory(err);
     (void)snprintf(count, sizeof count, "%u", threads);
     (void)snprintf(limit, sizeof limit, "%" PRIu64 "B", memory);
     bool failed = duck.create_config(&config);
@@ -118,10 +130,52 @@ sluice_status pf_duck_open(unsigned threads, uint64_t memory, const char *spill,
 
 void pf_duck_close(pf_duck *db)
 {
-    if (!db->database)
+    pf_duck_disconnect(db);
+    if (db->database)
+        duck.close(&db->database);
+    free(db->helpers);
+    db->helpers = NULL;
+}
+
+static void *help(void *tasks)
+{
+    duck.execute_tasks_state(tasks);
+    return NULL;
+}
+
+void pf_duck_parallelize(pf_duck *db)
+{
+    struct pf_duck_helpers *helpers = db->helpers;
+    sigset_t all, before;
+    if (atomic_exchange(&helpers->wanted, true) || !(helpers->tasks = duck.create_task_state(db->database)))
+        return;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    while (helpers->count + 1 < db->threads &&
+           pthread_create(&helpers->threads[helpers->count], NULL, help, helpers->tasks) == 0)
+        helpers->count++;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+void pf_duck_disconnect(pf_duck *db)
+{
+    struct pf_duck_helpers *helpers = db->helpers;
+    if (!db->connection)
         return;
     duck.disconnect(&db->connection);
-    duck.close(&db->database);
+    if (helpers->tasks) {
+        duck.finish_execution(helpers->tasks);
+        while (helpers->count > 0)
+            PF_ALWAYS(pthread_join(helpers->threads[--helpers->count], NULL) == 0);
+        duck.destroy_task_state(helpers->tasks);
+    }
+    helpers->tasks = NULL;
+    helpers->wanted = false;
+}
+
+sluice_status pf_duck_connect(pf_duck *db, sluice_error *err)
+{
+    return duck.connect(db->database, &db->connection) ? pf_fail_memory(err) : SLUICE_OK;
 }
 
 sluice_status pf_duck_execute(void *connection, const char *sql, sluice_error *err)

@@ -2,7 +2,8 @@
  * DuckDB, loaded on demand for SQL and Parquet. This declares the part of its C interface that Sluice calls, so that
  * building needs neither its headers nor its library. All of its handles are opaque pointers.
  *
- * A database opened with one thread starts none, so its process may still fork. No database downloads an extension.
+ * A database has threads only between pf_duck_parallelize and pf_duck_disconnect; otherwise its process may fork.
+ * No database downloads an extension.
  */
 #ifndef PLATFORM_DUCKDB_H
 #define PLATFORM_DUCKDB_H
@@ -32,6 +33,10 @@ typedef struct duck_decimal { uint8_t width, scale; duck_hugeint value; } duck_d
     X(int, connect, (void *, void **)) \
     X(void, disconnect, (void **)) \
     X(void, interrupt, (void *)) \
+    X(void *, create_task_state, (void *)) \
+    X(void, execute_tasks_state, (void *)) \
+    X(void, finish_execution, (void *)) \
+    X(void, destroy_task_state, (void *)) \
     X(void, free, (const void *)) \
     X(int, query, (void *, const char *, duck_result *)) \
     X(int, prepare, (void *, const char *, void **)) \
@@ -149,10 +154,18 @@ sluice_status pf_duck_load(sluice_error *err);
 
 typedef struct pf_duck {
     void *database, *connection;
+    unsigned threads;
+    struct pf_duck_helpers *helpers;
 } pf_duck;
 /* An empty database in memory. `spill`: a directory for what exceeds `memory`, or "". Close it also on failure. */
 sluice_status pf_duck_open(unsigned threads, uint64_t memory, const char *spill, pf_duck *ret_db, sluice_error *err);
 void pf_duck_close(pf_duck *db);
+/* A query runs on the thread that calls DuckDB. From this call on, it also runs on the database's other `threads`, as far
+ * as they can be started. Any thread may call it, any number of times. */
+void pf_duck_parallelize(pf_duck *db);
+/* Closes the connection, with all that its queries left in it, and ends those threads. */
+void pf_duck_disconnect(pf_duck *db);
+sluice_status pf_duck_connect(pf_duck *db, sluice_error *err);                       /* after pf_duck_disconnect */
 sluice_status pf_duck_execute(void *connection, const char *sql, sluice_error *err); /* ignores the result */
 /* Fails with one of DuckDB's messages: as `code`, unless memory or disk space ran out. */
 sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error *err);

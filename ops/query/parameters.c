@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* DuckDB multiplies narrower decimals in 64 bits, where a number with many digits soon overflows. */
 #define WIDE_DIGITS 19u
@@ -127,34 +128,43 @@ static void *items_value(st_type type, st_datum packed)
 
 /* ---- binding ---- */
 
-/* `type_name` NULL: inferred. */
-static sluice_status parse_value(const char *type_name, const char *text, parameter_use use, void **ret_value,
-                                 sluice_error *err)
+/* `parameter` has an equals sign. */
+static sluice_status parse_value(const char *parameter, parameter_use use, sql_value *value, sluice_error *err)
 {
-    st_type type = ST_STRING;
-    st_tree *tree = NULL;
-    st_datum_room room = {0};
-    st_datum datum = {0};
-    const char *problem = NULL;
+    const char *text = strchr(parameter, '=') + 1, *colon = parameter + strcspn(parameter, ":="), *problem = NULL;
     uint64_t line = 0;
-    sluice_status status = SLUICE_OK;
-    if (type_name && !st_type_parse(type_name, &type))
-        return pf_fail_private(err, SLUICE_USAGE, "unknown type", "unknown type \"%s\"", type_name);
-    if (!type_name &&
-        st_tree_parse(text, strlen(text), ST_LIST_ITEMS_MAX + 1, &tree, &problem, &line, NULL) == SLUICE_RESOURCE_LIMIT)
+    value->type = ST_STRING;
+    if (*colon == ':') {
+        char type_name[SQL_NAME_BYTES];
+        (void)snprintf(type_name, sizeof type_name, "%.*s", (int)(text - colon - 2), colon + 1);
+        if (!st_type_parse(type_name, &value->type))
+            return pf_fail_private(err, SLUICE_USAGE, "unknown type", "unknown type \"%s\"", type_name);
+    } else if (st_tree_parse(text, strlen(text), ST_LIST_ITEMS_MAX + 1, &value->tree, &problem, &line, NULL) ==
+               SLUICE_RESOURCE_LIMIT) {
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "it has too many items");
-    const st_node *json = tree ? st_tree_root(tree) : NULL;
-    if (!json || !infer_type(json, use, &type))
-        status = st_datum_parse(type, (st_text_style){0}, text, strlen(text), &room, &datum, err);
-    else if (json->kind != ST_NODE_NULL)
-        status = st_datum_from_node(type, json, &room, &datum, err);
-    if (status == SLUICE_OK) {
-        *ret_value = st_type_has_items(type) ? items_value(type, datum) : scalar_value(type, datum, use.narrow);
-        status = *ret_value ? SLUICE_OK : pf_fail_memory(err);
     }
-    pf_buffer_free(&room.buffer);
-    st_tree_free(tree);
-    return status;
+    const st_node *json = value->tree ? st_tree_root(value->tree) : NULL;
+    if (!json || !infer_type(json, use, &value->type))
+        return st_datum_parse(value->type, (st_text_style){0}, text, strlen(text), &value->room, &value->datum, err);
+    return json->kind == ST_NODE_NULL ? SLUICE_OK
+                                      : st_datum_from_node(value->type, json, &value->room, &value->datum, err);
+}
+
+void sql_value_free(sql_value *value)
+{
+    pf_buffer_free(&value->room.buffer);
+    st_tree_free(value->tree);
+}
+
+bool sql_compared_value(const op_value *parameters, const char *name, sql_value *value)
+{
+    for (uint64_t i = parameters->number; i-- > 0;) { /* the last of a name counts */
+        const char *parameter = parameters->items[i];
+        if (strcspn(parameter, ":=") == strlen(name) && strncasecmp(parameter, name, strlen(name)) == 0)
+            return strchr(parameter, '=') &&
+                   parse_value(parameter, (parameter_use){.compared = true}, value, NULL) == SLUICE_OK;
+    }
+    return false;
 }
 
 typedef struct binding {
@@ -174,19 +184,24 @@ static void mark_compared(void *context, const char *name)
 
 static sluice_status bind_one(const binding *to, const char *parameter, sluice_error *err)
 {
-    const char *text = strchr(parameter, '=');
-    char head[320], *type_name = head;
+    char name[SQL_NAME_BYTES];
     uint64_t index = 0;
+    sql_value parsed = {0};
     void *value = NULL;
     sluice_error cause;
-    if (!text)
+    if (!strchr(parameter, '='))
         return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE");
-    (void)snprintf(head, sizeof head, "%.*s", (int)(text - parameter), parameter);
-    const char *name = strsep(&type_name, ":");
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(parameter, ":="), parameter);
     if (duck.bind_parameter_index(to->statement, &index, name))
         return pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
     parameter_use use = {.compared = index <= to->count && to->compared[index], .narrow = to->narrow};
-    sluice_status status = parse_value(type_name, text + 1, use, &value, &cause);
+    sluice_status status = parse_value(parameter, use, &parsed, &cause);
+    if (status == SLUICE_OK) {
+        value = st_type_has_items(parsed.type) ? items_value(parsed.type, parsed.datum)
+                                               : scalar_value(parsed.type, parsed.datum, use.narrow);
+        status = value ? SLUICE_OK : pf_fail_memory(&cause);
+    }
+    sql_value_free(&parsed);
     if (status != SLUICE_OK)
         return pf_fail_private(err, status == SLUICE_RESOURCE_LIMIT ? status : SLUICE_USAGE, "invalid parameter",
                                "parameter $%s: %s", name, cause.text);

@@ -9,6 +9,7 @@
 #define OPS_QUERY_PARAMETERS_H
 
 #include "ops/field.h"
+#include "store/schema/value.h"
 
 typedef enum sql_fallback {                   /* for a statement that failed without it */
                             SQL_INTEGERS = 1, /* an integer that fits is an INTEGER, as its literal is */
@@ -19,6 +20,17 @@ typedef enum sql_fallback {                   /* for a statement that failed wit
  * in its text form. `text` is the statement's. USAGE if the statement has no such parameter or a value is invalid. */
 sluice_status sql_bind(void *statement, const char *text, const op_value *parameters, unsigned fallbacks,
                        sluice_error *err);
+
+typedef struct sql_value { /* zero it first; `datum` points into the other members or the parameter's text */
+    st_type type;
+    st_datum datum;
+    st_datum_room room;
+    st_tree *tree;
+} sql_value;
+/* What sql_bind binds, without fallbacks, to a parameter that a condition uses. False if it is missing or invalid. */
+bool sql_compared_value(const op_value *parameters, const char *name, sql_value *value);
+void sql_value_free(sql_value *value);
+
 /* The fallback that may cure one of DuckDB's errors; 0: none. */
 unsigned sql_fallback_for(const char *problem);
 

@@ -1,13 +1,16 @@
 /*
- * One query's DuckDB database, whose tables read one pinned snapshot.
+ * A DuckDB database and the query that uses it, whose tables read one pinned snapshot.
  *
- *   sql.c        the operation: confinement, cancelling, results
+ *   sql.c        the operation: cancelling, results
+ *   database.c   confinement, and keeping the database between calls
+ *   pushdown.c   conditions that become lookups
  *   sql_text.c   statements and conditions in the text
  *   parameters.c bound values
  *   tables.c     each type as a table
  *   traversal.c  neighbors and path as table functions
  *
  * Table functions run on DuckDB's threads. The snapshot is single-threaded, so they hold `lock` whenever they use it.
+ * They outlive a call, so they read `call` only while they bind or run.
  */
 #ifndef OPS_QUERY_SESSION_H
 #define OPS_QUERY_SESSION_H
@@ -17,13 +20,24 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+typedef struct sql_table { /* a type, in the current query */
+    bool scanned;
+    bool counted;             /* only the number of its rows matters */
+    struct st_filter *filter; /* for all its scans, unless `references` is 0 */
+    uint32_t references;      /* in the query's text, for which the filter holds */
+    uint32_t binds;           /* since DuckDB began to bind the query */
+} sql_table;
+
 typedef struct sql_session {
     op_call *call;
     pf_duck db;
     pthread_mutex_t lock;
     sluice_error failure; /* the first of a table function; DuckDB would keep only its text */
-    bool *scanned;        /* per type, if not NULL: the query has read it */
+    sql_table *tables;    /* per type */
     atomic_bool stopped;  /* cancelled or timed out */
+    pf_sha256 schema;     /* the database is for this schema, */
+    uint64_t memory;      /* and this limit */
+    bool shared;          /* it may be kept */
 } sql_session;
 
 void sql_lock(sql_session *session);
@@ -37,6 +51,8 @@ void sql_add_parameter(void *function, const char *name);
 sluice_status sql_register(sql_session *session, const char *name, void *function, sluice_error *err); /* destroys it */
 
 sluice_status sql_add_tables(sql_session *session, sluice_error *err);
+/* Call it before DuckDB binds the query, also again. `push_down` false: its scans no longer use their filters. */
+void sql_begin_binding(sql_session *session, bool push_down);
 sluice_status sql_add_traversals(sql_session *session, sluice_error *err);
 
 #endif

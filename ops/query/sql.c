@@ -1,21 +1,21 @@
 /*
  * sql: one SELECT over a snapshot, run by DuckDB.
  *
- * Before DuckDB sees the user's text it loses access to files and to its own settings. Its calls that may block run on
+ * DuckDB's calls that may block run on
  * a watched thread, so that the caller's thread can cancel them and remains the only one that runs callbacks. All
  * threads have ended when the operation returns.
  */
 #include "ops/query/sql.h"
 #include "ops/output/rows.h"
 #include "ops/output/table.h"
+#include "ops/query/database.h"
 #include "ops/query/parameters.h"
 #include "ops/query/parquet_names.h"
-#include "ops/query/search_function.h"
-#include "ops/query/session.h"
+#include "ops/query/pushdown.h"
 #include "ops/query/sql_text.h"
 #include "ops/read/extra_warning.h"
 #include "ops/read/label_warning.h"
-#include "platform/process/memory.h"
+#include "platform/arena.h"
 #include "platform/process/thread.h"
 #include "platform/process/watch.h"
 #include <stdio.h>
@@ -39,11 +39,11 @@ static const op_field fields[] = {
 #define HOSTED_SECONDS 60u
 #define FETCH_CHUNKS   16u
 #define FETCH_BYTES    (UINT64_C(8) << 20) /* of one column */
-#define THREAD_BYTES   (UINT64_C(64) << 20)
 #define COLUMNS_MAX    ST_SCHEMA_PROPERTIES_MAX
 
 typedef struct query {
-    sql_session session;
+    sql_session *session;
+    uint64_t format;
     const char *text;
     op_value parameters;
     unsigned fallbacks;       /* sql_fallback */
@@ -58,13 +58,14 @@ typedef struct query {
     duck_result result;
     bool is_plan, at_end;
     uint32_t count; /* of the result's columns, below */
-    sql_layout layouts[COLUMNS_MAX];
-    bool local[COLUMNS_MAX];
-    st_column_spec specs[COLUMNS_MAX];
-    st_column_builder *builders[COLUMNS_MAX];
-    st_column views[COLUMNS_MAX];
-    const st_column_spec *spec_list[COLUMNS_MAX];
-    const st_column *view_list[COLUMNS_MAX];
+    pf_arena arena;
+    sql_layout *layouts;
+    bool *local;
+    st_column_spec *specs;
+    st_column_builder **builders;
+    st_column *views;
+    const st_column_spec **spec_list;
+    const st_column **view_list;
 } query;
 
 /* ---- starting ---- */
@@ -72,24 +73,10 @@ typedef struct query {
 static sluice_status open_database(void *context, sluice_error *err)
 {
     query *q = context;
-    char spill[PF_SPILL_PATH] = "", settings[256];
-    uint64_t memory = q->memory ? q->memory : pf_memory_available() / 2;
-    memory = pf_memory_part(2, 0, memory - memory / 4); /* DuckDB's limit covers only its large buffers */
-    unsigned threads = memory / THREAD_BYTES < pf_processors() ? (unsigned)(memory / THREAD_BYTES) : pf_processors();
-    if (!q->session.call->hosted)
-        pf_spill_directory(spill);
-    PF_TRY(pf_duck_open(threads ? threads : 1, memory, spill, &q->session.db, err));
-    PF_TRY(sql_add_tables(&q->session, err));
-    PF_TRY(sql_add_traversals(&q->session, err));
-    PF_TRY(sql_add_search(&q->session, err));
     if (q->parquet)
         (void)snprintf(q->parquet_path, sizeof q->parquet_path, "'" PF_DESCRIPTOR_PATH "'",
                        pf_scratch_descriptor(q->parquet));
-    (void)snprintf(settings, sizeof settings,
-                   "SET TimeZone = 'UTC'; SET allowed_paths = [%s]; SET enable_external_access = false; SET "
-                   "lock_configuration = true",
-                   q->parquet_path);
-    return pf_duck_execute(q->session.db.connection, settings, err);
+    return sql_session_open(q->session, q->parquet_path, err);
 }
 
 /* Whether a syntax error, which quotes its line, is about from or to used as a column. Both are keywords. */
@@ -129,11 +116,12 @@ static sluice_status prepare(query *q, const char *text, sluice_error *err)
 {
     duck.destroy_result(&q->result);
     duck.destroy_prepare(&q->statement);
-    if (duck.prepare(q->session.db.connection, text, &q->statement)) {
+    sql_begin_binding(q->session, true);
+    if (duck.prepare(q->session->db.connection, text, &q->statement)) {
         const char *problem = duck.prepare_error(q->statement);
         const st_type_def *twin = NULL;
         const st_type_def *hidden =
-            find_hidden_type(st_snapshot_view(q->session.call->snapshot)->schema, problem, &twin);
+            find_hidden_type(st_snapshot_view(q->session->call->snapshot)->schema, problem, &twin);
         if (hidden) {
             pf_fail_private(err, SLUICE_USAGE, "the names of two types differ only by case",
                             "the types %s and %s differ only by case, which SQL ignores in table names", hidden->name,
@@ -153,17 +141,20 @@ static sluice_status prepare(query *q, const char *text, sluice_error *err)
 
 static sluice_status execute(query *q, sluice_error *err)
 {
+    sql_begin_binding(q->session, true);
     while (duck.execute_prepared_streaming(q->statement, &q->result)) {
         const char *problem = duck.result_error(&q->result);
         unsigned untried = problem && q->parameters.number > 0 ? sql_fallback_for(problem) & ~q->fallbacks : 0;
         if (!untried)
             return pf_duck_fail(problem, SLUICE_USAGE, err);
         q->fallbacks |= untried;
+        sql_begin_binding(q->session, untried != SQL_FLOATS); /* which changes how parameters compare */
         duck.destroy_result(&q->result);
         PF_TRY(sql_bind(q->statement, q->text, &q->parameters, q->fallbacks, err));
     }
     if (duck.column_count(&q->result) > COLUMNS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a result has at most %u columns", COLUMNS_MAX);
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->layouts, duck.column_count(&q->result), err));
     q->count = (uint32_t)duck.column_count(&q->result);
     for (uint32_t i = 0; i < q->count; i++)
         q->layouts[i] = sql_layout_of(duck.column_logical_type(&q->result, i));
@@ -205,7 +196,7 @@ static bool is_taken(const query *q, uint32_t column)
 static sluice_status name_column(query *q, uint32_t column, sluice_error *err)
 {
     const char *name = duck.column_name(&q->result, column);
-    char *own = q->specs[column].name = calloc(1, strlen(name) + 16);
+    char *own = q->specs[column].name = pf_arena_alloc(&q->arena, strlen(name) + 16, 1);
     if (!own)
         return pf_fail_memory(err);
     char *end = mempcpy(own, name, strlen(name));
@@ -332,12 +323,12 @@ static sluice_status refuse_statement(const query *q, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-static sluice_status start(void *context, sluice_error *err)
+static sluice_status start(query *q, sluice_error *err)
 {
-    query *q = context;
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
     if (begins_with(q->text, "INSERT UPDATE DELETE"))
         return refuse_statement(q, err);
+    PF_TRY(sql_push_down(q->session, q->text, &q->parameters, err));
     PF_TRY(prepare(q, q->text, err));
     int kind = duck.prepared_statement_type(q->statement);
     q->is_plan = kind == DUCK_EXPLAIN;
@@ -346,6 +337,12 @@ static sluice_status start(void *context, sluice_error *err)
     if (q->parquet)
         return start_parquet(q, err);
     PF_TRY(execute(q, err));
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->local, q->count, err));
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->specs, q->count, err));
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->builders, q->count, err));
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->views, q->count, err));
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->spec_list, q->count, err));
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->view_list, q->count, err));
     for (uint32_t i = 0; i < q->count; i++)
         PF_TRY(name_column(q, i, err));
     return cast_foreign_types(q, err);
@@ -356,28 +353,31 @@ static sluice_status start(void *context, sluice_error *err)
 static void check_stop(void *context)
 {
     query *q = context;
-    const op_call *call = q->session.call;
+    const op_call *call = q->session->call;
     pf_event event = {0};
     q->timed_out = q->seconds && (uint64_t)(pf_monotonic_ns() - call->began_ns) / 1000000000 >= q->seconds;
     if (q->timed_out || op_check_cancelled(call, NULL) != SLUICE_OK ||
         (q->watch && pf_watch_next(q->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
          event.kind == PF_EVENT_INTERRUPT))
-        q->session.stopped = true;
+        q->session->stopped = true;
 }
 
-static void interrupt_if_stopped(void *context)
+/* A query that lasts until a tick is worth more threads. */
+static void steer(void *context)
 {
     query *q = context;
     check_stop(q);
-    if (q->session.stopped)
-        duck.interrupt(q->session.db.connection); /* at each tick: a statement that starts clears the flag */
+    if (q->session->stopped)
+        duck.interrupt(q->session->db.connection); /* at each tick: a statement that starts clears the flag */
+    else
+        pf_duck_parallelize(&q->session->db);
 }
 
 static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_error *), sluice_error *err)
 {
-    if (q->session.call->owns_process)
+    if (q->session->call->owns_process)
         PF_TRY(pf_watch_open(&q->watch, err));
-    sluice_status status = pf_run_watched(work, q->session.db.connection ? interrupt_if_stopped : check_stop, q, err);
+    sluice_status status = pf_run_watched(work, q->session->db.connection ? steer : check_stop, q, err);
     check_stop(q);
     pf_watch_close(q->watch);
     q->watch = NULL;
@@ -386,18 +386,18 @@ static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_erro
         pf_hint(err, "narrow the query, or increase --timeout");
         return SLUICE_TIMEOUT;
     }
-    if (q->session.stopped) {
+    if (q->session->stopped) {
         pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
         pf_hint(err, "any rows that it printed are incomplete");
         return SLUICE_CANCELLED;
     }
-    sql_lock(&q->session);
-    if (status != SLUICE_OK && q->session.failure.code != SLUICE_OK) {
-        status = q->session.failure.code;
+    sql_lock(q->session);
+    if (status != SLUICE_OK && q->session->failure.code != SLUICE_OK) {
+        status = q->session->failure.code;
         if (err)
-            *err = q->session.failure;
+            *err = q->session->failure;
     }
-    sql_unlock(&q->session);
+    sql_unlock(q->session);
     return status;
 }
 
@@ -437,26 +437,31 @@ static sluice_status fetch(void *context, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status make_builders(query *q, sluice_error *err)
+/* Starts the query and fetches its first rows, so that a short one needs only one watched thread. */
+static sluice_status start_and_fetch(void *context, sluice_error *err)
 {
-    for (uint32_t i = 0; i < q->count; i++) {
+    query *q = context;
+    PF_TRY(start(q, err));
+    for (uint32_t i = 0; i < q->count && !q->parquet; i++) {
+        q->local[i] = q->layouts[i].is_local;
+        if (q->format != OP_FORMAT_ARROW)
+            sql_local_as_text(&q->layouts[i]);
         q->specs[i] = (st_column_spec){q->specs[i].name, q->layouts[i].type, .nullable = true};
         q->spec_list[i] = &q->specs[i];
         q->view_list[i] = &q->views[i];
         PF_TRY(st_column_builder_new(&q->specs[i], &q->builders[i], err));
     }
-    return SLUICE_OK;
+    return fetch(q, err);
 }
 
 /* EXPLAIN draws each plan in one value of its last column. In a table, each line of it becomes a row. */
 static sluice_status print_plan(query *q, op_table *table, sluice_error *err)
 {
     st_column plans;
-    PF_TRY(make_builders(q, err));
     while (!q->at_end)
         PF_TRY(watched(q, fetch, err));
     st_builder_view(q->builders[q->count - 1], &plans);
-    PF_TRY(op_table_begin(q->session.call->out, 1, table, err));
+    PF_TRY(op_table_begin(q->session->call->out, 1, table, err));
     PF_TRY(op_table_text(table, "plan", err));
     for (uint64_t row = 0; row < plans.length; row++) {
         st_datum plan = st_column_datum(&plans, row);
@@ -471,7 +476,7 @@ static sluice_status print_plan(query *q, op_table *table, sluice_error *err)
 
 static sluice_status begin_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
 {
-    pf_output *out = q->session.call->out;
+    pf_output *out = q->session->call->out;
     if (format != OP_FORMAT_ARROW)
         return op_rows_begin(rows, format, out, q->spec_list, q->count, false, csv, err);
     *rows = (op_rows){.format = format, .out = out};
@@ -480,61 +485,66 @@ static sluice_status begin_rows(query *q, op_format format, op_rows *rows, op_cs
 
 static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_csv *csv, sluice_error *err)
 {
-    for (uint32_t i = 0; i < q->count; i++) {
-        q->local[i] = q->layouts[i].is_local;
-        if (format != OP_FORMAT_ARROW)
-            sql_local_as_text(&q->layouts[i]);
-    }
-    PF_TRY(make_builders(q, err));
-    while (!q->at_end) {
-        PF_TRY(watched(q, fetch, err));
-        if (!rows->out) /* after the first rows, so that most failures print no header */
-            PF_TRY(begin_rows(q, format, rows, csv, err));
+    PF_TRY(begin_rows(q, format, rows, csv, err)); /* after the first rows, so that most failures print no header */
+    for (;;) {
         for (uint32_t i = 0; i < q->count; i++)
             st_builder_view(q->builders[i], &q->views[i]);
         PF_TRY(op_rows_add_batch(rows, q->view_list, &(st_batch){.rows = q->views[0].length}, err));
+        if (q->at_end)
+            return op_rows_end(rows, err);
         for (uint32_t i = 0; i < q->count; i++)
             st_builder_truncate(q->builders[i], 0);
+        PF_TRY(watched(q, fetch, err));
     }
-    return op_rows_end(rows, err);
 }
 
-static sluice_status copy_parquet(query *q, pf_output *out, sluice_error *err)
+static sluice_status warn_of_scanned(const sql_session *session, sluice_error *err)
 {
-    PF_TRY(watched(q, fetch, err));
-    return sql_parquet_copy(q->parquet, q->parquet_names, out, err);
+    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        if (!session->tables[i].scanned)
+            continue;
+        PF_TRY(op_warn_of_extra(session->call, &schema->types[i], err));
+        PF_TRY(op_warn_of_labels(session->call, &schema->types[i], err));
+    }
+    return SLUICE_OK;
 }
 
 /* Takes `q` over. */
-static sluice_status run_query(query *q, uint64_t format, op_csv *csv, pf_output *out, sluice_error *err)
+static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *out, sluice_error *err)
 {
     op_rows rows = {0};
     op_table plan = {0};
     sluice_status status;
-    q->session.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
-    if (format == PARQUET)
+    /* A database that may write a file is for one call, and so is one whose limit makes it likely to spill. */
+    const bool shared = q->format != PARQUET && (!q->memory || call->hosted);
+    PF_GOTO(status, done, sql_session_begin(call, q->memory, shared, &q->session, err));
+    if (q->format == PARQUET)
         PF_GOTO(status, done, pf_scratch_open(&q->parquet, err));
-    PF_GOTO(status, done, watched(q, open_database, err));
-    PF_GOTO(status, done, watched(q, start, err));
+    if (!q->session->db.database)
+        PF_GOTO(status, done, watched(q, open_database, err));
+    PF_GOTO(status, done, watched(q, start_and_fetch, err));
     if (q->parquet)
-        status = copy_parquet(q, out, err);
-    else if (q->is_plan && format == OP_FORMAT_TABLE)
+        status = sql_parquet_copy(q->parquet, q->parquet_names, out, err);
+    else if (q->is_plan && q->format == OP_FORMAT_TABLE)
         status = print_plan(q, &plan, err);
     else
-        status = print_rows(q, (op_format)format, &rows, csv, err);
+        status = print_rows(q, (op_format)q->format, &rows, csv, err);
 done:
     if (q->statement) {
-        duck.interrupt(q->session.db.connection);
+        duck.interrupt(q->session->db.connection);
         duck.destroy_result(&q->result);
         duck.destroy_prepare(&q->statement);
+        pf_duck_disconnect(&q->session->db); /* no other thread uses the snapshot from here on */
     }
-    pf_duck_close(&q->session.db);
+    if (status == SLUICE_OK && !q->parquet_names)
+        status = warn_of_scanned(q->session, err);
+    sql_session_end(q->session, status == SLUICE_OK ? q->text : NULL);
     op_rows_free(&rows);
     op_table_free(&plan);
-    for (uint32_t i = 0; i < q->count; i++) {
-        st_column_spec_free(&q->specs[i]);
+    for (uint32_t i = 0; q->builders && i < q->count; i++)
         st_column_builder_free(q->builders[i]);
-    }
+    pf_arena_free(&q->arena);
     pf_scratch_close(q->parquet);
     pf_buffer_free(&q->sql);
     free(q);
@@ -552,11 +562,11 @@ sluice_status op_write_parquet(op_call *call, const st_type_def *type, pf_output
     PF_GOTO(status, done, pf_buffer_append(&sql, ")", 2, err));
     query *q = calloc(1, sizeof *q);
     if (q) {
-        q->session.call = call;
+        q->format = PARQUET;
         q->text = (const char *)sql.data;
         q->parquet_names = &names;
     }
-    status = q ? run_query(q, PARQUET, NULL, out, err) : pf_fail_memory(err);
+    status = q ? run_query(call, q, NULL, out, err) : pf_fail_memory(err);
 done:
     sql_parquet_names_free(&names);
     pf_buffer_free(&sql);
@@ -571,28 +581,17 @@ static sluice_status run_sql(op_call *call, sluice_error *err)
     if (csv.spreadsheet && op_number(call, "format") == OP_FORMAT_ARROW)
         return pf_fail(err, SLUICE_USAGE, "--spreadsheet needs --format csv");
     PF_TRY(op_pin(call, err));
-    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
-    bool *scanned = calloc((size_t)schema->type_count + 1, sizeof *scanned);
-    query *q = scanned ? calloc(1, sizeof *q) : NULL;
-    if (!q) {
-        free(scanned);
+    query *q = calloc(1, sizeof *q);
+    if (!q)
         return pf_fail_memory(err);
-    }
-    q->session.call = call;
-    q->session.scanned = scanned;
+    q->format = call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL;
     q->text = op_text(call, "query");
     q->parameters = *op_arg(call, "param");
     q->memory = op_number(call, "memory");
     q->seconds = op_number(call, "timeout");
     if (call->hosted && (!q->seconds || q->seconds > HOSTED_SECONDS))
         q->seconds = HOSTED_SECONDS;
-    sluice_status status =
-        run_query(q, call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL, &csv,
-                  call->out, err);
-    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
-        if (scanned[i] && (status = op_warn_of_extra(call, &schema->types[i], err)) == SLUICE_OK)
-            status = op_warn_of_labels(call, &schema->types[i], err);
-    free(scanned);
+    sluice_status status = run_query(call, q, &csv, call->out, err);
     if (status == SLUICE_OK && csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
     return status;

@@ -93,6 +93,28 @@ bool sql_token_in(sql_token token, const char *words)
     return false;
 }
 
+bool sql_is_parameter(sql_token token)
+{
+    return *token.text == '?' || (*token.text == '$' && token.text[token.length - 1] != '$');
+}
+
+unsigned long sql_parameter_position(sql_token token, unsigned long *highest)
+{
+    if (!sql_is_parameter(token))
+        return 0;
+    unsigned long number = token.length == 1 ? *highest + 1 : strtoul(token.text + 1, NULL, 10);
+    *highest = number > *highest ? number : *highest;
+    return number;
+}
+
+void sql_parameter_name(sql_token token, unsigned long position, char name[SQL_NAME_BYTES])
+{
+    if (token.length == 1)
+        (void)snprintf(name, SQL_NAME_BYTES, "%lu", position);
+    else
+        (void)snprintf(name, SQL_NAME_BYTES, "%.*s", (int)token.length - 1, token.text + 1);
+}
+
 /* ---- statements ---- */
 
 size_t sql_statement_length(const char *text)
@@ -143,11 +165,6 @@ static size_t term_of(sql_token token, sql_token before, size_t current, term *t
     return *count;
 }
 
-static bool is_parameter(sql_token token)
-{
-    return *token.text == '?' || (*token.text == '$' && token.text[token.length - 1] != '$');
-}
-
 bool sql_each_compared(const char *text, void (*each)(void *context, const char *name), void *context)
 {
     term *terms = calloc(strlen(text) + 2, sizeof *terms);
@@ -159,17 +176,12 @@ bool sql_each_compared(const char *text, void (*each)(void *context, const char 
         unsigned long position = 0;
         sql_token before = {text, 0};
         for (sql_token token = sql_first_token(text); token.length > 0; before = token, token = sql_next_token(token)) {
-            char name[320];
+            char name[SQL_NAME_BYTES];
             current = term_of(token, before, current, terms, &count);
             terms[current].compares |= sql_token_in(token, COMPARISONS);
-            if (pass == 0 || !is_parameter(token))
+            if (pass == 0 || !sql_is_parameter(token))
                 continue;
-            unsigned long number = token.length == 1 ? position + 1 : strtoul(token.text + 1, NULL, 10);
-            position = number > position ? number : position;
-            if (token.length == 1)
-                (void)snprintf(name, sizeof name, "%lu", number);
-            else
-                (void)snprintf(name, sizeof name, "%.*s", (int)token.length - 1, token.text + 1);
+            sql_parameter_name(token, sql_parameter_position(token, &position), name);
             if (terms[current].compares)
                 each(context, name);
         }

@@ -22,6 +22,13 @@ static inline sql_token sql_next_token(sql_token token)
 /* Whether it is one of `words`, which spaces separate. Case does not matter. */
 bool sql_token_in(sql_token token, const char *words);
 
+bool sql_is_parameter(sql_token token);
+/* The position of a ? or a numbered parameter. Pass each token in order; *highest starts at 0. */
+unsigned long sql_parameter_position(sql_token token, unsigned long *highest);
+#define SQL_NAME_BYTES 320
+/* Without its $; that of a ? is its position. */
+void sql_parameter_name(sql_token token, unsigned long position, char name[SQL_NAME_BYTES]);
+
 /* The length of the first statement with its semicolon; 0 if there is none yet. */
 size_t sql_statement_length(const char *text);
 /* A single statement without the comments and semicolons around it, so that it can be a subquery. */

@@ -3,7 +3,8 @@
   bench_queries.py ENGINE DATABASE KEY-PREFIX NODES                 measures, and prints its answers for comparison
   bench_queries.py ENGINE DATABASE KEY-PREFIX NODES.csv EDGES.csv   creates a peer's database
 
-Sluice keeps nothing between queries, so DuckDB is measured both ways: opening its file for each query, and "cached".
+Sluice keeps no rows between queries, so DuckDB's scans are measured both ways: opening its file for each query, and
+"cached". For the short queries it stays open, and its nodes have an index on their key.
 """
 
 import importlib
@@ -18,6 +19,7 @@ QUERIES = {
     "join": 'SELECT sum(a.age * b.age) FROM N a JOIN E ON a.id = "from" JOIN N b ON b.id = "to"',
 }
 PATHS = 20
+CALLS = 200
 
 
 def measure(name, work, *arguments, count=1):
@@ -31,10 +33,18 @@ def measure(name, work, *arguments, count=1):
     show("answer of " + name, "", answer)
 
 
+def measure_short(sql, keys):
+    """`sql` returns an Arrow table."""
+    measure("SELECT 1", lambda: sum(sql("SELECT 1", []).num_rows for _ in range(CALLS)), count=CALLS)
+    measure("by key", lambda: sum(sql("SELECT * FROM N WHERE id = ?", [keys[i % len(keys)]]).num_rows
+                                  for i in range(CALLS)), count=CALLS)
+
+
 def create(engine, database, prefix, nodes, edges):
     if engine.__name__ == "duckdb":
         with engine.connect(database) as db:
             db.execute(f"""CREATE TABLE N AS FROM '{nodes}'; CREATE TABLE E AS FROM '{edges}' AS e("from", "to")""")
+            db.execute("CREATE UNIQUE INDEX by_id ON N (id)")
         return
     key = "STRING" if prefix else "INT64"
     engine.Connection(engine.Database(database)).execute(f"""
@@ -50,6 +60,7 @@ def ask(engine, database, prefix, nodes):
         graph = engine.Graph.open(database, write=False)
         for name, query in QUERIES.items():
             measure(name, lambda text: graph.sql(text)[0][0].as_py(), query)
+        measure_short(graph.sql, keys)
         measure("path", lambda: sum(len(graph.shortest_path("N", a, "N", b, direction="both")[1:]) for a, b in pairs),
                 count=PATHS)
     elif engine.__name__ == "duckdb":
@@ -59,9 +70,10 @@ def ask(engine, database, prefix, nodes):
 
         for name, query in QUERIES.items():
             measure(name, run, query)
-        with engine.connect(database, read_only=True):
+        with engine.connect(database, read_only=True) as kept:
             for name, query in QUERIES.items():
                 measure(name + ", cached", run, query)
+            measure_short(lambda text, parameters: kept.sql(text, params=parameters).to_arrow_table(), keys)
     else:
         db = engine.Connection(engine.Database(database, read_only=True))
         query = "MATCH (:N {id: $a})-[e:E* SHORTEST 1..30]-(:N {id: $b}) RETURN length(e)"

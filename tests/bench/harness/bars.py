@@ -52,6 +52,8 @@ def of_queries(case):
         return ("queries", case, subject, work)
     for work in ("aggregate", "join"):
         yield Bar("SQL %s, %s" % (work, case), "duckdb, its own tables", key("sluice", work), key("duckdb", work), 1.2)
+    for work in ("SELECT 1", "by key"):
+        yield Bar("SQL %s, %s" % (work, case), "duckdb, kept open", key("sluice", work), key("duckdb", work), 3)
     yield Bar("shortest path, " + case, "kuzu", key("sluice", "path"), key("kuzu", "path"), 0.2)
     yield Bar("full breadth-first search, " + case, "load --index", key("sluice", "search"), key("sluice", "load"), 1)
 

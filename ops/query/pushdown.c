@@ -1,0 +1,574 @@
+/*
+ * Pushing conditions down (see ops/query/pushdown.h).
+ *
+ * It reads each FROM clause that is a list of tables, subqueries and plain joins, with its WHERE, and with its ONs if all
+ * joins are inner. It translates comparisons of a column with constants, joined by AND and OR, into the text of a filter.
+ * `a = b` lets a condition on one column also restrict the other. Every translated comparison rejects null, so it also
+ * rejects the rows that an outer join would add in place of those that the filter removes.
+ */
+#include "ops/query/pushdown.h"
+#include "ops/query/parameters.h"
+#include "ops/query/sql_text.h"
+#include "platform/array.h"
+#include "store/arrow/list.h"
+#include "store/read/selection.h"
+#include "store/schema/scalar.h"
+#include <math.h>
+#include <stdio.h>
+#include <strings.h>
+
+#define SOURCES_MAX 16u
+#define EQUALS_MAX  32u
+#define DEPTH_MAX   8u
+#define DIGITS_MAX  30u /* DuckDB reads a much longer number as a DOUBLE */
+
+/* With these, removing a row changes others, or a name may not mean a table's column. */
+#define UNSUPPORTED                                                                                                    \
+    "POSITIONAL ASOF NATURAL SEMI ANTI NEAREST USING SAMPLE TABLESAMPLE PIVOT UNPIVOT PIVOT_WIDER PIVOT_LONGER "       \
+    "MATCH_RECOGNIZE"
+#define CLAUSES      "SELECT WHERE GROUP HAVING WINDOW QUALIFY ORDER LIMIT OFFSET FETCH UNION EXCEPT INTERSECT ) ;"
+#define JOINS        ", JOIN INNER CROSS LEFT RIGHT FULL ON"
+#define NO_CONDITION CLAUSES " , -> FROM VALUES TABLE DESCRIBE SUMMARIZE SHOW" /* -> binds less tightly than AND */
+#define NO_NAME      "NULL TRUE FALSE BY LATERAL CURRENT_DATE CURRENT_TIMESTAMP CURRENT_USER USER"
+
+typedef struct token {
+    sql_token is;
+    const struct token *next; /* at the same depth: after the bracket or CASE that it opens */
+    bool named;               /* where it stands, no word is a keyword */
+    bool read;                /* as a reference to a type */
+    unsigned long position;   /* of a ? */
+} token;
+
+typedef struct span {
+    const token *at, *end;
+} span;
+
+typedef struct source { /* of a FROM clause */
+    const token *table, *alias;
+    const st_type_def *type; /* NULL: a subquery, a function, or unknown */
+    st_column_spec *specs;
+    uint32_t count;
+} source;
+
+typedef struct column {
+    const source *source;
+    const st_column_spec *spec;
+    uint32_t group; /* columns of one group are equal */
+} column;
+
+typedef struct condition {
+    span text;
+    uint32_t first, end; /* the sources that it sees */
+} condition;
+
+typedef struct reader {
+    const st_schema *schema;
+    const op_value *parameters;
+    PF_ARRAY(token) tokens; /* the last is empty */
+    pf_buffer value;
+    st_datum_room room;
+    sluice_status status; /* the first lack of memory */
+    /* The current FROM clause: */
+    source sources[SOURCES_MAX];
+    condition conditions[SOURCES_MAX + 1];
+    column equals[EQUALS_MAX];
+    uint32_t source_count, condition_count, equal_count;
+    /* The current translation: */
+    const source *target;
+    const condition *scope;
+    pf_buffer *out;
+} reader;
+
+/* ---- tokens ---- */
+
+static bool is(const token *t, const char *words)
+{
+    return !t->named && sql_token_in(t->is, words);
+}
+
+static bool is_end(const token *t, const char *words)
+{
+    return t->is.length == 0 || is(t, words);
+}
+
+static bool is_word(const token *t)
+{
+    const char first = (char)(*t->is.text | 0x20);
+    return (*t->is.text == '_' || (first >= 'a' && first <= 'z')) && !memchr(t->is.text, '\'', t->is.length);
+}
+
+static bool is_name(const token *t)
+{
+    return is_word(t) ? !is(t, NO_NAME) : *t->is.text == '"' && t->is.length > 2;
+}
+
+static sql_token unquoted(const token *t)
+{
+    bool quoted = t->is.length >= 2 && strchr("\"'", *t->is.text);
+    return quoted ? (sql_token){t->is.text + 1, t->is.length - 2} : t->is;
+}
+
+static bool spells(const token *t, const char *name)
+{
+    const sql_token own = unquoted(t);
+    return strlen(name) == own.length && strncasecmp(own.text, name, own.length) == 0 && !strchr(name, '"');
+}
+
+/* False if the text has something that is not supported. DuckDB takes some characters outside ASCII for blanks. */
+static bool read_tokens(reader *r, const char *text)
+{
+    unsigned long position = 0;
+    bool numbered = false; /* a point after a number belongs to it */
+    for (sql_token at = sql_first_token(text), before = {text, 0};; before = at, at = sql_next_token(at)) {
+        token t = {.is = at};
+        const size_t number = strspn(at.text + (*at.text == '$'), "0123456789");
+        const bool dotted = sql_token_in(before, ".") && !numbered;
+        numbered = sql_token_in(at, ".") ? numbered : number > 0;
+        if (number > 0 && strspn(at.text, "$0123456789_eE") < at.length) /* as in 1OR */
+            return false;
+        t.named = is_word(&t) &&
+                  (dotted || sql_token_in(before, "AS") || (sql_token_in(before, "DISTINCT") && is(&t, "FROM")));
+        t.position = sql_parameter_position(at, &position);
+        for (size_t i = 0; i < at.length && !strchr("\"'", *at.text); i++)
+            if (at.text[i] & 0x80)
+                return false;
+        if (is(&t, UNSUPPORTED) || (r->status = PF_ARRAY_PUSH(&r->tokens, NULL, t)) != SLUICE_OK)
+            return false;
+        if (at.length == 0)
+            break;
+    }
+    token *open = NULL; /* a stack, linked by `next` */
+    for (token *t = r->tokens.items; t->is.length > 0; t++) {
+        t->next = t + 1;
+        if (is(t, "( [ { CASE")) {
+            t->next = open;
+            open = t;
+        } else if (is(t, ") ] } END")) {
+            if (!open)
+                return false;
+            token *outer = open->next ? r->tokens.items + (open->next - r->tokens.items) : NULL;
+            open->next = t + 1;
+            open = outer;
+        }
+    }
+    return !open;
+}
+
+static const token *find(span s, const char *words)
+{
+    while (s.at < s.end && !is(s.at, words))
+        s.at = s.at->next;
+    return s.at < s.end ? s.at : s.end;
+}
+
+/* Takes what precedes the next separator off *rest, which has ended when rest->at > rest->end. */
+static span split(span *rest, const char *separator)
+{
+    span part = {rest->at, rest->at};
+    for (unsigned betweens = 0; part.end < rest->end; part.end = part.end->next) {
+        if (is(part.end, "BETWEEN"))
+            betweens++;
+        else if (betweens > 0 && is(part.end, "AND"))
+            betweens--;
+        else if (is(part.end, separator))
+            break;
+    }
+    rest->at = part.end + 1;
+    return part;
+}
+
+static bool is_bracket(span s)
+{
+    return s.at < s.end && is(s.at, "(") && s.at->next == s.end;
+}
+
+/* ---- columns ---- */
+
+static bool find_column(const reader *r, span s, column *found)
+{
+    const bool qualified = s.end - s.at == 3 && is_name(s.at) && is(s.at + 1, ".");
+    unsigned matches = 0;
+    if ((!qualified && s.end - s.at != 1) || !is_name(s.end - 1))
+        return false;
+    for (const source *from = r->sources + r->scope->first; from < r->sources + r->scope->end; from++) {
+        const sql_token alias = from->alias ? unquoted(from->alias) : (sql_token){"", 0}, given = unquoted(s.at);
+        if (qualified && (alias.length != given.length || strncasecmp(alias.text, given.text, given.length) != 0))
+            continue;
+        for (uint32_t i = 0; i < from->count; i++)
+            if (spells(s.end - 1, from->specs[i].name) && ++matches == 1)
+                *found = (column){from, &from->specs[i], 0};
+    }
+    return matches == 1;
+}
+
+static uint32_t group_of(const reader *r, const st_column_spec *spec)
+{
+    for (uint32_t i = 0; i < r->equal_count; i++)
+        if (r->equals[i].spec == spec)
+            return r->equals[i].group;
+    return 0;
+}
+
+static void note_equalities(reader *r, span s)
+{
+    if (find(s, "OR " NO_CONDITION) < s.end)
+        return;
+    while (s.at <= s.end && r->equal_count + 2 <= EQUALS_MAX) {
+        const span term = split(&s, "AND");
+        const token *sign = find(term, "= ==");
+        column sides[2];
+        if (sign == term.end || !find_column(r, (span){term.at, sign}, &sides[0]) ||
+            !find_column(r, (span){sign + 1, term.end}, &sides[1]) || sides[0].spec->type != sides[1].spec->type)
+            continue;
+        const uint32_t group = r->equal_count + 1;
+        for (unsigned i = 0; i < 2; i++) {
+            const uint32_t old = group_of(r, sides[i].spec);
+            for (uint32_t k = 0; k < r->equal_count; k++)
+                r->equals[k].group = r->equals[k].group == old ? group : r->equals[k].group;
+            sides[i].group = group;
+            r->equals[r->equal_count++] = sides[i];
+        }
+    }
+}
+
+/* The column of the target that the text names, or that equals the one it names; NULL if there is none. */
+static const st_column_spec *target_column(const reader *r, span s)
+{
+    column named;
+    if (!find_column(r, s, &named))
+        return NULL;
+    const uint32_t group = group_of(r, named.spec);
+    for (uint32_t i = 0; i < r->equal_count && named.source != r->target; i++)
+        named = r->equals[i].group == group ? r->equals[i] : named;
+    return named.source == r->target ? named.spec : NULL;
+}
+
+/* ---- constants ---- */
+
+static bool succeeds(reader *r, sluice_status status)
+{
+    r->status = status == SLUICE_RESOURCE_LIMIT ? status : r->status;
+    return status == SLUICE_OK;
+}
+
+static bool put(reader *r, const char *text)
+{
+    return succeeds(r, pf_buffer_append_text(r->out, text, NULL));
+}
+
+static bool is_float(st_type type)
+{
+    return type == ST_FLOAT32 || type == ST_FLOAT64;
+}
+
+/* Appends r->value, the text of a constant of type `given`, if DuckDB compares it with the column as a filter does.
+ * It rounds differently to a float, so such a value moves a little towards `slack`, which is -1 or 1. */
+static bool put_value(reader *r, st_type type, st_type given, int slack)
+{
+    const bool exact = st_type_is_number(given) && !is_float(given);
+    char moved[ST_SCALAR_TEXT_MAX + 1];
+    st_datum datum;
+    if (st_type_is_nested(type) || type == ST_STRUCT ||
+        (given != type && !(st_type_is_number(type) && exact) && !(is_float(type) && is_float(given))))
+        return false;
+    if (!succeeds(r, pf_buffer_append(&r->value, "", 1, NULL)))
+        return false;
+    const char *text = (const char *)r->value.data;
+    if (strlen(text) + 1 != r->value.length)
+        return false;
+    if (is_float(type)) {
+        double number;
+        if (!succeeds(r, st_datum_parse(ST_FLOAT64, (st_text_style){0}, text, strlen(text), &r->room, &datum, NULL)))
+            return false;
+        memcpy(&number, datum.bytes, sizeof number);
+        if (slack == 0 || !isfinite(number))
+            return false;
+        moved[st_format_f64(number + slack * (fabs(number) * 1e-6 + 1e-37), moved)] = '\0';
+        text = moved;
+    }
+    return succeeds(r, st_datum_parse(type, (st_text_style){0}, text, strlen(text), &r->room, &datum, NULL)) &&
+           succeeds(r, pf_duck_quote(r->out, '\'', text, NULL));
+}
+
+static bool put_datum(reader *r, st_type type, st_type given, st_datum datum, int slack)
+{
+    r->value.length = 0;
+    return datum.bytes && succeeds(r, st_datum_text(given, datum, &r->value, NULL)) && put_value(r, type, given, slack);
+}
+
+/* `listed`: the parameter is a list, whose items are appended with commas. */
+static bool put_parameter(reader *r, const token *t, st_type type, bool listed, int slack)
+{
+    char name[SQL_NAME_BYTES];
+    sql_value value = {0};
+    sql_parameter_name(t->is, t->position, name);
+    bool known = sql_compared_value(r->parameters, name, &value) && listed == (st_type_kind(value.type) == ST_LIST);
+    if (known && !listed)
+        known = put_datum(r, type, value.type, value.datum, slack);
+    const char *comma = "";
+    for (st_datum item; known && listed && st_items_next(value.type, &value.datum, &item); comma = ",")
+        known = put(r, comma) && put_datum(r, type, st_type_item(value.type), item, slack);
+    sql_value_free(&value);
+    return known;
+}
+
+static bool put_constant(reader *r, span s, st_type type, int slack)
+{
+    if (s.at >= s.end)
+        return false;
+    const token *last = s.end - 1;
+    const size_t length = (size_t)(last->is.text + last->is.length - s.at->is.text);
+    r->value.length = 0;
+    if (s.at == last && sql_is_parameter(last->is))
+        return put_parameter(r, last, type, false, slack);
+    if (s.at == last && type == ST_BOOL && is(last, "TRUE FALSE"))
+        return put(r, is(last, "TRUE") ? "true" : "false");
+    if (length <= DIGITS_MAX && strspn(s.at->is.text, "-.0123456789") >= length)
+        return succeeds(r, pf_buffer_append(&r->value, s.at->is.text, length, NULL)) &&
+               put_value(r, type, ST_DECIMAL, slack);
+    const bool timed = type == ST_DATE || type == ST_TIMESTAMP;
+    s.at += timed && is(s.at, type == ST_DATE ? "DATE" : "TIMESTAMPTZ");
+    if (s.at != last || *last->is.text != '\'' || (type != ST_STRING && !timed))
+        return false;
+    const sql_token text = unquoted(last);
+    for (size_t i = 0; i < text.length; i += text.text[i] == '\'' ? 2 : 1)
+        if (!succeeds(r, pf_buffer_append(&r->value, text.text + i, 1, NULL)))
+            return false;
+    return put_value(r, type, type, slack);
+}
+
+/* ---- conditions; each function appends a filter that the condition implies, or returns false ---- */
+
+static bool put_test(reader *r, const st_column_spec *spec, const char *sign)
+{
+    return succeeds(r, pf_duck_quote(r->out, '"', spec->name, NULL)) && put(r, sign);
+}
+
+static bool put_range(reader *r, const st_column_spec *spec, span low, span high)
+{
+    return put_test(r, spec, ">=") && put_constant(r, low, spec->type, -1) && put(r, " and ") &&
+           put_test(r, spec, "<=") && put_constant(r, high, spec->type, 1);
+}
+
+static bool put_list(reader *r, const st_column_spec *spec, span list)
+{
+    bool known = put_test(r, spec, " in (");
+    if (list.end - list.at == 1 && sql_is_parameter(list.at->is))
+        return known && put_parameter(r, list.at, spec->type, true, 0) && put(r, ")");
+    known = known && is_bracket(list);
+    for (span rest = {list.at + 1, list.end - 1}; known && rest.at <= rest.end;)
+        known = put_constant(r, split(&rest, ","), spec->type, 0) && put(r, rest.at <= rest.end ? "," : ")");
+    return known;
+}
+
+static bool put_comparison(reader *r, span s)
+{
+    const token *sign = find(s, "= == < <= > >= IN BETWEEN");
+    if (sign == s.end)
+        return false;
+    span left = {s.at, sign}, right = {sign + 1, s.end};
+    const st_column_spec *spec = target_column(r, left);
+    if (is(sign, "IN"))
+        return spec && put_list(r, spec, right);
+    if (is(sign, "BETWEEN")) {
+        const span low = split(&right, "AND");
+        return spec && put_range(r, spec, low, right);
+    }
+    const span constant = spec ? right : left;
+    const bool upper = (*sign->is.text == '<') == (spec != NULL), closed = sign->is.length == 2;
+    if (!spec && !(spec = target_column(r, right)))
+        return false;
+    if (*sign->is.text == '=')
+        return is_float(spec->type) ? put_range(r, spec, constant, constant)
+                                    : put_test(r, spec, "=") && put_constant(r, constant, spec->type, 0);
+    if (is_float(spec->type) && !upper) /* in SQL, NaN is the greatest float */
+        return false;
+    return put_test(r, spec, upper ? "<" : ">") && put(r, closed ? "=" : "") &&
+           put_constant(r, constant, spec->type, 1);
+}
+
+static bool put_any(reader *r, span s, unsigned depth);
+
+/* *any: a term of this conjunction has been appended. */
+static void put_terms(reader *r, span s, unsigned depth, bool *any)
+{
+    while (s.at <= s.end) {
+        const span term = split(&s, "AND");
+        const size_t before = r->out->length;
+        const bool known =
+            put(r, *any ? " and " : "") &&
+            (is_bracket(term) ? put_any(r, (span){term.at + 1, term.end - 1}, depth + 1) : put_comparison(r, term));
+        r->out->length = known ? r->out->length : before;
+        *any |= known;
+    }
+}
+
+static bool put_any(reader *r, span s, unsigned depth)
+{
+    bool known = depth < DEPTH_MAX && find(s, NO_CONDITION) == s.end && put(r, "(");
+    while (known && s.at <= s.end) {
+        known = false;
+        put_terms(r, split(&s, "OR"), depth, &known);
+        known = known && put(r, s.at <= s.end ? " or " : ")");
+    }
+    return known;
+}
+
+/* ---- FROM clauses ---- */
+
+static const st_type_def *find_type(const reader *r, const token *name)
+{
+    for (uint32_t i = 0; i < r->schema->type_count; i++)
+        if (spells(name, r->schema->types[i].name))
+            return &r->schema->types[i];
+    return NULL;
+}
+
+static span until(const token *at, const char *words)
+{
+    span s = {at, at};
+    while (!is_end(s.end, words))
+        s.end = s.end->next;
+    return s;
+}
+
+/* Returns what follows the source, or NULL. */
+static const token *read_source(reader *r, const token *t)
+{
+    if (r->source_count == SOURCES_MAX || (!is(t, "(") && !is_name(t)))
+        return NULL;
+    source *from = &r->sources[r->source_count++];
+    *from = (source){0};
+    if (is_name(t))
+        from->table = from->alias = t++;
+    if (is(t, "(")) {
+        from->table = NULL;
+        t = t->next;
+    }
+    t += is(t, "AS");
+    if (is_name(t) && !is(t, CLAUSES " " JOINS))
+        from->alias = t++;
+    if (is(t, "(")) { /* other names for its columns */
+        from->table = NULL;
+        t = t->next;
+    }
+    from->type = from->table ? find_type(r, from->table) : NULL;
+    return !from->type || succeeds(r, st_type_columns(r->schema, from->type, &from->specs, &from->count, NULL)) ? t
+                                                                                                                : NULL;
+}
+
+static bool read_from(reader *r, const token *t)
+{
+    bool inner = true;
+    for (uint32_t chain = 0;; t++) {
+        if (!(t = read_source(r, t)))
+            return false;
+        if (is(t, "ON")) {
+            r->conditions[r->condition_count] = (condition){until(t + 1, CLAUSES " " JOINS), chain, r->source_count};
+            t = r->conditions[r->condition_count++].text.end;
+        }
+        if (is_end(t, CLAUSES))
+            break;
+        chain = is(t, ",") ? r->source_count : chain;
+        inner &= !is(t, "LEFT RIGHT FULL");
+        t += is(t, "INNER CROSS LEFT RIGHT FULL");
+        t += is(t, "OUTER");
+        if (!is(t, ", JOIN"))
+            return false;
+    }
+    r->condition_count = inner ? r->condition_count : 0;
+    t = is(t, "SELECT") ? until(t + 1, CLAUSES).end : t;
+    if (is(t, "WHERE"))
+        r->conditions[r->condition_count++] = (condition){until(t + 1, CLAUSES), 0, r->source_count};
+    return true;
+}
+
+/* Adds each reference of the clause that has a filter to that of its type, as an alternative. */
+static void translate_from(reader *r, sql_table *tables, pf_buffer *filters)
+{
+    for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++)
+        note_equalities(r, r->scope->text);
+    for (r->target = r->sources; r->target < r->sources + r->source_count; r->target++) {
+        if (!r->target->type)
+            continue;
+        const ptrdiff_t type = r->target->type - r->schema->types;
+        bool any = false;
+        r->out = &filters[type];
+        for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++) {
+            const size_t before = r->out->length;
+            const bool known = put(r, any ? " and " : before ? " or " : "") && put_any(r, r->scope->text, 0);
+            r->out->length = known ? r->out->length : before;
+            any |= known;
+        }
+        tables[type].references += any;
+        r->tokens.items[r->target->table - r->tokens.items].read = any;
+    }
+}
+
+/* A WITH may give a type's name another meaning. */
+static void distrust_shadowed(const reader *r, sql_table *tables)
+{
+    bool with = false;
+    for (const token *t = r->tokens.items; t->is.length > 0; t++) {
+        const st_type_def *type = with && !t->read && !is(t + 1, ".") ? find_type(r, t) : NULL;
+        with |= sql_token_in(t->is, "WITH");
+        if (type)
+            tables[type - r->schema->types].references = 0;
+    }
+}
+
+/* The type T of `SELECT count(*) [AS name] FROM T`, for which DuckDB requests a column that it never reads; or NULL. */
+static const st_type_def *find_counted(const reader *r)
+{
+    static const char *const words[] = {"SELECT", "count", "(", "*", ")"};
+    const token *t = r->tokens.items;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (!is(t++, words[i]))
+            return NULL;
+    t += is(t, "AS") && is_name(t + 1) ? 2 : 0;
+    return is(t, "FROM") && is_name(t + 1) && is_end(t + 2, ";") ? find_type(r, t + 1) : NULL;
+}
+
+static void read_query(reader *r, sql_session *session, pf_buffer *filters)
+{
+    const st_type_def *counted = find_counted(r);
+    if (counted)
+        session->tables[counted - r->schema->types].counted = true;
+    for (const token *t = r->tokens.items; t->is.length > 0; t++) {
+        if (!is(t, "FROM"))
+            continue;
+        r->source_count = r->condition_count = r->equal_count = 0;
+        if (read_from(r, t + 1))
+            translate_from(r, session->tables, filters);
+        for (uint32_t i = 0; i < r->source_count; i++)
+            st_type_columns_free(r->sources[i].specs, r->sources[i].count);
+    }
+    distrust_shadowed(r, session->tables);
+    for (uint32_t i = 0; i < r->schema->type_count && r->status == SLUICE_OK; i++) {
+        sql_table *table = &session->tables[i];
+        const st_type_def *type = &r->schema->types[i];
+        /* It fails beyond the limits of a filter. Without a lookup, DuckDB's own test is as fast. */
+        if (table->references > 0 && succeeds(r, pf_buffer_append(&filters[i], "", 1, NULL)) &&
+            succeeds(r, st_filter_open(session->call->snapshot, type, (const char *)filters[i].data, NULL,
+                                       &table->filter, NULL)) &&
+            st_filter_access(table->filter, type).by != ST_BY_SCAN)
+            continue;
+        table->references = 0;
+    }
+}
+
+sluice_status sql_push_down(sql_session *session, const char *text, const op_value *parameters, sluice_error *err)
+{
+    reader r = {.schema = st_snapshot_view(session->call->snapshot)->schema, .parameters = parameters};
+    pf_buffer *filters = NULL;
+    PF_TRY(PF_NEW(filters, r.schema->type_count, err));
+    if (read_tokens(&r, text))
+        read_query(&r, session, filters);
+    for (uint32_t i = 0; i < r.schema->type_count; i++)
+        pf_buffer_free(&filters[i]);
+    free(filters);
+    free(r.tokens.items);
+    pf_buffer_free(&r.value);
+    pf_buffer_free(&r.room.buffer);
+    return r.status == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
+}
