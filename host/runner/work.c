@@ -10,6 +10,7 @@
 #include "host/catalog/catalog.h"
 #include "host/runner/companions.h"
 #include "host/runner/files.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/duckdb.h"
 #include "platform/failpoint.h"
@@ -105,11 +106,19 @@ static bool is_allowed(void *context)
     return shm_token_allowed(worker->place->region, &worker->place->token);
 }
 
-/* The graph of a runner that stays. What is wrong with it the command says, when it opens it itself. */
+/* After SQL, whose DuckDB the graph handle keeps, it waits for more of it until its channel ends. */
+static bool serves_sql(const work_state *worker)
+{
+    return worker->order.command == &op_sql_def && !worker->order.looks;
+}
+
+/* The graph of a runner that stays or serves SQL. What is wrong with it the command says, when it opens it itself. */
 static void open_graph(work_state *worker)
 {
     if (worker->graph)
         st_graph_close_idle_logs(worker->graph);
+    else if (serves_sql(worker))
+        (void)op_graph_open(worker->place->graph_path, PF_READ, &worker->graph, NULL);
     if (!worker->place->stays || worker->graph ||
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &worker->graph, NULL) != SLUICE_OK)
         return;
@@ -217,7 +226,8 @@ static bool confine(work_state *worker, const st_node *params)
 {
     pf_confinement confinement;
     st_graph *graph = NULL;
-    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && is_true(params, "folder"))
+    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && !serves_sql(worker) &&
+        is_true(params, "folder"))
         return true;
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK) {
@@ -333,7 +343,7 @@ int host_work(const host_place *place)
             change_catalog(&worker);
             break;
         }
-        if (place->stays && home && needs_successor(&worker, home)) {
+        if ((place->stays || worker.graph) && home && needs_successor(&worker, home)) {
             (void)answer(&worker, HOST_EXIT_DECLINED);
             break;
         }
@@ -352,7 +362,7 @@ int host_work(const host_place *place)
         tell_heap(&worker);
         bool told = answer(&worker, exit);
         doubt_graph(&worker, exit);
-        if (!told || !place->stays || !is_allowed(&worker))
+        if (!told || (place->stays ? !is_allowed(&worker) : !serves_sql(&worker)))
             break;
     }
     drop_order(&worker);

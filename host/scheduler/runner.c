@@ -135,6 +135,14 @@ static host_runner *find_idle(host_server *host, const host_graph *graph)
     return NULL;
 }
 
+static host_runner *find_idle_for_sql(host_server *host, const host_graph *graph)
+{
+    for (host_runner *runner = host->runners; runner < host->runners + HOST_RUNNERS_MAX; runner++)
+        if (runner->state == HOST_RUNNER_IDLE && runner->graph == graph && runner->keeps_sql)
+            return runner;
+    return NULL;
+}
+
 bool host_runner_can_start(const host_server *host, const host_graph *graph)
 {
     if (host_region_is_damaged(graph))
@@ -235,7 +243,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .stopped_seconds = host->config.stopped_seconds,
                         .looks = job->fates > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);
-    host_runner *runner = stays ? find_idle(host, job->graph) : NULL;
+    const bool is_sql = job->command == &op_sql_def && job->fates == 0;
+    host_runner *runner = stays ? find_idle(host, job->graph) : is_sql ? find_idle_for_sql(host, job->graph) : NULL;
     if (!runner) {
         runner = find_free(host);
         if (!runner)
@@ -252,6 +261,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     order.companions = runner->orders.length - sizeof order - job->length;
     memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
+    runner->earlier_cpu_ns = runner->keeps_sql ? pf_child_cpu_ns(&runner->child) : 0;
+    runner->keeps_sql = is_sql;
     runner->job = job;
     job->runner = runner;
     runner->jobs++;
@@ -375,8 +386,9 @@ static void take_answer(host_server *host, host_runner *runner)
         host_job_declined(host, job);
         return;
     }
-    if (!runner->stays || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
-        host->draining)
+    runner->keeps_sql &= answer.exit == 0 && !runner->demoted;
+    if ((!runner->stays && !runner->keeps_sql) || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS ||
+        runner->graph->leaving || host->draining)
         dismiss(host, runner);
     trim_idle(host);
     if (job->fates == 0 && answer.exit != 0) {
@@ -524,7 +536,7 @@ void host_runners_tick(host_server *host, int64_t now)
         if (runner->state == HOST_RUNNER_NONE || runner->state == HOST_RUNNER_DEAD)
             continue;
         if (runner->job && (runner->job->command == &op_sql_def || runner->job->command == &op_query_def) &&
-            !runner->demoted && pf_child_cpu_ns(&runner->child) > QUERY_CPU_NS)
+            !runner->demoted && pf_child_cpu_ns(&runner->child) - runner->earlier_cpu_ns > QUERY_CPU_NS)
             runner->demoted = pf_child_demote(&runner->child);
         if (!pf_child_is_stopped(&runner->child))
             runner->stopped_since_ns = 0;
