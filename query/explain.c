@@ -55,8 +55,9 @@ static sluice_status print_match(printer *x, const qy_op *op)
 {
     PRINT(x, " ");
     if (op->relationship) {
-        PRINT(x, "(%s)%s[%s", slot_name(x, op->from), op->step.direction == ST_IN ? "<-" : "-",
-              slot_name(x, op->relationship->slot));
+        PRINT(x, "(%s", slot_name(x, op->from));
+        PF_TRY(print_names(x, &op->from_labels, ":"));
+        PRINT(x, ")%s[%s", op->step.direction == ST_IN ? "<-" : "-", slot_name(x, op->relationship->slot));
         PF_TRY(print_names(x, &op->step.types, "|"));
         PRINT(x, "%s]%s", op->relationship->variable_length ? "*" : "", op->step.direction == ST_OUT ? "->" : "-");
     }
@@ -69,6 +70,8 @@ static sluice_status print_match(printer *x, const qy_op *op)
             PRINT(x, " %.*s =", (int)op->keys.items[i].length, op->keys.items[i].text);
         PF_TRY(print_expr(x, " ", op->values.items[i]));
     }
+    if (op->range.index)
+        PRINT(x, " using index %s", op->range.index);
     return SLUICE_OK;
 }
 
@@ -87,7 +90,7 @@ static sluice_status print_details(printer *x, const qy_op *op)
     const qy_clause *clause = op->clause;
     if (type == &qy_op_unwind || type == &qy_op_unwind_distinct)
         return print_expr(x, " ", op->values.items[0]);
-    if (type == &qy_op_scan || op->values.count || op->relationship)
+    if (type == &qy_op_scan || type == &qy_op_index_scan || op->values.count || op->relationship)
         return print_match(x, op);
     if (type == &qy_op_update || type == &qy_op_merge || type == &qy_op_procedure)
         return print_source(x, ": ", clause->at, clause->end);

@@ -1,7 +1,7 @@
 /*
  * Finding nodes by their properties or their element id (query/graph.h).
  *
- * Stored rows come from a key, a unique tuple, a scan or a hash index in memory. Pending rows come from that index, which
+ * Stored rows come from a key, a unique tuple, a sorted index, a scan or a hash index in memory. Pending rows come from that index, which
  * follows the writes. Each source only names candidates: every one is compared with what is sought.
  */
 #include "query/graph_impl.h"
@@ -9,6 +9,7 @@
 #include "store/read/key_text.h"
 
 #define INDEX_ROW_BYTES 96u
+#define SEEK_ROWS       16u /* that are read in the time of one search of an index file */
 
 typedef struct entry {
     uint64_t id;
@@ -18,7 +19,7 @@ typedef struct entry {
 typedef struct qy_index {
     qy_names properties;
     bool has_stored_rows;
-    uint32_t scans;
+    uint64_t spent;    /* by searches without it, in rows */
     qy_lookup entries; /* the last of each hash; those of a row's earlier values stay */
     qy_lookup hashes;  /* by pending row: under which it was last entered */
     struct qy_index *next;
@@ -253,6 +254,29 @@ bool qy_graph_is_indexed(qy_graph *graph, const qy_names *labels, const qy_names
     return true;
 }
 
+/* The stored rows, through a sorted index on the property at this position. */
+static sluice_status search_sorted(search *sought, size_t at, uint64_t *spent, sluice_error *err)
+{
+    const qy_seek seek = {
+        .property = &sought->properties->items[at], .bounds = {{QY_EQUAL, sought->values[at]}}, .count = 1};
+    qy_scan scan = {0};
+    qy_refs rows = {0};
+    sluice_status status = SLUICE_OK;
+    for (bool finished = false; !finished; rows.count = 0) {
+        PF_GOTO(
+            status, done,
+            qy_table_next_candidates(sought->graph, sought->table, &seek, &scan, ST_WATCH_ROWS, &rows, &finished, err));
+        *spent += SEEK_ROWS + rows.count;
+        for (size_t i = 0; i < rows.count; i++) {
+            PF_GOTO(status, done, consider(sought->graph, rows.items[i], sought, NULL, err));
+            PF_GOTO(status, done, qy_graph_step(sought->graph, err));
+        }
+    }
+done:
+    PF_ARRAY_FREE(&rows);
+    return status;
+}
+
 static sluice_status search_table(search *sought, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
@@ -267,8 +291,15 @@ static sluice_status search_table(search *sought, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(get_index(sought, &index, err));
     if (!probes && !index->has_stored_rows) {
-        if (table->rows > 0 && (index->scans++ == 0 || !qy_may_cache(graph, table->rows * INDEX_ROW_BYTES)))
+        if (table->rows > 0 && (index->spent < table->rows || !qy_may_cache(graph, table->rows * INDEX_ROW_BYTES))) {
+            for (size_t i = 0; i < sought->properties->count; i++)
+                if (qy_table_index(table, &sought->properties->items[i])) {
+                    PF_TRY(search_sorted(sought, i, &index->spent, err));
+                    return search_index(sought, index, err);
+                }
+            index->spent += table->rows;
             return qy_table_each(graph, table, consider, sought, err);
+        }
         PF_TRY(qy_table_each(graph, table, enter_stored, index, err));
         index->has_stored_rows = true;
     }

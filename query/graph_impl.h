@@ -5,6 +5,7 @@
  *   graph_rows.c     cells and keys of rows; the record of probes
  *   graph_element.c  properties, labels and ids
  *   graph_find.c     nodes by their properties
+ *   graph_seek.c     nodes and relationships through sorted indexes
  *   graph_expand.c   relationships by their nodes
  *   graph_links.c    the same for a whole table, in memory
  *   graph_write.c    pending writes
@@ -248,6 +249,14 @@ sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind
                       sluice_error *err);
 sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err);
 sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
+
+/* ---- graph_seek.c ---- */
+
+/* The sorted index that covers the property in all stored rows, or NULL. */
+const struct st_index_def *qy_table_index(const qy_table *table, qy_name *property);
+/* Like qy_table_next_rows, for the stored rows that no write has touched and that may be within the bounds. */
+sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const qy_seek *seek, qy_scan *scan,
+                                       size_t limit, qy_refs *rows, bool *ret_done, sluice_error *err);
 
 /* ---- graph_links.c ---- */
 

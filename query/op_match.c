@@ -37,10 +37,27 @@ static sluice_status next_node(qy_run *run, qy_op *op, qy_state *s, bool *found)
 
 static sluice_status scan_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
-    (void)run, (void)op, (void)keep;
+    (void)keep;
     s->scan = (qy_scan){0};
     s->next = s->nodes.count = 0;
+    PF_TRY(PF_ARRAY_RESERVE(&s->values, op->range.count, run->cx.err));
+    for (size_t i = 0; i < op->range.count; i++)
+        PF_TRY(qy_eval(run, op->range.limits[i].value, &s->values.items[i]));
     return SLUICE_OK;
+}
+
+/* The next elements of a scan, or of a search of op->range. A search keeps its values in s->values. */
+static sluice_status read_elements(qy_run *run, qy_op *op, qy_state *s)
+{
+    qy_seek seek = {op->relationship != NULL, op->relationship ? &op->step.types : &op->labels, &op->range.key,
+                    .count = op->range.count};
+    s->next = s->nodes.count = 0;
+    PF_TRY(qy_tick(run, 1));
+    if (!op->range.index)
+        return qy_graph_scan(run->graph, &op->labels, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err);
+    for (size_t i = 0; i < seek.count; i++)
+        seek.bounds[i] = (qy_bound){op->range.limits[i].op, s->values.items[i]};
+    return qy_graph_seek(run->graph, &seek, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err);
 }
 
 static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -54,9 +71,7 @@ static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
         return SLUICE_OK;
     }
     while (s->next == s->nodes.count && !s->scan.done) {
-        s->next = s->nodes.count = 0;
-        PF_TRY(qy_tick(run, 1));
-        PF_TRY(qy_graph_scan(run->graph, &op->labels, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err));
+        PF_TRY(read_elements(run, op, s));
         for (size_t i = 0; i < op->comparisons.count && s->nodes.count; i++) {
             const qy_expr *e = op->comparisons.items[i];
             qy_value value;
@@ -73,6 +88,7 @@ static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 }
 
 const qy_op_type qy_op_scan = {"Scan", .row = scan_row, .step = scan_step};
+const qy_op_type qy_op_index_scan = {"IndexScan", .row = scan_row, .step = scan_step};
 
 static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
@@ -88,11 +104,11 @@ static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 
 const qy_op_type qy_op_seek = {"Seek", .row = seek_row, .step = next_node};
 
-static sluice_status accept_node(qy_run *run, const qy_op *op, qy_ref node, bool *keep)
+static sluice_status accept_node(qy_run *run, uint32_t slot, const qy_names *labels, qy_ref node, bool *keep)
 {
-    run->frame[op->slot] = qy_node(node);
+    run->frame[slot] = qy_node(node);
     *keep = !qy_graph_is_deleted(run->graph, node);
-    return *keep ? qy_graph_has_labels(run->graph, node, &op->labels, keep, run->cx.err) : SLUICE_OK;
+    return *keep ? qy_graph_has_labels(run->graph, node, labels, keep, run->cx.err) : SLUICE_OK;
 }
 
 static sluice_status seek_element_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
@@ -103,7 +119,7 @@ static sluice_status seek_element_row(qy_run *run, qy_op *op, qy_state *s, bool 
     if (id.kind == QY_STRING)
         PF_TRY(qy_graph_find_element(run->graph, id.text, id.length, &s->nodes, run->cx.err));
     *keep = s->nodes.count > 0;
-    return *keep ? accept_node(run, op, s->nodes.items[0], keep) : SLUICE_OK;
+    return *keep ? accept_node(run, op->slot, &op->labels, s->nodes.items[0], keep) : SLUICE_OK;
 }
 
 const qy_op_type qy_op_seek_element = {"SeekElementId", .row = seek_element_row};
@@ -114,7 +130,7 @@ static sluice_status seek_value_row(qy_run *run, qy_op *op, qy_state *s, bool *k
     (void)s;
     PF_TRY(qy_eval(run, op->values.items[0], &node));
     *keep = node.kind == QY_NODE;
-    return *keep ? accept_node(run, op, qy_ref_of(node), keep) : SLUICE_OK;
+    return *keep ? accept_node(run, op->slot, &op->labels, qy_ref_of(node), keep) : SLUICE_OK;
 }
 
 const qy_op_type qy_op_seek_value = {"SeekNode", .row = seek_value_row};
@@ -173,5 +189,35 @@ static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     return SLUICE_OK;
 }
 
+/* s->next counts two for each relationship in s->nodes: from its start node, and from its end node. */
+static sluice_status index_expand_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    for (*found = false; !*found && (s->next < 2 * s->nodes.count || !s->scan.done);) {
+        if (s->next == 2 * s->nodes.count) {
+            PF_TRY(read_elements(run, op, s));
+            for (size_t i = 0; i < op->range.count && op->range.limits[i].op <= QY_GREATER_EQUAL;
+                 i++) /* before any node is sought */
+                PF_TRY(qy_graph_filter(run->graph, &op->range.key, op->range.limits[i].op, s->values.items[i],
+                                       &s->nodes, run->cx.err));
+            continue;
+        }
+        const qy_ref relationship = s->nodes.items[s->next / 2];
+        const size_t near = s->next++ % 2;
+        qy_ref ends[2];
+        if (op->step.direction == (near == 0 ? ST_IN : ST_OUT) || qy_is_used(run, op, relationship))
+            continue;
+        PF_TRY(qy_tick(run, 1));
+        PF_TRY(qy_graph_endpoints(run->graph, relationship, &ends[0], &ends[1], run->cx.err));
+        if (near == 1 && op->step.direction == ST_BOTH && qy_is_element(qy_node(ends[0]), ends[1]))
+            continue; /* a loop matches once */
+        run->frame[op->relationship->slot] = qy_relationship(relationship);
+        PF_TRY(accept_node(run, op->from, &op->from_labels, ends[near], found));
+        if (*found)
+            PF_TRY(accept_node(run, op->slot, &op->labels, ends[!near], found));
+    }
+    return SLUICE_OK;
+}
+
+const qy_op_type qy_op_index_expand = {"IndexScan", .row = scan_row, .step = index_expand_step};
 const qy_op_type qy_op_expand = {"Expand", .row = expand_row, .step = expand_step};
 const qy_op_type qy_op_expand_into = {"ExpandInto", .row = expand_row, .step = expand_step};

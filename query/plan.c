@@ -66,7 +66,8 @@ static bool reads_found(const qy_op *op, const qy_expr *e)
 /* Can the operator count what it finds instead of returning it? */
 static bool can_count(const qy_op *op, const qy_clause *clause)
 {
-    if (!op || op->filters.count || (op->type != &qy_op_scan && op->type != &qy_op_expand))
+    if (!op || op->filters.count ||
+        (op->type != &qy_op_scan && op->type != &qy_op_index_scan && op->type != &qy_op_expand))
         return false;
     QY_EACH (key, clause->keys)
         if (reads_found(op, key->expr) || (key->expr->flags & QY_HAS_RANDOM))

@@ -12,7 +12,8 @@ typedef struct qy_op_type qy_op_type;
 typedef struct qy_op qy_op;
 
 /* op_match.c */
-extern const qy_op_type qy_op_scan, qy_op_seek, qy_op_seek_element, qy_op_seek_value, qy_op_expand, qy_op_expand_into;
+extern const qy_op_type qy_op_scan, qy_op_seek, qy_op_seek_element, qy_op_seek_value, qy_op_expand, qy_op_expand_into,
+    qy_op_index_scan, qy_op_index_expand;
 /* op_path.c */
 extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortest_trails;
 /* op_rows.c */
@@ -22,6 +23,18 @@ extern const qy_op_type qy_op_filter, qy_op_project, qy_op_unwind, qy_op_unwind_
 extern const qy_op_type qy_op_eager, qy_op_sort, qy_op_aggregate;
 /* op_write.c */
 extern const qy_op_type qy_op_update, qy_op_merge;
+
+typedef struct qy_limit { /* `key op value` */
+    qy_operator op;
+    qy_expr *value;
+} qy_limit;
+
+typedef struct qy_range { /* what a sorted index is searched for; the conditions are tested all the same */
+    const char *index;    /* its name; NULL: there is none */
+    qy_name key;
+    qy_limit limits[2]; /* as in qy_seek */
+    size_t count;
+} qy_range;
 
 struct qy_op {
     const qy_op_type *type;
@@ -39,14 +52,16 @@ struct qy_op {
     uint32_t base;   /* the slots below it belong to an enclosing query */
     qy_names labels, keys;
     qy_exprs comparisons; /* of a scan: `node.key op value`, tested for many nodes at once */
-    bool unwinds_range;   /* its value is a call of range() */
-    bool counts;          /* nothing reads what it finds, so a row stands for run->weight of them */
+    qy_range range;
+    bool unwinds_range; /* its value is a call of range() */
+    bool counts;        /* nothing reads what it finds, so a row stands for run->weight of them */
 
     /* Expansions. */
     const qy_pattern *pattern;
     const qy_element *relationship;
     PF_ARRAY(const qy_element *) used; /* earlier parts of the pattern, whose relationships it must not repeat */
     uint32_t from;
+    qy_names from_labels; /* if it binds `from` too */
     qy_step step;
     bool reversed;                         /* it goes from right to left in the pattern */
     bool into;                             /* `slot` is bound already */

@@ -2,7 +2,7 @@
  * The order in which a pattern is matched.
  *
  * A move binds more of the pattern: it either anchors a node, by a seek or a scan, or expands a relationship from a
- * bound node. From a given first move, the next is always the one that leaves the fewest rows. Each possible first move
+ * bound node, or finds a relationship with both its nodes in a sorted index. From a given first move, the next is always the one that leaves the fewest rows. Each possible first move
  * is tried, and the cheapest sequence wins. A condition is tested as soon as its variables are bound.
  */
 #include "query/plan.h"
@@ -57,6 +57,7 @@ typedef struct matcher {
     PF_ARRAY(vertex) vertices;
     PF_ARRAY(edge) edges;
     PF_ARRAY(condition) conditions;
+    qy_exprs comparisons; /* that the conditions require, with the parts of chains such as 1 < n.a < 5 */
 } matcher;
 
 typedef struct move {
@@ -65,6 +66,7 @@ typedef struct move {
     int side; /* of the edge, at which it starts */
     const lookup *lookups[MAX_KEYS];
     size_t lookup_count;
+    qy_range range;
     double found, kept; /* rows for each input row, before and after the conditions */
     double setup;       /* work that is done only once */
 } move;
@@ -170,11 +172,23 @@ static sluice_status add_implied_lookups(matcher *m, const qy_expr *alternatives
     return add_lookup(m, (lookup){.subject = part, .value = list, .in_list = true});
 }
 
+static sluice_status note_comparisons(matcher *m, qy_expr *e)
+{
+    for (size_t i = 1; e->kind == QY_X_CHAIN && !e->flags && i < e->args.count; i += 2) {
+        qy_expr *part;
+        PF_TRY(qy_expr_new(m->arena, QY_X_BINARY, e->args.items[i - 1], e->args.items[i + 1], &part, m->err));
+        part->variant = (uint8_t)e->args.items[i]->value.integer;
+        PF_TRY(QY_PUSH(m, &m->comparisons, part));
+    }
+    return e->kind == QY_X_BINARY && !e->flags ? QY_PUSH(m, &m->comparisons, e) : SLUICE_OK;
+}
+
 static sluice_status study_condition(matcher *m, condition *c)
 {
     const qy_expr *e = c->expr;
     qy_expr **args = e->args.items;
     add_needs(m, &c->needs, e);
+    PF_TRY(note_comparisons(m, c->expr));
     for (uint32_t slot = m->clause->first_slot; (e->flags & QY_HAS_RANDOM) && in_pattern(m, slot); slot++)
         if (m->p->ast->variables.items[slot].kinds != QY_IS(QY_PATH))
             add_slot(m, &c->needs, slot); /* it is drawn for each complete match */
@@ -253,8 +267,10 @@ static sluice_status study(matcher *m)
 static slot_set after_move(const matcher *m, slot_set bound, const move *step)
 {
     add_slot(m, &bound, step->to->slot);
-    if (step->edge)
+    if (step->edge) {
         add_slot(m, &bound, step->edge->element->slot);
+        add_slot(m, &bound, step->edge->ends[step->side]->slot);
+    }
     return bound;
 }
 
@@ -289,12 +305,83 @@ static bool is_indexed(const matcher *m, const move *seek)
     return qy_graph_is_indexed(m->p->graph, &seek->to->labels, &(qy_names){keys, seek->lookup_count});
 }
 
+/* ---- sorted indexes ---- */
+
+static const char *index_name(const matcher *m, bool relationships, const qy_names *names, qy_name key)
+{
+    return qy_graph_index_name(m->p->graph, &(qy_seek){relationships, names, &key, .count = 0});
+}
+
+/* Of the first property of a seek that has one. */
+static const char *seek_index_name(const matcher *m, const move *seek)
+{
+    const char *name = NULL;
+    for (size_t i = 0; i < seek->lookup_count && !name; i++)
+        if (seek->lookups[i]->subject->kind == QY_X_PROPERTY)
+            name = index_name(m, false, &seek->to->labels, seek->lookups[i]->subject->name);
+    return name;
+}
+
+/* If the condition compares a property of the slot with a value that is known, its name; else NULL. */
+static const qy_name *limited_key(const matcher *m, const slot_set *bound, uint32_t slot, const qy_expr *e,
+                                  qy_limit *limit)
+{
+    static const qy_operator mirrored[] = {QY_EQUAL,         QY_NOT_EQUAL, QY_GREATER,
+                                           QY_GREATER_EQUAL, QY_LESS,      QY_LESS_EQUAL};
+    const bool compares = e->variant <= QY_GREATER_EQUAL && e->variant != QY_NOT_EQUAL;
+    if (!compares && e->variant != QY_IN && e->variant != QY_STARTS_WITH)
+        return NULL;
+    for (int side = 0; side <= compares; side++) {
+        const qy_expr *subject = e->args.items[side];
+        slot_set needs = {0};
+        *limit = (qy_limit){side ? mirrored[e->variant] : e->variant, e->args.items[!side]};
+        add_needs(m, &needs, limit->value);
+        if (subject->kind == QY_X_PROPERTY && subject->args.items[0]->kind == QY_X_VARIABLE &&
+            subject->args.items[0]->slot == slot && includes(bound, &needs))
+            return &subject->name;
+    }
+    return NULL;
+}
+
+/* 1 for a lower bound, -1 for an upper bound, 0 for any other limit. */
+static int side_of(qy_limit limit)
+{
+    return limit.op == QY_EQUAL || limit.op > QY_GREATER_EQUAL ? 0 : limit.op >= QY_GREATER ? 1 : -1;
+}
+
+/* Sets *best to the narrowest range on an indexed property of the slot. Returns the share of the rows that it finds. */
+static double choose_range(const matcher *m, const slot_set *bound, uint32_t slot, bool relationships,
+                           const qy_names *names, qy_range *best)
+{
+    double least = 1;
+    QY_EACH (e, m->comparisons) {
+        qy_range range = {.count = 1};
+        const qy_name *key = limited_key(m, bound, slot, *e, &range.limits[0]);
+        if (!key || !(range.index = index_name(m, relationships, names, *key)))
+            continue;
+        range.key = *key;
+        const int side = side_of(range.limits[0]);
+        for (qy_expr **other = e + 1; side && range.count == 1 && other < m->comparisons.items + m->comparisons.count;
+             other++) {
+            const qy_name *other_key = limited_key(m, bound, slot, *other, &range.limits[1]);
+            range.count += other_key && qy_name_equal(key, other_key) && side_of(range.limits[1]) == -side;
+        }
+        const double share = range.limits[0].op == QY_EQUAL ? 0.001 : !side ? 0.01 : range.count == 2 ? 0.05 : 0.5;
+        *best = share < least ? range : *best;
+        least = fmin(share, least);
+    }
+    return least;
+}
+
+/* ---- moves ---- */
+
 static void offer_seek(const matcher *m, move seek, move *best)
 {
     const lookup *last = seek.lookups[seek.lookup_count - 1];
     bool unique = last->subject->kind != QY_X_PROPERTY || is_indexed(m, &seek);
     seek.found = value_count(last) * (unique ? 1 : fmax(sqrt(seek.to->count) / 4, 1.5));
-    seek.setup = unique ? 0 : seek.to->count;
+    seek.range.index = unique ? NULL : seek_index_name(m, &seek);
+    seek.setup = unique || seek.range.index ? 0 : seek.to->count;
     if (!best->lookup_count || seek.found + seek.setup < best->found + best->setup)
         *best = seek;
 }
@@ -319,8 +406,24 @@ static move anchor(const matcher *m, const slot_set *bound, vertex *v)
         if ((l->in_list || !property) && includes(bound, &l->needs))
             offer_seek(m, seek, &best);
     }
+    move ranged = {.to = v};
+    ranged.found = v->count * choose_range(m, bound, v->slot, false, &v->labels, &ranged.range);
+    if (ranged.range.index && (!best.lookup_count || (best.setup > 0 && m->p->rows <= 1)))
+        best = ranged;
     estimate_kept(m, bound, &best);
     return best;
+}
+
+static move anchor_edge(const matcher *m, const slot_set *bound, const edge *e)
+{
+    move step = {.to = e->ends[1], .edge = e};
+    if (has_slot(m, bound, e->ends[0]->slot) || has_slot(m, bound, e->ends[1]->slot) || e->ends[0] == e->ends[1] ||
+        e->element->variable_length || e->pattern->selector != QY_EVERY_PATH)
+        return (move){0};
+    step.found = e->ends[0]->count * e->degree[0] *
+                 choose_range(m, bound, e->element->slot, true, &e->element->names, &step.range);
+    estimate_kept(m, bound, &step);
+    return step.range.index ? step : (move){0};
 }
 
 static move expansion(const matcher *m, const slot_set *bound, const edge *e, int side)
@@ -357,6 +460,9 @@ static move next_move(const matcher *m, const slot_set *bound)
             prefer(&best, other);
     }
     QY_EACH (e, m->edges)
+        if (!connected)
+            prefer(&best, anchor_edge(m, bound, e));
+    QY_EACH (e, m->edges)
         if (!best.to && !has_slot(m, bound, e->element->slot))
             best = (move){.to = e->ends[1], .edge = e, .found = 1, .kept = 1};
     return best;
@@ -389,6 +495,8 @@ static move first_move(const matcher *m)
         QY_EACH (v, m->vertices)
             if (in_pattern(m, v->slot))
                 try_first(m, anchor(m, &none, v), &best, &least);
+        QY_EACH (e, m->edges)
+            try_first(m, anchor_edge(m, &none, e), &best, &least);
     }
     return best.to ? best : next_move(m, &none);
 }
@@ -398,7 +506,7 @@ static move first_move(const matcher *m)
 static sluice_status add_anchor(matcher *m, const move *step)
 {
     qy_planner *p = m->p;
-    const qy_op_type *type = &qy_op_scan;
+    const qy_op_type *type = step->range.index ? &qy_op_index_scan : &qy_op_scan;
     qy_exprs values = {0};
     qy_names keys = {0};
     for (size_t i = 0; i < step->lookup_count; i++) {
@@ -481,6 +589,7 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
     if (into && !e->element->variable_length) /* the end that was bound first changes least, so its edges are at hand */
         side = e->ends[1]->bound_by < e->ends[0]->bound_by;
     PF_TRY(qy_add_op(m->p, shortest                      ? &qy_op_shortest
+                           : step->range.index           ? &qy_op_index_expand
                            : e->element->variable_length ? &qy_op_trails
                            : into                        ? &qy_op_expand_into
                                                          : &qy_op_expand));
@@ -492,6 +601,7 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
     op->reversed = side == 1;
     op->into = into;
     op->labels = into ? (qy_names){0} : step->to->labels;
+    op->from_labels = step->range.index ? e->ends[side]->labels : (qy_names){0};
     op->step = (qy_step){.types = e->element->names, .direction = direction_from(e, side)};
     bool alone = true; /* no other part of the pattern can use its relationships */
     QY_EACH (other, m->edges) {
@@ -513,7 +623,8 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
 /* Is it `node.key op value`, for the node of a scan? */
 static bool is_scan_comparison(const qy_op *op, const qy_expr *e)
 {
-    if (!op || op->type != &qy_op_scan || e->kind != QY_X_BINARY || e->variant > QY_GREATER_EQUAL || e->flags)
+    if (!op || (op->type != &qy_op_scan && op->type != &qy_op_index_scan) || e->kind != QY_X_BINARY ||
+        e->variant > QY_GREATER_EQUAL || e->flags)
         return false;
     const qy_expr *left = e->args.items[0];
     return left->kind == QY_X_PROPERTY && left->args.items[0]->kind == QY_X_VARIABLE &&
@@ -569,6 +680,11 @@ sluice_status qy_plan_match(qy_planner *p)
             return p->last && p->last->type == &qy_op_shortest_trails ? qy_add_op(p, &qy_op_filter) : SLUICE_OK;
         p->rows = fmin(p->rows * step.kept, MAX_ESTIMATE);
         PF_TRY(step.edge ? add_expansion(&m, &bound, &step) : add_anchor(&m, &step));
+        p->last->range = step.range;
+        if (step.range.index && !(p->last->range.index = pf_arena_format(p->arena, "%s", step.range.index)))
+            return pf_fail_memory(p->err); /* the plan outlives the schema */
+        if (step.edge && step.range.index)
+            step.edge->ends[0]->bound_by = p->last->id + 1;
         if (!has_slot(&m, &bound, step.to->slot))
             step.to->bound_by = p->last->id + 1;
         bound = after_move(&m, bound, &step);
