@@ -47,8 +47,10 @@ class Local:
         self._path = str(path) if on_s3 else os.path.realpath(path)
         self._identity = None if on_s3 else os.stat(path)
         self._pid = os.getpid()
+        self._idle_for_sql: list[Handle] = []  # each keeps its DuckDB
 
     def close(self) -> None:
+        self._idle_for_sql = []  # a handle in use returns to the old list, and is closed with it
         self.writer.close()
         self.reader.close()
 
@@ -101,12 +103,24 @@ class Local:
         except ValueError:
             return None
         try:
-            call_library(operation, path=self._path)
+            if operation.name == "sql":
+                self._run_sql(operation)
+            else:
+                call_library(operation, path=self._path)
         except SluiceError as error:
             if error.code != "NOT_FOUND":
                 raise
             return None
         return operation
+
+    def _run_sql(self, operation: Operation) -> None:
+        idle = self._idle_for_sql
+        try:
+            handle = idle.pop()
+        except IndexError:
+            handle = Handle("graph").open(lib.sluice_open, c_text(self._path), lib.SLUICE_READ)
+        call_library(operation, handle)
+        idle.append(handle)
 
     def run(self, operation: Operation) -> Operation:
         if operation.name in _SHORT_READS:

@@ -80,18 +80,22 @@ def _literal(value: Any) -> str:
     return plain if len(plain) <= _PLAIN_DIGITS else text
 
 
+def as_list(value: Any) -> Any:
+    """A set, a range or a frame's column as a list; anything else as it is."""
+    if isinstance(value, (set, frozenset, range, KeysView, ValuesView)):
+        return list(value)
+    if hasattr(value, "to_pylist"):  # a column of pyarrow
+        return value.to_pylist()
+    return value.to_list() if hasattr(value, "to_list") else value  # of pandas or polars
+
+
 def sql_parameter(name: str | int, value: Any) -> str:
     """A value as `sluice sql --param` takes it."""
     if isinstance(value, str):
         return f"{name}:string={value}"
     if isinstance(value, float) and not math.isfinite(value):
         return f"{name}:float64={json.dumps(value)}"
-    if isinstance(value, (set, frozenset, range, KeysView, ValuesView)):
-        value = list(value)
-    elif hasattr(value, "to_pylist"):  # a column of pyarrow
-        value = value.to_pylist()
-    elif hasattr(value, "to_list"):  # of pandas or polars
-        value = value.to_list()
+    value = as_list(value)
     text = to_json(value)
     if isinstance(value, (list, tuple)):
         item = _parameter_type([each for each in value if each is not None])

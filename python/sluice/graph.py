@@ -16,12 +16,13 @@ from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction
 from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
+from .embed import Embedder, embed
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
 from .result import Result
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject)
-from .snapshot import Snapshot, joined, read_through_file
+from .snapshot import Snapshot, filter_parameters, joined, read_through_file, sql_request, sql_table
 from .table import Table
 
 if TYPE_CHECKING:
@@ -227,12 +228,12 @@ class Graph:
             return snapshot.get(type, key, typed=typed)
 
     def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None, direction: str = "out",
-                  depth: int = 1, where: str | None = None, columns: Sequence[str] = (),
-                  branch: str | None = None, at: Place | None = None) -> list[Neighbor]:
+                  depth: int = 1, where: str | None = None, parameters: Mapping[str, Any] | None = None,
+                  columns: Sequence[str] = (), branch: str | None = None, at: Place | None = None) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.neighbors(type, key, edge=edge, direction=direction, depth=depth, where=where,
-                                      columns=columns)
+                                      parameters=parameters, columns=columns)
 
     def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *, branch: str | None = None,
                       at: Place | None = None, **options: Any) -> list[Hop]:
@@ -248,8 +249,13 @@ class Graph:
     def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, branch: str | None = None,
             at: Place | None = None, memory: int | str | None = None, timeout: float | None = None) -> pyarrow.Table:
         """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
+        return sql_table(self._sql(sql_request(query, parameters, memory, timeout), branch, at).warn())
+
+    def _sql(self, request: Document, branch: str | None, at: Place | None) -> Operation:
+        if done := self._local.run_apart(Operation("sql", {**request, "branch": branch, "at": place(at)})):
+            return done
         with self.snapshot(branch, at) as snapshot:
-            return snapshot.sql(query, parameters, memory=memory, timeout=timeout)
+            return snapshot._sql(request)
 
     def table(self, type: str, *, branch: str | None = None, at: Place | None = None, **choice: Any) -> Table:
         """Like scan, but readable repeatedly. It pins its state until it is deleted."""
@@ -262,19 +268,21 @@ class Graph:
             return snapshot.to_networkx()
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
-             limit: int | None = None, branch: str | None = None, at: Place | None = None) -> pyarrow.RecordBatchReader:
+             parameters: Mapping[str, Any] | None = None, limit: int | None = None, branch: str | None = None,
+             at: Place | None = None) -> pyarrow.RecordBatchReader:
         """The rows of a type, readable once. The reader pins their state until it is closed or deleted."""
         with self.snapshot(branch, at) as snapshot:
-            return snapshot.scan(type, columns=columns, where=where, limit=limit)
+            return snapshot.scan(type, columns=columns, where=where, parameters=parameters, limit=limit)
 
     def sorted_scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
-                    limit: int | None = None, branch: str | None = None, at: Place | None = None,
-                    workers: int | None = None, memory: int | str | None = None,
+                    parameters: Mapping[str, Any] | None = None, limit: int | None = None, branch: str | None = None,
+                    at: Place | None = None, workers: int | None = None, memory: int | str | None = None,
                     progress: Progress | None = None) -> pyarrow.RecordBatchReader:
         """Like scan, but ordered by key (edges by both endpoints). The rows are first sorted into a temporary file."""
         return read_through_file(lambda file: self._run(
-            "scan", type=type, columns=joined(columns), where=where, limit=limit, order_by="key", format="arrow",
-            branch=branch, at=place(at), workers=workers, memory=memory, progress=progress, sink=file))
+            "scan", type=type, columns=joined(columns), where=where, params=filter_parameters(parameters), limit=limit,
+            order_by="key", format="arrow", branch=branch, at=place(at), workers=workers, memory=memory,
+            progress=progress, sink=file))
 
     def to_arrow(self, type: str, *, branch: str | None = None, at: Place | None = None,
                  **choice: Any) -> pyarrow.Table:
@@ -360,6 +368,15 @@ class Graph:
         if evolve and schema_changes is not None:
             schema_changes.extend(step["text"] for step in done.document["schema_changes"])
         return done.receipt
+
+    def embed(self, type: str, property: str, *, source: str | Sequence[str], using: Embedder, model: str,
+              where: str | None = None, parameters: Mapping[str, Any] | None = None, batch_size: int = 256,
+              branch: str | None = None) -> int:
+        """Sets a vector property from the text in `source`, where that or `model` has changed since the last run.
+
+        `using` takes a list of texts and returns a vector for each. Each batch is a commit. Returns the rows updated.
+        """
+        return embed(self, type, property, source, using, model, where, parameters, batch_size, branch)
 
     def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
                      message: str | None = None, operation: str | None = None, if_head: str | None = None,

@@ -23,7 +23,7 @@ from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
 from .result import Result, from_pieces
 from .results import Change, Copied, Neighbor, Receipt, Reject
-from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
+from .snapshot import Snapshot, _key_text, filter_parameters, joined, query_request, read_through_file
 from .table import Table
 
 if TYPE_CHECKING:
@@ -138,6 +138,9 @@ class RemoteGraph(Graph):
         fields = {name: value for name, value in (options or {}).items() if name != "actor"}  # the token names it
         return from_pieces(self._open_host().stream(Operation("query", query_request(text, parameters, **fields))))
 
+    def _sql(self, request: Document, branch: str | None, at: Place | None) -> Operation:
+        return RemoteSnapshot(self._open_host(), branch, at)._sql(request)
+
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None) -> Transaction:
         return RemoteTransaction(self._open_host(), branch, operation, message)
@@ -237,8 +240,9 @@ class RemoteSnapshot(Snapshot):
         return Table(copy.copy(self), type, choice)
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
-             limit: int | None = None) -> pyarrow.RecordBatchReader:
-        return self._read_arrow("scan", type=type, columns=joined(columns), where=where, limit=limit)
+             parameters: Mapping[str, Any] | None = None, limit: int | None = None) -> pyarrow.RecordBatchReader:
+        return self._read_arrow("scan", type=type, columns=joined(columns), where=where,
+                                params=filter_parameters(parameters), limit=limit)
 
     def diff(self, to: Snapshot) -> list[Change]:
         return list(map(change_from_json, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))

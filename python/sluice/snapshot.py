@@ -17,7 +17,7 @@ from ._command import scratch_directory
 from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
-from ._values import Document, Place, choice, from_json, from_microseconds, place, sql_parameter, to_json
+from ._values import Document, Place, as_list, choice, from_json, from_microseconds, place, sql_parameter, to_json
 from .display import Preview, shown_as_table
 from .elements import parameters_text
 from .errors import SluiceError, batches
@@ -54,6 +54,15 @@ def joined(columns: Sequence[str] | None) -> str | None:
     return ",".join(_names(columns)) or None
 
 
+def filter_parameters(parameters: Mapping[str, Any] | None) -> str | None:
+    """The values of a filter's $names, as a JSON object."""
+    if parameters is None:
+        return None
+    if not isinstance(parameters, Mapping):
+        raise TypeError(f"the parameters of a filter are a dict by name, not a {type(parameters).__name__}")
+    return to_json({name: as_list(value) for name, value in parameters.items()})
+
+
 def _edges(edge: str | Sequence[str] | None) -> str | list[str] | None:
     if edge is None or isinstance(edge, str):
         return edge
@@ -78,6 +87,23 @@ def query_request(text: str, parameters: Mapping[str, Any] | None, *, timeout: f
     request = {"query": text, "params": None if parameters is None else parameters_text(parameters), "format": "typed",
                "timeout": timeout and math.ceil(timeout), "op_id": operation, **fields}
     return {name: value for name, value in request.items() if value is not None}
+
+
+def sql_request(query: str, parameters: Mapping[str, Any] | Sequence[Any] | None, memory: int | str | None,
+                timeout: float | None) -> Document:
+    """The request of the operation `sql`."""
+    parameters = () if parameters is None else parameters
+    if isinstance(parameters, (str, bytes, set, frozenset)) or not hasattr(parameters, "__iter__"):
+        raise TypeError("parameters must be a list or a dict; put a single value in a list")
+    pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
+    return {"query": query, "format": "arrow", "memory": memory, "timeout": timeout and math.ceil(timeout),
+            "param": [sql_parameter(name, value) for name, value in pairs]}
+
+
+def sql_table(done: Operation) -> pyarrow.Table:
+    import pyarrow.ipc
+
+    return shown_as_table(pyarrow.ipc.open_stream(done.output).read_all())
 
 
 class Snapshot:
@@ -163,7 +189,8 @@ class Snapshot:
         return node
 
     def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None, direction: str = "out",
-                  depth: int = 1, where: str | None = None, columns: Sequence[str] = ()) -> list[Neighbor]:
+                  depth: int = 1, where: str | None = None, parameters: Mapping[str, Any] | None = None,
+                  columns: Sequence[str] = ()) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first, that match `where`."""
         edge, names = _edges(edge), joined(columns)
         plain = where is None and not names and isinstance(depth, int) and 0 < depth < 2**32  # in C, 0 means 1
@@ -171,7 +198,7 @@ class Snapshot:
             return self._neighbors(type, key, edge, direction, depth)
         found = []
         for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
-                              depth=depth, where=where, columns=names).lines:
+                              depth=depth, where=where, params=filter_parameters(parameters), columns=names).lines:
             found.append((NeighborWithColumns if names else Neighbor)(line["type"], line["key"], line["depth"]))
             found[-1].properties = line.get("properties")
         return found
@@ -207,15 +234,7 @@ class Snapshot:
     def sql(self, query: str, parameters: Mapping[str, Any] | Sequence[Any] = (), *, memory: int | str | None = None,
             timeout: float | None = None) -> pyarrow.Table:
         """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
-        import pyarrow.ipc
-
-        parameters = () if parameters is None else parameters
-        if isinstance(parameters, (str, bytes, set, frozenset)) or not hasattr(parameters, "__iter__"):
-            raise TypeError("parameters must be a list or a dict; put a single value in a list")
-        pairs = parameters.items() if isinstance(parameters, Mapping) else enumerate(parameters, 1)
-        request = {"query": query, "format": "arrow", "memory": memory, "timeout": timeout and math.ceil(timeout),
-                   "param": [sql_parameter(name, value) for name, value in pairs]}
-        return shown_as_table(pyarrow.ipc.open_stream(self._sql(request).warn().output).read_all())
+        return sql_table(self._sql(sql_request(query, parameters, memory, timeout)).warn())
 
     def _property_names(self, type: str) -> list[str]:
         schema = self.schema()
@@ -257,8 +276,8 @@ class Snapshot:
         return to_networkx(self)
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
-             limit: int | None = None) -> pyarrow.RecordBatchReader:
-        """The rows of a type, readable once. `where` is comparisons joined by and: "age >= 18 and name != 'Ada'"."""
+             parameters: Mapping[str, Any] | None = None, limit: int | None = None) -> pyarrow.RecordBatchReader:
+        """The rows of a type, readable once. `where` is a filter, as in "age >= 18 or id in $ids", with `parameters`."""
         import pyarrow
 
         if limit is not None and limit < 0:
@@ -270,7 +289,8 @@ class Snapshot:
             options.columns = call.keep(ffi.new("char *[]", [*map(call.text, columns), ffi.NULL]))
             options.column_count = len(columns)
         try:
-            call.run(lib.sluice_scan, self._handle, c_text(type), options, stream)
+            call.run(lib.sluice_scan_with, self._handle, c_text(type), options, c_text(filter_parameters(parameters)),
+                     stream)
             reader = pyarrow.RecordBatchReader._import_from_c(int(ffi.cast("uintptr_t", stream)))
         finally:
             if stream.release:

@@ -1,0 +1,101 @@
+"""Graph.embed: fills a vector property from a function of the user's, in this process.
+
+A row's property PROPERTY_source holds a hash of the model's name and the text from which its vector was made. Both are
+written by one update, and only if the text is still the same. So a run that stops loses at most one batch, and the next
+run does exactly the rows whose hash differs.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+import json
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Sequence
+
+from ._values import Document
+from .errors import SluiceError, batches, refusal
+
+if TYPE_CHECKING:
+    from .graph import Graph
+
+Embedder = Callable[[list[str]], Any]
+
+
+def _check_property(type: str, declared: Document, name: str, types: tuple[str, ...], example: str) -> None:
+    found = declared.get("properties", {}).get(name)
+    found = found if found is None or isinstance(found, str) else found["type"]
+    if found is None or not found.startswith(types):
+        raise refusal("USAGE", "a property for embed is missing or has the wrong type",
+                      f"declare it in the schema, as in {json.dumps(name)}: {json.dumps(example)}",
+                      text=f"{type} has no property {name}" if found is None else
+                      f"{type}.{name} is {found}, which embed cannot use")
+
+
+def _key(declared: Document) -> list[str] | None:
+    key = declared.get("key")
+    return [key] if isinstance(key, str) else key
+
+
+def _identity(type: str, is_edge: bool, key: list[str] | None, row: Document) -> Document:
+    """The members of a change that name the row."""
+    kind = {"edge" if is_edge else "node": type}
+    if key is None:
+        return {**kind, "_row_id": row["_row_id"]}
+    ends = {end: row[end] for end in ("from", "to") if is_edge}
+    return {**kind, **ends, **({"key": {name: row[name] for name in key}} if key else {})}
+
+
+def _commit(graph: Graph, changes: list[Document], branch: str | None) -> int:
+    """Skips the rows that another writer has deleted, or is embedding too."""
+    try:
+        return graph.mutate(changes, branch=branch, message="embed").updated
+    except SluiceError as error:
+        if error.code not in ("NOT_FOUND", "WRITE_CONFLICT"):
+            raise
+    if len(changes) == 1:
+        graph.schema(branch=branch)  # raises if it is the branch that is missing
+        return 0
+    half = len(changes) // 2
+    return _commit(graph, changes[:half], branch) + _commit(graph, changes[half:], branch)
+
+
+def embed(graph: Graph, type: str, property: str, source: str | Sequence[str], using: Embedder, model: str,
+          where: str | None, parameters: Mapping[str, Any] | None, batch_size: int, branch: str | None) -> int:
+    sources, marker = [source] if isinstance(source, str) else list(source), f"{property}_source"
+    if not sources or marker in sources or batch_size < 1 or not isinstance(model, str) or not model:
+        raise ValueError(f"embed needs a source other than {marker}, a model's name and a batch_size of at least 1")
+    with graph.snapshot(branch) as snapshot:
+        snapshot.count(type)  # refuses an unknown type
+        schema = snapshot.schema()
+        is_edge = type in schema.get("edges", {})
+        declared = schema["edges" if is_edge else "nodes"][type]
+        _check_property(type, declared, property, ("vector<", "list<float"), "vector<384>?")
+        for name in (marker, *sources):
+            _check_property(type, declared, name, ("string",), "string?")
+        key = _key(declared)
+        naming = ["_row_id"] if key is None else ["from", "to", *key] if is_edge else key
+        reader = snapshot.scan(type, columns=list(dict.fromkeys([*naming, *sources, marker])), where=where,
+                               parameters=parameters)
+
+    def stale() -> Iterator[tuple[Document, str, str | None]]:
+        for batch in batches(reader):
+            for first in range(0, batch.num_rows, 1024):
+                for row in batch.slice(first, 1024).to_pylist():
+                    text = "\n".join(row[name] for name in sources if row[name])
+                    digest = hashlib.sha256(json.dumps([model, text]).encode()).hexdigest()[:32] if text else None
+                    if digest != row[marker]:
+                        yield row, text, digest
+
+    updated, rows = 0, stale()
+    with reader:
+        while batch := list(itertools.islice(rows, batch_size)):
+            texts = list(dict.fromkeys(text for _, text, _ in batch if text))
+            made = [each.tolist() if hasattr(each, "tolist") else each for each in using(texts)] if texts else []
+            if len(made) != len(texts) or any(each is None for each in made):
+                raise ValueError(f"`using` must return one vector for each of the {len(texts)} texts")
+            vectors = dict(zip(texts, made))
+            updated += _commit(graph, [{"op": "update", **_identity(type, is_edge, key, row),
+                                        "set": {property: vectors.get(text), marker: digest},
+                                        "if": {name: row[name] for name in sources}}
+                                       for row, text, digest in batch], branch)
+    return updated
