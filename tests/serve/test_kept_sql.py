@@ -1,19 +1,25 @@
 """A host keeps a graph's DuckDB between its queries, apart from other graphs."""
 
+import json
+
 from serve.serving import ServeTest, insert
 from support.program import main
 
 
 class KeptSql(ServeTest):
     def ask(self, graph, query="SELECT current_connection_id() AS call, count(*) AS n FROM P"):
-        return self.done("sql", graph, query, "--json").lines[0]
+        client = self.connect()
+        answer = client.ask("submit", graph=graph, command="sql", words=[graph, query, "--json"])["result"]
+        client.close()
+        self.assertEqual(answer["exit"], 0, answer["stderr"])
+        return json.loads(answer["stdout"])
 
     def test_a_graph_has_its_own_database_until_a_statement_may_change_it(self):
         self.graphs("G", "F")
         self.configure("G", "F")
         self.serve()
         first = self.ask("G")
-        self.done("mutate", "G", self.write("m.jsonl", insert(1, 2)))
+        self.assertEqual(self.say(self.start("mutate", "G", self.write("m.jsonl", insert(1, 2)))).code, 0)
         self.assertEqual(self.ask("G"), {"call": first["call"] + 1, "n": 2})
         self.assertEqual(self.ask("F"), first)
         self.ask("G", "EXPLAIN ANALYZE DROP VIEW P")
