@@ -96,7 +96,7 @@ class Requests(unittest.TestCase):
         self.assertEqual(graph.search("Doc", "wing").column_names, ["id", "title", "body", "year", "v", "_score"])
         self.assertEqual(graph.search("Doc", "wing", columns=[]).column_names, ["_score"])
         self.assertEqual(graph.search("Note", "notes", on="t").column_names, ["_row_id", "t", "_score"])
-        self.assertEqual(self.ids("wing", where="year > 1960", limit=1), [2])
+        self.assertEqual(self.ids("wing", where="year > $y", parameters={"y": 1960}, limit=1), [2])
         self.assertEqual(self.ids("wing", keys=pyarrow.array([2, 3, 99])), [2])
         self.assertEqual(self.ids("wing", keys=[]), [])
         self.assertEqual(self.ids("wing", limit=0), [])
