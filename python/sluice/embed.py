@@ -25,10 +25,14 @@ def _check_property(type: str, declared: Document, name: str, types: tuple[str, 
     found = declared.get("properties", {}).get(name)
     found = found if found is None or isinstance(found, str) else found["type"]
     if found is None or not found.startswith(types):
-        raise refusal("USAGE", "a property for embed is missing or has the wrong type",
-                      f"declare it in the schema, as in {json.dumps(name)}: {json.dumps(example)}",
-                      text=f"{type} has no property {name}" if found is None else
-                      f"{type}.{name} is {found}, which embed cannot use")
+        raise refusal(
+            "USAGE",
+            "a property for embed is missing or has the wrong type",
+            f"declare it in the schema, as in {json.dumps(name)}: {json.dumps(example)}",
+            text=f"{type} has no property {name}"
+            if found is None
+            else f"{type}.{name} is {found}, which embed cannot use",
+        )
 
 
 def _key(declared: Document) -> list[str] | None:
@@ -59,8 +63,18 @@ def _commit(graph: Graph, changes: list[Document], branch: str | None) -> int:
     return _commit(graph, changes[:half], branch) + _commit(graph, changes[half:], branch)
 
 
-def embed(graph: Graph, type: str, property: str, source: str | Sequence[str], using: Embedder, model: str,
-          where: str | None, parameters: Mapping[str, Any] | None, batch_size: int, branch: str | None) -> int:
+def embed(
+    graph: Graph,
+    type: str,
+    property: str,
+    source: str | Sequence[str],
+    using: Embedder,
+    model: str,
+    where: str | None,
+    parameters: Mapping[str, Any] | None,
+    batch_size: int,
+    branch: str | None,
+) -> int:
     sources, marker = [source] if isinstance(source, str) else list(source), f"{property}_source"
     if not sources or marker in sources or batch_size < 1 or not isinstance(model, str) or not model:
         raise ValueError(f"embed needs a source other than {marker}, a model's name and a batch_size of at least 1")
@@ -74,8 +88,9 @@ def embed(graph: Graph, type: str, property: str, source: str | Sequence[str], u
             _check_property(type, declared, name, ("string",), "string?")
         key = _key(declared)
         naming = ["_row_id"] if key is None else ["from", "to", *key] if is_edge else key
-        reader = snapshot.scan(type, columns=list(dict.fromkeys([*naming, *sources, marker])), where=where,
-                               parameters=parameters)
+        reader = snapshot.scan(
+            type, columns=list(dict.fromkeys([*naming, *sources, marker])), where=where, parameters=parameters
+        )
 
     def stale() -> Iterator[tuple[Document, str, str | None]]:
         for batch in batches(reader):
@@ -94,8 +109,17 @@ def embed(graph: Graph, type: str, property: str, source: str | Sequence[str], u
             if len(made) != len(texts) or any(each is None for each in made):
                 raise ValueError(f"`using` must return one vector for each of the {len(texts)} texts")
             vectors = dict(zip(texts, made))
-            updated += _commit(graph, [{"op": "update", **_identity(type, is_edge, key, row),
-                                        "set": {property: vectors.get(text), marker: digest},
-                                        "if": {name: row[name] for name in sources}}
-                                       for row, text, digest in batch], branch)
+            updated += _commit(
+                graph,
+                [
+                    {
+                        "op": "update",
+                        **_identity(type, is_edge, key, row),
+                        "set": {property: vectors.get(text), marker: digest},
+                        "if": {name: row[name] for name in sources},
+                    }
+                    for row, text, digest in batch
+                ],
+                branch,
+            )
     return updated

@@ -15,11 +15,16 @@ import sluice  # noqa: E402
 
 EMBEDDED = {"title": "string?", "body": "string?", "v": "vector<2>?", "v_source": "string?"}
 SCHEMA = {
-    "nodes": {"Doc": {"key": "id", "properties": {"id": "int64", **EMBEDDED}}, "Note": {"properties": EMBEDDED},
-              "Day": {"key": ["day", "n"], "properties": {"day": "date", "n": "int32", **EMBEDDED}}},
-    "edges": {"Many": {"from": "Doc", "to": "Doc", "properties": EMBEDDED},
-              "One": {"from": "Doc", "to": "Day", "key": [], "properties": EMBEDDED},
-              "Keyed": {"from": "Doc", "to": "Doc", "key": "n", "properties": {"n": "int32", **EMBEDDED}}},
+    "nodes": {
+        "Doc": {"key": "id", "properties": {"id": "int64", **EMBEDDED}},
+        "Note": {"properties": EMBEDDED},
+        "Day": {"key": ["day", "n"], "properties": {"day": "date", "n": "int32", **EMBEDDED}},
+    },
+    "edges": {
+        "Many": {"from": "Doc", "to": "Doc", "properties": EMBEDDED},
+        "One": {"from": "Doc", "to": "Day", "key": [], "properties": EMBEDDED},
+        "Keyed": {"from": "Doc", "to": "Doc", "key": "n", "properties": {"n": "int32", **EMBEDDED}},
+    },
 }
 
 
@@ -78,20 +83,29 @@ class Embedding(unittest.TestCase):
     def test_every_kind_of_identity_on_a_branch(self) -> None:
         self.graph.create_branch("b")
         body = {"body": "abc"}
-        self.graph.mutate([
-            {"op": "insert", "node": "Note", "set": body},
-            {"op": "insert", "node": "Day", "set": {"day": "2024-01-31", "n": 1, **body}},
-            {"op": "insert", "edge": "Many", "from": 1, "to": 2, "set": body},
-            {"op": "insert", "edge": "One", "from": 1, "to": ["2024-01-31", 1], "set": body},
-            {"op": "insert", "edge": "Keyed", "from": 1, "to": 2, "set": {"n": 1, **body}}], branch="b")
+        self.graph.mutate(
+            [
+                {"op": "insert", "node": "Note", "set": body},
+                {"op": "insert", "node": "Day", "set": {"day": "2024-01-31", "n": 1, **body}},
+                {"op": "insert", "edge": "Many", "from": 1, "to": 2, "set": body},
+                {"op": "insert", "edge": "One", "from": 1, "to": ["2024-01-31", 1], "set": body},
+                {"op": "insert", "edge": "Keyed", "from": 1, "to": 2, "set": {"n": 1, **body}},
+            ],
+            branch="b",
+        )
         for type in ("Note", "Day", "Many", "One", "Keyed"):
             self.assertEqual(self.embed(type, branch="b"), 1, type)
             self.assertEqual(self.graph.to_arrow(type, branch="b")["v"].to_pylist(), [[3, 1]], type)
 
     def test_mistakes_write_nothing(self) -> None:
-        for options, said in (({"source": "id"}, "Doc.id is int64"), ({"source": "text"}, "no property text"),
-                              ({"type": "Dog"}, "Dog"), ({"using": lambda texts: [[1, 2, 3]] * len(texts)}, "vector<2>"),
-                              ({"using": lambda texts: [[1, 2]]}, "one vector for each"), ({"model": ""}, "model")):
+        for options, said in (
+            ({"source": "id"}, "Doc.id is int64"),
+            ({"source": "text"}, "no property text"),
+            ({"type": "Dog"}, "Dog"),
+            ({"using": lambda texts: [[1, 2, 3]] * len(texts)}, "vector<2>"),
+            ({"using": lambda texts: [[1, 2]]}, "one vector for each"),
+            ({"model": ""}, "model"),
+        ):
             with self.assertRaisesRegex((sluice.SluiceError, ValueError), said):
                 self.embed(**options)
         self.assertEqual(set(self.vectors().values()), {None})
@@ -113,23 +127,32 @@ class Embedding(unittest.TestCase):
         def encode(texts: list[str]) -> Any:
             vectors = []
             for tokens in map(tokenizer.encode, texts):
-                ids = numpy.array([tokens.ids], numpy.int64)[:, :sum(tokens.attention_mask)]
+                ids = numpy.array([tokens.ids], numpy.int64)[:, : sum(tokens.attention_mask)]
                 inputs = {"input_ids": ids, "attention_mask": numpy.ones_like(ids), "token_type_ids": 0 * ids}
                 vectors.append(model.run(None, inputs)[0][0].mean(axis=0))
             return numpy.array(vectors)
 
-        topics = {"pets": "kitten puppy hamster parrot", "vehicles": "truck bicycle bus scooter",
-                  "fruit": "banana peach mango apricot"}
-        rows = [{"topic": topic, "body": form.format(word)} for topic, words in topics.items() for word in words.split()
-                for form in ("I saw a {}.", "The {} is here.", "A story about a {}.")]
+        topics = {
+            "pets": "kitten puppy hamster parrot",
+            "vehicles": "truck bicycle bus scooter",
+            "fruit": "banana peach mango apricot",
+        }
+        rows = [
+            {"topic": topic, "body": form.format(word)}
+            for topic, words in topics.items()
+            for word in words.split()
+            for form in ("I saw a {}.", "The {} is here.", "A story about a {}.")
+        ]
         schema = {"nodes": {"Doc": {"properties": {"topic": "string", **EMBEDDED, "v": "vector<384>?"}}}}
         with sluice.Graph.create(self.directory / "real", schema) as graph:
             graph.load({"Doc": rows})
             for expected in (36, 0):
                 self.assertEqual(graph.embed("Doc", "v", source="body", using=encode, model=name), expected)
             for topic in topics:
-                nearest = graph.sql("SELECT topic FROM Doc ORDER BY array_cosine_distance(v, $v::FLOAT[384]) LIMIT 3",
-                                    {"v": encode([topic])[0].tolist()})
+                nearest = graph.sql(
+                    "SELECT topic FROM Doc ORDER BY array_cosine_distance(v, $v::FLOAT[384]) LIMIT 3",
+                    {"v": encode([topic])[0].tolist()},
+                )
                 self.assertEqual(nearest["topic"].to_pylist(), [topic] * 3)
 
 

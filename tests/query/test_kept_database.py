@@ -38,12 +38,19 @@ class Kept(unittest.TestCase):
         self.assertRaisesRegex(sluice.SluiceError, "Q does not exist", self.value, "FROM Q", at=before)
 
     def test_no_statement_changes_what_the_next_one_sees(self) -> None:
-        state = """SELECT [(SELECT count(*) FROM duckdb_tables()), (SELECT count(*) FROM duckdb_views() WHERE NOT internal),
+        state = """SELECT [(SELECT count(*) FROM duckdb_tables()),
+                           (SELECT count(*) FROM duckdb_views() WHERE NOT internal),
                            (SELECT count(*) FROM duckdb_variables()), (SELECT count(*) FROM duckdb_logs), abs(-1),
                            current_setting('enable_logging')::INT]"""
-        for text in ("EXPLAIN ANALYZE CREATE TABLE t AS SELECT 1", "EXPLAIN ANALYZE DROP VIEW P", "SET VARIABLE v = 1",
-                     "EXPLAIN ANALYZE CREATE MACRO abs(x) AS 7", "CREATE TEMP TABLE t (x INT); SELECT 1",
-                     "FROM enable_logging()", "FROM query('FROM enable' || '_logging()')"):
+        for text in (
+            "EXPLAIN ANALYZE CREATE TABLE t AS SELECT 1",
+            "EXPLAIN ANALYZE DROP VIEW P",
+            "SET VARIABLE v = 1",
+            "EXPLAIN ANALYZE CREATE MACRO abs(x) AS 7",
+            "CREATE TEMP TABLE t (x INT); SELECT 1",
+            "FROM enable_logging()",
+            "FROM query('FROM enable' || '_logging()')",
+        ):
             try:
                 self.graph.sql(text)
             except sluice.SluiceError as error:
