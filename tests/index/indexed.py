@@ -1,4 +1,4 @@
-"""What the tests of indexes share: a graph in this process, in which every fragment gets index files of several parts."""
+"""What the tests of indexes share: a graph in this process, whose fragments all get index files of several parts."""
 
 from __future__ import annotations
 
