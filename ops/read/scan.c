@@ -221,6 +221,8 @@ static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, row
                ? st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err)
                : st_scan_open_fragment(call->snapshot, scan->type, scan->scanned, scan->scanned_count, fragment,
                                        &source, err));
+    if (!each && !scan->row_id)
+        st_scan_skip_row_ids(source);
     PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
     st_scan_watch(source, each ? scan->watch : (st_watch){check_cancelled, call});
     do {

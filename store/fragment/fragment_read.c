@@ -565,6 +565,17 @@ static bool has_checksum(const st_fragment *fragment, const uint8_t *bytes, uint
     return true;
 }
 
+/* Full batches of fixed-width columns have equal messages, so a partial copy needs only the first. */
+st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch)
+{
+    PF_ASSERT(batch < fragment->batch_count);
+    const st_arrow_block *own = &fragment->batches[batch].block, *first = &fragment->batches[0].block;
+    bool repeats = fragment->is_partial && own->metadata_length == first->metadata_length &&
+                   pf_xxh128_equal(fragment->messages[batch + 1], fragment->messages[1]);
+
+    return (st_byte_range){repeats ? first->offset : own->offset, own->metadata_length};
+}
+
 static sluice_status check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
                                    sluice_error *err)
 {
@@ -587,10 +598,10 @@ static bool layout_is_dense(const st_arrow_batch *layout, uint64_t body_length)
     return expected == body_length;
 }
 
-static sluice_status decode_layout(const st_fragment *fragment, const stored_batch *in, st_arrow_message *message,
-                                   sluice_error *err)
+static sluice_status decode_layout(const st_fragment *fragment, const stored_batch *in, uint64_t at,
+                                   st_arrow_message *message, sluice_error *err)
 {
-    const uint8_t *bytes = fragment->map.data + in->block.offset;
+    const uint8_t *bytes = fragment->map.data + at;
     uint32_t length;
 
     PF_TRY(st_ipc_parse_prefix(bytes, &length, err));
@@ -615,11 +626,12 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
 
     if (in->decoded)
         return SLUICE_OK;
-    sluice_status status = check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err);
+    const st_byte_range range = st_fragment_message_range(fragment, number);
+    sluice_status status = check_message(fragment, number + 1, range.offset, range.length, err);
     if (needs_whole_file(fragment, status) && (status = map_whole_file(fragment, err)) == SLUICE_OK)
-        status = check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err);
+        status = check_message(fragment, number + 1, range.offset, range.length, err);
     PF_TRY(status);
-    status = decode_layout(fragment, in, &message, &inner);
+    status = decode_layout(fragment, in, range.offset, &message, &inner);
     if (status == SLUICE_OK) {
         in->layout = message.batch;
         in->decoded = true;
@@ -627,12 +639,6 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
     }
     st_arrow_message_free(&message);
     return blame(fragment, status, &inner, err);
-}
-
-st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch)
-{
-    PF_ASSERT(batch < fragment->batch_count);
-    return (st_byte_range){fragment->batches[batch].block.offset, fragment->batches[batch].block.metadata_length};
 }
 
 sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,

@@ -4,6 +4,7 @@
 #include "store/read/read_ahead.h"
 #include "store/bucket/bucket.h"
 #include "store/fragment/adjacency.h"
+#include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
 #include "store/read/reader.h"
@@ -26,12 +27,32 @@ static sluice_status file_of(const st_pass *pass, uint32_t i, st_wanted_file *re
                : SLUICE_OK;
 }
 
+/* Overwrites `files`. */
+static sluice_status prefetch(const st_pass *pass, st_wanted_file *files, const uint32_t *fragments, size_t count,
+                              sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(pass->graph);
+    const st_fragment_info *partial[ST_PREFETCH_MAX];
+    size_t partial_count = 0, whole_count = 0, taken;
+
+    if (count < 2) /* opening the file will fetch it */
+        return SLUICE_OK;
+    for (size_t i = 0; i < count; i++) {
+        if (pass->columns && !pass->runs && files[i].bytes >= ST_PARTIAL_FROM_BYTES)
+            partial[partial_count++] = &pass->list->fragments[fragments[i]].fragment;
+        else
+            files[whole_count++] = files[i];
+    }
+    PF_TRY(st_bucket_prefetch(volume, files, whole_count, &taken, err));
+    return st_fragments_prefetch(volume, pass->table, partial, partial_count, pass->columns, err);
+}
+
 sluice_status st_read_ahead_at(st_read_ahead *ahead, const st_pass *pass, uint32_t i, sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(pass->graph);
     st_wanted_file files[ST_PREFETCH_MAX];
     uint32_t fragments[ST_PREFETCH_MAX];
-    size_t count = 0, taken = 0;
+    size_t count = 0;
 
     if (!st_is_bucket(volume) || i < ahead->until)
         return SLUICE_OK;
@@ -43,7 +64,8 @@ sluice_status st_read_ahead_at(st_read_ahead *ahead, const st_pass *pass, uint32
         if (files[count].path[0])
             fragments[count++] = i;
     }
-    PF_TRY(st_bucket_prefetch(volume, files, count, &taken, err));
+    size_t taken = st_bucket_prefetch_count(volume, files, count);
+    PF_TRY(prefetch(pass, files, fragments, taken, err));
     ahead->until = taken < count ? fragments[taken] : i;
     return SLUICE_OK;
 }

@@ -20,6 +20,7 @@ typedef struct st_pass {
     bool runs;    /* it reads these runs instead of the fragments */
     st_run_use use;
     uint32_t unique;
+    const struct st_column_choice *columns; /* NULL: it reads whole fragments */
 } st_pass;
 
 /* Call before reading fragment i. Skips fragments without a live row. */

@@ -9,6 +9,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/volume/mappings.h"
+#include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
@@ -35,6 +36,8 @@ struct st_scan {
     bool no_row_ids;
     uint32_t next_fragment, end;
     st_read_ahead ahead;
+    bool *needed;            /* for each column of the layout: is it read? */
+    st_column_choice choice; /* the same for a fragment, on an object store */
     st_fragment *fragment;
     uint32_t next_batch;
     uint64_t first; /* position of the next batch in its fragment */
@@ -60,6 +63,7 @@ void st_scan_close(st_scan *scan)
     free(scan->columns);
     free(scan->views);
     free(scan->borrowed);
+    free(scan->needed);
     free(scan->specs);
     st_type_columns_free(scan->layout, scan->layout_count);
     st_table_list_free(&scan->own);
@@ -69,6 +73,25 @@ void st_scan_close(st_scan *scan)
     free(scan);
 }
 
+static bool reads_column(const void *context, const st_fragment *fragment, uint32_t column)
+{
+    const st_scan *scan = context;
+    if (!scan->no_row_ids && st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID) == (int)column)
+        return true;
+    const st_column_spec *stored = st_fragment_spec(fragment, column);
+    for (uint32_t i = 0; i < scan->layout_count; i++)
+        if (scan->needed[i] && scan->layout[i].property == stored->property &&
+            (stored->property || strcmp(scan->layout[i].name, stored->name) == 0))
+            return true;
+    return false;
+}
+
+/* NULL if it reads all columns. */
+static const st_column_choice *choice_of(const st_scan *scan)
+{
+    return !scan->with_commits && memchr(scan->needed, false, scan->layout_count) ? &scan->choice : NULL;
+}
+
 static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint32_t count, sluice_error *err)
 {
     scan->count = columns ? count : scan->layout_count;
@@ -76,7 +99,9 @@ static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint
     scan->views = calloc((size_t)scan->count + 1, sizeof(*scan->views));
     scan->specs = calloc((size_t)scan->count + 1, sizeof(*scan->specs));
     scan->borrowed = calloc((size_t)scan->count + 1, sizeof(*scan->borrowed));
-    if (!scan->columns || !scan->views || !scan->specs || !scan->borrowed)
+    scan->needed = calloc((size_t)scan->layout_count + 1, sizeof(*scan->needed));
+    scan->choice = (st_column_choice){reads_column, scan};
+    if (!scan->columns || !scan->views || !scan->specs || !scan->borrowed || !scan->needed)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < scan->count; i++) {
         uint32_t layout = columns ? columns[i] : i;
@@ -84,6 +109,7 @@ static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint
             return pf_fail(err, SLUICE_INTERNAL, "a scan of column %u of %u", (unsigned)layout,
                            (unsigned)scan->layout_count);
         scan->columns[i].layout = layout;
+        scan->needed[layout] = true;
         scan->specs[i] = scan->layout[layout];
     }
     return SLUICE_OK;
@@ -164,6 +190,11 @@ void st_scan_only_fragment(st_scan *scan, uint32_t fragment)
     scan->end = fragment + 1;
 }
 
+void st_scan_skip_row_ids(st_scan *scan)
+{
+    scan->no_row_ids = true;
+}
+
 sluice_status st_scan_narrow(st_scan *scan, const st_filter *filter, sluice_error *err)
 {
     st_table_reader *reader = NULL;
@@ -173,6 +204,7 @@ sluice_status st_scan_narrow(st_scan *scan, const st_filter *filter, sluice_erro
     PF_ASSERT(scan->list->count == reader->list.count);
     scan->list = &reader->list;
     scan->filter = filter;
+    st_filter_mark(filter, scan->needed);
     return st_selector_open(reader, filter, &scan->selector, err);
 }
 
@@ -190,9 +222,12 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
         st_fragment_hold(scan->fragment);
         return SLUICE_OK;
     }
-    PF_TRY(st_fragment_open(st_graph_volume(scan->snapshot->graph), scan->type->table,
-                            &scan->list->fragments[i].fragment, &scan->fragment, err));
-    if (!kept || pf_mappings_over_budget())
+    pf_volume *volume = st_graph_volume(scan->snapshot->graph);
+    const st_fragment_info *info = &scan->list->fragments[i].fragment;
+    PF_TRY(choice_of(scan)
+               ? st_fragment_open_columns(volume, scan->type->table, info, &scan->choice, &scan->fragment, err)
+               : st_fragment_open(volume, scan->type->table, info, &scan->fragment, err));
+    if (!kept || pf_mappings_over_budget() || st_fragment_is_partial(scan->fragment))
         return SLUICE_OK;
     PF_TRY(st_fragment_is_compressed(scan->fragment, &compressed, err));
     if (!compressed) {
@@ -204,7 +239,11 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 
 static st_pass pass_of(const st_scan *scan)
 {
-    st_pass pass = {.graph = scan->snapshot->graph, .table = scan->type->table, .list = scan->list, .end = scan->end};
+    st_pass pass = {.graph = scan->snapshot->graph,
+                    .table = scan->type->table,
+                    .list = scan->list,
+                    .end = scan->end,
+                    .columns = choice_of(scan)};
     if (scan->filter) {
         const st_access access = st_filter_access(scan->filter, scan->type);
         pass.runs = access.by == ST_BY_RUN;
@@ -389,15 +428,15 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
     st_table_reader *reader = NULL;
     bool any;
     PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
-    const st_pass pass = {
-        .graph = reader->graph, .table = type->table, .list = &reader->list, .end = reader->list.count};
-    if (fragment == 0)
-        reader->ahead = (st_read_ahead){0};
-    if (!filter || st_filter_access(filter, type).by == ST_BY_SCAN) /* else most fragments are never opened */
-        PF_TRY(st_read_ahead_at(&reader->ahead, &pass, fragment, err));
     PF_TRY(st_scan_open_fragment(snapshot, type, columns, count, fragment, &scan, err));
     scan->no_row_ids = !row_ids;
     sluice_status status = st_scan_narrow(scan, filter, err);
+    st_pass pass = pass_of(scan);
+    pass.end = reader->list.count;
+    if (fragment == 0)
+        reader->ahead = (st_read_ahead){0};
+    if (status == SLUICE_OK && (!filter || st_filter_access(filter, type).by == ST_BY_SCAN)) /* else few are opened */
+        status = st_read_ahead_at(&reader->ahead, &pass, fragment, err);
     if (status == SLUICE_OK)
         status = next_fragment(scan, &any, err);
     if (scan->fragment)

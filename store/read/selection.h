@@ -31,6 +31,8 @@ sluice_status st_select_bitmap(st_table_reader *reader, const st_filter *filter,
 
 /* A narrowed scan may read for long between two batches. It reports the rows that it skips to `watch`. */
 void st_scan_watch(st_scan *scan, st_watch watch);
+/* Before the first batch: its batches have no row ids, which saves a column of compacted fragments. */
+void st_scan_skip_row_ids(st_scan *scan);
 
 /* ---- batch by batch ---- */
 

@@ -1,6 +1,6 @@
 """Lance on the S3 server of AWS_ENDPOINT_URL: a dataset for each file. It checks no key or endpoint, and has no index.
 
-lance_s3_peer.py load URL NODES.csv EDGES.csv | scan URL | get URL KEY
+lance_s3_peer.py load URL NODES.csv EDGES.csv | scan URL | column URL NAME | get URL KEY
 """
 
 import os
@@ -29,11 +29,15 @@ def scan(url):
     assert sum(map(len, lance.dataset(url + "/edges", storage_options=OPTIONS).to_batches())) > 0
 
 
+def column(url, name):
+    assert sum(map(len, lance.dataset(url + "/edges", storage_options=OPTIONS).to_batches(columns=[name]))) > 0
+
+
 def get(url, key):
     assert len(lance.dataset(url + "/nodes", storage_options=OPTIONS).to_table(filter=f"id = {int(key)}")) == 1
 
 
 if __name__ == "__main__":
     started = time.perf_counter()
-    {"load": load, "scan": scan, "get": get}[sys.argv[1]](*sys.argv[2:])
+    {"load": load, "scan": scan, "column": column, "get": get}[sys.argv[1]](*sys.argv[2:])
     show("wall", "s", time.perf_counter() - started)

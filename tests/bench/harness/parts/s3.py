@@ -3,6 +3,7 @@
 import glob
 import os
 import shutil
+import subprocess
 import sys
 
 from harness import measure
@@ -12,6 +13,12 @@ sys.path.insert(0, os.path.join(ROOT, "tests"))
 from support import s3, s3_proxy  # noqa: E402
 
 WORKERS = ("--workers", "2")
+COLUMN = "weight"
+STORED_BYTES = """
+import sys, pyarrow
+tables = (pyarrow.ipc.open_file(pyarrow.memory_map(path)).read_all() for path in sys.argv[2:])
+print(sum(table[sys.argv[1]].nbytes for table in tables if sys.argv[1] in table.column_names))
+"""
 
 
 class Part:
@@ -86,8 +93,8 @@ class Part:
         for run, walls in enumerate(zip(*terms)):
             bench.results.add("s3", case, "local load + bare upload", "wall", "s", run, sum(walls))
 
-    def scan(self, graph, **variables):
-        words = [self.bench.program, "scan", graph, "E", "--format", "arrow"]
+    def scan(self, graph, *more, **variables):
+        words = [self.bench.program, "scan", graph, "E", "--format", "arrow", *more]
         return measure.milliseconds_of(words, {**self.variables, **variables}) / 1e3
 
     def scans(self):
@@ -98,6 +105,28 @@ class Part:
         self.timed("cold scan", {"sluice": cold, "lance": lambda: self.lance("scan")})
         local = self.bench.path("s3 local")
         self.timed("warm scan", {"sluice": lambda: self.scan(self.url), "sluice, local": lambda: self.scan(local)})
+
+    def cold_column(self):
+        """The column's stored bytes are those of its buffers in the same graph in a directory."""
+        bench, proxy = self.bench, s3_proxy.FaultProxy(self.server)
+
+        def sluice(**variables):
+            bench.remove("s3 cache")
+            return self.scan(self.url, "--columns", COLUMN, **variables)
+
+        subjects = {"sluice": sluice, "lance": lambda **variables: self.lance("column", COLUMN, **variables)}
+        case = self.timed("cold scan of one column", subjects)
+        fragments = [path for path in self.local_files() if path.endswith(".arrow")]
+        stored = int(subprocess.check_output([bench.python, "-c", STORED_BYTES, COLUMN, *fragments]))
+        bench.results.add("s3", case, "stored", "bytes", "MB", 0, stored / 1e6)
+        try:
+            for name in subjects if self.with_lance else ["sluice"]:
+                proxy.reply_sizes.clear()
+                subjects[name](**proxy.environment)
+                bench.results.add("s3", case, name, "bytes", "MB", 0, sum(proxy.reply_sizes) / 1e6)
+                bench.results.add("s3", case, name, "requests", "", 0, len(proxy.reply_sizes))
+        finally:
+            proxy.close()
 
     def cold_get(self):
         key, proxy = str(self.graph[1] // 2), s3_proxy.FaultProxy(self.server)
@@ -175,6 +204,7 @@ def run(bench):
         part = Part(bench, server)
         part.load()
         part.scans()
+        part.cold_column()
         part.cold_get()
         part.small_cache()
         part.requests()
