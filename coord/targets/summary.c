@@ -8,6 +8,7 @@
 #include "coord/files/lease.h"
 #include "platform/event.h"
 #include "platform/failpoint.h"
+#include "store/fragment/fragment_columns.h"
 #include "store/read/key_tiers.h"
 
 /* Of list files and key sources together. With ROOT, two images of metadata, the summary and the fragment: ten. */
@@ -58,6 +59,15 @@ static sluice_status rewrite(update *own, const st_table_entry *entry, const st_
     return publish(own, err);
 }
 
+/* An edit does not state the range of a compacted fragment's row ids, so each reader would download it for that. */
+static bool has_large_compacted_fragment(const st_table_list *list)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->fragments[i].fragment.explicit_ids && list->fragments[i].fragment.bytes >= ST_PARTIAL_FROM_BYTES)
+            return true;
+    return false;
+}
+
 /* A summary that is not current is replaced even if reads are cheap: it may hold rows that were deleted for good. */
 static sluice_status update_live(update *own, const st_view *view, const st_table_entry *entry, sluice_error *err)
 {
@@ -69,14 +79,16 @@ static sluice_status update_live(update *own, const st_view *view, const st_tabl
     sluice_status status;
 
     PF_TRY(st_table_materialise_checked(own->graph, view, own->table, &list, &current, err));
-    uint64_t requests = st_bucket_object_opens(volume) - opens_before;
+    const uint64_t opens = st_bucket_object_opens(volume) - opens_before;
+    uint64_t requests = opens;
     if (!entry->edge) {
         PF_GOTO(status, done, st_key_tiers_open(own->graph, own->incarnation, own->table, &list, &tiers, err));
         requests += st_key_tiers_sources(tiers);
     }
     if (own->purges && tiers && st_key_tiers_drop_stale(tiers))
         current = false;
-    status = requests > REQUESTS_MAX || (own->version && !current) ? rewrite(own, entry, &list, tiers, err) : SLUICE_OK;
+    bool is_due = own->version ? !current : opens > 0 && has_large_compacted_fragment(&list);
+    status = requests > REQUESTS_MAX || is_due ? rewrite(own, entry, &list, tiers, err) : SLUICE_OK;
 done:
     st_key_tiers_close(tiers);
     st_table_list_free(&list);
