@@ -121,7 +121,7 @@ class Embedding(unittest.TestCase):
 
         name = "Xenova/all-MiniLM-L6-v2"
         onnxruntime.disable_telemetry_events()
-        tokenizer = tokenizers.Tokenizer.from_file(huggingface_hub.hf_hub_download(name, "tokenizer.json"))
+        tokenizer = tokenizers.Tokenizer.from_file(huggingface_hub.hf_hub_download(name, "tokenizer.json")).compile()
         model = onnxruntime.InferenceSession(huggingface_hub.hf_hub_download(name, "onnx/model.onnx"))
 
         def encode(texts: list[str]) -> Any:
