@@ -313,7 +313,10 @@ static sluice_status try_once(bk_volume *bucket, const st_transaction *transacti
         *ret_again = status == SLUICE_OK;
     }
     pf_buffer_free(&newer.body);
+    if (status == SLUICE_TIMEOUT && changed && result == SWAP_UNKNOWN)
+        status = SLUICE_IO; /* not retryable: under a new operation id, a retry could commit it twice */
     if (status != SLUICE_OK && changed && err) {
+        err->code = status;
         err->committed = err->acknowledged = result == SWAP_UNKNOWN ? SLUICE_UNKNOWN : SLUICE_FALSE;
         err->commit_id[0] = '\0';
     }
