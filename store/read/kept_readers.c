@@ -18,11 +18,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FRAGMENTS_MAX 16384u                /* of all kept readers */
-#define ENTRIES_MAX   (1u << 19)            /* hashes of rows that they have made */
-#define ATTACHED_MAX  (UINT64_C(16) << 20)  /* bytes of the rows of records in their lists */
-#define MAPPED_MAX    (UINT64_C(256) << 20) /* bytes of the fragments that they keep open */
-#define WINDOW        256u                  /* how far off a fragment is sought in the other list */
+#define FRAGMENTS_MAX 16384u               /* of all kept readers */
+#define ENTRIES_MAX   (1u << 19)           /* hashes of rows that they have made */
+#define ATTACHED_MAX  (UINT64_C(16) << 20) /* bytes of the rows of records in their lists */
+#define MAPPED_MAX    (UINT64_C(4) << 30)  /* bytes of the fragments that they keep mapped; a million vectors fit */
+#define WINDOW        256u                 /* how far off a fragment is sought in the other list */
 
 typedef struct budget {
     uint64_t fragments, entries, attached, mapped;
