@@ -10,9 +10,8 @@
 
 #ifndef NDEBUG
 
-#define HELD_MAX                                                                                                       \
-    1024u /* deeper than any real set: one gate per table of the largest write, and what lies around it                \
-           */
+/* More than any real set: two locks for each of the 1,024 tables of the largest write, and those around them. */
+#define HELD_MAX 2112u
 
 typedef struct held {
     const void *actor;

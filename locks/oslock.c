@@ -15,6 +15,7 @@
 #include "locks/line.h"
 #include "locks/order.h"
 #include "platform/check.h"
+#include "platform/volume/parking.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -137,14 +138,26 @@ sluice_status lk_lockfile_open(pf_volume *volume, const char *path, lk_lockfile 
     return SLUICE_OK;
 }
 
-void lk_lockfile_close(lk_lockfile *lockfile)
+static void forget_holds(lk_lockfile *lockfile)
 {
-    if (!lockfile)
-        return;
     for (uint32_t i = 0; i < lockfile->count; i++) {
         if (lockfile->holds[i].count > 0)
             order_drop(lockfile, lockfile->holds[i].byte);
     }
+    lockfile->count = 0;
+}
+
+void lk_set_aside(lk_lockfile *lockfile)
+{
+    forget_holds(lockfile);
+    pf_set_aside(lockfile->file);
+}
+
+void lk_lockfile_close(lk_lockfile *lockfile)
+{
+    if (!lockfile)
+        return;
+    forget_holds(lockfile);
     (void)pf_close(lockfile->file, NULL); /* nothing was written through it; the kernel lets go of every lock */
     free(lockfile->holds);
     free(lockfile);

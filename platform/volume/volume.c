@@ -306,6 +306,7 @@ sluice_status pf_file_init(pf_file *file, pf_volume *volume, const char *path, p
 void pf_file_drop(pf_file *file)
 {
     PF_ASSERT(file->volume->open_files > 0);
+    pf_parking_remove(file);
     file->volume->open_files--;
     free(file->held);
     free(file->path);
@@ -314,6 +315,12 @@ void pf_file_drop(pf_file *file)
 
 /* ---- contents ---- */
 
+static sluice_status begin_use(pf_file *file, uint64_t *counter, sluice_error *err)
+{
+    count(file->volume, counter);
+    return pf_unpark(file, err);
+}
+
 static sluice_status begin_file_change(pf_file *file, uint64_t *counter, sluice_error *err)
 {
     if (file->access != PF_WRITE)
@@ -321,7 +328,8 @@ static sluice_status begin_file_change(pf_file *file, uint64_t *counter, sluice_
     PF_TRY(allow_change(file->volume, err));
     if (file->abandoned)
         return pf_fail(err, SLUICE_IO, "a file whose sync failed is not written again");
-    count(file->volume, counter);
+    PF_TRY(begin_use(file, counter, err));
+    file->unsynced = true;
     return SLUICE_OK;
 }
 
@@ -357,7 +365,7 @@ sluice_status pf_read(pf_file *file, uint64_t offset, void *bytes, size_t length
     size_t got = 0;
 
     PF_TRY(check_range(offset, length, err));
-    count(file->volume, &file->volume->counters.reads);
+    PF_TRY(begin_use(file, &file->volume->counters.reads, err));
     PF_TRY(file->volume->ops->read(file, offset, bytes, length, &got, err));
     file->volume->counters.bytes_read += got;
     pf_tally_add(PF_TALLY_BYTES_READ, got);
@@ -378,7 +386,7 @@ sluice_status pf_read_medium(pf_file *file, uint64_t offset, void *bytes, size_t
     size_t got = 0;
 
     PF_TRY(check_range(offset, length, err));
-    count(file->volume, &file->volume->counters.reads);
+    PF_TRY(begin_use(file, &file->volume->counters.reads, err));
     PF_TRY(file->volume->ops->read_medium(file, offset, bytes, length, &got, err));
     file->volume->counters.bytes_read += got;
     pf_tally_add(PF_TALLY_BYTES_READ, got);
@@ -411,20 +419,20 @@ sluice_status pf_sync(pf_file *file, sluice_error *err)
         status = file->volume->ops->sync(file, err);
     pf_tally_add(PF_TALLY_FILE_SYNCS, 1);
     pf_tally_since(PF_SERIES_SYNC, clock);
-    file->abandoned = status != SLUICE_OK;
+    file->unsynced = file->abandoned = status != SLUICE_OK;
     return status;
 }
 
 void pf_write_behind(pf_file *file, uint64_t offset, uint64_t length)
 {
-    if (file->access == PF_WRITE && !file->abandoned && length > 0 && check_range(offset, length, NULL) == SLUICE_OK &&
-        allow_change(file->volume, NULL) == SLUICE_OK)
+    if (file->access == PF_WRITE && !file->abandoned && !file->parked && length > 0 &&
+        check_range(offset, length, NULL) == SLUICE_OK && allow_change(file->volume, NULL) == SLUICE_OK)
         file->volume->ops->write_behind(file, offset, length);
 }
 
 void pf_uncache(pf_file *file)
 {
-    if (file->volume->ops->uncache)
+    if (file->volume->ops->uncache && !file->parked)
         file->volume->ops->uncache(file);
 }
 
@@ -445,13 +453,13 @@ sluice_status pf_zero_fill(pf_file *file, uint64_t size, sluice_error *err)
 
 sluice_status pf_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err)
 {
-    count(file->volume, &file->volume->counters.stats);
+    PF_TRY(begin_use(file, &file->volume->counters.stats, err));
     return file->volume->ops->file_stat(file, ret_stat, err);
 }
 
 sluice_status pf_file_check_identity(pf_file *file, sluice_error *err)
 {
-    count(file->volume, &file->volume->counters.stats);
+    PF_TRY(begin_use(file, &file->volume->counters.stats, err));
     return file->volume->ops->file_check_identity(file, err);
 }
 
@@ -469,7 +477,7 @@ void pf_map_init(pf_map *map, const uint8_t *data, size_t length, void (*release
 
 sluice_status pf_map_file(pf_file *file, pf_map *ret_map, sluice_error *err)
 {
-    count(file->volume, &file->volume->counters.maps);
+    PF_TRY(begin_use(file, &file->volume->counters.maps, err));
     return file->volume->ops->map(file, ret_map, err);
 }
 

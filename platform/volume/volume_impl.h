@@ -10,7 +10,7 @@
 #define PLATFORM_VOLUME_VOLUME_IMPL_H
 
 #include "platform/volume/allowance.h"
-#include "platform/volume/volume.h"
+#include "platform/volume/parking.h"
 
 #define PF_PATH_MAX      1024u /* of a path below the root, with the terminating zero */
 #define PF_COMPONENT_MAX 255u  /* of one name in it */
@@ -53,6 +53,12 @@ typedef struct pf_volume_ops {
     bool (*lock_wait)(pf_file *file, unsigned attempt, pf_deadline deadline);
     sluice_status (*unlock)(pf_file *file, uint64_t start, uint64_t length, sluice_error *err);
     sluice_status (*lock_is_free)(pf_file *file, uint64_t start, uint64_t length, bool *ret_free, sluice_error *err);
+
+    /* parking.h; NULL if files have no descriptors */
+    void (*park)(pf_file *file);
+    sluice_status (*unpark)(pf_file *file, sluice_error *err);
+    void (*set_aside)(pf_file *file);
+    void (*forget_names)(pf_volume *volume);
 } pf_volume_ops;
 
 struct pf_volume { /* first member of each implementation's own */
@@ -65,6 +71,8 @@ struct pf_volume { /* first member of each implementation's own */
     void *allowed_context;
     pf_counters counters;
     pf_volume *local; /* of a volume on an object store: the one that holds its descriptors; else NULL */
+    pf_file *unparked[PF_UNPARKED_MAX];
+    uint32_t unparked_count;
 };
 
 typedef struct pf_held_lock {
@@ -83,12 +91,17 @@ struct pf_file { /* first member of each implementation's own */
     size_t held_count, held_capacity;
     pf_waiting_fn *while_waiting;
     void *waiting_context;
+    pf_parking parking;
+    bool parked, unsynced;
+    uint64_t used; /* the volume's count of calls at its last use */
 };
 
 /* Fills the shared part (copies the path). */
 sluice_status pf_file_init(pf_file *file, pf_volume *volume, const char *path, pf_access access, sluice_error *err);
 /* Frees the shared part and the handle itself. */
 void pf_file_drop(pf_file *file);
+/* Takes the file out of its volume's `unparked`, if it is there. */
+void pf_parking_remove(pf_file *file);
 /* Splits a checked path into its folder ("" for the root) and its last name, which points into `path`. */
 void pf_path_split(const char *path, char ret_folder[PF_PATH_MAX], const char **ret_name);
 /* Types a failed step on a name below the root ("creating", "branches/1/locks"). */

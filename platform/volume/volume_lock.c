@@ -101,6 +101,7 @@ sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mo
     PF_TRY(check_lock_range(start, length, err));
     if (mode == PF_LOCK_EXCLUSIVE && file->access != PF_WRITE)
         return pf_fail(err, SLUICE_INTERNAL, "an exclusive lock needs a handle opened for writing");
+    PF_ASSERT(file->parking == PF_PARK_NEVER);
     check_mode_is_kept(file, start, length, mode);
     PF_TRY(reserve_entry(file, err));
     if (volume->allowed != NULL && !volume->allowed(volume->allowed_context))

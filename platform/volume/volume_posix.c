@@ -285,6 +285,13 @@ static sluice_status list(pf_volume *volume, const char *path, pf_list_fn *each,
     return status;
 }
 
+static void forget_names(pf_volume *volume)
+{
+    pf_posix_fork_hold(pf_posix_of(volume));
+    pf_posix_names_close(pf_posix_of(volume));
+    pf_posix_fork_allow(pf_posix_of(volume));
+}
+
 const pf_volume_ops pf_posix_ops = {
     .close = pf_posix_close,
     .check_identity = pf_posix_check_identity,
@@ -313,4 +320,8 @@ const pf_volume_ops pf_posix_ops = {
     .lock_wait = pf_posix_lock_wait,
     .unlock = pf_posix_unlock,
     .lock_is_free = pf_posix_lock_is_free,
+    .park = pf_posix_park,
+    .unpark = pf_posix_unpark,
+    .set_aside = pf_posix_set_aside,
+    .forget_names = forget_names,
 };

@@ -20,6 +20,7 @@ typedef struct pf_posix_file pf_posix_file;
 
 typedef struct pf_posix_names { /* volume_posix_names.c; zeroed at first */
     uint64_t version;           /* 0: nothing is cached, and `fd` is not open */
+    uint64_t retired;           /* the last version of a closed `fd`: versions never repeat */
     int fd;
     unsigned checks; /* in this period */
     pf_deadline period;
@@ -40,6 +41,7 @@ typedef struct pf_posix_volume {
     bool group_readable;
     bool read_only_mount; /* links, owners and modes are the medium's, and cannot be corrected */
     bool remote;          /* a file may vanish under a mapping, which would be SIGBUS */
+    bool aside_probed, aside_works;
     pf_posix_names names;
     bool guarded; /* volume_posix_fork.c; then listed there, with all of its files: */
     struct pf_posix_volume *next, *previous;
@@ -53,6 +55,8 @@ struct pf_posix_file {
     ino_t inode;
     uint64_t named_version;         /* of the volume's names, in which its path leads to it; 0: none */
     pf_posix_file *next, *previous; /* of a guarded volume */
+    void *aside;                    /* the mapping that has replaced `fd`, */
+    pid_t aside_in;                 /* in this process */
 };
 
 extern const pf_volume_ops pf_posix_ops;
@@ -92,6 +96,11 @@ bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path);
 void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked);
 void pf_posix_names_close(pf_posix_volume *volume);
 
+/* ---- volume_posix_aside.c ---- */
+
+void pf_posix_set_aside(pf_file *base);
+void pf_posix_release_aside(pf_posix_file *file);
+
 /* ---- volume_posix_fork.c ---- */
 
 /* Around the making of a descriptor that may come to hold locks, until it is listed: no fork falls in between. */
@@ -122,6 +131,8 @@ sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error 
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err);
 sluice_status pf_posix_map(pf_file *file, pf_map *ret_map, sluice_error *err);
 sluice_status pf_posix_file_close(pf_file *file, sluice_error *err);
+void pf_posix_park(pf_file *file);
+sluice_status pf_posix_unpark(pf_file *file, sluice_error *err);
 sluice_status pf_posix_lock_try(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode, bool *ret_busy,
                                 sluice_error *err);
 bool pf_posix_lock_wait(pf_file *file, unsigned attempt, pf_deadline deadline);

@@ -120,20 +120,25 @@ static sluice_status check_opened(const pf_posix_volume *volume, int fd, const c
     return SLUICE_OK;
 }
 
+static sluice_status open_checked(pf_volume *volume, const char *path, pf_access access, int *ret_fd,
+                                  struct stat *ret_stat, sluice_error *err)
+{
+    *ret_fd = pf_posix_open_beneath(pf_posix_of(volume), path, (access == PF_WRITE ? O_RDWR : O_RDONLY) | OPEN_FLAGS);
+    if (*ret_fd < 0)
+        return pf_volume_fail(err, errno, "opening", path);
+    sluice_status status = check_opened(pf_posix_of(volume), *ret_fd, path, ret_stat, err);
+    if (status != SLUICE_OK)
+        (void)close(*ret_fd);
+    return status;
+}
+
 static sluice_status open_file(pf_volume *volume, const char *path, pf_access access, pf_file **ret_file,
                                sluice_error *err)
 {
-    sluice_status status;
-    struct stat st;
-    int fd = pf_posix_open_beneath(pf_posix_of(volume), path, (access == PF_WRITE ? O_RDWR : O_RDONLY) | OPEN_FLAGS);
+    struct stat st = {0};
+    int fd = -1;
 
-    if (fd < 0)
-        return pf_volume_fail(err, errno, "opening", path);
-    status = check_opened(pf_posix_of(volume), fd, path, &st, err);
-    if (status != SLUICE_OK) {
-        (void)close(fd);
-        return status;
-    }
+    PF_TRY(open_checked(volume, path, access, &fd, &st, err));
     return file_from(volume, path, access, fd, &st, ret_file, err);
 }
 
@@ -146,12 +151,38 @@ sluice_status pf_posix_open(pf_volume *volume, const char *path, pf_access acces
     return status;
 }
 
+void pf_posix_park(pf_file *file)
+{
+    pf_posix_fork_hold(pf_posix_of(file->volume));
+    (void)close(pf_posix_file_of(file)->fd); /* what had to be durable was synced */
+    pf_posix_file_of(file)->fd = -1;
+    pf_posix_fork_allow(pf_posix_of(file->volume));
+}
+
+sluice_status pf_posix_unpark(pf_file *file, sluice_error *err)
+{
+    pf_posix_file *parked = pf_posix_file_of(file);
+    struct stat st = {0};
+    int fd = -1;
+
+    pf_posix_fork_hold(pf_posix_of(file->volume));
+    sluice_status status = open_checked(file->volume, file->path, file->access, &fd, &st, err);
+    if (status == SLUICE_OK && (st.st_ino != parked->inode || st.st_dev != parked->device)) {
+        (void)close(fd);
+        status = pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
+    }
+    parked->fd = status == SLUICE_OK ? fd : -1;
+    pf_posix_fork_allow(pf_posix_of(file->volume));
+    return status;
+}
+
 sluice_status pf_posix_file_close(pf_file *file, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
 
     pf_posix_fork_hold(pf_posix_of(file->volume));
     pf_posix_fork_unlist_file(pf_posix_file_of(file));
+    pf_posix_release_aside(pf_posix_file_of(file));
     /* The descriptor is gone after any return; EINTR says nothing about the data. */
     if (pf_posix_file_of(file)->fd >= 0 && close(pf_posix_file_of(file)->fd) != 0 && errno != EINTR)
         status = pf_volume_fail(err, errno, "closing", file->path);

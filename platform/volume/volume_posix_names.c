@@ -33,7 +33,7 @@ static void start_if_busy(pf_posix_volume *volume)
     if (++names->checks != BUSY_CHECKS || volume->base.access != PF_WRITE || volume->base.left || volume->remote)
         return;
     names->fd = PF_DESCRIPTOR(inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
-    names->version = names->fd >= 0;
+    names->version = names->fd >= 0 ? names->retired + 1 : 0;
 }
 
 static uint64_t changes_made(const pf_counters *made)
@@ -89,7 +89,9 @@ bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path)
 
 void pf_posix_names_close(pf_posix_volume *volume)
 {
-    if (volume->names.version != 0)
-        (void)close(volume->names.fd);
+    if (volume->names.version == 0)
+        return;
+    (void)close(volume->names.fd);
+    volume->names.retired = volume->names.version;
     volume->names.version = 0;
 }
