@@ -13,6 +13,8 @@
  *     one whole state to the other
  *   7 what nothing names any more is collected
  *
+ * The pins and locks of all branches are set aside (platform/volume/parking.h), so they take no descriptors.
+ *
  * Workers may do the data files of 4 and 5. They hold no locks, die with this process, and have exited when a step ends.
  *
  * Killed before 6, a first backup is no graph yet and is taken up by the same command; another one shows the state
@@ -21,7 +23,9 @@
  */
 #include "coord/control/backup_job.h"
 #include "coord/files/roots.h"
+#include "locks/held.h"
 #include "platform/check.h"
+#include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/format.h"
 #include "store/graph/transaction.h"
@@ -48,7 +52,8 @@ static sluice_status pin(co_backup_job *job, uint64_t incarnation, sluice_error 
         return pf_fail_memory(err);
     job->pins = grown;
     PF_TRY(st_branch_hold(job->source, incarnation, &job->pins[job->pin_count], err));
-    job->pin_count++;
+    if (job->pins[job->pin_count])
+        pf_set_aside(job->pins[job->pin_count++]);
     return SLUICE_OK;
 }
 
@@ -129,6 +134,7 @@ sluice_status co_backup_with_cut(st_graph *graph, co_cut_fn *use, void *context,
 
 /* ---- 1: the folder ---- */
 
+/* A branch's admission comes with its publish lock. */
 static sluice_status hold(co_backup_job *job, const char *path, uint64_t byte, sluice_error *err)
 {
     sluice_error local = {0};
@@ -137,7 +143,11 @@ static sluice_status hold(co_backup_job *job, const char *path, uint64_t byte, s
         return pf_fail_memory(err);
     job->held = grown;
     PF_TRY(lk_lockfile_open(job->to, path, &job->held[job->held_count], err));
-    sluice_status status = lk_take(job->held[job->held_count++], byte, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &local);
+    lk_lockfile *lockfile = job->held[job->held_count++];
+    sluice_status status = lk_take(lockfile, byte, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &local);
+    if (status == SLUICE_OK && byte == LK_BYTE_ADMISSION)
+        status = lk_take(lockfile, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &local);
+    lk_set_aside(lockfile);
     if (status != SLUICE_LIVE_WRITER_CONTENTION)
         return status == SLUICE_OK ? SLUICE_OK : hand_on(&local, err);
     status = pf_fail(err, SLUICE_WRITER_BUSY,
@@ -147,16 +157,14 @@ static sluice_status hold(co_backup_job *job, const char *path, uint64_t byte, s
     return status;
 }
 
-static sluice_status hold_branches(co_backup_job *job, uint64_t byte, sluice_error *err)
+static sluice_status hold_branches(co_backup_job *job, sluice_error *err)
 {
     for (uint32_t i = 0; i < job->before.log_count; i++) {
         char folder[64] = "control", path[80];
         if (job->before.logs[i].incarnation)
             st_branch_folder(job->before.logs[i].incarnation, folder);
-        else if (byte != LK_BYTE_PUBLISH)
-            continue;
         (void)snprintf(path, sizeof path, "%s/locks", folder);
-        PF_TRY(hold(job, path, byte, err));
+        PF_TRY(hold(job, path, job->before.logs[i].incarnation ? LK_BYTE_ADMISSION : LK_BYTE_PUBLISH, err));
     }
     return SLUICE_OK;
 }
@@ -276,8 +284,7 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the directory of the backup is being written to");
     if (status != SLUICE_OK)
         return hand_on(&local, err);
-    PF_TRY(hold_branches(job, LK_BYTE_ADMISSION, err));
-    PF_TRY(hold_branches(job, LK_BYTE_PUBLISH, err));
+    PF_TRY(hold_branches(job, err));
     PF_TRY(check_continues(job, err));
     PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
     if (there)

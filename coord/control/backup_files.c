@@ -167,7 +167,7 @@ static sluice_status mark_named(st_graph *view, const st_cut *cut, co_objects *o
             status = co_objects_mark_kept(view, objects, &records, incarnation,
                                           st_control_find_boundary(&control, incarnation), UINT64_MAX, &end, err);
     }
-    free(records.items);
+    co_records_free(&records);
     st_control_free(&control);
     return status;
 }

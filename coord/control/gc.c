@@ -30,7 +30,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BATCH     128u /* moves under one hold of the reclaim lock */
+#define BATCH     128u /* moves under one hold of the reclaim lock, and one for each further log that it checks */
 #define LOCKS_MAX 256u /* attempts whose locks one pass keeps; the next pass takes the others */
 #define LOGS_MAX  65536u
 
@@ -269,12 +269,10 @@ static sluice_status mark_kept(gc_job *gc, uint64_t incarnation, uint64_t *ret_e
 /* Marks what a log names; one that was gone through before, only from there on. */
 static sluice_status mark_log(gc_job *gc, uint64_t incarnation, sluice_error *err)
 {
-    uint32_t i = 0;
-    while (i < gc->log_count && gc->logs[i].incarnation != incarnation)
-        i++;
+    size_t i = pf_number_map_find(&gc->log_positions, incarnation);
     if (i < gc->log_count)
         return co_objects_mark(gc->graph, &gc->objects, incarnation, gc->logs[i].end, &gc->logs[i].end, err);
-    if (i == gc->log_room) {
+    if (gc->log_count == gc->log_room) {
         uint32_t room = gc->log_room ? gc->log_room * 2 : 16;
         gc_log *grown = room <= LOGS_MAX ? realloc(gc->logs, room * sizeof *grown) : NULL;
         if (!grown)
@@ -284,6 +282,7 @@ static sluice_status mark_log(gc_job *gc, uint64_t incarnation, sluice_error *er
     }
     uint64_t end = 0;
     PF_TRY(mark_kept(gc, incarnation, &end, err));
+    PF_TRY(pf_number_map_add(&gc->log_positions, incarnation, gc->log_count, err));
     gc->logs[gc->log_count++] = (gc_log){.incarnation = incarnation, .end = end, .recorded = end};
     return SLUICE_OK;
 }
@@ -332,15 +331,16 @@ static sluice_status sync_folder_of(gc_job *gc, const char *path, char last[160]
     return pf_sync_dir(gc->volume, folder, err);
 }
 
-/* Moves up to BATCH victims from *from on; they are then in objects [first, *from) and no victims any more. */
+/* Moves a batch of victims from *from on; they are then in objects [first, *from) and no victims any more. */
 static sluice_status move_batch(gc_job *gc, size_t *from, sluice_error *err)
 {
     char target[192], last[160] = "";
     uint32_t moved = 0;
     size_t first = *from;
+    gc->deadline = pf_deadline_in_ms(CO_WAIT_MS);
     PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_EXCLUSIVE, gc->deadline, err));
     sluice_status status = mark_all(gc, err);
-    for (; status == SLUICE_OK && *from < gc->objects.count && moved < BATCH; (*from)++) {
+    for (; status == SLUICE_OK && *from < gc->objects.count && moved < BATCH + gc->log_count - 1; (*from)++) {
         co_object *object = &gc->objects.items[*from];
         sluice_error move_error = {0};
         if (!is_victim(object))
@@ -452,13 +452,13 @@ static void end_pass(gc_job *gc)
     free(gc->dead);
     free(gc->folders);
     free(gc->logs);
-    free(gc->records.items);
+    pf_number_map_free(&gc->log_positions);
+    co_records_free(&gc->records);
     co_objects_free(&gc->objects);
     gc->dead = NULL;
     gc->folders = NULL;
     gc->logs = NULL;
     gc->dead_count = gc->folder_count = gc->folder_room = gc->log_count = gc->log_room = 0;
-    gc->records = (co_records){0};
 }
 
 static sluice_status pass(gc_job *gc, sluice_error *err)

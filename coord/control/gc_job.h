@@ -47,6 +47,7 @@ typedef struct gc_job {
     bool more; /* attempts were left for another pass */
     gc_log *logs;
     uint32_t log_count, log_room;
+    pf_number_map log_positions; /* by incarnation */
     co_gc_report report;
 } gc_job;
 

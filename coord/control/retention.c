@@ -17,19 +17,20 @@ void co_retention_free(co_retention *plan)
     for (uint32_t i = 0; i < plan->count; i++)
         free(plan->logs[i].ranges);
     free(plan->logs);
+    pf_number_map_free(&plan->positions);
     *plan = (co_retention){0};
 }
 
 static co_kept *find(const co_retention *plan, uint64_t incarnation)
 {
-    for (uint32_t i = 0; i < plan->count; i++)
-        if (plan->logs[i].incarnation == incarnation)
-            return &plan->logs[i];
-    return NULL;
+    size_t at = pf_number_map_find(&plan->positions, incarnation);
+    return at < plan->count ? &plan->logs[at] : NULL;
 }
 
 static sluice_status keep(co_kept *log, uint64_t first, uint64_t last, sluice_error *err)
 {
+    if (log->count > 0 && log->ranges[log->count - 1].first == first && log->ranges[log->count - 1].last == last)
+        return SLUICE_OK;
     if (log->count == log->room) {
         uint32_t room = log->room ? log->room * 2 : 8;
         st_range *grown = realloc(log->ranges, room * sizeof *grown);
@@ -178,15 +179,24 @@ static sluice_status keep_lineage(st_graph *graph, const co_retention *plan, con
 
 /* ---- places ---- */
 
-static sluice_status keep_reaches(st_graph *graph, const co_retention *plan, uint64_t incarnation, sluice_error *err)
+/* Branches of main share its merges. What those up to generation *covered reach has been kept for an earlier branch. */
+static sluice_status keep_reaches(st_graph *graph, const co_retention *plan, uint64_t incarnation, uint64_t *covered,
+                                  sluice_error *err)
 {
     st_log *log = NULL;
     st_view *view = NULL;
     st_history history = {0};
+    st_fork fork = {0};
+    uint64_t floor = 0;
     sluice_status status;
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_GOTO(status, done, co_settled_view(graph, log, &view, err));
-    PF_GOTO(status, done, st_history_of(graph, view, &history, err));
+    PF_GOTO(status, done, st_log_fork(log, &fork, err));
+    if (st_merges_are_of_main(view, &fork) && view->merge > *covered) {
+        floor = *covered;
+        *covered = view->merge - 1; /* a branch may begin in the middle of a generation */
+    }
+    PF_GOTO(status, done, st_history_since(graph, view, floor, &history, err));
     for (uint32_t i = 0; i < history.count; i++)
         PF_GOTO(status, done, keep_place(plan, history.items[i].incarnation, history.items[i].generation, err));
 done:
@@ -221,6 +231,7 @@ static sluice_status add_log(st_graph *graph, co_retention *plan, uint64_t incar
         plan->logs = grown;
         plan->room = room;
     }
+    PF_TRY(pf_number_map_add(&plan->positions, incarnation, plan->count, err));
     co_kept *kept = &plan->logs[plan->count++];
     *kept = (co_kept){.incarnation = incarnation, .first = st_log_first(log), .end = co_settled_end(log)};
     if (floor < UINT64_MAX && floor > kept->end + 1)
@@ -279,16 +290,14 @@ static sluice_status plan_roots(st_graph *graph, const co_limits *limits, const 
     }
     for (uint32_t i = 0; i < plan->count; i++) {
         uint64_t incarnation = plan->logs[i].incarnation;
-        uint32_t which = 0;
         PF_TRY(keep_fork(graph, plan, incarnation, err));
-        while (roots->incarnations[which] != incarnation)
-            which++;
-        if (co_roots_may_be_half_made(roots, which))
+        if (co_roots_may_be_half_made(roots, (uint32_t)pf_number_map_find(&roots->positions, incarnation)))
             PF_TRY(keep(&plan->logs[i], 0, UINT64_MAX, err));
     }
+    uint64_t covered = 0;
     for (uint32_t i = 0; i < names->count; i++) {
         PF_TRY(keep_lineage(graph, plan, limits, names->incarnations[i], err));
-        PF_TRY(keep_reaches(graph, plan, names->incarnations[i], err));
+        PF_TRY(keep_reaches(graph, plan, names->incarnations[i], &covered, err));
     }
     return SLUICE_OK;
 }
@@ -301,6 +310,7 @@ sluice_status co_retention_plan(st_graph *graph, const co_limits *limits, co_ret
     sluice_status status;
     PF_GOTO(status, done, co_roots_find(graph, &roots, err));
     PF_GOTO(status, done, st_ref_list(graph, on_ref, &names, err));
+    pf_items_sort(names.incarnations, names.count, sizeof *names.incarnations, pf_compare_u64); /* oldest first */
     PF_GOTO(status, done, plan_roots(graph, limits, &roots, &names, &plan, err));
     for (uint32_t i = 0; i < plan.count; i++)
         normalise(&plan.logs[i]);

@@ -31,6 +31,7 @@ typedef struct co_kept { /* of one log */
 typedef struct co_retention {
     co_kept *logs;
     uint32_t count, room;
+    pf_number_map positions; /* by incarnation */
 } co_retention;
 void co_retention_free(co_retention *plan); /* safe on a zeroed one */
 /* The caller holds the refs lock. CORRUPT when a root cannot be read: then nothing is let go of. */

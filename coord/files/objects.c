@@ -3,6 +3,7 @@
  * (G-03).
  */
 #include "coord/files/objects.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/summary.h"
 #include <stdio.h>
@@ -194,13 +195,29 @@ typedef struct keeping {
     co_records *records;
 } keeping;
 
-bool co_records_have(const co_records *records, uint64_t incarnation, uint64_t first, uint64_t last)
+void co_records_free(co_records *records)
 {
-    for (size_t i = 0; i < records->count; i++)
-        if (records->items[i].incarnation == incarnation && records->items[i].generation >= first &&
-            records->items[i].generation <= last)
-            return true;
-    return false;
+    free(records->items);
+    st_seen_entries_free(&records->seen);
+    *records = (co_records){0};
+}
+
+static int by_record(const void *a, const void *b)
+{
+    const st_reach *one = a, *two = b;
+    int order = pf_compare_u64(&one->incarnation, &two->incarnation);
+    return order ? order : pf_compare_u64(&one->generation, &two->generation);
+}
+
+bool co_records_have(co_records *records, uint64_t incarnation, uint64_t first, uint64_t last)
+{
+    const st_reach lowest = {incarnation, first, 0};
+    if (records->sorted != records->count)
+        PF_ARRAY_SORT(records, by_record);
+    records->sorted = records->count;
+    size_t at = PF_ARRAY_LOWER_BOUND(records, &lowest, by_record);
+    return at < records->count && records->items[at].incarnation == incarnation &&
+           records->items[at].generation <= last;
 }
 
 static sluice_status need_record(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err)
@@ -232,7 +249,8 @@ static sluice_status mark_state(keeping *walk, uint64_t number, sluice_error *er
 {
     st_view *view = NULL;
     PF_TRY(st_view_load_kept(walk->graph, walk->log, number, &view, err));
-    sluice_status status = st_view_objects(walk->graph, view, mark_object, need_record, walk, err);
+    sluice_status status =
+        st_view_unseen_objects(walk->graph, view, &walk->records->seen, mark_object, need_record, walk, err);
     st_view_free(view);
     return status;
 }

@@ -8,7 +8,7 @@
 #ifndef COORD_FILES_OBJECTS_H
 #define COORD_FILES_OBJECTS_H
 
-#include "store/state/state.h"
+#include "store/state/seen.h"
 
 typedef struct co_object {
     char path[160];
@@ -36,9 +36,12 @@ sluice_status co_objects_mark_shards(st_graph *graph, co_objects *objects, uint6
 typedef struct co_records {
     st_reach *items; /* the index says nothing */
     size_t count, room;
+    size_t sorted;        /* `count` when they were last sorted */
+    st_seen_entries seen; /* whose records and objects are marked */
 } co_records;
+void co_records_free(co_records *records);
 /* Is a generation of [first, last] of this log among them? */
-bool co_records_have(const co_records *records, uint64_t incarnation, uint64_t first, uint64_t last);
+bool co_records_have(co_records *records, uint64_t incarnation, uint64_t first, uint64_t last);
 /* Marks what a log keeps, by its boundary (NULL: everything), and from generation `floor` on everything (UINT64_MAX: by
  * the boundary alone): the state at the start of each kept range, and the generations in it. */
 sluice_status co_objects_mark_kept(st_graph *graph, co_objects *objects, co_records *records, uint64_t incarnation,

@@ -23,15 +23,13 @@
 void co_roots_free(co_roots *roots)
 {
     free(roots->incarnations);
+    pf_number_map_free(&roots->positions);
     *roots = (co_roots){0};
 }
 
 bool co_roots_have(const co_roots *roots, uint64_t incarnation)
 {
-    for (uint32_t i = 0; i < roots->count; i++)
-        if (roots->incarnations[i] == incarnation)
-            return true;
-    return false;
+    return pf_number_map_find(&roots->positions, incarnation) != PF_NO_POSITION;
 }
 
 bool co_roots_may_be_half_made(const co_roots *roots, uint32_t which)
@@ -73,6 +71,7 @@ static sluice_status add(co_roots *roots, uint64_t incarnation, sluice_error *er
         roots->incarnations = grown;
         roots->room = room;
     }
+    PF_TRY(pf_number_map_add(&roots->positions, incarnation, roots->count, err));
     roots->incarnations[roots->count++] = incarnation;
     return SLUICE_OK;
 }
@@ -141,7 +140,7 @@ static sluice_status on_folder(void *context, uint64_t incarnation, sluice_error
 
 /* What a branch has merged and main has not: where it met with another one may lie there (LESSONS G-01). Branches that
  * main has merged are not needed for that any more. */
-static sluice_status add_merged(st_graph *graph, st_log *log, co_roots *roots, sluice_error *err)
+static sluice_status add_merged(st_graph *graph, st_log *log, const st_fork *fork, co_roots *roots, sluice_error *err)
 {
     st_view *view = NULL;
     st_history history = {0};
@@ -149,7 +148,7 @@ static sluice_status add_merged(st_graph *graph, st_log *log, co_roots *roots, s
     uint32_t count = 0;
     sluice_status status;
     PF_GOTO(status, done, co_settled_view(graph, log, &view, err));
-    if (view->merge == 0)
+    if (view->merge == 0 || st_merges_are_of_main(view, fork))
         goto done;
     PF_GOTO(status, done, st_history_of(graph, view, &history, err));
     PF_GOTO(status, done, st_history_reduce(graph, &history, &reaches, &count, err));
@@ -187,7 +186,7 @@ static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error 
         if (status == SLUICE_OK)
             status = st_log_fork(log, &fork, &local);
         if (status == SLUICE_OK)
-            status = add_merged(graph, log, roots, &local);
+            status = add_merged(graph, log, &fork, roots, &local);
         /* it may be whole for all that */
         bool unknown = status == SLUICE_IO || status == SLUICE_TIMEOUT || status == SLUICE_RESOURCE_LIMIT;
         if (unknown || (status != SLUICE_OK && !co_roots_may_be_half_made(roots, i))) {

@@ -10,11 +10,13 @@
 #ifndef COORD_FILES_ROOTS_H
 #define COORD_FILES_ROOTS_H
 
+#include "platform/number_map.h"
 #include "store/state/state.h"
 
 typedef struct co_roots {
     uint64_t *incarnations; /* each once */
     uint32_t count, room;
+    pf_number_map positions;
     uint32_t made, made_end; /* [made, made_end) have no ref yet: an intent makes them, and they may not be whole */
 } co_roots;
 void co_roots_free(co_roots *roots); /* safe on a zeroed one */

@@ -4,6 +4,7 @@
 #include "ops/admin/backup.h"
 #include "ops/pool.h"
 #include "platform/event.h"
+#include "platform/process/watch.h"
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
 
@@ -94,6 +95,8 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
     co_backup_report report = {0};
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(open_source(call, err));
+    if (call->owns_process) /* on an overlay, each branch's locks need descriptors */
+        (void)pf_raise_descriptors();
     sluice_status status =
         back_up(call, (co_backup_hooks){.progress = show, .pool = run_pool, .context = call}, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));

@@ -21,6 +21,7 @@ typedef struct share_check {
     uint64_t others;      /* of them, those of other shares */
     sluice_status status; /* of is_skipped, which cannot fail */
     sluice_error *err;
+    st_seen_entries rows_seen;
 } share_check;
 
 static sluice_status note_damage(void *context, const char *object, const char *type, const char *problem,
@@ -75,10 +76,12 @@ static sluice_status check_branch(void *context, const char *name, uint64_t inca
                         .each = note_damage,
                         .watch = poll_cancelled,
                         .context = check,
-                        .share = check->share};
+                        .share = check->share,
+                        .rows_seen = check->rows_seen};
     if (!name || check->found->damaged) /* the other task reports an unreadable ref */
         return SLUICE_OK;
     sluice_status status = st_verify_rows(&verify, name, incarnation, err);
+    check->rows_seen = verify.rows_seen;
     st_path_set_free(&verify.reported);
     return status;
 }
@@ -89,7 +92,10 @@ static sluice_status check_share(const op_task *task, void *context, sluice_erro
     share_check check = {
         .task = task, .found = task->result, .share = {.index = task->index % shares, .count = shares}, .err = err};
     (void)context;
-    return task->index < shares ? st_ref_list(task->call->graph, check_branch, &check, err) : check_files(&check, err);
+    sluice_status status =
+        task->index < shares ? st_ref_list(task->call->graph, check_branch, &check, err) : check_files(&check, err);
+    st_seen_entries_free(&check.rows_seen);
+    return status;
 }
 
 /* Of the main branch; 0 if it cannot be read. */

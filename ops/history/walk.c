@@ -75,20 +75,35 @@ static bool comes_before(const log_cursor *one, const log_cursor *two)
     return memcmp(&a->id, &b->id, sizeof a->id) > 0;
 }
 
+/* Restores the heap below position `at`. The cursor whose commit comes next is at its root, those that ended sink. */
+static void sift_down(log_cursor *cursors, size_t count, size_t at)
+{
+    for (;;) {
+        size_t first = at;
+        for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < count; child++)
+            if (cursors[child].log && (!cursors[first].log || comes_before(&cursors[child], &cursors[first])))
+                first = child;
+        if (first == at)
+            return;
+        const log_cursor sinking = cursors[at];
+        cursors[at] = cursors[first];
+        cursors[first] = sinking;
+        at = first;
+    }
+}
+
 static sluice_status walk_cursors(log_cursor *cursors, uint32_t count, st_lineage_fn *each, void *context,
                                   sluice_error *err)
 {
     bool stop = false;
-    while (!stop) {
-        log_cursor *next = NULL;
-        for (uint32_t i = 0; i < count; i++)
-            if (cursors[i].log && (!next || comes_before(&cursors[i], next)))
-                next = &cursors[i];
-        if (!next)
-            return SLUICE_OK;
-        PF_TRY(each(context, &next->generation, --next->left, &stop, err));
-        if (!stop)
-            PF_TRY(find_commit(next, err));
+    for (size_t i = count / 2; i-- > 0;)
+        sift_down(cursors, count, i);
+    while (cursors->log) {
+        PF_TRY(each(context, &cursors->generation, --cursors->left, &stop, err));
+        if (stop)
+            break;
+        PF_TRY(find_commit(cursors, err));
+        sift_down(cursors, count, 0);
     }
     return SLUICE_OK;
 }

@@ -4,6 +4,7 @@
  * A reader pins a generation and then asks here; collection publishes its boundary and then looks at the pins: so one
  * of the two sees the other. The boundaries as of the newest control record that this handle has seen stay at hand.
  */
+#include "store/graph/boundary.h"
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
@@ -88,6 +89,15 @@ sluice_status st_control_refresh(st_graph *graph, sluice_error *err)
     graph->now = control;
     graph->now_at = st_log_end(log).number;
     return SLUICE_OK;
+}
+
+sluice_status st_control_read_boundary(st_graph *graph, uint64_t incarnation, st_control *ret_control,
+                                       sluice_error *err)
+{
+    const bool readable = st_control_refresh(graph, NULL) == SLUICE_OK;
+    const st_boundary *boundary = readable ? st_control_find_boundary(&graph->now, incarnation) : NULL;
+    *ret_control = (st_control){0};
+    return boundary ? st_control_set_boundary(ret_control, boundary, err) : SLUICE_OK;
 }
 
 sluice_status st_graph_is_collected(st_graph *graph, uint64_t incarnation, uint64_t generation, bool *ret_collected,

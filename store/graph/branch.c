@@ -7,6 +7,7 @@
 
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/log/parked.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,28 +103,42 @@ sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_l
     char folder[64];
     st_log *log;
 
-    for (uint32_t i = 0; i < graph->log_count; i++)
-        if (graph->logs[i].incarnation == incarnation) {
-            graph->logs[i].used = ++graph->log_uses;
-            *ret_log = graph->logs[i].log;
-            return SLUICE_OK;
+    size_t at = pf_number_map_find(&graph->log_positions, incarnation);
+    if (at == PF_NO_POSITION) {
+        at = graph->log_count;
+        PF_TRY(PF_RESIZE(graph->logs, at + 1, err));
+        st_branch_folder(incarnation, folder);
+        PF_TRY(st_graph_open_log(graph, folder, incarnation, &log, err));
+        if (pf_number_map_add(&graph->log_positions, incarnation, at, err) != SLUICE_OK) {
+            st_log_close(log);
+            return SLUICE_RESOURCE_LIMIT;
         }
-    PF_TRY(PF_RESIZE(graph->logs, (size_t)graph->log_count + 1, err));
-    st_branch_folder(incarnation, folder);
-    PF_TRY(st_graph_open_log(graph, folder, incarnation, &log, err));
-    graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log, .used = ++graph->log_uses};
-    *ret_log = log;
+        graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log};
+    }
+    graph->logs[at].used = ++graph->log_uses;
+    PF_TRY(st_log_unpark(graph->logs[at].log, err));
+    *ret_log = graph->logs[at].log;
     return SLUICE_OK;
+}
+
+void st_graph_keep_logs(st_graph *graph, uint32_t count)
+{
+    while (graph->log_count > count)
+        st_log_close(graph->logs[--graph->log_count].log);
+    pf_number_map_clear(&graph->log_positions);
+    for (uint32_t i = 0; i < graph->log_count; i++)
+        PF_ALWAYS(pf_number_map_add(&graph->log_positions, graph->logs[i].incarnation, i, NULL) == SLUICE_OK);
+}
+
+static int last_used_first(const void *a, const void *b)
+{
+    return pf_compare_u64(&((const st_open_log *)b)->used, &((const st_open_log *)a)->used);
 }
 
 void st_graph_close_idle_logs(st_graph *graph)
 {
-    while (graph->log_count > ST_IDLE_LOGS) {
-        st_open_log *oldest = graph->logs;
-        for (uint32_t i = 1; i < graph->log_count; i++)
-            if (graph->logs[i].used < oldest->used)
-                oldest = &graph->logs[i];
-        st_log_close(oldest->log);
-        *oldest = graph->logs[--graph->log_count];
-    }
+    if (graph->log_count <= ST_IDLE_LOGS)
+        return;
+    qsort(graph->logs, graph->log_count, sizeof *graph->logs, last_used_first);
+    st_graph_keep_logs(graph, ST_IDLE_LOGS);
 }

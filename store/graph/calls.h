@@ -9,5 +9,7 @@
 /* Drops what would keep a call from seeing the current state, and closes idle logs. `nested`: the call comes from a
  * callback of another one, which may hold logs. */
 sluice_status st_graph_begin_call(st_graph *graph, bool nested, sluice_error *err);
+/* Closes the descriptors that an idle handle keeps for speed. Snapshots keep their pins. */
+void st_graph_trim(st_graph *graph);
 
 #endif

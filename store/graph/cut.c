@@ -8,6 +8,7 @@
 #include "store/graph/cut.h"
 #include "store/graph/internal.h"
 
+#include "locks/held.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/fields.h"
@@ -72,20 +73,35 @@ sluice_status st_cut_add_log(st_cut *cut, const st_log_cut *log, sluice_error *e
     return PF_APPEND(cut->logs, cut->log_count, err, *log);
 }
 
+/* Subtracting 1 puts control/ last. */
+static int by_incarnation(const void *incarnation, const void *log)
+{
+    return pf_compare_u64(&(uint64_t){*(const uint64_t *)incarnation - 1},
+                          &(uint64_t){((const st_log_cut *)log)->incarnation - 1});
+}
+
 const st_log_cut *st_cut_find_log(const st_cut *cut, uint64_t incarnation)
 {
-    for (uint32_t i = 0; i < cut->log_count; i++)
-        if (cut->logs[i].incarnation == incarnation)
-            return &cut->logs[i];
-    return NULL;
+    return cut->log_count ? bsearch(&incarnation, cut->logs, cut->log_count, sizeof *cut->logs, by_incarnation) : NULL;
+}
+
+static int by_file_name(const void *file_name, const void *ref)
+{
+    char own[80];
+    st_ref_file_name(((const st_cut_ref *)ref)->name, own);
+    return strcmp(file_name, own);
+}
+
+const st_cut_ref *st_cut_find_ref_file(const st_cut *cut, const char *file_name)
+{
+    return cut->ref_count ? bsearch(file_name, cut->refs, cut->ref_count, sizeof *cut->refs, by_file_name) : NULL;
 }
 
 const st_cut_ref *st_cut_find_ref(const st_cut *cut, const char *name)
 {
-    for (uint32_t i = 0; i < cut->ref_count; i++)
-        if (strcmp(cut->refs[i].name, name) == 0)
-            return &cut->refs[i];
-    return NULL;
+    char file_name[80];
+    st_ref_file_name(name, file_name);
+    return st_cut_find_ref_file(cut, file_name);
 }
 
 /* ---- taking ---- */
@@ -126,7 +142,9 @@ static sluice_status hold_publish(st_graph *graph, uint64_t incarnation, pf_dead
         (void)snprintf(path, sizeof(path), "%s/locks", folder);
     }
     PF_TRY(lk_lockfile_open(graph->volume, path, ret_held, err));
-    return lk_take(*ret_held, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
+    PF_TRY(lk_take(*ret_held, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err));
+    lk_set_aside(*ret_held);
+    return SLUICE_OK;
 }
 
 static sluice_status take_locked(st_graph *graph, const uint64_t *incarnations, uint32_t count, pf_deadline deadline,
@@ -227,6 +245,8 @@ static sluice_status check_before(st_graph *at, const pf_id *graph_id, sluice_er
         PF_TRY(open_log(at, cut->logs[i].incarnation, &log, err));
         st_graph_close_idle_logs(at);
     }
+    for (uint32_t i = 0; i < cut->ref_count && valid; i++)
+        valid = st_cut_find_ref(cut, cut->refs[i].name) == &cut->refs[i];
     if (valid)
         PF_TRY(refs_agree(at, cut, &valid, err));
     return valid ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "it contradicts the graph");

@@ -28,9 +28,9 @@ typedef struct st_cut_ref {
 
 typedef struct st_cut {
     pf_id graph;
-    st_cut_ref *refs;
+    st_cut_ref *refs; /* ordered by their file names */
     uint32_t ref_count;
-    st_log_cut *logs; /* incarnation 0: control/ */
+    st_log_cut *logs; /* ascending by incarnation, then 0: control/ */
     uint32_t log_count;
 } st_cut;
 void st_cut_free(st_cut *cut); /* its insides; safe on a zeroed one */

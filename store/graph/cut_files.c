@@ -55,21 +55,10 @@ typedef struct ref_files {
     uint32_t count;
 } ref_files;
 
-static bool is_of_cut(const st_cut *cut, const char *file_name)
-{
-    char name[80];
-    for (uint32_t i = 0; i < cut->ref_count; i++) {
-        st_ref_file_name(cut->refs[i].name, name);
-        if (strcmp(name, file_name) == 0)
-            return true;
-    }
-    return false;
-}
-
 static sluice_status note_stray(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     ref_files *files = context;
-    if (kind != PF_KIND_FILE || strlen(name) >= 80 || is_of_cut(files->cut, name))
+    if (kind != PF_KIND_FILE || strlen(name) >= 80 || st_cut_find_ref_file(files->cut, name))
         return SLUICE_OK;
     PF_TRY(PF_RESIZE(files->stray, (size_t)files->count + 1, err));
     memcpy(files->stray[files->count++], name, strlen(name) + 1);

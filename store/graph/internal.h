@@ -13,6 +13,7 @@
 #define STORE_GRAPH_INTERNAL_H
 
 #include "locks/oslock.h"
+#include "platform/number_map.h"
 #include "store/format/json.h"
 #include "store/graph/cut.h"
 #include "store/graph/format.h"
@@ -46,14 +47,17 @@ struct st_graph {
     struct st_old_receipts { /* of earlier generations of control/, newest first (ref_check.c) */
         st_control_receipt *items;
         size_t count, capacity;
-        uint64_t newest, next; /* the first generation read, and the next to read; 0: none */
+        uint64_t newest, next;                 /* the first generation read, and the next to read; 0: none */
+        pf_number_map by_incarnation, by_name; /* the newest item that mentions it */
+        uint64_t searches;
+        bool has_gaps; /* generations were skipped, so the items serve no other search */
     } old_receipts;
     st_open_log *logs;
     uint32_t log_count;
+    pf_number_map log_positions; /* by incarnation */
     uint64_t log_uses;
-    uint64_t *durable_refs; /* incarnations whose ref this handle has synced */
-    uint32_t durable_count;
-    struct st_kept_ref { /* the ref that was read last: refs never change, they go */
+    pf_number_map durable_refs; /* incarnations whose ref this handle has synced */
+    struct st_kept_ref {        /* the ref that was read last: refs never change, they go */
         char *name;
         pf_file *file;
         uint64_t incarnation;
@@ -119,11 +123,16 @@ sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *er
  * there is none. */
 sluice_status st_cut_read_before(st_graph *graph, st_cut *ret_cut, sluice_error *err);
 
+/* The ref with this file name; NULL if there is none. */
+const st_cut_ref *st_cut_find_ref_file(const st_cut *cut, const char *file_name);
+
 /* Removes a folder with its files and folders; one that is not there is gone already. */
 sluice_status st_remove_tree(pf_volume *volume, const char *folder, sluice_error *err);
 
 /* ---- branch.c ---- */
 
+/* Closes all logs but the first `count`, which the caller may have reordered. */
+void st_graph_keep_logs(st_graph *graph, uint32_t count);
 /* Opens a log as it is, or as of the graph's cut. */
 sluice_status st_graph_open_log(st_graph *graph, const char *folder, uint64_t incarnation, st_log **ret_log,
                                 sluice_error *err);

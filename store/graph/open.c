@@ -6,6 +6,7 @@
 
 #include "platform/check.h"
 #include "platform/s3/s3.h"
+#include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
 #include "store/format/json.h"
 #include "store/graph/calls.h"
@@ -79,8 +80,7 @@ static sluice_status look_for_backup(st_graph *graph, sluice_error *err)
 
 static void close_logs(st_graph *graph)
 {
-    while (graph->log_count > 0)
-        st_log_close(graph->logs[--graph->log_count].log);
+    st_graph_keep_logs(graph, 0);
     st_log_close(graph->control);
     graph->control = NULL;
 }
@@ -103,6 +103,16 @@ sluice_status st_graph_begin_call(st_graph *graph, bool nested, sluice_error *er
         graph->owned_cut = NULL;
     }
     return SLUICE_OK;
+}
+
+void st_graph_trim(st_graph *graph)
+{
+    st_graph_forget(graph, ST_KEPT_FILES);
+    st_graph_forget(graph, ST_KEPT_PINS);
+    st_ref_forget(graph);
+    lk_lockfile_close(graph->control_locks);
+    graph->control_locks = NULL;
+    pf_volume_park(graph->volume);
 }
 
 sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **ret_graph, sluice_error *err)
@@ -212,7 +222,10 @@ void st_graph_close(st_graph *graph)
         st_cut_free(graph->owned_cut);
     free(graph->owned_cut);
     free(graph->logs);
-    free(graph->durable_refs);
+    pf_number_map_free(&graph->log_positions);
+    pf_number_map_free(&graph->durable_refs);
+    pf_number_map_free(&graph->old_receipts.by_incarnation);
+    pf_number_map_free(&graph->old_receipts.by_name);
     free(graph->old_receipts.items);
     pf_buffer_free(&graph->offered);
     st_control_free(&graph->now);

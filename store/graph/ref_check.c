@@ -2,18 +2,21 @@
  * See store/graph/ref_check.h. A generation of control/ adds at most one receipt and holds the newest
  * ST_CONTROL_RECEIPTS_MAX, so the current state and every generation at a multiple of that number hold all of them.
  * Those generations are read newest first, only as far as a search needs, and their receipts stay with the handle.
+ * A command for one branch searches once or twice; those searches decode only generations whose text can match.
  */
 #include "store/graph/ref_check.h"
 #include "store/graph/internal.h"
 
 #include "platform/array.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/join.h"
 #include <inttypes.h>
 
-#define STRIDE      ST_CONTROL_RECEIPTS_MAX
-#define KIND_DELETE "branch-delete"
-#define KIND_OTHER  "checkpoint-" /* these receipts mention a branch's incarnation, but not its name */
+#define STRIDE       ST_CONTROL_RECEIPTS_MAX
+#define FEW_SEARCHES 2u
+#define KIND_DELETE  "branch-delete"
+#define KIND_OTHER   "checkpoint-" /* these receipts mention a branch's incarnation, but not its name */
 
 static bool is_damage(sluice_status status)
 {
@@ -27,21 +30,66 @@ static bool mentions(const st_control_receipt *receipt, const pf_sha256 *name, u
            strncmp(receipt->kind, KIND_OTHER, strlen(KIND_OTHER)) != 0;
 }
 
-static sluice_status read_older(st_graph *graph, struct st_old_receipts *old, sluice_error *err)
+static uint64_t key_of(const pf_sha256 *name)
 {
+    return pf_get_u64(name->bytes);
+}
+
+static sluice_status keep_older(struct st_old_receipts *old, const st_control *control, sluice_error *err)
+{
+    for (uint32_t i = control->receipt_count; i-- > 0;) {
+        const st_control_receipt *receipt = &control->receipts[i];
+        if (!mentions(receipt, NULL, receipt->incarnation))
+            continue;
+        PF_TRY(PF_ARRAY_PUSH(old, err, *receipt));
+        PF_TRY(pf_number_map_add(&old->by_incarnation, receipt->incarnation, old->count - 1, err));
+        PF_TRY(pf_number_map_add(&old->by_name, key_of(&receipt->ref), old->count - 1, err));
+    }
+    return SLUICE_OK;
+}
+
+/* False only if no receipt of the record mentions either. */
+static bool may_mention(const st_record *record, const pf_sha256 *name, uint64_t incarnation)
+{
+    char text[PF_SHA256_TEXT];
+    (void)PF_JOIN(text, sizeof text, "\"incarnation\":\"", PF_DECIMAL(incarnation), "\"");
+    if (memmem(record->manifest, record->manifest_length, text, strlen(text)))
+        return true;
+    if (name)
+        pf_sha256_text(name, text);
+    return name && memmem(record->manifest, record->manifest_length, text, strlen(text));
+}
+
+static sluice_status read_older(st_graph *graph, const pf_sha256 *name, uint64_t incarnation, sluice_error *err)
+{
+    struct st_old_receipts *old = &graph->old_receipts;
     st_record record = {0};
     st_control control = {0};
     sluice_status status;
     PF_GOTO(status, done, st_log_read(graph->control, old->next, &record, err));
-    PF_GOTO(status, done, st_control_decode(record.manifest, record.manifest_length, &control, err));
-    PF_GOTO(status, done, PF_ARRAY_RESERVE(old, control.receipt_count, err));
-    for (uint32_t i = control.receipt_count; i-- > 0;)
-        old->items[old->count++] = control.receipts[i];
-    old->next = control.receipt_count < STRIDE ? 0 : old->next - STRIDE;
+    if (old->searches > FEW_SEARCHES || may_mention(&record, name, incarnation)) {
+        PF_GOTO(status, done, st_control_decode(record.manifest, record.manifest_length, &control, err));
+        PF_GOTO(status, done, keep_older(old, &control, err));
+    } else {
+        old->has_gaps = true;
+    }
+    old->next -= STRIDE;
 done:
     st_control_free(&control);
     st_record_free(&record);
     return status;
+}
+
+static const st_control_receipt *find_older(const struct st_old_receipts *old, const pf_sha256 *name,
+                                            uint64_t incarnation)
+{
+    size_t at = pf_number_map_find(&old->by_incarnation, incarnation);
+    size_t named = name ? pf_number_map_find(&old->by_name, key_of(name)) : PF_NO_POSITION;
+    /* The first is the one, unless two names share a key. */
+    for (at = named < at ? named : at; at < old->count; at++)
+        if (mentions(&old->items[at], name, incarnation))
+            return &old->items[at];
+    return NULL;
 }
 
 static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t incarnation,
@@ -52,19 +100,19 @@ static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t inc
     for (uint32_t i = graph->now.receipt_count; !*ret_receipt && i-- > 0;)
         if (mentions(&graph->now.receipts[i], name, incarnation))
             *ret_receipt = &graph->now.receipts[i];
-    if (graph->now.receipt_count < STRIDE)
+    if (*ret_receipt || graph->now.receipt_count < STRIDE)
         return SLUICE_OK;
     uint64_t newest = graph->now_at / STRIDE * STRIDE;
-    if (old->newest != newest) {
+    if (old->newest != newest || old->has_gaps) {
         old->newest = old->next = newest;
         old->count = 0;
+        old->has_gaps = false;
+        pf_number_map_clear(&old->by_incarnation);
+        pf_number_map_clear(&old->by_name);
     }
-    for (size_t i = 0; !*ret_receipt && (i < old->count || old->next > 0); i++) {
-        if (i == old->count)
-            PF_TRY(read_older(graph, old, err));
-        if (i < old->count && mentions(&old->items[i], name, incarnation))
-            *ret_receipt = &old->items[i];
-    }
+    old->searches++;
+    while (!(*ret_receipt = find_older(old, name, incarnation)) && old->next > 0)
+        PF_TRY(read_older(graph, name, incarnation, err));
     return SLUICE_OK;
 }
 

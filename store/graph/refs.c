@@ -149,7 +149,7 @@ static sluice_status no_such_branch(const char *name, sluice_error *err)
 /* This incarnation's ref is durable: it need not be synced again. Without memory for the note it only is once more. */
 static void note_durable(st_graph *graph, uint64_t incarnation)
 {
-    (void)PF_APPEND(graph->durable_refs, graph->durable_count, NULL, incarnation);
+    (void)pf_number_map_add(&graph->durable_refs, incarnation, 0, NULL);
 }
 
 /* The name may have been made by somebody who died before it was durable. */
@@ -157,9 +157,8 @@ static sluice_status make_durable(st_graph *graph, uint64_t incarnation, sluice_
 {
     if (graph->access != PF_WRITE || incarnation == ST_MAIN_INCARNATION)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < graph->durable_count; i++)
-        if (graph->durable_refs[i] == incarnation)
-            return SLUICE_OK;
+    if (pf_number_map_find(&graph->durable_refs, incarnation) != PF_NO_POSITION)
+        return SLUICE_OK;
     if (!PF_SABOTAGE(ref_believed))
         PF_TRY(pf_sync_dir(graph->volume, ST_REFS_FOLDER, err));
     note_durable(graph, incarnation);

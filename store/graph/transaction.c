@@ -38,10 +38,9 @@ static sluice_status forget_changes(void *context, sluice_error *err)
 
     for (size_t i = 0; i < sizeof derived / sizeof *derived; i++)
         st_graph_forget(graph, derived[i]);
-    graph->now_at = graph->old_receipts.newest = graph->old_receipts.next = graph->old_receipts.count = 0;
+    graph->now_at = graph->old_receipts.newest = 0;
     graph->format = transaction->format;
-    while (graph->log_count > transaction->log_count)
-        st_log_close(graph->logs[--graph->log_count].log);
+    st_graph_keep_logs(graph, transaction->log_count);
     for (uint32_t i = 0; i < graph->log_count; i++)
         PF_TRY(st_log_rewind(graph->logs[i].log, err));
     return graph->control ? st_log_rewind(graph->control, err) : SLUICE_OK;

@@ -54,7 +54,7 @@ sluice_status st_log_advance_mark(st_log *log, bool sync, sluice_error *err)
 
 sluice_status st_log_sync_mark(st_log *log, sluice_error *err)
 {
-    if (!log->mark_unsynced)
+    if (!log->mark_unsynced || !log->mark_file)
         return SLUICE_OK;
     log->mark_unsynced = false; /* a failed sync is not tried again */
     return pf_sync(log->mark_file, err);

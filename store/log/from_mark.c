@@ -14,6 +14,7 @@
 #include "store/log/internal.h"
 
 #include "platform/check.h"
+#include "store/log/parked.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -112,6 +113,7 @@ sluice_status st_log_read_opening_manifest(st_log *log, st_record *ret_record, s
     st_head head;
     uint8_t *bytes = NULL;
 
+    PF_TRY(st_log_unpark(log, err));
     PF_TRY(read_manifest(segment, &segment->opening, segment->opening_check, &head, &bytes, err));
     if (!bytes) /* the whole record says what is wrong */
         return st_log_read_opening(log, ret_record, err);

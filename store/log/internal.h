@@ -18,6 +18,7 @@
 #ifndef STORE_LOG_INTERNAL_H
 #define STORE_LOG_INTERNAL_H
 
+#include "platform/volume/parking.h"
 #include "store/log/log.h"
 
 #define ST_SECTOR       512u

@@ -110,6 +110,7 @@ sluice_status st_lineage_open(pf_volume *volume, const char *folder, uint64_t nu
 
     lineage_path(folder, number, path);
     PF_GOTO(status, done, pf_open(volume, path, PF_READ, &segment.file, err));
+    pf_allow_parking(segment.file, PF_PARK_SYNCED);
     PF_GOTO(status, done, pf_file_stat(segment.file, &stat, err));
     if (stat.size >= HEAD_SIZE)
         PF_GOTO(status, done, pf_read_exact(segment.file, 0, head, sizeof(head), err));

@@ -8,10 +8,13 @@
  * A restore in place puts another history under the handle's index. So a changed mark must be proven to continue the
  * index, by digests; where it is not, the last record known to be durable is read again. If that is gone, the handle
  * is FENCED for good.
+ *
+ * All files of a log may be parked (platform/volume/parking.h), so any number of logs can be open.
  */
 #include "store/log/internal.h"
 
 #include "platform/check.h"
+#include "store/log/parked.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,6 +256,7 @@ static sluice_status open_log(pf_volume *volume, const char *folder, uint64_t in
         log->until = *until;
     } else {
         PF_GOTO(status, failed, st_current_open(volume, folder, access, &log->current_file, err));
+        pf_allow_parking(log->current_file, PF_PARK_SYNCED);
     }
     PF_GOTO(status, failed, st_log_refresh(log, err));
     if (until && !pf_sha256_equal(st_segment_end_digest(&log->active), &until->digest)) {
@@ -344,6 +348,17 @@ sluice_status st_log_read_whole(st_log *log, sluice_error *err)
 
 /* ---- reading by number ---- */
 
+/* Has gc removed the segment while its file was parked? */
+static bool is_gone(const st_segment *segment)
+{
+    return segment->file && pf_unpark(segment->file, NULL) == SLUICE_NOT_FOUND;
+}
+
+sluice_status st_log_unpark(st_log *log, sluice_error *err)
+{
+    return is_gone(&log->active) ? st_log_refresh(log, err) : SLUICE_OK;
+}
+
 uint64_t st_segment_last_of(const st_segment *from, uint32_t i)
 {
     uint64_t next = i + 1 < from->earlier_count ? from->earlier[i + 1].first : st_segment_first(from);
@@ -386,6 +401,10 @@ static sluice_status open_earlier(st_log *log, const st_segment *from, uint32_t 
     for (size_t k = 0; k < ST_LOG_OLD_OPEN; k++) {
         if (log->old[k].number != from->earlier[i].number)
             continue;
+        if (is_gone(&log->old[k])) {
+            st_segment_close(&log->old[k]);
+            break;
+        }
         segment = log->old[k];
         memmove(log->old + 1, log->old, k * sizeof(log->old[0]));
         log->old[0] = segment;
@@ -420,7 +439,8 @@ static sluice_status find_in_chain(st_log *log, uint64_t number, const st_segmen
                                    const st_entry **ret_entry, sluice_error *err)
 {
     const st_segment *segment = &log->active;
-    if (number > st_segment_end_number(segment)) /* named by what another process made since this handle looked */
+    /* Named by what another process made since this handle looked, or in a segment that it has left since. */
+    if (number > st_segment_end_number(segment) || is_gone(segment))
         PF_TRY(st_log_refresh(log, err));
     PF_TRY(st_segment_index_back(&log->active, number, err));
     const st_entry *entry = st_segment_find(segment, number);
@@ -495,6 +515,7 @@ sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, 
 {
     const st_segment *segment = &log->active;
     const st_entry *entry = NULL;
+    PF_TRY(st_log_unpark(log, err));
     if (!behind || number != log->active.base)
         PF_TRY(find_entry(log, behind ? number + 1 : number, &segment, &entry, err));
     while (behind && segment->base > number && segment->earlier_count > 0) /* healing repeated the record there */
@@ -506,6 +527,7 @@ sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, 
 
 sluice_status st_log_read_opening(st_log *log, st_record *ret_record, sluice_error *err)
 {
+    PF_TRY(st_log_unpark(log, err));
     return st_segment_read_opening(&log->active, ret_record, err);
 }
 

@@ -52,6 +52,10 @@ sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access acce
     size_t got;
 
     *ret_mark = (st_mark){0};
+    if (*file && pf_unpark(*file, NULL) != SLUICE_OK) { /* a backup replaces the file */
+        (void)pf_close(*file, NULL);
+        *file = NULL;
+    }
     if (!*file) {
         sluice_error local = {0};
         mark_path(folder, path);
@@ -63,6 +67,7 @@ sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access acce
                 *err = local;
             return status;
         }
+        pf_allow_parking(*file, PF_PARK_ALWAYS);
     }
     for (int reads = 0; reads < READS_MAX; reads++) { /* a writer may be at work: until two reads agree */
         PF_TRY(pf_read(*file, 0, bytes, sizeof(bytes), &got, err));
@@ -99,5 +104,7 @@ sluice_status st_mark_write(pf_volume *volume, const char *folder, pf_file **fil
         return status;
     PF_TRY(pf_sync_dir(volume, folder, err));
     mark_path(folder, path);
-    return pf_open(volume, path, PF_WRITE, file, err);
+    PF_TRY(pf_open(volume, path, PF_WRITE, file, err));
+    pf_allow_parking(*file, PF_PARK_ALWAYS);
+    return SLUICE_OK;
 }

@@ -349,6 +349,7 @@ sluice_status st_segment_open_file(pf_volume *volume, const char *folder, pf_acc
     pf_stat stat;
     st_segment_path(folder, segment->number, path);
     PF_TRY(pf_open(volume, path, access, &segment->file, err));
+    pf_allow_parking(segment->file, PF_PARK_SYNCED);
     PF_TRY(pf_file_stat(segment->file, &stat, err));
     if (stat.size < ST_RECORD_ALIGN || stat.size % ST_RECORD_ALIGN != 0 || stat.size > READ_MAX)
         return st_segment_corrupt(segment, "its size is impossible", err);
@@ -552,6 +553,7 @@ sluice_status st_segment_open_damaged(pf_volume *volume, const char *folder, uin
 
     st_segment_path(folder, number, path);
     PF_TRY(pf_open(volume, path, PF_READ, &segment.file, err));
+    pf_allow_parking(segment.file, PF_PARK_SYNCED);
     PF_GOTO(status, done, pf_file_stat(segment.file, &stat, err));
     segment.size = stat.size - stat.size % ST_RECORD_ALIGN;
     if (segment.size == 0 || segment.size > READ_MAX) {
@@ -758,6 +760,7 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
         PF_GOTO(status, done, st_segment_note(&segment, &head, err));
     }
     PF_GOTO(status, done, create_file(volume, path, &segment.file, err));
+    pf_allow_parking(segment.file, PF_PARK_SYNCED);
     PF_GOTO(status, done, pf_write(segment.file, 0, bytes.data, bytes.length, err));
     PF_GOTO(status, done, pf_zero_fill(segment.file, segment.size, err));
     if (!PF_SABOTAGE(opening_not_synced))

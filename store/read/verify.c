@@ -15,6 +15,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/boundary.h"
 #include "store/graph/cut.h"
 #include "store/graph/ref_check.h"
 #include "store/state/commit_edit.h"
@@ -345,13 +346,15 @@ static sluice_status check_record(void *context, const st_record *record, sluice
 
 typedef struct ref_walk {
     st_verify *verify;
-    st_cut listed; /* only its refs */
+    st_cut listed;       /* only its refs */
+    pf_number_map named; /* their incarnations */
 } ref_walk;
 
 static sluice_status note_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
 {
     ref_walk *walk = context;
     walk->verify->checked++;
+    PF_TRY(pf_number_map_add(&walk->named, incarnation, 0, err));
     return st_cut_add_ref(&walk->listed, name, incarnation, err);
 }
 
@@ -368,9 +371,8 @@ static sluice_status check_unnamed(void *context, uint64_t incarnation, sluice_e
 {
     const ref_walk *walk = context;
     sluice_error found = {0};
-    for (uint32_t i = 0; i < walk->listed.ref_count; i++)
-        if (walk->listed.refs[i].incarnation == incarnation)
-            return SLUICE_OK;
+    if (pf_number_map_find(&walk->named, incarnation) != PF_NO_POSITION)
+        return SLUICE_OK;
     return st_verify_judge(walk->verify, "refs", st_branch_check_ref(walk->verify->graph, incarnation, &found), &found,
                            err);
 }
@@ -396,8 +398,8 @@ static sluice_status verify_log(st_verify *verify, uint64_t incarnation, st_log 
     branch_walk branch = {.verify = verify, .incarnation = incarnation, .log = log};
     log_walk walk = {.branch = &branch, .err = err};
     sluice_error found = {0};
-    if (st_control_read(verify->graph, &control, NULL) == SLUICE_OK) /* else it was reported */
-        branch.boundary = st_control_find_boundary(&control, incarnation);
+    PF_TRY(st_control_read_boundary(verify->graph, incarnation, &control, err));
+    branch.boundary = st_control_find_boundary(&control, incarnation);
     sluice_status status = st_log_verify(log, guarded_record, &walk, &found);
     status = walk.failed != SLUICE_OK ? walk.failed : st_verify_judge(verify, object, status, &found, err);
     free(branch.digests.items);
@@ -489,6 +491,8 @@ done:
     st_cut_free(&refs.listed);
     st_path_set_free(&verify.seen);
     st_path_set_free(&verify.reported);
+    st_seen_entries_free(&verify.rows_seen);
+    pf_number_map_free(&refs.named);
     free(verify.index_sums[0].sums);
     free(verify.index_sums[1].sums);
     st_schema_free(verify.schema);

@@ -7,6 +7,7 @@
 
 #include "store/read/reader.h"
 #include "store/state/gone.h"
+#include "store/state/seen.h"
 
 typedef struct st_path_set {
     char **paths;
@@ -36,6 +37,7 @@ typedef struct st_verify {
     bool (*known)(void *context, const char *path); /* what need not be looked at again; NULL: nothing */
     st_path_set seen;                               /* objects that were checked already */
     st_path_set reported;                           /* files below tables/ that were named as damaged */
+    st_seen_entries rows_seen;                      /* tables whose rows were checked, on any branch */
     st_schema *schema;                              /* of the record at hand */
     pf_sha256 schema_identity;
     st_index_sums index_sums[2]; /* by direction */

@@ -1,6 +1,7 @@
 /*
  * Verify: the rows of a branch's head (verify.h). Totals of the entries against the lists; in full mode that no key and
  * no unique tuple occurs twice, that every edge has its ends, and that unique runs have their fragment's tuples.
+ * A table that several branches have in the same state is checked once.
  */
 #include "platform/check.h"
 #include "store/read/semi_join.h"
@@ -104,6 +105,11 @@ static sluice_status check_batch(void *context, uint32_t fragment, uint64_t firs
     return SLUICE_OK;
 }
 
+static bool ends_in(const st_schema *schema, const st_type_def *edge, const st_type_def *node)
+{
+    return edge->edge && (&schema->types[edge->from] == node || &schema->types[edge->to] == node);
+}
+
 /* The endpoints of all edges that end in this type of node. */
 static sluice_status check_endpoints(const rows_check *rows, const st_type_def *node, st_key_set *keys,
                                      sluice_error *err)
@@ -200,14 +206,34 @@ static sluice_status check_totals(rows_check *check, const st_table_reader *read
 static bool has_edges(const st_schema *schema, const st_type_def *node)
 {
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
-        if (type->edge && (&schema->types[type->from] == node || &schema->types[type->to] == node))
+        if (ends_in(schema, type, node))
             return true;
     return false;
+}
+
+/* The checks of a table depend on the schema, on its entry, and on the entries of the edges that end in it. */
+static sluice_status key_of(const st_view *view, const st_type_def *type, pf_sha256 *ret_key, sluice_error *err)
+{
+    const st_schema *schema = view->schema;
+    const st_table_entry empty = {.id = type->table}, *own = st_view_table(view, type->table);
+    *ret_key = view->schema_identity;
+    PF_TRY(st_entry_key_add(ret_key, own ? own : &empty, err));
+    for (const st_type_def *edge = schema->types; !type->edge && edge < schema->types + schema->type_count; edge++) {
+        const st_table_entry *entry = ends_in(schema, edge, type) ? st_view_table(view, edge->table) : NULL;
+        if (entry)
+            PF_TRY(st_entry_key_add(ret_key, entry, err));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status check_table(rows_check *check, const st_type_def *type, sluice_error *err)
 {
     st_table_reader *reader = NULL;
+    pf_sha256 state;
+    PF_TRY(key_of(check->snapshot->view, type, &state, err));
+    if (st_seen_entries_have(&check->verify->rows_seen, &state))
+        return SLUICE_OK;
+    PF_TRY(st_seen_entries_add(&check->verify->rows_seen, &state, err));
     PF_TRY(st_table_reader_get(check->snapshot, type->table, &reader, err));
     PF_TRY(check_totals(check, reader, err));
     PF_TRY(check_runs(check, reader, err));

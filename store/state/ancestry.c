@@ -9,6 +9,7 @@
 void st_history_free(st_history *history)
 {
     free(history->items);
+    pf_number_map_free(&history->positions);
     *history = (st_history){0};
 }
 
@@ -21,10 +22,8 @@ static int compare(const st_reach *a, const st_reach *b)
 
 static st_reach *find(const st_history *history, uint64_t incarnation)
 {
-    for (uint32_t i = 0; i < history->count; i++)
-        if (history->items[i].incarnation == incarnation)
-            return &history->items[i];
-    return NULL;
+    size_t at = pf_number_map_find(&history->positions, incarnation);
+    return at < history->count ? &history->items[at] : NULL;
 }
 
 bool st_history_has(const st_history *history, const st_reach *commit)
@@ -41,7 +40,8 @@ static sluice_status add(st_history *history, const st_reach *reach, sluice_erro
             *known = *reach;
         return SLUICE_OK;
     }
-    return PF_ARRAY_PUSH(history, err, *reach);
+    PF_TRY(PF_ARRAY_PUSH(history, err, *reach));
+    return pf_number_map_add(&history->positions, reach->incarnation, history->count - 1, err);
 }
 
 /* ---- the lineage ---- */
@@ -146,23 +146,35 @@ static sluice_status expand_main(st_history *history, st_graph *graph, uint64_t 
     }
 }
 
-static sluice_status gather(st_history *history, st_graph *graph, st_log *log, uint64_t merge, sluice_error *err)
+static sluice_status gather(st_history *history, st_graph *graph, st_log *log, uint64_t merge, uint64_t floor,
+                            sluice_error *err)
 {
     PF_TRY(add_lineage(history, graph, log, err));
     const st_reach *main = find(history, ST_MAIN_INCARNATION);
     uint64_t covered = main ? main->generation : 0; /* by the pointers of the lineage itself */
-    PF_TRY(add_merges(history, graph, log, merge, 0, err));
+    PF_TRY(add_merges(history, graph, log, merge, floor, err));
     return expand_main(history, graph, covered, err);
 }
 
+bool st_merges_are_of_main(const st_view *view, const st_fork *fork)
+{
+    return fork->incarnation == ST_MAIN_INCARNATION && view->merge <= fork->generation;
+}
+
 sluice_status st_history_of(st_graph *graph, const st_view *view, st_history *ret_history, sluice_error *err)
+{
+    return st_history_since(graph, view, 0, ret_history, err);
+}
+
+sluice_status st_history_since(st_graph *graph, const st_view *view, uint64_t floor, st_history *ret_history,
+                               sluice_error *err)
 {
     st_history history = {0};
     st_log *log = NULL;
     sluice_status status;
     PF_GOTO(status, failed, st_graph_log(graph, view->incarnation, &log, err));
     PF_GOTO(status, failed, stand(graph, log, view->generation, view->index, &history.head, &log, err));
-    PF_GOTO(status, failed, gather(&history, graph, log, view->merge, err));
+    PF_GOTO(status, failed, gather(&history, graph, log, view->merge, floor, err));
     *ret_history = history;
     return SLUICE_OK;
 failed:
@@ -219,7 +231,7 @@ static sluice_status history_at(st_graph *graph, const st_reach *place, st_histo
     sluice_status status;
     PF_GOTO(status, failed, st_graph_log(graph, place->incarnation, &log, err));
     PF_GOTO(status, failed, newest_merge(log, place->generation, &merge, err));
-    PF_GOTO(status, failed, gather(&history, graph, log, merge, err));
+    PF_GOTO(status, failed, gather(&history, graph, log, merge, 0, err));
     *ret_history = history;
     return SLUICE_OK;
 failed:

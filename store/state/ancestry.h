@@ -10,18 +10,25 @@
 #ifndef STORE_STATE_ANCESTRY_H
 #define STORE_STATE_ANCESTRY_H
 
+#include "platform/number_map.h"
 #include "store/state/lineage.h"
 
 typedef struct st_history {
     st_reach *items; /* one per incarnation */
     uint32_t count;
     size_t capacity;
+    pf_number_map positions;
     st_reach head; /* the commit itself, where it stands */
 } st_history;
 void st_history_free(st_history *history); /* safe on a zeroed one */
 
 /* The history of the commit that a view shows. */
 sluice_status st_history_of(st_graph *graph, const st_view *view, st_history *ret_history, sluice_error *err);
+/* Was the view's branch forked from main, and has it merged nothing since? */
+bool st_merges_are_of_main(const st_view *view, const st_fork *fork);
+/* st_history_of without what the merges up to generation `floor` have added. */
+sluice_status st_history_since(st_graph *graph, const st_view *view, uint64_t floor, st_history *ret_history,
+                               sluice_error *err);
 /* The history that a merge commit keeps of its second parent, whole again. */
 sluice_status st_history_of_merged(st_graph *graph, const st_reach *reaches, uint32_t count, st_history *ret_history,
                                    sluice_error *err);

@@ -95,6 +95,9 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 #define KEPT_NEWEST  16u   /* folded or not: writes that began before them are judged by them */
 #define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
+/* A *wide* record has a commit that edits many tables. Each table needs it again, so it has a budget of its own. */
+#define WIDE_EDITS 16u
+#define WIDE_TOTAL ((size_t)64 << 20)
 
 struct st_decoded_changes {
     st_changes changes;
@@ -114,7 +117,7 @@ void st_record_forget(st_edit_record *read)
 
 typedef struct kept_records {
     st_edit_record *ring[KEPT_RECORDS];
-    size_t bytes;         /* of these */
+    size_t bytes[2];      /* of these, by is_wide */
     st_edit_record built; /* and not published */
     uint64_t published;
     uint64_t last_incarnation, last_number, streak; /* of the generations published in a row */
@@ -128,12 +131,17 @@ static size_t bytes_of(const st_edit_record *read)
            read->generation.commit_count * sizeof(st_commit);
 }
 
+static bool is_wide(const st_edit_record *read)
+{
+    return read->generation.commit_count > 0 && read->generation.commits[0].edit_count >= WIDE_EDITS;
+}
+
 static void drop(kept_records *kept, uint64_t at)
 {
     st_edit_record *read = kept->ring[at % KEPT_RECORDS];
     if (!read)
         return;
-    kept->bytes -= bytes_of(read);
+    kept->bytes[is_wide(read)] -= bytes_of(read);
     st_record_forget(read);
     free(read);
     kept->ring[at % KEPT_RECORDS] = NULL;
@@ -162,7 +170,10 @@ sluice_status st_manifest_cached(st_graph *graph, const st_record *record, const
     if (!kept)
         return pf_fail_memory(err);
     st_edit_record *last = &kept->manifest;
-    pf_xxh128 hash = pf_xxh128_of(record->manifest, record->manifest_length);
+    /* Only a record that was not read from a log lacks its digest. */
+    const bool known = record->segment != 0 && !record->collected;
+    pf_xxh128 hash = known ? pf_xxh128_of(&record->own, sizeof record->own)
+                           : pf_xxh128_of(record->manifest, record->manifest_length);
     *ret_decoded = last;
     if (last->number > 0 && last->number == record->number && pf_xxh128_equal(hash, kept->manifest_hash))
         return SLUICE_OK;
@@ -190,15 +201,20 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
 {
     kept_records *kept = kept_of(graph);
     uint64_t at = read->incarnation + read->number;
-    st_edit_record *place = kept && bytes_of(read) <= KEPT_BYTES ? malloc(sizeof(*place)) : NULL;
+    const bool wide = is_wide(read);
+    st_edit_record *place = kept && bytes_of(read) <= (wide ? WIDE_TOTAL : KEPT_BYTES) ? malloc(sizeof(*place)) : NULL;
     if (!place)
         return read;
     drop(kept, at);
-    for (uint32_t i = 1; i < KEPT_RECORDS && kept->bytes + bytes_of(read) > KEPT_TOTAL; i++)
-        drop(kept, at + i);
+    for (uint32_t i = 1; i < KEPT_RECORDS && kept->bytes[wide] + bytes_of(read) > (wide ? WIDE_TOTAL : KEPT_TOTAL);
+         i++) {
+        const st_edit_record *older = kept->ring[(at + i) % KEPT_RECORDS];
+        if (older && is_wide(older) == wide)
+            drop(kept, at + i);
+    }
     *place = *read;
     *read = (st_edit_record){0};
-    kept->bytes += bytes_of(place);
+    kept->bytes[wide] += bytes_of(place);
     if (st_graph_access(graph) == PF_WRITE)
         st_receipts_note(graph, &place->generation, &place->record.own);
     return kept->ring[at % KEPT_RECORDS] = place;

@@ -7,6 +7,7 @@
 #include "store/state/manifest.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
+#include "store/state/seen.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -186,14 +187,25 @@ static sluice_status walk_entry(const object_walk *walk, st_edit_reader *reader,
     return status;
 }
 
-sluice_status st_view_objects(st_graph *graph, const st_view *view, st_object_fn *each, st_place_fn *place,
-                              void *context, sluice_error *err)
+static sluice_status walk_unseen(const object_walk *walk, st_edit_reader *reader, const st_table_entry *entry,
+                                 st_seen_entries *seen, st_place_fn *place, sluice_error *err)
+{
+    pf_sha256 key = {0};
+    PF_TRY(st_entry_key_add(&key, entry, err));
+    if (st_seen_entries_have(seen, &key))
+        return SLUICE_OK;
+    PF_TRY(walk_entry(walk, reader, entry, place, err));
+    return st_seen_entries_add(seen, &key, err);
+}
+
+sluice_status st_view_unseen_objects(st_graph *graph, const st_view *view, st_seen_entries *seen, st_object_fn *each,
+                                     st_place_fn *place, void *context, sluice_error *err)
 {
     const object_walk walk = {graph, each, context, true};
     st_edit_reader reader = {.graph = graph};
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < view->table_count && status == SLUICE_OK; i++)
-        status = walk_entry(&walk, &reader, &view->tables[i], place, err);
+        status = walk_unseen(&walk, &reader, &view->tables[i], seen, place, err);
     st_edit_reader_close(&reader);
     return status;
 }

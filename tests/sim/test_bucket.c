@@ -356,7 +356,7 @@ static void check_no_garbage(history *run, st_graph *graph)
     for (size_t i = 0; i < objects.count; i++)
         REQUIRE(objects.items[i].named);
     st_control_free(&control);
-    free(records.items);
+    co_records_free(&records);
     co_objects_free(&objects);
 }
 

@@ -1,0 +1,12 @@
+/*
+ * A log whose files were parked (platform/volume/parking.h).
+ */
+#ifndef STORE_LOG_PARKED_H
+#define STORE_LOG_PARKED_H
+
+#include "store/log/log.h"
+
+/* Refreshes the log if gc has removed the segment that it takes for the active one. */
+sluice_status st_log_unpark(st_log *log, sluice_error *err);
+
+#endif
