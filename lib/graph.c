@@ -10,6 +10,7 @@
 static void destroy_graph(void *handle)
 {
     sluice_graph *graph = handle;
+    lib_idle_remove(graph);
     st_graph_close(graph->graph);
     free(graph->path);
     free(graph);

@@ -115,6 +115,22 @@ void lib_guard_defer(lib_guard *guard, lib_closer *closer, void (*release)(void 
         vacate(guard, IN_CLOSE);
 }
 
+bool lib_guard_borrow(lib_guard *guard)
+{
+    return atomic_compare_exchange_strong(&guard->state, &(uintptr_t){0}, IN_CLOSE);
+}
+
+bool lib_guard_run_borrowed(lib_guard *guard, void (*work)(void *handle))
+{
+    const bool alone = !guard->sharer || pthread_mutex_trylock(&guard->mutex) == 0;
+    if (alone) {
+        work(guard->handle);
+        lib_guard_unlock(guard);
+    }
+    vacate(guard, IN_CLOSE);
+    return alone;
+}
+
 static void drop_hold(void *handle)
 {
     lib_guard *guard = handle;

@@ -49,6 +49,11 @@ lib_guard *lib_guard_enter(lib_guard *guard, bool exclusive, sluice_error *err);
 /* Takes the address of lib_guard_enter's result, which may be NULL. */
 void lib_guard_leave(lib_guard **entered);
 
+/* Takes the guard as a close would, if it is free. Then lib_guard_run_borrowed must follow. */
+bool lib_guard_borrow(lib_guard *guard);
+/* Runs work(handle) and leaves the guard, which may destroy the handle. False: a shared stream kept it from running. */
+bool lib_guard_run_borrowed(lib_guard *guard, void (*work)(void *handle));
+
 /* The mutex of shared streams; no effect on NULL or if they are not shared. A read unlocks it around a callback,
  * which may need a lock that a stream's reader holds, such as Python's. */
 void lib_guard_lock(lib_guard *guard);

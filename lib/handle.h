@@ -8,6 +8,7 @@
 #define LIB_HANDLE_H
 
 #include "lib/guard.h"
+#include "lib/idle.h"
 #include "platform/ids.h"
 #include "store/graph/calls.h"
 #include "store/read/snapshot.h"
@@ -18,6 +19,7 @@ struct sluice_graph {
     char *path;
     pf_id epoch; /* of its writes: nobody else knows it */
     lib_guard guard;
+    lib_idle idle;
     void (*reread)(void); /* see sluice_share_streams */
 };
 
@@ -38,11 +40,13 @@ sluice_status lib_check_snapshot(const sluice_snapshot *snapshot, sluice_error *
 #define LIB_ENTER_AS(handle, exclusive, err)                                                                           \
     PF_TRY(lib_check((handle), (err)));                                                                                \
     LIB_GUARD(entered, &(handle)->guard, (exclusive), (err));                                                          \
+    lib_idle_note_call(handle);                                                                                        \
     PF_TRY(st_graph_begin_call((handle)->graph, entered->depth > 1, (err)))
 #define LIB_ENTER(handle, err) LIB_ENTER_AS(handle, false, err)
 #define LIB_ENTER_SNAPSHOT(handle, err)                                                                                \
     PF_TRY(lib_check_snapshot((handle), (err)));                                                                       \
-    LIB_GUARD(entered, &(handle)->graph->guard, false, (err))
+    LIB_GUARD(entered, &(handle)->graph->guard, false, (err));                                                         \
+    lib_idle_note_call((handle)->graph)
 
 /* A text that must be there. */
 sluice_status lib_need(const void *argument, const char *what, sluice_error *err);
