@@ -108,6 +108,13 @@ def of_scale(small, large, steps):
         yield Bar("%s of %s, --memory 1G: peak memory" % (step, large), "", ("scale", large, step, "anonymous memory"), None, 1024, unit=" MiB")
 
 
+def of_growth(counts, constant, linear):
+    for dimension, (few, many) in counts.items():
+        for step in (*constant, *linear):
+            small, large = (("growth", "%d %s" % (count, dimension), step, "cpu") for count in (few, many))
+            yield Bar("%s, %d %s: CPU time" % (step, many, dimension), "%d %s" % (few, dimension), large, small, 2 if step in constant else 15)
+
+
 def of_sync(case, nights, reads):
     def key(subject, measure="wall"):
         return ("sync", case, subject, measure)

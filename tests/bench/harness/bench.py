@@ -18,19 +18,20 @@ PROGRAMS = ("bench_commits", "bench_kinds", "bench_gate", "bench_statements", "p
 
 class Sizes:
     """How much is done. `graphs`: (name, nodes, edges) of what is loaded; reads go to the first of them. `writers`: how many
-    commit at once. `persons`: of the social network. `scale`: the two graphs of that part."""
+    commit at once. `persons`: of the social network. `scale`: the two graphs of that part. `types`: of the
+    smallest graph of the part "growth"."""
 
-    def __init__(self, graphs, seconds, writers, depth, commits, fragments, mebibytes, calls, persons, scale):
+    def __init__(self, graphs, seconds, writers, depth, commits, fragments, mebibytes, calls, persons, scale, types):
         self.graphs, self.seconds, self.writers, self.depth, self.commits = graphs, seconds, writers, depth, commits
         self.fragments, self.mebibytes, self.calls = fragments, mebibytes, calls
-        self.persons, self.scale = persons, scale
+        self.persons, self.scale, self.types = persons, scale, types
 
 
 WHOLE = Sizes([("1M + 5M", 1000000, 5000000), ("5M + 25M", 5000000, 25000000)], 2.0, (1, 4, 16, 64), 100000, 3000, 100, 1024, 20,
-              1500, [("5M + 25M", 5000000, 25000000), ("50M + 250M", 50000000, 250000000)])
+              1500, [("5M + 25M", 5000000, 25000000), ("50M + 250M", 50000000, 250000000)], 100)
 QUICK = Sizes([("100k + 500k", 100000, 500000)], 0.5, (1, 4, 16, 64), 3000, 300, 20, 256, 10,
-              200, [("100k + 500k", 100000, 500000), ("1M + 5M", 1000000, 5000000)])
-TINY = Sizes([("1k + 5k", 1000, 5000)], 0.02, (1,), 20, 3, 2, 1, 1, 5, [("100 + 500", 100, 500), ("1k + 5k", 1000, 5000)])
+              200, [("100k + 500k", 100000, 500000), ("1M + 5M", 1000000, 5000000)], 10)
+TINY = Sizes([("1k + 5k", 1000, 5000)], 0.02, (1,), 20, 3, 2, 1, 1, 5, [("100 + 500", 100, 500), ("1k + 5k", 1000, 5000)], 2)
 
 
 class Bench:

@@ -1,0 +1,48 @@
+"""Makes the graphs of the part "growth": grow_graph.py branches|types GRAPH COUNT.
+
+Both have node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0, with an index on N0.name, and a
+branch "side" that has a commit of its own.
+"""
+
+import sys
+
+import sluice
+
+ROWS = 200
+
+
+def create(path: str, pairs: int) -> sluice.Graph:
+    node = {"key": "id", "properties": {"id": "int64", "name": "string?"}}
+    graph = sluice.Graph.create(path, {"nodes": {f"N{i}": node for i in range(pairs)},
+                                       "edges": {f"E{i}": {"from": f"N{i}", "to": "N0"} for i in range(pairs)}})
+    rows = {f"N{i}": [{"id": key, "name": f"name {key}"} for key in range(ROWS)] for i in range(pairs)}
+    edges = {f"E{i}": [{"from": key, "to": (key + 1) % ROWS} for key in range(ROWS)] for i in range(pairs)}
+    graph.load({**rows, **edges}, workers=0)
+    graph.query("CREATE INDEX FOR (n:N0) ON (n.name)")
+    graph.create_branch("side")
+    insert(graph, -1, "side")
+    return graph
+
+
+def insert(graph: sluice.Graph, key: int, branch: str) -> None:
+    graph.mutate([{"op": "insert", "node": "N0", "set": {"id": key}}], branch=branch)
+
+
+def add_branches(graph: sluice.Graph, count: int) -> None:
+    """Main gains a commit for each branch. Every tenth branch is written to and merged, and stays."""
+    for number in range(count):
+        name = f"b{number}"
+        graph.create_branch(name)
+        insert(graph, ROWS + 2 * number, "main")
+        if number % 10 == 0:
+            insert(graph, ROWS + 2 * number + 1, name)
+            graph.merge(name)
+
+
+def main(dimension: str, path: str, count: int) -> None:
+    with create(path, count // 2 if dimension == "types" else 1) as graph:
+        add_branches(graph, count if dimension == "branches" else 1)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1], sys.argv[2], int(sys.argv[3]))
