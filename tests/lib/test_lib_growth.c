@@ -4,6 +4,7 @@
 #include "lib/handle.h"
 #include "lib_fixture.h"
 #include "locks/oslock.h"
+#include "store/read/verify.h"
 #include "tests/support/folder.h"
 #include <sluice/call.h>
 #include <stdio.h>
@@ -46,13 +47,23 @@ static PF_PRINTF(3, 4) void call(sluice_graph *graph, const char *operation, con
     ASSERT_OK(sluice_call(graph, operation, request, NULL, NULL, NULL, &err));
 }
 
+static sluice_status refuse_damage(void *context, const char *object, const char *type, const char *problem,
+                                   sluice_error *err)
+{
+    (void)context, (void)type;
+    return pf_fail(err, SLUICE_CORRUPT, "%s: %s", object, problem);
+}
+
 /* On a new handle. */
-static pf_counters cost_of(const char *path, const char *operation, const char *request)
+static pf_counters cost_of(const char *path, const char *operation)
 {
     sluice_error err = {0};
     sluice_graph *graph = NULL;
     ASSERT_OK(sluice_open(path, SLUICE_WRITE, &graph, &err));
-    call(graph, operation, "%s", request);
+    if (strcmp(operation, "verify") == 0) /* the operation would open a volume of its own */
+        ASSERT_OK(st_graph_verify(graph->graph, false, refuse_damage, NULL, &(uint64_t){0}, &err));
+    else
+        call(graph, operation, "{}");
     const pf_counters counters = *pf_volume_counters(st_graph_volume(graph->graph));
     sluice_close(graph);
     return counters;
@@ -85,11 +96,11 @@ static void commands_are_linear_in_merged_branches_and_need_few_descriptors(void
     uint64_t calls[sizeof operations / sizeof *operations];
     add_branches(fixture->graph, 0, FEW, true);
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
-        calls[i] = cost_of(fixture->path, operations[i], "{}").calls;
+        calls[i] = cost_of(fixture->path, operations[i]).calls;
     add_branches(fixture->graph, FEW, 4 * FEW, true);
     limit_descriptors(descriptors() + 70);
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
-        assert_in_range(cost_of(fixture->path, operations[i], "{}").calls, 1, 5 * calls[i]);
+        assert_in_range(cost_of(fixture->path, operations[i]).calls, 1, 5 * calls[i]);
 }
 
 static bool is_free(const char *graph, const char *path, uint64_t byte)
@@ -140,8 +151,24 @@ static void a_backup_holds_the_locks_of_more_branches_than_it_has_descriptors(vo
     ASSERT_OK(sluice_backup(fixture->graph, copy, watch_locks, &watch, NULL, &err));
     assert_int_equal(watch.held, 3);
     assert_int_equal(locks_held(&watch), 0);
-    (void)cost_of(copy, "verify", "{}");
+    (void)cost_of(copy, "verify");
     free(copy);
+}
+
+static sluice_status count_step(void *steps, uint64_t objects, sluice_error *err)
+{
+    (void)objects, (void)err;
+    ++*(uint64_t *)steps;
+    return SLUICE_OK;
+}
+
+/* One for each file and each batch of rows that it checks. */
+static uint64_t verify_steps(sluice_graph *graph)
+{
+    sluice_error err = {0};
+    uint64_t steps = 0;
+    ASSERT_OK(st_graph_verify_watched(graph->graph, false, refuse_damage, count_step, &steps, &(uint64_t){0}, &err));
+    return steps;
 }
 
 static void rows_that_branches_share_are_verified_once(void **state)
@@ -157,35 +184,35 @@ static void rows_that_branches_share_are_verified_once(void **state)
     const sluice_call_options input = {
         .size = sizeof input, .inputs = &(sluice_input){.type = "Person", .path = path}, .input_count = 1};
     ASSERT_OK(sluice_call(fixture->graph, "load", "{}", &input, NULL, NULL, &err));
-    const uint64_t alone = cost_of(fixture->path, "verify", "{}").maps;
+    const uint64_t alone = verify_steps(fixture->graph);
     assert_true(alone > 0);
     add_branches(fixture->graph, 0, 4, false);
-    assert_int_equal(cost_of(fixture->path, "verify", "{}").maps, alone);
+    assert_int_equal(verify_steps(fixture->graph), alone);
     insert(fixture->graph, "b3", 3);
-    assert_true(cost_of(fixture->path, "verify", "{}").maps > alone);
+    assert_true(verify_steps(fixture->graph) > alone);
     free(path);
 }
 
 static void a_large_commit_to_many_types_is_read_a_few_times(void **state)
 {
-    enum { TYPES = 32, ROWS = 3200, MIB = 1 << 20 };
+    enum { TYPES = 32, ROWS = 3200, ROOM = 80, MIB = 1 << 20 };
     static const char *const operations[] = {"status", "verify", "gc"};
     const lib_fixture *fixture = *state;
     sluice_error err = {0};
     sluice_graph *graph = NULL;
-    char *path = test_path(fixture->folder, "wide"), *text = malloc((size_t)TYPES * ROWS * 48), *at = text;
+    char *path = test_path(fixture->folder, "wide"), *text = malloc((size_t)TYPES * ROWS * ROOM), *at = text;
     assert_non_null(text);
     for (unsigned i = 0; i < TYPES; i++)
-        at += sprintf(at, "%s\"T%u\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}%s", i ? "," : "{\"nodes\":{", i,
-                      i + 1 < TYPES ? "" : "}}");
+        at += snprintf(at, ROOM, "%s\"T%u\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}%s",
+                       i ? "," : "{\"nodes\":{", i, i + 1 < TYPES ? "" : "}}");
     ASSERT_OK(sluice_create(path, text, strlen(text), SLUICE_OPTIMISTIC, &graph, &err));
     at = text;
     for (unsigned i = 0; i < TYPES * ROWS; i++) /* its change set makes the record larger than 1 MiB */
-        at += sprintf(at, "{\"op\":\"insert\",\"node\":\"T%u\",\"key\":%u}\n", i % TYPES, i);
+        at += snprintf(at, ROOM, "{\"op\":\"insert\",\"node\":\"T%u\",\"key\":%u}\n", i % TYPES, i);
     assert_true(lib_commit(graph, text).acknowledged);
     sluice_close(graph);
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
-        assert_in_range(cost_of(path, operations[i], "{}").bytes_read, MIB, 16 * MIB);
+        assert_in_range(cost_of(path, operations[i]).bytes_read, MIB, 16 * MIB);
     free(text);
     free(path);
 }

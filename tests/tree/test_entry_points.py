@@ -13,6 +13,7 @@ ALLOWED = {
         "st_graph_begin_call": "drops what is stale",
         "st_graph_close": "reads no state",
         "st_graph_id": "reads no state",
+        "st_graph_trim": "reads no state",
         "st_graph_volume": "reads no state",
         "op_parts_end": "removes only the load's own files",
         "st_snapshot_open": "refreshes it",

@@ -30,7 +30,8 @@ def bypasses_operations(user, symbol, definer):
         return False
     allowed = ("cli/", "lib/", "host/", "ops/", "platform/", "store/format/", "store/schema/", "store/arrow/")
     if user.startswith("lib/"):
-        if symbol in ("st_graph_close", "st_graph_begin_call", "st_graph_id", "st_graph_volume", "st_layout_find"):
+        if symbol in ("st_graph_close", "st_graph_begin_call", "st_graph_id", "st_graph_volume", "st_layout_find",
+                      "st_graph_trim"):
             return False
         allowed += ("store/read/", "store/fragment/")
     return not definer.startswith(allowed)
