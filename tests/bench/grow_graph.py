@@ -1,7 +1,7 @@
 """Makes the graphs of the part "growth": grow_graph.py branches|types GRAPH COUNT.
 
-Both have node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0, with an index on N0.name, and a
-branch "side" that has a commit of its own.
+Both have node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0, with an index on N0.name,
+and a branch "side" that has a commit of its own.
 """
 
 import sys

@@ -9,10 +9,11 @@ from harness.bench import ROOT, SOURCES
 LIMITED = ("sh", "-c", 'ulimit -n 256 && exec "$@"', "sh")
 CONSTANT = ("commit", "commit on the oldest branch", "new branch")
 # In this order, each once: most leave nothing to do for a second run.
-LINEAR = {"status": ("status",), "branch list": ("branch list",), "log": ("log",), "count": ("count",), "describe": ("describe",),
-          "diff": ("diff", "1", "main"), "export": ("export", "exported"), "verify": ("verify",), "recover": ("recover",),
-          "backup": ("backup", "copy"), "unchanged backup": ("backup", "copy"), "merge": ("merge", "side"),
-          "detach": ("mutate", "detach.jsonl"), "optimize": ("optimize",), "index": ("index",), "gc": ("gc", "--keep", "1")}
+LINEAR = {"status": ("status",), "branch list": ("branch list",), "log": ("log",), "count": ("count",),
+          "describe": ("describe",), "diff": ("diff", "1", "main"), "export": ("export", "exported"),
+          "verify": ("verify",), "recover": ("recover",), "backup": ("backup", "copy"),
+          "unchanged backup": ("backup", "copy"), "merge": ("merge", "side"), "detach": ("mutate", "detach.jsonl"),
+          "optimize": ("optimize",), "index": ("index",), "gc": ("gc", "--keep", "1")}
 
 
 def counts_of(sizes):
@@ -20,11 +21,11 @@ def counts_of(sizes):
 
 
 def run(bench):
+    env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
     for dimension, counts in counts_of(bench.sizes).items():
         for count in counts:
             bench.remove("grown", "copy", "exported")
-            bench.run(bench.python, os.path.join(SOURCES, "grow_graph.py"), dimension, "grown", count,
-                      env={"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")})
+            bench.run(bench.python, os.path.join(SOURCES, "grow_graph.py"), dimension, "grown", count, env=env)
             run_commands(bench, "%d %s" % (count, dimension))
     bench.remove("grown", "copy", "exported")
 
