@@ -6,6 +6,7 @@ import os
 from harness import measure
 from harness.bench import ROOT, SOURCES
 
+PYTHON = os.path.join(ROOT, "build/venv/bin/python")
 LIMITED = ("sh", "-c", 'ulimit -n 256 && exec "$@"', "sh")
 CONSTANT = ("commit", "commit on the oldest branch", "new branch")
 # In this order, each once: most leave nothing to do for a second run.
@@ -25,7 +26,7 @@ def run(bench):
     for dimension, counts in counts_of(bench.sizes).items():
         for count in counts:
             bench.remove("grown", "copy", "exported")
-            bench.run(bench.python, os.path.join(SOURCES, "grow_graph.py"), dimension, "grown", count, env=env)
+            bench.run(PYTHON, os.path.join(SOURCES, "grow_graph.py"), dimension, "grown", count, env=env)
             run_commands(bench, "%d %s" % (count, dimension))
     bench.remove("grown", "copy", "exported")
 
