@@ -20,7 +20,8 @@ bool st_seen_entries_have(const st_seen_entries *seen, const pf_sha256 *key);
 sluice_status st_seen_entries_add(st_seen_entries *seen, const pf_sha256 *key, sluice_error *err);
 void st_seen_entries_free(st_seen_entries *seen);
 
-/* st_view_objects for the entries that are not in `seen`. Adds those that it has finished. */
+/* st_record_objects for the entries of a state that are not in `seen`: their folded lists and edits, and of fragments
+ * that have left the state only what its lists are made from. Adds the entries that it has finished. */
 sluice_status st_view_unseen_objects(st_graph *graph, const st_view *view, st_seen_entries *seen, st_object_fn *each,
                                      st_place_fn *place, void *context, sluice_error *err);
 

@@ -382,12 +382,9 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 typedef sluice_status st_object_fn(void *context, const char *path, sluice_error *err);
 sluice_status st_record_objects(st_graph *graph, const st_record *record, bool standing, st_object_fn *each,
                                 void *context, sluice_error *err);
-/* The same for a whole state: its folded lists and its edits; of fragments that have left it again only what its lists
- * are made from. `place`: each record that it needs, of an edit or of what is attached to one. */
+/* Is called for each record that a state needs, of an edit or of what is attached to one (store/state/seen.h). */
 typedef sluice_status st_place_fn(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err);
-sluice_status st_view_objects(st_graph *graph, const st_view *view, st_object_fn *each, st_place_fn *place,
-                              void *context, sluice_error *err);
-/* The same for one edit: its fragments, runs and deletion sets. */
+/* st_record_objects for one edit: its fragments, runs and deletion sets. */
 sluice_status st_edit_objects(const st_edit *edit, st_object_fn *each, void *context, sluice_error *err);
 /* Finds a commit of a branch by id, newest first, through the chain; NOT_FOUND. Follows the fork into parents. */
 sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, uint64_t *ret_generation,
