@@ -65,7 +65,7 @@ sluice_status load_row_ids_find(load_job *job, sluice_error *err)
         (void)pf_fail_private(err, SLUICE_USAGE, "delete requires a key or row ids",
                               "type %s has no key: --mode delete needs a column _row_id to identify its rows",
                               type->name);
-        pf_hint(err, "`sluice scan` shows the _row_id of each row");
+        pf_hint(err, "a scan with --columns _row_id shows the id of each row");
         return SLUICE_USAGE;
     }
     return SLUICE_OK;

@@ -430,7 +430,7 @@ class Graph:
         """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory."""
         done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
                          progress=progress)
-        return {each["type"]: Difference(*map(each.get, Difference._fields)) for each in done.lines}
+        return {each["type"]: Difference._make(map(each.get, Difference._fields)) for each in done.lines}
 
     def _place_or_branch(self, branch: str | None, name: Place) -> tuple[str | None, str | None]:
         try:

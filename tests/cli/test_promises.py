@@ -134,8 +134,8 @@ class Promises(ProgramTest):
         for path, text in source_files():
             code = re.sub(r"/\*.*?\*/", " ", text, flags=re.S)
             found = re.findall(r"\b(gethostname|uname|getlogin|getpwuid|gethostbyname|environ)\b\s*[\(;,\)]", code)
-            # The user's own credential_process runs as it does under Amazon's tools.
-            self.assertEqual(found, ["environ"] if str(path).endswith("platform/s3/s3_settings.c") else [], path)
+            # The user's own credential_process runs as it does under Amazon's tools, and is run again if the environment changes.
+            self.assertEqual(found, ["environ"] if str(path).endswith(("platform/s3/s3_credential_process.c", "platform/s3/s3_credentials.c")) else [], path)
 
     def test_a_checkpoint_is_one_record_of_control_and_moves_no_head(self):
         self.init(SCHEMA)

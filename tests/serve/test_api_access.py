@@ -83,13 +83,13 @@ class Access(ApiTest):
         self.end()
 
     def test_a_reload_revokes_a_token_on_open_connections_and_reads(self):
-        self.host("G")
+        self.host("G", idle_seconds=600)  # on a busy machine the query may be slow to begin
         kept = self.http()
         self.assertEqual(self.count(token="G-read", connection=kept), 0)
         download = self.send("GET", "sql", token="G-read", query="select * from range(1000000000000)").getresponse()
         made = self.say(self.start("token", "new one", "--role", "write", "--json")).document
         self.assertEqual(made["entry"]["sha256"], hashlib.sha256(made["token"].encode()).hexdigest())
-        self.configure({"path": "G", "tokens": [made["entry"]]}, api={"listen": "127.0.0.1:%d" % self.port})
+        self.configure({"path": "G", "tokens": [made["entry"]]}, api={"listen": "127.0.0.1:%d" % self.port, "idle_seconds": 600})
         self.reload()
         self.assertEqual(self.ask("GET", "count", token="G-read", connection=kept).outcome, (401, "PERMISSION"))
         self.assertRaises(http.client.IncompleteRead, download.read)

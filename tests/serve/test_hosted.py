@@ -71,7 +71,7 @@ class Hosted(ServeTest):
             (0, "scan", "GRAPH", "P", "--order-by", "key"), (0, "count", "GRAPH"), (0, "describe", "GRAPH", "P"),
             (0, "query", "GRAPH", "MATCH (p:P) RETURN count(p) AS n"),
             (0, "sql", "GRAPH", "SELECT count(*) AS n FROM P"), (8, "path", "GRAPH", "P", "1", "P", "2"),
-            (0, "import", "GRAPH", "P=more.csv"),
+            (0, "import", "GRAPH", "P=more.csv"), (0, "search", "GRAPH", "P", "--on", "v", "--text", "mine"),
             (0, "neighbors", "GRAPH", "P", "1"), (0, "log", "GRAPH"), (0, "show", "GRAPH", "head"),
             (0, "diff", "GRAPH", "main", "b"), (0, "changes", "GRAPH"), (0, "status", "GRAPH"), (0, "verify", "GRAPH"),
             (0, "checkpoint", "create", "GRAPH", "c"), (8, "checkpoint", "create", "GRAPH", "c"), (0, "checkpoint", "list", "GRAPH"),
@@ -91,7 +91,7 @@ class Hosted(ServeTest):
                     self.assertEqual((answer["exit"], answer["stdout"]), (result.code, result.out), answer["stderr"])
         read.close()
         listed = self.say(self.start("help")).out.partition("commands:\n")[2].partition("\n\n")[0].splitlines()
-        about_itself = {"init", "serve", "jobs", "cancel", "top", "token", "shell", "version", "completion", "help"}
+        about_itself = {"init", "serve", "jobs", "cancel", "top", "reload", "tenant", "host", "token", "shell", "version", "completion", "help"}
         self.assertEqual({line.split()[0] for line in listed} - about_itself, {words[0] for _, *words in rows})
         self.end()
         self.clean()
