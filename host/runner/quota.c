@@ -3,6 +3,7 @@
 #include "adapters/load/load.h"
 #include "ops/operation.h"
 #include "ops/table.h"
+#include "ops/write/inputs.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
 #include <string.h>
@@ -68,8 +69,9 @@ static bool frees_space(const op_call *call)
 
 static bool may_replace_by_less(const op_call *call)
 {
-    return call->op == &op_schema_apply_def ||
-           ((call->op == &op_load_def || call->op == &op_import_def) && op_number(call, "mode") == CO_LOAD_OVERWRITE);
+    if (call->op != &op_load_def && call->op != &op_import_def)
+        return call->op == &op_schema_apply_def;
+    return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 
 sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, pf_buffer *storage,

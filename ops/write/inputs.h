@@ -61,6 +61,8 @@
 sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *options, pf_buffer *storage,
                              sluice_error *err);
 
+co_load_mode op_load_mode(const op_call *call); /* of an operation with the field "mode" */
+
 /* The parts of load and init that import shares. */
 sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluice_error *err); /* without inputs */
 sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err);

@@ -12,7 +12,7 @@ static const op_field fields[] = {
 };
 
 /* By name, since each operation lists the modes that it has. */
-static co_load_mode mode_of(const op_call *call)
+co_load_mode op_load_mode(const op_call *call)
 {
     const char *chosen = call->op->fields[op_field_index(call->op, "mode")].value, *known = CO_LOAD_CHOICES;
     unsigned mode = 0;
@@ -109,12 +109,15 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result)
         op_put_number(json, result->types[i].name, result->types[i].rows);
     st_json_object_end(json);
     op_put_changes(call);
+    if (op_load_mode(call) == CO_LOAD_SYNC) /* "rows" then counts only those that differ */
+        op_put_bool(json, "synced", true);
     op_put_number(json, "rejected", result->rejected);
     op_put_operation(call);
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);
     /* The receipt of a dry run counts the checked rows as inserted; the document has them in "rows". */
-    bool inserts = !result->receipt.committed && mode_of(call) != CO_LOAD_DELETE && mode_of(call) != CO_LOAD_SYNC;
+    bool inserts =
+        !result->receipt.committed && op_load_mode(call) != CO_LOAD_DELETE && op_load_mode(call) != CO_LOAD_SYNC;
     for (uint32_t i = 0; inserts && i < result->type_count; i++)
         call->receipt.inserted += result->types[i].rows;
     return json;
@@ -135,7 +138,7 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .branch = op_text(call, "branch"),
                           .create_branch = op_given(call, "create-branch"),
                           .from = op_text(call, "from"),
-                          .mode = mode_of(call),
+                          .mode = op_load_mode(call),
                           .workers = (unsigned)op_number(call, "workers"),
                           .memory = op_number(call, "memory"),
                           .compress = op_given(call, "compress"),
