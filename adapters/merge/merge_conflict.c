@@ -253,7 +253,9 @@ static const char *remedy(const co_conflict *conflict)
         return "get with --branch shows each branch's version: change one of them, or resolve with --on-conflict ours "
                "or theirs";
     case CO_CONFLICT_REPLACED:
-        return "rows without a key cannot be matched: choose one branch's with --on-conflict ours or theirs";
+        return "to keep the changes of both branches, repeat the source's load on the target; --on-conflict ours or "
+               "theirs discards the other branch's changes to the whole node type, or to the edges between those "
+               "nodes, also outside --where";
     case CO_CONFLICT_SCHEMA:
         return conflict->key ? "to keep the values, copy them to a new property; then drop the old one on both "
                                "branches with `schema apply` and merge again"

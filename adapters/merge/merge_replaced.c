@@ -11,8 +11,10 @@
  *
  * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
  * added rows, and the target's only if the source's gives evidence.
+ *
+ * The same search answers the other questions of merge_history.h.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_history.h"
 #include "platform/check.h"
 #include <string.h>
 
@@ -21,17 +23,41 @@ typedef enum evidence { NONE, POSSIBLE, CERTAIN } evidence;
 typedef struct search {
     mrg_job *job;
     uint64_t table;
+    sluice_status (*judge)(struct search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                           sluice_error *err);
     evidence found;
-    bool was_empty; /* at a base */
+    bool was_empty;        /* at a base */
+    bool synced, reverted; /* the kind of the commit that is certain */
 } search;
 
+static bool adds_rows(const st_commit *commit, uint64_t table)
+{
+    for (uint32_t i = 0; i < commit->edit_count; i++)
+        if (commit->edits[i].table == table && commit->edits[i].rows > 0)
+            return true;
+    return false;
+}
+
+static sluice_status judge_retyping(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                    sluice_error *err)
+{
+    (void)record, (void)index, (void)err;
+    s->reverted = strcmp(commit->kind, "revert") == 0;
+    if (s->reverted || (strcmp(commit->kind, "schema") == 0 && adds_rows(commit, s->table)))
+        s->found = CERTAIN;
+    return SLUICE_OK;
+}
+
 /* An overwrite of an empty table differs from an insert only by its change set. */
-static sluice_status judge_commit(search *s, const st_record *record, const st_commit *commit, uint32_t index,
-                                  sluice_error *err)
+static sluice_status judge_replacing(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                     sluice_error *err)
 {
     const bool loads = strcmp(commit->kind, "load") == 0;
     st_changes changes = {0};
-    if (strcmp(commit->kind, "sync") == 0 || (loads && commit->deleted > 0))
+    if (!adds_rows(commit, s->table))
+        return SLUICE_OK;
+    s->synced = strcmp(commit->kind, "sync") == 0;
+    if (s->synced || (loads && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
         return SLUICE_OK;
@@ -52,14 +78,11 @@ static sluice_status search_generation(search *s, st_log *log, uint64_t number, 
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status = st_generation_read(log, number, &record, &generation, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++) {
+    for (uint32_t i = 0; status == SLUICE_OK && s->found != CERTAIN && i < generation.commit_count; i++) {
         const st_commit *commit = &generation.commits[i];
         const st_reach at = {st_log_incarnation(log), number, i};
-        if (!st_history_has(own, &at) || st_history_has(other, &at))
-            continue;
-        for (uint32_t k = 0; status == SLUICE_OK && k < commit->edit_count; k++)
-            if (commit->edits[k].table == s->table && commit->edits[k].rows > 0)
-                status = judge_commit(s, &record, commit, i, err);
+        if (st_history_has(own, &at) && !st_history_has(other, &at))
+            status = s->judge(s, &record, commit, i, err);
     }
     st_generation_free(&generation);
     st_record_free(&record);
@@ -94,18 +117,39 @@ failed:
     return exists ? status : SLUICE_OK;
 }
 
-static sluice_status search_side(mrg_job *job, uint64_t table, const st_history *own, const st_history *other,
-                                 evidence *ret_found, sluice_error *err)
+static sluice_status search_side(search *s, bool source, sluice_error *err)
 {
-    search s = {.job = job, .table = table};
+    mrg_job *job = s->job;
+    st_history target = {0};
+    const st_history *own = source ? &job->source_history : &target, *other = source ? &target : &job->source_history;
     for (uint32_t i = 0; i < job->base_count; i++) {
-        const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), table);
-        s.was_empty |= !entry || entry->rows == 0;
+        const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), s->table);
+        s->was_empty |= !entry || entry->rows == 0;
     }
-    for (uint32_t i = 0; i < own->count && s.found != CERTAIN; i++)
+    sluice_status status = st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < own->count && s->found != CERTAIN; i++)
         if (!st_history_has(other, &own->items[i]))
-            PF_TRY(search_log(&s, &own->items[i], own, other, err));
-    *ret_found = s.found;
+            status = search_log(s, &own->items[i], own, other, err);
+    st_history_free(&target);
+    return status;
+}
+
+sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err)
+{
+    search theirs = {.job = job, .table = table, .judge = judge_replacing}, ours = theirs;
+    PF_TRY(search_side(&theirs, true, err));
+    PF_TRY(search_side(&ours, false, err));
+    /* A sync of a merged branch that gc has removed is only possible. */
+    *ret_both = (theirs.synced || ours.synced) && (theirs.synced || theirs.found == POSSIBLE) &&
+                (ours.synced || ours.found == POSSIBLE);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err)
+{
+    search s = {.job = job, .table = table, .judge = judge_retyping};
+    PF_TRY(search_side(&s, source, err));
+    *ret_was = s.reverted;
     return SLUICE_OK;
 }
 
@@ -125,10 +169,8 @@ static sluice_status may_have_added(const mrg_job *job, st_snapshot *side, uint6
 
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err)
 {
-    st_history target = {0};
-    evidence theirs = NONE, ours = NONE;
+    search theirs = {.job = job, .table = type->table, .judge = judge_replacing}, ours = theirs;
     bool added = type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
-    sluice_status status;
     *ret_both = false;
     if (added)
         PF_TRY(may_have_added(job, mrg_rows(&job->source), type->table, &added, err));
@@ -136,12 +178,9 @@ sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret
         PF_TRY(may_have_added(job, mrg_target(job), type->table, &added, err));
     if (!added)
         return SLUICE_OK;
-    PF_TRY(st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err));
-    PF_GOTO(status, done, search_side(job, type->table, &job->source_history, &target, &theirs, err));
-    if (theirs != NONE)
-        status = search_side(job, type->table, &target, &job->source_history, &ours, err);
-    *ret_both = ours != NONE && (ours == CERTAIN || theirs == CERTAIN);
-done:
-    st_history_free(&target);
-    return status;
+    PF_TRY(search_side(&theirs, true, err));
+    if (theirs.found != NONE)
+        PF_TRY(search_side(&ours, false, err));
+    *ret_both = ours.found != NONE && (ours.found == CERTAIN || theirs.found == CERTAIN);
+    return SLUICE_OK;
 }

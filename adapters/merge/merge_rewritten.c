@@ -5,6 +5,8 @@
  * is, which loses nothing if the other side has not changed a row or has the same rows. All sides are then made to show
  * that table, so the rest of the merge finds no change in it and checks other tables against it.
  *
+ * Rows without a key are the same if their values are, since two branches that ran one load gave them different row ids.
+ *
  * Edges hold the keys of their nodes, so all tables that a changed key touches are taken from the same side.
  */
 #include "adapters/common/recast.h"
@@ -114,6 +116,69 @@ static sluice_status check_endpoints(const group *g, bool *fits, sluice_error *e
     return SLUICE_OK;
 }
 
+static sluice_status add_hashes(const mrg_job *job, st_scan *scan, uint32_t columns, pf_buffer *text, pf_xxh128 *sum,
+                                sluice_error *err)
+{
+    for (;;) {
+        const st_batch *batch = NULL;
+        PF_TRY(st_scan_next(scan, &batch, err));
+        if (!batch)
+            return SLUICE_OK;
+        for (uint64_t row = 0; row < batch->rows; row++) {
+            text->length = 0;
+            PF_TRY(pf_buffer_append(text, "[", 1, err));
+            for (uint32_t i = 0; i < columns; i++) {
+                PF_TRY(st_value_json(&batch->columns[i], row, text, err));
+                PF_TRY(pf_buffer_append(text, ",", 1, err));
+            }
+            const pf_xxh128 hash = pf_xxh128_of(text->data, text->length);
+            sum->low += hash.low;
+            sum->high += hash.high;
+        }
+        PF_TRY(st_watch_step(job->options->watch, batch->rows, err));
+    }
+}
+
+/* The sum of the hashes of a side's rows, whose files must suit the merged schema. */
+static sluice_status sum_rows(const group *g, st_snapshot *side, const st_type_def *type, pf_xxh128 *sum,
+                              sluice_error *err)
+{
+    const uint32_t count = type->property_count + (type->edge ? 2 : 0);
+    st_snapshot *cast = NULL;
+    st_scan *scan = NULL;
+    pf_buffer text = {0};
+    uint32_t *columns;
+    sluice_status status;
+
+    PF_TRY(PF_ARENA_NEW(&g->job->write->arena, columns, (size_t)count + 1, err));
+    for (uint32_t i = 0; i < count; i++)
+        columns[i] = i;
+    PF_TRY(st_snapshot_recast(side, g->schema, &cast, err));
+    PF_GOTO(status, done, st_scan_open(cast, type, columns, count, &scan, err));
+    status = add_hashes(g->job, scan, count, &text, sum, err);
+done:
+    pf_buffer_free(&text);
+    st_scan_close(scan);
+    st_snapshot_close(cast);
+    return status;
+}
+
+/* Only the target's rows are kept for being equal by value: its edges may name their row ids. */
+static sluice_status seek_unequal(const group *g, bool source, const st_type_def *type, search *unequal,
+                                  sluice_error *err)
+{
+    st_snapshot *taken = side_of(g->job, source), *other = side_of(g->job, !source);
+    const bool keyless = type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
+    pf_xxh128 sums[2] = {0};
+
+    if (source || !keyless || co_schema_outdates(st_snapshot_view(other), g->schema, type))
+        return seek(g->job, other, taken, type->table, unequal, err);
+    PF_TRY(sum_rows(g, taken, type, &sums[0], err));
+    PF_TRY(sum_rows(g, other, type, &sums[1], err));
+    unequal->found |= sums[0].low != sums[1].low || sums[0].high != sums[1].high;
+    return SLUICE_OK;
+}
+
 static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice_error *err)
 {
     st_snapshot *taken = side_of(g->job, source), *other = side_of(g->job, !source);
@@ -127,7 +192,7 @@ static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice
             PF_TRY(has_changed(g->job, other, g->schema->types[i].table, ANY_CHANGE, &changed, err));
     for (uint32_t i = 0; i < g->schema->type_count && changed; i++)
         if (g->has[i])
-            PF_TRY(seek(g->job, other, taken, g->schema->types[i].table, &unequal, err));
+            PF_TRY(seek_unequal(g, source, &g->schema->types[i], &unequal, err));
     *ret_may &= !unequal.found;
     return source ? check_endpoints(g, ret_may, err) : SLUICE_OK;
 }

@@ -8,7 +8,7 @@
  * it since: its definition, or its data (merge_dropped.c).
  */
 #include "adapters/common/schema_check.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_history.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"
 #include "store/read/key_text.h"
@@ -34,7 +34,14 @@ void mrg_drop_schema(mrg_job *job)
 static sluice_status note_clash(void *context, const char *type, const char *property, const char *text,
                                 sluice_error *err)
 {
-    return mrg_schema_conflict(context, type, NULL, property, text, err);
+    mrg_job *job = context;
+    const uint32_t listed = job->result->conflict_count;
+    PF_TRY(mrg_schema_conflict(job, type, NULL, property, text, err));
+    if (job->result->conflict_count > listed && strstr(text, "has its own"))
+        job->result->conflicts[listed].remedy =
+            "rename or drop it on one branch with `schema apply`, merge, then load that branch's rows again; equal "
+            "additions merge only if both branches make them with --evolve";
+    return SLUICE_OK;
 }
 
 static sluice_status ignore_clash(void *context, const char *type, const char *property, const char *text,
@@ -76,18 +83,25 @@ static const st_property *find_property(const st_schema *schema, uint64_t table,
     return at < 0 ? NULL : &type->properties[at];
 }
 
-/* One side has narrowed a property that has rows. The other side may still store wide values, so its type stays. A key
- * is left to merge_rewritten.c. */
-static void keep_wide(const mrg_job *job, const st_schema *side, const st_type_def *type, st_property *property)
+/* The other side has reverted the widening of a property that has rows. This side may still store wide values, so its
+ * type stays. A key, and a narrowing by `schema apply`, are left to merge_rewritten.c. */
+static sluice_status keep_wide(mrg_job *job, bool source, const st_type_def *type, st_property *property,
+                               sluice_error *err)
 {
+    const st_schema *side = st_snapshot_view(source ? job->source.snapshot : job->write->base)->schema;
     const st_property *kept = find_property(side, type->table, property->id);
+    bool had_rows = false, reverted = false;
     for (uint32_t i = 0; kept && st_type_widens(property->type, kept->type) && i < job->base_count; i++) {
         const st_table_entry *base = st_view_table(st_snapshot_view(job->bases[i].snapshot), type->table);
-        if (base && base->rows > 0) {
-            property->type = kept->type;
-            st_property_widen_constants(property);
-        }
+        had_rows |= base && base->rows > 0;
     }
+    if (had_rows)
+        PF_TRY(mrg_was_reverted(job, !source, type->table, &reverted, err));
+    if (had_rows && reverted) {
+        property->type = kept->type;
+        st_property_widen_constants(property);
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
@@ -111,8 +125,8 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
         for (uint32_t p = 0; p < type->property_count; p++) {
             if (st_type_key_has(type, p))
                 continue;
-            keep_wide(job, sides.ours, type, &type->properties[p]);
-            keep_wide(job, sides.theirs, type, &type->properties[p]);
+            PF_GOTO(status, done, keep_wide(job, false, type, &type->properties[p], err));
+            PF_GOTO(status, done, keep_wide(job, true, type, &type->properties[p], err));
         }
     }
 done:

@@ -5,10 +5,13 @@
  * properties do: the side that differs from the base wins, and a group that both sides changed differently is a conflict.
  * So a merged group is always one side's, and has no more rows than that side.
  *
+ * Syncs of different parts of a node type change different rows. So if both sides synced it and no row was added or
+ * removed by both, a group is only the nodes with equal values, and none of them conflicts.
+ *
  * A change of a group is the sum of the hashes of its added rows, minus those of its removed rows. Only the candidates of
  * a diff are hashed. Groups that do not fit in memory together are decided in several passes, by their hash.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_history.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/schema/value.h"
@@ -30,6 +33,8 @@ typedef struct grouping {
     group *slots;
     uint64_t slot_count, used; /* a power of two, at most half full */
     uint64_t part, parts;
+    bool by_row;   /* a group is the equal rows of a node type */
+    bool overlaps; /* by_row: both sides have changed one */
     pf_buffer text;
 } grouping;
 
@@ -69,24 +74,33 @@ static sluice_status make_room(grouping *all, sluice_error *err)
 
 /* ---- summing the changes ---- */
 
-static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t place, co_merge_side side,
-                             uint64_t weight, sluice_error *err)
+static sluice_status hash_values(grouping *all, const st_row_cursor *at, uint64_t *ret_hash, sluice_error *err)
 {
-    const uint64_t hash = group_hash(all, at);
-    if (!is_in_part(all, hash))
-        return SLUICE_OK;
     all->text.length = 0;
     for (uint32_t i = 0; i < all->table->count; i++) {
         PF_TRY(st_value_json(&at->columns[i], at->row, &all->text, err));
         PF_TRY(pf_buffer_append(&all->text, ",", 1, err));
     }
+    *ret_hash = pf_xxh64_of(all->text.data, all->text.length);
+    return SLUICE_OK;
+}
+
+static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t place, co_merge_side side,
+                             uint64_t weight, sluice_error *err)
+{
+    uint64_t hash = group_hash(all, at), values = 0;
+    if (all->by_row || is_in_part(all, hash))
+        PF_TRY(hash_values(all, at, &values, err));
+    hash = all->by_row ? values : hash;
+    if (!is_in_part(all, hash))
+        return SLUICE_OK;
     PF_TRY(make_room(all, err));
     group *found = find_slot(all, hash);
     if (!found->reader) {
         *found = (group){.hash = hash, .place = place, .reader = at->reader};
         all->used++;
     }
-    found->changes[side] += weight * pf_xxh64_of(all->text.data, all->text.length);
+    found->changes[side] += weight * values;
     return SLUICE_OK;
 }
 
@@ -146,30 +160,40 @@ static sluice_status report(const grouping *all, const group *of, sluice_error *
 }
 
 typedef struct taken_rows {
-    const grouping *all;
+    grouping *all;
     st_row_set *places;
+    st_row_cursor at;
 } taken_rows;
 
 static sluice_status note_taken(void *context, uint32_t fragment, uint64_t position, uint64_t hash, sluice_error *err)
 {
-    const taken_rows *taken = context;
-    const grouping *all = taken->all;
-    return is_taken(all, find_slot(all, all->table->ends ? hash : 0))
-               ? st_row_set_add(taken->places, ST_PLACE(fragment, position), err)
-               : SLUICE_OK;
+    taken_rows *taken = context;
+    grouping *all = taken->all;
+    const uint64_t place = ST_PLACE(fragment, position);
+    hash = all->table->ends ? hash : 0;
+    if (all->by_row) {
+        if (place >= taken->at.end)
+            st_row_cursor_close(&taken->at);
+        PF_TRY(st_row_cursor_move(&taken->at, place, err));
+        PF_TRY(hash_values(all, &taken->at, &hash, err));
+    }
+    return is_taken(all, find_slot(all, hash)) ? st_row_set_add(taken->places, place, err) : SLUICE_OK;
 }
 
 /* All rows of the groups that the source wins, also those that no side has touched. */
-static sluice_status find_taken(const grouping *all, st_table_reader *reader, st_row_set *places, sluice_error *err)
+static sluice_status find_taken(grouping *all, st_table_reader *reader, st_row_set *places, sluice_error *err)
 {
     static const uint32_t endpoints[] = {0, 1};
-    return st_hash_rows(&(st_hash_walk){.reader = reader,
-                                        .columns = endpoints,
-                                        .column_count = all->table->ends,
-                                        .row = note_taken,
-                                        .context = &(taken_rows){all, places},
-                                        .watch = all->job->options->watch},
-                        err);
+    taken_rows taken = {all, places, {.reader = reader}};
+    sluice_status status = st_hash_rows(&(st_hash_walk){.reader = reader,
+                                                        .columns = endpoints,
+                                                        .column_count = all->table->ends,
+                                                        .row = note_taken,
+                                                        .context = &taken,
+                                                        .watch = all->job->options->watch},
+                                        err);
+    st_row_cursor_close(&taken.at);
+    return status;
 }
 
 static sluice_status decide_part(grouping *all, st_diff_rows *taken, sluice_error *err)
@@ -181,44 +205,61 @@ static sluice_status decide_part(grouping *all, st_diff_rows *taken, sluice_erro
     for (uint32_t i = 1; i < job->base_count; i++) /* weighted, so that two bases do not cancel out */
         PF_TRY(add_changes(all, mrg_rows(&job->bases[i]), CO_SIDE_BASE, pf_xxh64_of(&i, sizeof i) | 1, err));
     for (const group *each = all->slots; each && each < all->slots + all->slot_count; each++) {
-        if (is_conflict(each) && job->options->rule == CO_MERGE_FAIL)
+        if (all->by_row)
+            all->overlaps |= is_conflict(each) || (each->changes[CO_SIDE_OURS] && each->changes[CO_SIDE_THEIRS]);
+        else if (is_conflict(each) && job->options->rule == CO_MERGE_FAIL)
             PF_TRY(report(all, each, err));
         takes |= is_taken(all, each);
     }
-    if (!takes || job->result->conflicts_found > 0)
+    if (!takes || all->overlaps || job->result->conflicts_found > 0)
         return SLUICE_OK;
     PF_TRY(find_taken(all, all->table->target, taken->from, err));
     return find_taken(all, all->table->source, taken->to, err);
 }
 
-static uint64_t count_parts(const mrg_table *table)
+static uint64_t count_parts(const grouping *all)
 {
+    const mrg_table *table = all->table;
     const st_diff_rows *theirs = &table->theirs, *ours = &table->ours;
     const uint64_t groups = st_row_set_count(theirs->from) + st_row_set_count(theirs->to) +
                             st_row_set_count(ours->from) + st_row_set_count(ours->to) + 1;
     const uint64_t bytes = groups * 4 * sizeof(group);
-    return table->ends ? (bytes - 1) / pf_memory_part(MEMORY_PART, UINT64_C(1) << 20, bytes) + 1 : 1;
+    return table->ends || all->by_row ? (bytes - 1) / pf_memory_part(MEMORY_PART, UINT64_C(1) << 20, bytes) + 1 : 1;
+}
+
+/* Replaces the sets of `taken`. */
+static sluice_status decide(grouping *all, st_diff_rows *taken, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    st_diff_rows_free(taken);
+    *taken = (st_diff_rows){0};
+    PF_TRY(st_row_set_new(&taken->from, err));
+    PF_TRY(st_row_set_new(&taken->to, err));
+    all->parts = count_parts(all);
+    for (all->part = 0; status == SLUICE_OK && !all->overlaps && all->part < all->parts; all->part++) {
+        status = decide_part(all, taken, err);
+        free(all->slots);
+        all->slots = NULL;
+        all->slot_count = all->used = 0;
+    }
+    return status;
 }
 
 sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     grouping all = {.job = job, .table = table};
     st_diff_rows taken = {0};
-    sluice_status status;
     PF_TRY(mrg_open_table(job, table, err));
     PF_TRY(st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &table->ours, err));
-    all.parts = count_parts(table);
-    PF_GOTO(status, done, st_row_set_new(&taken.from, err));
-    PF_GOTO(status, done, st_row_set_new(&taken.to, err));
-    for (; status == SLUICE_OK && all.part < all.parts; all.part++) {
-        status = decide_part(&all, &taken, err);
-        free(all.slots);
-        all.slots = NULL;
-        all.slot_count = all.used = 0;
+    if (!table->ends)
+        PF_TRY(mrg_both_synced(job, table->type->table, &all.by_row, err));
+    sluice_status status = decide(&all, &taken, err);
+    if (status == SLUICE_OK && all.overlaps) {
+        all.by_row = all.overlaps = false;
+        status = decide(&all, &taken, err);
     }
     if (status == SLUICE_OK && job->result->conflicts_found == 0)
         status = mrg_take_rows(job, table, &taken, err);
-done:
     st_diff_rows_free(&taken);
     pf_buffer_free(&all.text);
     return status;

@@ -721,13 +721,15 @@ static sluice_status check_names(merging *m)
         for (uint32_t k = 0; k < i; k++) {
             PF_ASSERT(type->name && m->types[k].def.name);
             if (strcmp(type->name, m->types[k].def.name) == 0)
-                PF_TRY(clash(m, type->name, NULL, "each branch has a different type with this name"));
+                PF_TRY(clash(m, type->name, NULL,
+                             "each branch has its own type with this name, even if their definitions are equal"));
         }
         for (uint32_t p = 0; p < type->property_count; p++)
             for (uint32_t q = 0; q < p; q++)
                 if (strcmp(type->properties[p].name, type->properties[q].name) == 0)
-                    PF_TRY(clash(m, type->name, type->properties[p].name,
-                                 "each branch has a different property with this name"));
+                    PF_TRY(
+                        clash(m, type->name, type->properties[p].name,
+                              "each branch has its own property with this name, even if their definitions are equal"));
     }
     return SLUICE_OK;
 }

@@ -1,0 +1,14 @@
+/*
+ * What the commits of one side since the merge base show about a table (merge_replaced.c).
+ */
+#ifndef ADAPTERS_MERGE_MERGE_HISTORY_H
+#define ADAPTERS_MERGE_MERGE_HISTORY_H
+
+#include "adapters/merge/merge_job.h"
+
+/* Was the last replacement of the table a sync, on both sides? */
+sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err);
+/* Has the source, or else the target, a revert that no rewrite of the table by `schema apply` follows? */
+sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err);
+
+#endif
