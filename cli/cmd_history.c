@@ -105,12 +105,13 @@ const cli_command cli_changes = {.name = "changes",
 static const char created[] = CLI_REPEATED "created" NAME_AND_PLACE;
 static const char deleted[] = "{repeated?done before: deleted|{dry_run?would delete|deleted}}" NAME_AND_PLACE;
 
-static const cli_column branch_columns[] = {{"branch", "{branch?{branch}|?}", 0, 0},
-                                            {"generation", "{damaged?0|{generation}}", CLI_RIGHT, 0},
-                                            {"head", "{damaged?CORRUPT|{head}}", 0, 0},
-                                            {"time", "{time}", 0, 0},
-                                            {"from", "{from?{from.branch?{from.branch}|(deleted)}}", 0, 0},
-                                            {0}};
+static const cli_column branch_columns[] = {
+    {"branch", "{branch?{branch}|?}", 0, 0},
+    {"generation", "{damaged?0|{generation}}", CLI_RIGHT, 0},
+    {"head", "{damaged?CORRUPT|{head}}", 0, 0},
+    {"time", "{time}", 0, 0},
+    {"from", "{from?{from.branch?{from.branch}|{from.ancestor?{from.ancestor} (indirectly)|(deleted)}}}", 0, 0},
+    {0}};
 
 const cli_command cli_branch = {.name = "branch",
                                 .operands = "create|list|delete GRAPH [NAME]",

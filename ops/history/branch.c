@@ -127,7 +127,21 @@ static const char *name_of(const branch_lines *list, uint64_t incarnation)
     return NULL;
 }
 
-static void put_origin(st_json *json, const branch_lines *list, const st_fork *fork)
+/* The nearest existing branch that a deleted one descends from. NULL also if the logs in between are gone. */
+static const char *find_ancestor(st_graph *graph, const branch_lines *list, uint64_t incarnation)
+{
+    while (incarnation != 0 && !name_of(list, incarnation)) {
+        st_log *log = NULL;
+        st_fork fork;
+        if (st_graph_log(graph, incarnation, &log, NULL) != SLUICE_OK || st_log_refresh(log, NULL) != SLUICE_OK ||
+            st_log_fork(log, &fork, NULL) != SLUICE_OK || fork.incarnation >= incarnation)
+            return NULL;
+        incarnation = fork.incarnation;
+    }
+    return name_of(list, incarnation);
+}
+
+static void put_origin(st_json *json, st_graph *graph, const branch_lines *list, const st_fork *fork)
 {
     const char *name = name_of(list, fork->incarnation);
     st_json_name(json, "from");
@@ -137,6 +151,8 @@ static void put_origin(st_json *json, const branch_lines *list, const st_fork *f
     }
     st_json_object(json);
     op_put_text(json, "branch", name);
+    if (!name)
+        op_put_text(json, "ancestor", find_ancestor(graph, list, fork->incarnation));
     op_put_number(json, "generation", fork->generation);
     op_put_number(json, "index", fork->index);
     st_json_object_end(json);
@@ -154,7 +170,7 @@ static sluice_status report_line(op_call *call, const branch_lines *list, const 
         op_put_number(json, "generation", line->generation);
         op_put_id(json, "head", &line->head);
         op_put_time(call, line->time_us);
-        put_origin(json, list, &line->fork);
+        put_origin(json, call->graph, list, &line->fork);
     }
     return op_end(call, err);
 }
