@@ -10,7 +10,7 @@ import dask
 
 from .errors import refusal
 from .graph import Graph
-from .parts import DistributedLoad, check_graph, mode_fields, stage
+from .parts import DistributedLoad, check_flags, check_graph, mode_fields, stage
 from .results import Receipt, Reject
 
 _dask: Any = dask  # its functions are not typed
@@ -83,9 +83,10 @@ def load(
 
     Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
     need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as
-    for Graph.load, except that the mode cannot be "sync".
+    for Graph.load, except that the mode cannot be "sync" and the schema cannot evolve.
     """
     check_graph(graph)
+    check_flags(flags)
     shared = {**mode_fields(mode, on_error, max_errors), "compress": flags.pop("compress", False)}
     if detach and mode != "delete":
         raise ValueError('detach=True requires mode="delete"')

@@ -96,6 +96,15 @@ class DistributedLoad:
         self.close()
 
 
+def check_flags(flags: dict[str, Any]) -> None:
+    """Refuses the arguments that only Graph.load has, and removes those that ask for nothing."""
+    for name in ("evolve", "schema_changes", "where", "max_deleted", "create_branch", "start", "dry_run"):
+        value = flags.pop(name, None)
+        if value is not None and value is not False:
+            remedy = "change the schema first, or use" if name in ("evolve", "schema_changes") else "use"
+            raise ValueError(f"a distributed load does not take {name}: {remedy} Graph.load")
+
+
 def stage(
     path: Path,
     ticket: str,
@@ -111,6 +120,7 @@ def stage(
 
     Takes the sources of Graph.load, its arguments for reading files, and `compress`. It is safe to repeat.
     """
+    check_flags(flags)
     request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}
     operation = Operation("load_stage", request, resolve(data, flags), read_schema=lambda: schema_at(path, {}))
     graph = Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)
