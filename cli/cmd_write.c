@@ -14,7 +14,8 @@ const cli_command cli_init = {.name = "init",
                               .forms = {{&op_init_def, .text = "{path}\ngraph {graph_id}\n"}}};
 
 #define REPLACED "new: {inserted}, updated: {updated}, removed: {deleted}\n"
-static const char load_text[] = "{plan_file?plan in {plan_file}|{schema_changes*schema: {text}\n}{rows*{@}: {.} rows\n}"
+static const char load_text[] = "{plan_file?plan in {plan_file}|{schema_changes*schema: {text}\n}"
+                                "{synced?{rows*{.?{@}: {.} rows\n}}|{rows*{@}: {.} rows\n}}"
                                 "{updated?" REPLACED "|{deleted?" REPLACED "}}"
                                 "{rejected?left out: {rejected} bad rows\n}"
                                 "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|" UNCHANGED "}}\n";

@@ -13,6 +13,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/graph/transaction.h"
+#include "store/schema/grow.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,6 +103,15 @@ static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_r
     return SLUICE_OK;
 }
 
+static sluice_status derive_ids(co_write *write, st_schema *schema, sluice_error *err)
+{
+    PF_TRY(st_schema_derive_missing_ids(schema, err));
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (!st_schema_find_table(st_snapshot_view(write->base)->schema, schema->types[i].table))
+            PF_TRY(st_table_make_folders(st_graph_volume(write->graph), schema->types[i].table, err));
+    return SLUICE_OK;
+}
+
 static sluice_status assign_ids(schema_writer *writer, co_write *write, st_schema *schema, sluice_error *err)
 {
     uint64_t tables = 0, properties = 0;
@@ -109,6 +119,8 @@ static sluice_status assign_ids(schema_writer *writer, co_write *write, st_schem
     st_schema_count_missing_ids(schema, &tables, &properties);
     if (tables + properties == 0)
         return SLUICE_OK;
+    if (writer->request->derives_ids)
+        return derive_ids(write, schema, err);
     if (!writer->has_ids)
         PF_TRY(st_control_take_ids(write->graph, tables, properties, deadline, &writer->first_table,
                                    &writer->first_property, err));

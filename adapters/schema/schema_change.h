@@ -29,6 +29,7 @@ typedef struct co_schema_request {
     size_t length;
     const char *file;
     bool allow_data_loss;
+    bool derives_ids;            /* from names (store/schema/grow.h), so that equal additions on two branches merge */
     pf_id operation;             /* never nil */
     bool operation_given;        /* by --op-id */
     pf_id if_head;               /* nil: unconditional */

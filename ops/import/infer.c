@@ -1,7 +1,7 @@
 /*
  * Runs the steps of inference, writes their result as a plan, and reports it.
  */
-#include "ops/import/infer.h"
+#include "ops/import/again.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
@@ -427,6 +427,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
             name_pair(in, group->type, pair);
     IMP_EACH (imp_type, type, in->types)
         PF_TRY(imp_find_labels(in, type, NULL, err));
+    PF_TRY(imp_imply_replaced(in, err));
     PF_TRY(imp_find_edge_keys(in, err));
     PF_TRY(imp_find_growth(in, err));
     imp_plan_begin(job, &json);

@@ -148,8 +148,11 @@ void imp_summarize(imp_job *job, const char *path, const char *branch, const co_
         op_note(job->call, "unconnected nodes were not counted: %s", error.text);
     st_snapshot_close(snapshot);
     st_graph_close(graph);
-    job->summary =
-        imp_format(job, "result: %s, %s%s", counted(job, rows[0], "node"), counted(job, rows[1], "edge"), unconnected);
+    const char *nodes = counted(job, rows[0], "node"), *edges = counted(job, rows[1], "edge");
+    job->summary = job->base && job->options.mode == CO_LOAD_SYNC
+                       ? imp_format(job, "result: %s and %s written, %s deleted%s", nodes, edges,
+                                    counted(job, result->receipt.deleted, "row"), unconnected)
+                       : imp_format(job, "result: %s, %s%s", nodes, edges, unconnected);
 }
 
 void imp_put_summary(const imp_job *job, st_json *json)

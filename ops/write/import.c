@@ -10,10 +10,10 @@
  * With --evolve the load's own commit changes the schema, also for `load`. Only a wider type that rewrites stored rows
  * takes the temporary branch.
  */
-#include "ops/import/import.h"
 #include "adapters/merge/merge.h"
 #include "adapters/schema/schema_change.h"
 #include "coord/stages/fate.h"
+#include "ops/import/again.h"
 #include "ops/pool.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -22,6 +22,7 @@
 #include "platform/process/watch.h"
 #include "platform/s3/s3.h"
 #include "store/state/init.h"
+#include "worker/ingest/widen.h"
 #include <stdlib.h>
 
 #define EVOLVE_TRIES  8u /* while other writers keep changing the schema */
@@ -123,6 +124,7 @@ static sluice_status load_branch(imp_job *job, const char *branch, co_load_resul
                                 .length = job->schema_text.length,
                                 .file = "the plan's schema",
                                 .operation = pf_id_new(),
+                                .derives_ids = imp_evolves(job),
                                 .pool = op_caller(job->call)};
     co_load_options options = job->options;
     co_receipt receipt;
@@ -354,11 +356,39 @@ static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_
     return status;
 }
 
+/* Inference makes 007 a string. A number that the graph already has cannot become one, so the loader refuses the value. */
+static sluice_status refuse_codes(imp_job *job, sluice_error *err)
+{
+    const size_t count = ST_SCHEMA_PROPERTIES_MAX + 3; /* with endpoints and row id */
+    co_load_input *inputs = (void *)job->inputs.data;
+    uint8_t *columns;
+
+    if (!imp_evolves(job))
+        return SLUICE_OK;
+    IMP_NEW(job, columns, count);
+    memset(columns, WK_NO_CODES, count);
+    for (uint32_t i = 0; i < job->options.input_count; i++)
+        if (st_schema_find(job->base, inputs[i].type))
+            inputs[i].remap.inferred = columns;
+    return SLUICE_OK;
+}
+
+/* The loader's hint does not know the flags of an import. */
+static void offer_to_create_nodes(imp_job *job, sluice_error *err)
+{
+    if (err && job->call->op == &op_import_def && job->inference && !op_given(job->call, "create-nodes") &&
+        strstr(err->text, "there is no "))
+        pf_hint(err, "%s",
+                imp_format(job, "--create-nodes makes the missing nodes; otherwise %s",
+                           err->hint[0] ? err->hint : "add them to the input"));
+}
+
 /* Loads under job->schema, which may differ from the graph's. */
 static sluice_status load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)
 {
     bool needs_branch = job->schema->type_count > job->base->type_count;
 
+    PF_TRY(refuse_codes(job, err));
     if (imp_evolves(job))
         PF_TRY(imp_find_steps(job, &needs_branch, err));
     if (needs_branch)
@@ -373,13 +403,19 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
 {
     static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source, "
                                     "and --mode sync writes only the differences";
-    const char *filled = "";
+    const char *filled = "", *spared = NULL;
     bool keyless = false;
     sluice_status status;
 
     if (job->options.mode != CO_LOAD_OVERWRITE && job->options.mode != CO_LOAD_SYNC)
         PF_TRY(find_keyless(job, &keyless, &filled, err));
+    PF_TRY(imp_check_links(job, err));
+    PF_TRY(imp_check_labels(job, &spared, err));
     status = load_with_schema(job, result, err);
+    if (status == SLUICE_CONSTRAINT_ENDPOINT)
+        offer_to_create_nodes(job, err);
+    if (status == SLUICE_OK && spared)
+        op_note(job->call, "warning: %s", spared);
     if (status == SLUICE_OK && filled[0] && !result->receipt.repeated)
         op_note(job->call, "warning: rows are added to those of %s, where no key detects duplicates; %s", filled,
                 overwrite);
@@ -398,8 +434,10 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
 static sluice_status attempt_load(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     job->sampled = sample && job->base;
-    if (sample || !job->base)
+    if (sample || !job->base) {
+        PF_TRY(refuse_codes(job, err));
         return op_load_run(job->call, &job->options, result, err);
+    }
     PF_TRY(imp_infer(job, false, err));
     PF_TRY(imp_plan_bind(job, err));
     if (job->schema->type_count > job->base->type_count)
@@ -474,6 +512,10 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
         PF_TRY(imp_read_base(job, err));
         status = attempt_again(job, result, err);
     }
+    if (status == SLUICE_CONSTRAINT_TYPE && imp_evolves(job) && err && !strstr(err->hint, "schema apply"))
+        pf_hint(err, "%s",
+                imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
+                           err->hint[0] ? "; " : ""));
     PF_TRY(status);
     if (is_repeatable(job))
         delete_siblings(job);

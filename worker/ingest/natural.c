@@ -2,7 +2,10 @@
 
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
+#include "worker/ingest/hints.h"
 #include "worker/ingest/rows_build.h"
+#include "worker/ingest/widen.h"
+#include <stdio.h>
 #include <string.h>
 
 #define BIT(n)       (1u << (n))
@@ -267,18 +270,37 @@ static bool is_like_sample(const wk_rows *rows, st_type type, unsigned reported,
            (list ? nature.natural & BIT(st_type_item(type)) : nature.possible & BIT(type));
 }
 
+static void check_code(const wk_target *target, st_type type, const char *text, size_t length, wk_fault *fault)
+{
+    const size_t sign = text[0] == '-' || text[0] == '+';
+    char shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
+
+    if (length < sign + 2 || text[sign] != '0' || !is_digit(text[sign + 1]) || fault->present ||
+        !((type >= ST_INT32 && type <= ST_UINT64) || type == ST_FLOAT32 || type == ST_FLOAT64 ||
+          st_type_kind(type) == ST_DECIMAL))
+        return;
+    (void)snprintf(message, sizeof message, "%s would lose its leading zeros as %s", wk_shown(text, length, shown),
+                   st_type_name(type));
+    wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
+    wk_hint(fault, "make the property a string with `schema apply`; without --evolve, the value is read as a number");
+}
+
 void wk_natural_check(const wk_rows *rows, const wk_record *record, wk_fault *fault)
 {
     const uint8_t *inferred = rows->input->remap.inferred;
 
-    if (record->mapping->loose)
+    if (rows->input->remap.sampled && record->mapping->loose)
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "a column is unlike those of the sample");
     for (uint32_t i = 0; record->fields && i < record->kept; i++) {
         const wk_target *target = &record->mapping->targets[i];
         const wk_field *field = &record->fields[i];
-        if (target->kind == WK_TARGET_COLUMN && inferred[target->column] && field->length > 0 &&
-            !is_like_sample(rows, rows->specs[target->column].type, inferred[target->column], field,
-                            (const char *)record->text + field->start))
+        if (target->kind != WK_TARGET_COLUMN || !inferred[target->column] || field->length == 0)
+            continue;
+        const st_type type = rows->specs[target->column].type;
+        const char *text = (const char *)record->text + field->start;
+        if (inferred[target->column] == WK_NO_CODES)
+            check_code(target, type, text, field->length, fault);
+        else if (!is_like_sample(rows, type, inferred[target->column], field, text))
             wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, "a value is unlike those of the sample");
     }
 }

@@ -523,7 +523,7 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     PF_TRY(rows->input->format->add(rows, record, fault, err));
-    if (rows->input->remap.sampled && !fault->present)
+    if (rows->input->remap.inferred && !fault->present)
         wk_natural_check(rows, record, fault);
     if (fault->present)
         return SLUICE_OK;

@@ -13,6 +13,9 @@
 #include "store/schema/convert.h"
 #include "worker/ingest/spelling.h"
 
+/* In wk_remap.inferred, also without a sample: a number with a leading zero, such as 007, is a fault (natural.h). */
+#define WK_NO_CODES 0x80u
+
 bool wk_type_may_become(st_type from, st_type to); /* by this table, in one or more steps */
 /* The narrowest type that holds the text. `type` itself if it does, and also if none does. */
 st_type wk_widened_type(const wk_spelling *spelling, st_type type, const char *text, size_t length,
